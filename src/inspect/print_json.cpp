@@ -1,7 +1,7 @@
 #include <ostream>
 
 #include "inspect/print.hpp"
-#include "transport/json.hpp"
+#include "transport/http/json.hpp"
 
 namespace raftkit::inspect {
 

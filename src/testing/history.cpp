@@ -9,7 +9,7 @@
 #include <set>
 #include <stdexcept>
 
-#include "transport/json.hpp"
+#include "transport/http/json.hpp"
 
 namespace raftkit::testing {
 

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "testing/history_page_template.hpp"
-#include "transport/json.hpp"
+#include "transport/http/json.hpp"
 
 namespace raftkit::testing {
 

@@ -12,9 +12,9 @@
 
 #include "testing/sim_marks.hpp"
 #include "testing/sim_network.hpp"
-#include "transport/handshake.hpp"
-#include "transport/message_source.hpp"
-#include "transport/peer_link.hpp"
+#include "transport/http/handshake.hpp"
+#include "transport/peer/message_source.hpp"
+#include "transport/peer/peer_link.hpp"
 #include "wire/codec.hpp"
 #include "wire/frame_parser.hpp"
 

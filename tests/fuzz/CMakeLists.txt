@@ -40,7 +40,7 @@ raftkit_fuzz_target(messages RUNS 50000 LIBRARIES raftkit::wire)
 raftkit_fuzz_target(requests RUNS 50000 LIBRARIES raftkit::sessions raftkit::wire)
 
 # Without the rest of raftkit::transport, as above.
-add_library(raftkit_fuzz_transport STATIC ../../src/transport/http.cpp ../../src/transport/json.cpp
+add_library(raftkit_fuzz_transport STATIC ../../src/transport/http/http.cpp ../../src/transport/http/json.cpp
                                           ../../src/transport/url.cpp)
 target_include_directories(raftkit_fuzz_transport PRIVATE ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(raftkit_fuzz_transport PUBLIC raftkit::base)

@@ -13,8 +13,8 @@
 #include "fuzz/input.hpp"
 #include "fuzz/target.hpp"
 #include "testing/check.hpp"
-#include "transport/http.hpp"
-#include "transport/json.hpp"
+#include "transport/http/http.hpp"
+#include "transport/http/json.hpp"
 #include "transport/url.hpp"
 
 namespace raftkit::fuzz {

@@ -14,7 +14,7 @@
 #include "support/printing.hpp"
 #include "support/snapshots.hpp"
 #include "testing/memory_disk.hpp"
-#include "transport/json.hpp"
+#include "transport/http/json.hpp"
 
 namespace raftkit::inspect {
 

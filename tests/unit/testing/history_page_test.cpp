@@ -8,7 +8,7 @@
 #include "raftkit/testing/simulation.hpp"
 
 #include "bad_history.hpp"
-#include "transport/json.hpp"
+#include "transport/http/json.hpp"
 
 using namespace raftkit;           // NOLINT(google-build-using-namespace): domain words of the test
 using namespace raftkit::testing;  // NOLINT(google-build-using-namespace): as above

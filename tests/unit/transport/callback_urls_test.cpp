@@ -1,4 +1,4 @@
-#include "transport/callback_urls.hpp"
+#include "transport/tcp/callback_urls.hpp"
 
 #include <catch2/catch.hpp>
 

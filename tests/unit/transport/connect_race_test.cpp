@@ -1,4 +1,4 @@
-#include "transport/connect_race.hpp"
+#include "transport/http/connect_race.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <catch2/catch.hpp>

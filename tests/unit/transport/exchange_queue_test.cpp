@@ -1,5 +1,5 @@
 // Requests that wait for a peer: as many bytes as may wait, again and again.
-#include "transport/exchange_queue.hpp"
+#include "transport/peer/exchange_queue.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "transport/handshake.hpp"
+#include "transport/http/handshake.hpp"
 
 #include <catch2/catch.hpp>
 

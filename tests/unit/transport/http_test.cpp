@@ -1,4 +1,4 @@
-#include "transport/http.hpp"
+#include "transport/http/http.hpp"
 
 #include <catch2/catch.hpp>
 #include <rapidcheck/catch.h>

@@ -1,4 +1,4 @@
-#include "transport/peer_link.hpp"
+#include "transport/peer/peer_link.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,8 +1,8 @@
-#include "transport/peer_pages.hpp"
+#include "transport/http/peer_pages.hpp"
 
 #include <catch2/catch.hpp>
 
-#include "transport/json.hpp"
+#include "transport/http/json.hpp"
 
 using namespace raftkit;             // NOLINT(google-build-using-namespace): its value types
 using namespace raftkit::transport;  // NOLINT(google-build-using-namespace)

@@ -12,7 +12,7 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/write.hpp>
 
-#include "transport/handshake.hpp"
+#include "transport/http/handshake.hpp"
 #include "transport/url.hpp"
 #include "wire/frame_writer.hpp"
 

@@ -1,4 +1,4 @@
-#include "transport/resolver.hpp"
+#include "transport/http/resolver.hpp"
 
 #include <future>
 #include <optional>

@@ -1,5 +1,5 @@
 // A snapshot over one connection after the other, each of which breaks.
-#include "transport/snapshot_stream.hpp"
+#include "transport/snapshots/snapshot_stream.hpp"
 
 #include <array>
 #include <sys/socket.h>

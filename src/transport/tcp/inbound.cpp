@@ -1,0 +1,205 @@
+#include "transport/tcp/inbound.hpp"
+
+#include <algorithm>
+
+#include "transport/http/peer_pages.hpp"
+#include "transport/tcp/callback_urls.hpp"
+#include "transport/tcp/tcp_snapshot_connector.hpp"
+#include "transport/url.hpp"
+
+namespace raftkit::transport {
+
+namespace {
+
+/// Callers without a valid request are worth a line in the log, but only so often.
+constexpr std::chrono::seconds kComplaintInterval{10};
+
+/// More different refused callers than this are not told apart.
+constexpr std::size_t kMaxRemembered = 64;
+
+}  // namespace
+
+Inbound::Inbound(TcpContextPtr context, SnapshotTransfers& transfers, OnCalled on_called)
+    : context_(std::move(context)),
+      transfers_(transfers),
+      on_called_(std::move(on_called)),
+      listener_(std::make_shared<Listener>(
+          context_, [this](Stream stream) { on_accept(std::move(stream)); })) {}
+
+Result<void> Inbound::start() {
+  return listener_->start();
+}
+
+void Inbound::close() {
+  listener_->close();
+  for (const auto& request : pending_)
+    request->close();
+  pending_.clear();
+  for (const auto& [peer, stream] : streams_)
+    stream->close();
+  streams_.clear();
+}
+
+std::vector<std::string> Inbound::listen_urls() const {
+  return listener_->urls();
+}
+
+// A caller that is no peer is hung up on, so that it calls again and says what it knows by now.
+// Node 7 has just joined and knew more than node 3 when it called; node 3 let it in until it knew
+// as much. Then node 7 leads, and node 3 does not count it among its peers yet: it would hear node
+// 7's appends and never answer one.
+void Inbound::set_peer(NodeId node, bool is_peer) {
+  const auto at = streams_.find(node);
+  if (at == streams_.end()) return;
+  at->second->leave_at(is_peer ? std::nullopt
+                               : std::optional(Clock::now() + context_->options.linger));
+}
+
+bool Inbound::hears(NodeId node) const {
+  const auto at = streams_.find(node);
+  return at != streams_.end() && at->second->has_received();
+}
+
+void Inbound::lost(NodeId node) {
+  if (context_->request_handler != nullptr) context_->request_handler->on_lost(node);
+}
+
+void Inbound::on_accept(Stream stream) {
+  // The oldest goes: who is serious asks at once, and somebody who opens connections and says
+  // nothing must not keep peers out.
+  while (pending_.size() >= context_->options.max_pending_connections) {
+    pending_.front()->close();
+    pending_.pop_front();
+  }
+  const auto request = std::make_shared<InboundRequest>(context_, std::move(stream));
+  const auto at = pending_.insert(pending_.end(), request);
+  // The callbacks end with close(), which removal from `pending_` comes with: `at` is valid.
+  request->start(
+      {[this](const HttpRequest& asked, const Stream& caller) { return decide(asked, caller); },
+       [this](const std::string& remote, const Error& error) { on_no_request(remote, error); },
+       [this, at] { pending_.erase(at); }});
+}
+
+void Inbound::on_no_request(const std::string& remote, const Error& error) {
+  const auto now = Clock::now();
+  if (now < next_complaint_) {
+    ++complaints_withheld_;
+    return;
+  }
+  next_complaint_ = now + kComplaintInterval;
+  context_->log->log(LogLevel::warn,
+                     "bad_peer_request",
+                     "closed a connection without a valid request",
+                     {{"remote", remote},
+                      {"error", error.message()},
+                      {"withheld", std::to_string(std::exchange(complaints_withheld_, 0))}});
+}
+
+InboundRequest::Reply Inbound::decide(const HttpRequest& request, const Stream& stream) {
+  if (is_upgrade(request)) return upgrade(request, stream);
+  if (context_->handler == nullptr) return {refusal(Errc::stopped, context_->identity), {}};
+  return {answer(request,
+                 {context_->options.version_json,
+                  context_->identity.cluster,
+                  context_->handler->membership(),
+                  context_->options.client_urls_attribute}),
+          {}};
+}
+
+InboundRequest::Reply Inbound::upgrade(const HttpRequest& request, const Stream& stream) {
+  const auto hello = read_hello(request);
+  if (!hello) return {refusal(hello.error(), context_->identity), {}};
+  const auto welcome = admit(*hello, stream);
+  if (!welcome) {
+    refused(*hello, welcome.error());
+    return {refusal(welcome.error(), context_->identity), {}};
+  }
+  refused_.erase(hello->from);
+  const auto seed = seed_of(*hello, *welcome);
+  if (hello->kind == StreamKind::snapshot) {
+    const Sender peer{hello->from, hello->store};
+    return {to_response(*welcome),
+            [this, peer, seed](Stream connection, std::vector<std::byte> received) {
+              auto detached = detach(std::move(connection), std::move(received), seed, peer.store);
+              if (detached) transfers_.receive(peer.node, *std::move(detached));
+            }};
+  }
+  return {to_response(*welcome),
+          [this, hello = *hello, seed](Stream connection, const std::vector<std::byte>& received) {
+            open_stream(std::move(connection), received, hello, seed);
+          }};
+}
+
+/// The certificate of one member does not make its owner another one.
+Result<void> Inbound::check_certificate(const Stream& stream, NodeId from) const {
+  if (!context_->options.checks_certificate_hosts || !stream.has_certificate()) return {};
+  const auto membership = context_->handler->membership();
+  const Member* const member = membership == nullptr ? nullptr : membership->find(from);
+  if (member == nullptr) return {};
+  const bool is_its_own =
+      std::any_of(member->peer_urls.begin(), member->peer_urls.end(), [&](const std::string& text) {
+        const auto url = parse_url(text);
+        return url && stream.is_certified_for(url->host);
+      });
+  if (is_its_own) return {};
+  return Error(Errc::member_mismatch,
+               "the certificate of the caller is for none of the peer URLs of member " +
+                   to_string(from) + ", which it says it is: " + joined(member->peer_urls));
+}
+
+Result<Welcome> Inbound::admit(const Hello& hello, const Stream& stream) {
+  const auto version = check(hello, context_->identity);
+  if (!version) return version.error();
+  if (context_->handler == nullptr) return Errc::stopped;
+  if (auto admitted = context_->handler->admit(hello.introduction()); !admitted)
+    return std::move(admitted).error();
+  if (auto owned = check_certificate(stream, hello.from); !owned) return std::move(owned).error();
+  return Welcome{context_->identity.cluster,
+                 context_->identity.node,
+                 context_->identity.store,
+                 *version,
+                 context_->random.next()};
+}
+
+void Inbound::refused(const Hello& hello, const Error& why) {
+  if (why == Errc::stopped) return;
+  if (refused_.size() >= kMaxRemembered) refused_.clear();
+  auto& last = refused_[hello.from];
+  if (last == why.code()) return;
+  last = why.code();
+  report(context_, {hello.from, PeerState::rejected, why});
+}
+
+void Inbound::open_stream(Stream connection,
+                          std::span<const std::byte> received,
+                          const Hello& hello,
+                          wire::ConnectionSeed seed) {
+  boost::system::error_code ec;
+  const auto calls_from = plain(connection.lowest_layer().remote_endpoint(ec).address());
+  const auto callback = ec ? CallbackUrls{} : callback_urls(hello, calls_from);
+  auto& slot = streams_[hello.from];
+  // The peer has given up the older connection, even if its end has not arrived yet: nothing that
+  // it sent there may come after what it sends here.
+  if (slot != nullptr) {
+    slot->close();
+    lost(hello.from);
+  }
+  slot = std::make_shared<InboundStream>(
+      context_,
+      std::move(connection),
+      Sender{hello.from, hello.store},
+      seed,
+      [this, peer = hello.from](const Error& why) {
+        streams_.erase(peer);
+        lost(peer);
+        context_->log->log(LogLevel::debug,
+                           "peer_stream_closed",
+                           "the connection from a peer ended",
+                           {{"peer", to_string(peer)}, {"error", why.message()}});
+      });
+  const auto stream = slot;
+  on_called_(hello.from, callback);
+  stream->start(received);
+}
+
+}  // namespace raftkit::transport

@@ -1,0 +1,74 @@
+// Everybody who calls us.
+#pragma once
+
+#include <functional>
+#include <list>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "transport/http/handshake.hpp"
+#include "transport/peer/peer_link.hpp"
+#include "transport/snapshots/snapshot_transfers.hpp"
+#include "transport/tcp/inbound_request.hpp"
+#include "transport/tcp/inbound_stream.hpp"
+#include "transport/tcp/listener.hpp"
+#include "transport/tcp/tcp_context.hpp"
+
+namespace raftkit::transport {
+
+/// Listens, answers what is asked over HTTP, decides who may send, and holds the connections of
+/// those who may: one per peer, the newest. Owner: the executor.
+class Inbound {
+ public:
+  /// This peer has just opened a connection; where it may be reached.
+  using OnCalled = std::function<void(NodeId, const CallbackUrls&)>;
+
+  Inbound(TcpContextPtr context, SnapshotTransfers& transfers, OnCalled on_called);
+  ~Inbound() { close(); }
+  Inbound(const Inbound&) = delete;
+  Inbound& operator=(const Inbound&) = delete;
+
+  [[nodiscard]] Result<void> start();
+  void close();
+  [[nodiscard]] std::vector<std::string> listen_urls() const;
+
+  /// This node is, or is not any more, a peer.
+  void set_peer(NodeId node, bool is_peer);
+
+  /// Whether this node has a connection to us and has sent something over it. It does so as soon as
+  /// it may send messages, so that replies can come from it.
+  [[nodiscard]] bool hears(NodeId node) const;
+
+ private:
+  using Pending = std::list<std::shared_ptr<InboundRequest>>;
+
+  void on_accept(Stream stream);
+  void on_no_request(const std::string& remote, const Error& error);
+  InboundRequest::Reply decide(const HttpRequest& request, const Stream& stream);
+  InboundRequest::Reply upgrade(const HttpRequest& request, const Stream& stream);
+  [[nodiscard]] Result<Welcome> admit(const Hello& hello, const Stream& stream);
+  [[nodiscard]] Result<void> check_certificate(const Stream& stream, NodeId from) const;
+  void refused(const Hello& hello, const Error& why);
+  /// What was on its way from this node is lost.
+  void lost(NodeId node);
+  void open_stream(Stream connection,
+                   std::span<const std::byte> received,
+                   const Hello& hello,
+                   wire::ConnectionSeed seed);
+
+  TcpContextPtr context_;
+  SnapshotTransfers& transfers_;
+  OnCalled on_called_;
+  std::shared_ptr<Listener> listener_;
+  Pending pending_;  ///< oldest first
+  std::map<NodeId, std::shared_ptr<InboundStream>> streams_;
+
+  // What was said last, so that it is not said over and over.
+  std::map<NodeId, error_code> refused_;
+  Clock::time_point next_complaint_;
+  std::size_t complaints_withheld_ = 0;
+};
+
+}  // namespace raftkit::transport

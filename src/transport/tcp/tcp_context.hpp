@@ -1,0 +1,49 @@
+// What the parts of one TCP transport share.
+#pragma once
+
+#include <memory>
+
+#include "raftkit/stream.hpp"
+#include "raftkit/tcp_transport.hpp"
+
+#include "base/random.hpp"
+#include "transport/context.hpp"
+#include "transport/http/handshake.hpp"
+#include "transport/http/http_call.hpp"
+#include "transport/http/resolver.hpp"
+
+namespace raftkit::transport {
+
+/// Owner: the executor; `options` never change.
+struct TcpContext : TransportContext {
+  TcpContext(asio::any_io_executor the_executor,
+             TcpTransportOptions the_options,
+             std::shared_ptr<LogSink> the_log,
+             std::uint64_t seed)
+      : TransportContext(std::move(the_executor), std::move(the_log)),
+        options(std::move(the_options)),
+        random(seed),
+        resolver(executor, options.look_up) {}
+
+  TcpTransportOptions options;
+  std::vector<std::string> listen_urls;  ///< from start() on
+  std::shared_ptr<Tls> tls;              ///< from start() on
+  base::Random random;
+  Resolver resolver;
+};
+
+using TcpContextPtr = std::shared_ptr<TcpContext>;
+
+/// Who we are, for a call to `peer`.
+[[nodiscard]] Hello hello_to(TcpContext& context, NodeId peer, StreamKind kind);
+
+[[nodiscard]] std::shared_ptr<HttpCall> call_to(TcpContext& context,
+                                                Url url,
+                                                std::chrono::milliseconds unanswered);
+
+/// What an answer means, and whether the handler wants to talk to whoever gave it.
+[[nodiscard]] Result<Welcome> welcomed(const TcpContext& context,
+                                       const Hello& hello,
+                                       const HttpExchange& exchange);
+
+}  // namespace raftkit::transport

@@ -1,0 +1,46 @@
+// One peer that messages go to over TCP.
+#pragma once
+
+#include <memory>
+
+#include "transport/http/handshake.hpp"
+#include "transport/http/http_call.hpp"
+#include "transport/peer/exchange_queue.hpp"
+#include "transport/peer/peer_driver.hpp"
+#include "transport/tcp/outbound_stream.hpp"
+#include "transport/tcp/tcp_context.hpp"
+
+namespace raftkit::transport {
+
+/// Owner: the executor.
+class TcpPeer final : public PeerDriver, public OutboundStream::Owner {
+ public:
+  TcpPeer(TcpContextPtr context, PeerAddress address);
+
+  /// Whether requests and replies can be sent now. Errors: peer_unreachable · not_supported.
+  [[nodiscard]] Result<void> takes_exchanges() const;
+  /// Errors: the same · overloaded · message_too_large.
+  [[nodiscard]] Result<void> send_exchange(wire::Exchange exchange);
+
+ private:
+  void call(const std::string& url) override;
+  void hang_up() override;
+  void push() override;
+
+  [[nodiscard]] std::optional<Envelope> next(MessageClass message_class) override;
+  [[nodiscard]] std::optional<wire::Exchange> next_exchange() override { return exchanges_.pop(); }
+  void on_refused(Error error) override;
+  void on_drained() override;
+  void on_broken(Error error) override;
+
+  void on_answer(const Hello& hello, HttpExchange exchange);
+
+  TcpContextPtr tcp_;
+  std::shared_ptr<HttpCall> call_;
+  std::shared_ptr<OutboundStream> stream_;
+  std::uint32_t version_ = 0;    ///< that the stream goes on with
+  ExchangeQueue exchanges_;      ///< for the stream, and dropped with it
+  bool has_complained_ = false;  ///< that the peer is not reached, though it calls
+};
+
+}  // namespace raftkit::transport

@@ -1,0 +1,161 @@
+#include "raftkit/tcp_transport.hpp"
+
+#include <random>
+
+#include "transport/peer/peer_set.hpp"
+#include "transport/snapshots/snapshot_transfers.hpp"
+#include "transport/tcp/inbound.hpp"
+#include "transport/tcp/tcp_context.hpp"
+#include "transport/tcp/tcp_peer.hpp"
+#include "transport/tcp/tcp_snapshot_connector.hpp"
+
+namespace raftkit {
+
+namespace transport {
+
+namespace {
+
+std::uint64_t seed_from_system() {
+  std::random_device device;
+  return (std::uint64_t{device()} << 32) | device();
+}
+
+SnapshotLimits snapshot_limits(const TcpTransportOptions& options) {
+  return {options.max_message_bytes,
+          options.snapshot_idle_timeout,
+          options.snapshot_commit_timeout,
+          options.snapshot_bytes_per_second,
+          options.snapshot_resume_timeout};
+}
+
+/// Owner: the executor.
+class TcpTransport final : public Transport, public RequestTransport {
+ public:
+  explicit TcpTransport(const TcpContextPtr& context)
+      : context_(context),
+        peers_(context,
+               [context](PeerAddress address) {
+                 return std::make_shared<TcpPeer>(context, std::move(address));
+               }),
+        transfers_(context,
+                   snapshot_limits(context->options),
+                   std::make_unique<TcpSnapshotConnector>(
+                       context, [this](NodeId peer) { return url_of(peer); })),
+        inbound_(context, transfers_, [this](NodeId peer, const CallbackUrls& callback) {
+          on_called(peer, callback);
+        }) {}
+
+  ~TcpTransport() override { close(); }
+  TcpTransport(const TcpTransport&) = delete;
+  TcpTransport& operator=(const TcpTransport&) = delete;
+
+  Result<void> start(TransportHandler& handler, LocalIdentity identity) override {
+    if (auto valid = context_->options.validate(); !valid) return valid;
+    auto tls = Tls::open(context_->options.tls, context_->log);
+    if (!tls) return tls.error();
+    context_->tls = *std::move(tls);
+    context_->identity = std::move(identity);
+    context_->handler = &handler;  // first: calls may come as soon as somebody listens
+    auto listening = inbound_.start();
+    if (!listening) context_->handler = nullptr;
+    context_->listen_urls = inbound_.listen_urls();
+    return listening;
+  }
+
+  void set_peers(std::vector<PeerAddress> peers) override {
+    for (const PeerAddress& peer : peers)
+      inbound_.set_peer(peer.node, true);
+    for (const NodeId removed : peers_.set(std::move(peers)))
+      inbound_.set_peer(removed, false);
+  }
+
+  void send(std::span<Envelope> envelopes) override { peers_.send(envelopes); }
+
+  void send_snapshot(Envelope envelope,
+                     std::unique_ptr<SnapshotSource> source,
+                     std::function<void(Result<void>)> done) override {
+    if (peers_.find(envelope.to) == nullptr) {
+      return asio::post(context_->executor,
+                        [done = std::move(done)] { done(Result<void>(Errc::peer_not_found)); });
+    }
+    transfers_.send(std::move(envelope), std::move(source), std::move(done));
+  }
+
+  void set_request_handler(RequestHandler& handler) override {
+    context_->request_handler = &handler;
+  }
+
+  Result<void> send_request(NodeId to, std::uint64_t id, Bytes request) override {
+    const auto* peer = peer_at(to);
+    if (peer == nullptr) return Errc::peer_not_found;
+    if (auto able = peer->takes_exchanges(); !able) return able;
+    if (!inbound_.hears(to))
+      return Error(Errc::peer_unreachable, "it has no connection for replies");
+    return send({context_->identity.node, to, id, wire::Exchange::Request{std::move(request)}});
+  }
+
+  Result<void> send_reply(NodeId to, std::uint64_t id, Result<Bytes> reply) override {
+    return send({context_->identity.node, to, id, wire::Exchange::Reply{std::move(reply)}});
+  }
+
+  void stop(std::function<void()> done) override {
+    close();
+    transfers_.stop(std::move(done));
+  }
+
+  [[nodiscard]] std::vector<std::string> listen_urls() const { return inbound_.listen_urls(); }
+
+ private:
+  [[nodiscard]] TcpPeer* peer_at(NodeId node) const {
+    return static_cast<TcpPeer*>(peers_.driver(node));
+  }
+
+  Result<void> send(wire::Exchange exchange) {
+    auto* peer = peer_at(exchange.to);
+    if (peer == nullptr) return Errc::peer_not_found;
+    return peer->send_exchange(std::move(exchange));
+  }
+
+  [[nodiscard]] std::string url_of(NodeId node) const {
+    const PeerLink* link = peers_.find(node);
+    return link == nullptr || link->urls().empty() ? std::string() : link->url();
+  }
+
+  void on_called(NodeId peer, const CallbackUrls& callback) {
+    peers_.nudge(peer, callback);
+    // It would believe to be connected with a node that cannot answer.
+    if (peers_.find(peer) == nullptr) inbound_.set_peer(peer, false);
+  }
+
+  void close() {
+    context_->handler = nullptr;
+    context_->request_handler = nullptr;
+    inbound_.close();
+    peers_.close();
+    context_->resolver.close();
+  }
+
+  TcpContextPtr context_;
+  PeerSet peers_;
+  SnapshotTransfers transfers_;
+  Inbound inbound_;
+};
+
+}  // namespace
+
+}  // namespace transport
+
+std::unique_ptr<Transport> make_tcp_transport(boost::asio::any_io_executor executor,
+                                              TcpTransportOptions options,
+                                              std::shared_ptr<LogSink> log) {
+  const std::uint64_t seed = options.seed ? *options.seed : transport::seed_from_system();
+  return std::make_unique<transport::TcpTransport>(std::make_shared<transport::TcpContext>(
+      std::move(executor), std::move(options), std::move(log), seed));
+}
+
+std::vector<std::string> tcp_listen_urls(const Transport& transport) {
+  const auto* tcp = dynamic_cast<const transport::TcpTransport*>(&transport);
+  return tcp == nullptr ? std::vector<std::string>() : tcp->listen_urls();
+}
+
+}  // namespace raftkit
