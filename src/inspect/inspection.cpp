@@ -8,9 +8,9 @@
 
 #include "raftkit/storage.hpp"
 
+#include "storage/disk/overlay_disk.hpp"
 #include "storage/log_shape.hpp"
-#include "storage/overlay_disk.hpp"
-#include "storage/snapshot_format.hpp"
+#include "storage/snapshots/snapshot_format.hpp"
 #include "storage/wal/recovery.hpp"
 #include "storage/wal/segment.hpp"
 

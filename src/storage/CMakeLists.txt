@@ -2,11 +2,14 @@ find_package(leveldb REQUIRED)
 include(RaftkitLevelDb)
 
 raftkit_layer(storage
-  SOURCES counting_disk.cpp disk.cpp file_snapshot_store.cpp framed_stream.cpp leveldb_env.cpp leveldb_file.cpp
-          leveldb_log_reader.cpp leveldb_log_storage.cpp log_records.cpp log_shape.cpp memory_log.cpp memory_log_storage.cpp
-          memory_snapshot_store.cpp overlay_disk.cpp posix_disk.cpp posix_file.cpp snapshot_format.cpp
-          wal/format.cpp wal/log.cpp wal/recovery.cpp wal/segment.cpp wal/supply.cpp wal/writer.cpp unsynced_disk.cpp worker.cpp
+  SOURCES log_shape.cpp memory_log.cpp memory_log_storage.cpp worker.cpp
+          disk/counting_disk.cpp disk/disk.cpp disk/overlay_disk.cpp disk/posix_disk.cpp disk/posix_file.cpp
+          disk/unsynced_disk.cpp
+          leveldb/framed_stream.cpp leveldb/leveldb_env.cpp leveldb/leveldb_file.cpp leveldb/leveldb_log_reader.cpp
+          leveldb/leveldb_log_storage.cpp leveldb/log_records.cpp
+          snapshots/file_snapshot_store.cpp snapshots/memory_snapshot_store.cpp snapshots/snapshot_format.cpp
+          wal/format.cpp wal/log.cpp wal/recovery.cpp wal/segment.cpp wal/supply.cpp wal/writer.cpp
   PUBLIC raftkit::base
   PRIVATE raftkit::wire leveldb::leveldb)
-raftkit_compiled_apart(raftkit_storage log_records.cpp wal/recovery.cpp)
-raftkit_compiled_apart(raftkit_storage snapshot_format.cpp)
+raftkit_compiled_apart(raftkit_storage leveldb/log_records.cpp wal/recovery.cpp)
+raftkit_compiled_apart(raftkit_storage snapshots/snapshot_format.cpp)

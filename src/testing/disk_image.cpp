@@ -4,8 +4,8 @@
 #include <span>
 #include <vector>
 
-#include "storage/leveldb_file.hpp"
-#include "storage/path.hpp"
+#include "storage/disk/path.hpp"
+#include "storage/leveldb/leveldb_file.hpp"
 #include "storage/wal/segment.hpp"
 #include "testing/sim_clock.hpp"
 

@@ -42,7 +42,8 @@ inline constexpr std::uint32_t kDiskDamages = 5;
 
 enum class DamageScope : std::uint8_t {
   /// What the stores promise to notice: not the end of LevelDB's logs and manifests and of a
-  /// write-ahead log's segments, which a power loss may tear, too: storage/framed_stream.hpp,
+  /// write-ahead log's segments, which a power loss may tear, too:
+  /// storage/leveldb/framed_stream.hpp,
   /// docs/storage-format.md.
   noticeable,
   anywhere,

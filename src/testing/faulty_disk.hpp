@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "storage/disk_wrapper.hpp"
+#include "storage/disk/disk_wrapper.hpp"
 
 namespace raftkit::testing {
 

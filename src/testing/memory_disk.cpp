@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "storage/path.hpp"
+#include "storage/disk/path.hpp"
 
 namespace raftkit::testing {
 

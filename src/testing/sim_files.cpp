@@ -4,7 +4,7 @@
 
 #include "raftkit/storage.hpp"
 
-#include "storage/leveldb_log.hpp"
+#include "storage/leveldb/leveldb_log.hpp"
 #include "storage/wal/log.hpp"
 #include "testing/check.hpp"
 

@@ -1,6 +1,6 @@
 // What a snapshot store on a Disk says of files that are not as it left them. Which file holds what
 // is its own affair, so each is damaged in turn.
-#include "storage/path.hpp"
+#include "storage/disk/path.hpp"
 #include "testing/snapshot_script.hpp"
 
 namespace raftkit::testing {

@@ -8,7 +8,7 @@
 #include "fuzz/input.hpp"
 #include "fuzz/target.hpp"
 #include "storage/encoding.hpp"
-#include "storage/log_records.hpp"
+#include "storage/leveldb/log_records.hpp"
 #include "testing/batches.hpp"
 #include "testing/check.hpp"
 #include "testing/memory_disk.hpp"

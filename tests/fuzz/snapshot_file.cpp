@@ -6,7 +6,7 @@
 #include "fuzz/input.hpp"
 #include "fuzz/target.hpp"
 #include "storage/encoding.hpp"
-#include "storage/snapshot_format.hpp"
+#include "storage/snapshots/snapshot_format.hpp"
 #include "testing/batches.hpp"
 #include "testing/check.hpp"
 #include "testing/memory_disk.hpp"

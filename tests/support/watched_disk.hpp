@@ -11,7 +11,7 @@
 #include <thread>
 #include <utility>
 
-#include "storage/disk_wrapper.hpp"
+#include "storage/disk/disk_wrapper.hpp"
 
 namespace raftkit::test {
 

@@ -9,7 +9,7 @@
 #include "machine.hpp"
 #include "mvcc/reclaimer.hpp"
 #include "mvcc/records.hpp"
-#include "storage/disk_wrapper.hpp"
+#include "storage/disk/disk_wrapper.hpp"
 #include "testing/snapshots.hpp"
 
 namespace kvstore::test {

@@ -6,8 +6,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "storage/disk/overlay_disk.hpp"
 #include "storage/encoding.hpp"
-#include "storage/overlay_disk.hpp"
 #include "support/temporary_directory.hpp"
 #include "testing/memory_disk.hpp"
 

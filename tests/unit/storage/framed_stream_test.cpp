@@ -1,4 +1,4 @@
-#include "storage/framed_stream.hpp"
+#include "storage/leveldb/framed_stream.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -8,7 +8,7 @@
 
 #include "raftkit/storage.hpp"
 
-#include "storage/disk_wrapper.hpp"
+#include "storage/disk/disk_wrapper.hpp"
 #include "testing/memory_disk.hpp"
 
 namespace raftkit::storage {

@@ -7,8 +7,8 @@
 
 #include "raftkit/storage.hpp"
 
+#include "storage/disk/path.hpp"
 #include "storage/encoding.hpp"
-#include "storage/path.hpp"
 #include "testing/faulty_disk.hpp"
 #include "testing/memory_disk.hpp"
 

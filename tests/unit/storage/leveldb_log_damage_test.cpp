@@ -7,8 +7,8 @@
 
 #include "leveldb_log_fixture.hpp"
 #include "storage/encoding.hpp"
-#include "storage/leveldb_log_reader.hpp"
-#include "storage/log_records.hpp"
+#include "storage/leveldb/leveldb_log_reader.hpp"
+#include "storage/leveldb/log_records.hpp"
 #include "wire/crc32c.hpp"
 
 namespace raftkit::test {

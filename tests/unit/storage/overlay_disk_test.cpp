@@ -1,4 +1,4 @@
-#include "storage/overlay_disk.hpp"
+#include "storage/disk/overlay_disk.hpp"
 
 #include <map>
 #include <random>

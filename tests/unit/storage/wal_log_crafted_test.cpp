@@ -4,7 +4,7 @@
 #include <map>
 #include <random>
 
-#include "storage/disk_wrapper.hpp"
+#include "storage/disk/disk_wrapper.hpp"
 #include "storage/log_shape.hpp"
 #include "storage/wal/recovery.hpp"
 #include "support/crafted_segment.hpp"

@@ -5,7 +5,7 @@
 
 #include "raftkit/storage.hpp"
 
-#include "storage/disk_wrapper.hpp"
+#include "storage/disk/disk_wrapper.hpp"
 #include "storage/wal/log.hpp"
 
 using namespace raftkit;  // NOLINT(google-build-using-namespace): domain words of the test

@@ -16,7 +16,7 @@
 #include "raftkit/storage.hpp"
 
 #include "storage/encoding.hpp"
-#include "storage/snapshot_format.hpp"
+#include "storage/snapshots/snapshot_format.hpp"
 #include "wire/crc32c.hpp"
 
 namespace snapshot_store_conformance_test {

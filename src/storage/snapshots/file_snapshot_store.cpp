@@ -2,7 +2,7 @@
 
 #include "raftkit/storage.hpp"
 
-#include "storage/snapshot_format.hpp"
+#include "storage/snapshots/snapshot_format.hpp"
 
 namespace raftkit::storage {
 

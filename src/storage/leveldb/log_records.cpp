@@ -1,4 +1,4 @@
-#include "storage/log_records.hpp"
+#include "storage/leveldb/log_records.hpp"
 
 #include "storage/record_parts.hpp"
 #include "wire/crc32c.hpp"

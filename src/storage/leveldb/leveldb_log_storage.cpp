@@ -6,11 +6,11 @@
 #include "raftkit/storage.hpp"
 
 #include "storage/failure_latch.hpp"
-#include "storage/leveldb_env.hpp"
-#include "storage/leveldb_log.hpp"
-#include "storage/leveldb_log_reader.hpp"
+#include "storage/leveldb/leveldb_env.hpp"
+#include "storage/leveldb/leveldb_log.hpp"
+#include "storage/leveldb/leveldb_log_reader.hpp"
+#include "storage/leveldb/stored_group.hpp"
 #include "storage/room.hpp"
-#include "storage/stored_group.hpp"
 
 namespace raftkit::storage {
 

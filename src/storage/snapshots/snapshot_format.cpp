@@ -1,10 +1,10 @@
-#include "storage/snapshot_format.hpp"
+#include "storage/snapshots/snapshot_format.hpp"
 
 #include <algorithm>
 #include <cstring>
 
+#include "storage/disk/path.hpp"
 #include "storage/encoding.hpp"
-#include "storage/path.hpp"
 #include "wire/crc32c.hpp"
 
 namespace raftkit::storage {

@@ -1,9 +1,9 @@
-#include "storage/framed_stream.hpp"
+#include "storage/leveldb/framed_stream.hpp"
 
 #include <limits>
 
+#include "storage/disk/path.hpp"
 #include "storage/encoding.hpp"
-#include "storage/path.hpp"
 #include "wire/crc32c.hpp"
 
 namespace raftkit::storage {

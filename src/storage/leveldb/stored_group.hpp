@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "storage/log_records.hpp"
+#include "storage/leveldb/log_records.hpp"
 #include "storage/log_shape.hpp"
 
 namespace raftkit::storage {

@@ -1,4 +1,4 @@
-#include "storage/posix_file.hpp"
+#include "storage/disk/posix_file.hpp"
 
 #include <algorithm>
 #include <array>

@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "storage/leveldb_file.hpp"
+#include "storage/leveldb/leveldb_file.hpp"
 #include "storage/worker.hpp"
 
 namespace raftkit::storage {

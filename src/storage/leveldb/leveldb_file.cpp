@@ -1,13 +1,13 @@
-#include "storage/leveldb_file.hpp"
+#include "storage/leveldb/leveldb_file.hpp"
 
 #include <algorithm>
 #include <cstring>
 #include <limits>
 #include <utility>
 
+#include "storage/disk/path.hpp"
 #include "storage/encoding.hpp"
-#include "storage/framed_stream.hpp"
-#include "storage/path.hpp"
+#include "storage/leveldb/framed_stream.hpp"
 #include "wire/crc32c.hpp"
 
 namespace raftkit::storage {

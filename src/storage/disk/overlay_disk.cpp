@@ -1,11 +1,11 @@
-#include "storage/overlay_disk.hpp"
+#include "storage/disk/overlay_disk.hpp"
 
 #include <algorithm>
 #include <array>
 #include <cstring>
 #include <utility>
 
-#include "storage/path.hpp"
+#include "storage/disk/path.hpp"
 
 namespace raftkit::storage {
 

@@ -1,6 +1,6 @@
 #include "raftkit/disk.hpp"
 
-#include "storage/disk_wrapper.hpp"
+#include "storage/disk/disk_wrapper.hpp"
 
 namespace raftkit::storage {
 

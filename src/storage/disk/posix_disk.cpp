@@ -8,8 +8,8 @@
 
 #include "raftkit/disk.hpp"
 
-#include "storage/path.hpp"
-#include "storage/posix_file.hpp"
+#include "storage/disk/path.hpp"
+#include "storage/disk/posix_file.hpp"
 
 namespace raftkit::storage {
 

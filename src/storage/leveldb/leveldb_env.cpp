@@ -1,9 +1,9 @@
-#include "storage/leveldb_env.hpp"
+#include "storage/leveldb/leveldb_env.hpp"
 
 #include "raftkit/storage.hpp"
 
+#include "storage/disk/path.hpp"
 #include "storage/encoding.hpp"
-#include "storage/path.hpp"
 
 namespace raftkit::storage {
 

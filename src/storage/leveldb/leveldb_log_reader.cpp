@@ -1,4 +1,4 @@
-#include "storage/leveldb_log_reader.hpp"
+#include "storage/leveldb/leveldb_log_reader.hpp"
 
 #include "storage/log_shape.hpp"
 

@@ -7,7 +7,7 @@
 
 #include <leveldb/db.h>
 
-#include "storage/log_records.hpp"
+#include "storage/leveldb/log_records.hpp"
 
 namespace raftkit::storage {
 

@@ -1,6 +1,6 @@
 #include "raftkit/disk.hpp"
 
-#include "storage/path.hpp"
+#include "storage/disk/path.hpp"
 
 namespace raftkit::storage {
 

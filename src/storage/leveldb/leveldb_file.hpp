@@ -15,7 +15,7 @@
 #include "raftkit/disk.hpp"
 
 #include "storage/failure_latch.hpp"
-#include "storage/framed_stream.hpp"
+#include "storage/leveldb/framed_stream.hpp"
 
 namespace raftkit::storage {
 
