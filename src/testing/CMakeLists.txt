@@ -1,25 +1,34 @@
-# The page that history_page.cpp fills, as a string.
-set(page ${CMAKE_CURRENT_SOURCE_DIR}/history_page.html)
+# The page that history/history_page.cpp fills, as a string.
+set(page ${CMAKE_CURRENT_SOURCE_DIR}/history/history_page.html)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
 file(READ ${page} page_content)
 file(CONFIGURE OUTPUT generated/testing/history_page_template.hpp CONTENT
-"// From src/testing/history_page.html.
+"// From src/testing/history/history_page.html.
 inline constexpr char kHistoryPage[] = R\"page(@page_content@)page\";
 " @ONLY)
 
 raftkit_layer(testing
-  SOURCES checked_node.cpp cluster_oracle.cpp disk_image.cpp fault_plan.cpp history.cpp history_check.cpp
-          history_page.cpp invariants.cpp invariants_ready.cpp linearizability.cpp list_machine.cpp log_image.cpp
-          log_storage_cases.cpp log_storage_conformance.cpp log_storage_crash_cases.cpp log_storage_moment_cases.cpp
-          memory_disk.cpp scenario.cpp shrink.cpp sim_checks.cpp sim_clients.cpp sim_cluster.cpp sim_faults.cpp
-          sim_files.cpp sim_history.cpp sim_impostors.cpp sim_limits.cpp sim_log.cpp sim_marks.cpp sim_network.cpp sim_node.cpp
-          sim_session_clients.cpp sim_transfer.cpp sim_transport.cpp sim_workers.cpp simulation.cpp
-          snapshot_store_cases.cpp snapshot_store_conformance.cpp snapshot_store_crash_cases.cpp
-          snapshot_store_damage_cases.cpp snapshot_store_fault_cases.cpp
-          transport_bench.cpp transport_conformance.cpp transport_connection_cases.cpp transport_message_cases.cpp
-          transport_snapshot_cases.cpp
+  SOURCES checks/checked_node.cpp checks/cluster_oracle.cpp checks/invariants.cpp checks/invariants_ready.cpp
+          checks/log_image.cpp
+          conformance/log_storage_cases.cpp conformance/log_storage_conformance.cpp
+          conformance/log_storage_crash_cases.cpp conformance/log_storage_moment_cases.cpp
+          conformance/snapshot_store_cases.cpp conformance/snapshot_store_conformance.cpp
+          conformance/snapshot_store_crash_cases.cpp conformance/snapshot_store_damage_cases.cpp
+          conformance/snapshot_store_fault_cases.cpp conformance/transport_bench.cpp
+          conformance/transport_conformance.cpp conformance/transport_connection_cases.cpp
+          conformance/transport_message_cases.cpp conformance/transport_snapshot_cases.cpp
+          disk/disk_image.cpp disk/memory_disk.cpp
+          history/history.cpp history/history_check.cpp history/history_page.cpp history/linearizability.cpp
+          history/list_machine.cpp
+          simulation/fault_plan.cpp simulation/scenario.cpp simulation/shrink.cpp simulation/sim_checks.cpp
+          simulation/sim_clients.cpp simulation/sim_cluster.cpp simulation/sim_faults.cpp simulation/sim_files.cpp
+          simulation/sim_history.cpp simulation/sim_impostors.cpp simulation/sim_limits.cpp simulation/sim_log.cpp
+          simulation/sim_marks.cpp simulation/sim_network.cpp simulation/sim_node.cpp simulation/sim_session_clients.cpp
+          simulation/sim_transfer.cpp simulation/sim_transport.cpp simulation/sim_workers.cpp simulation/simulation.cpp
   PUBLIC raftkit::driver raftkit::sessions raftkit::transport Threads::Threads
   PRIVATE raftkit::storage raftkit::wire)
 target_include_directories(raftkit_testing PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
-raftkit_compiled_apart(raftkit_testing history_page.cpp log_storage_cases.cpp sim_checks.cpp snapshot_store_crash_cases.cpp)
-raftkit_compiled_apart(raftkit_testing snapshot_store_fault_cases.cpp transport_snapshot_cases.cpp)
+raftkit_compiled_apart(raftkit_testing conformance/log_storage_cases.cpp conformance/snapshot_store_crash_cases.cpp
+                                       simulation/sim_checks.cpp simulation/sim_limits.cpp)
+raftkit_compiled_apart(raftkit_testing conformance/snapshot_store_fault_cases.cpp conformance/transport_snapshot_cases.cpp)
+raftkit_compiled_apart(raftkit_testing history/history_page.cpp)

@@ -7,7 +7,7 @@ target_include_directories(raftkit_fuzz_main PRIVATE ${PROJECT_SOURCE_DIR}/tests
 target_link_libraries(raftkit_fuzz_main PRIVATE raftkit_warnings)
 
 # Without the rest of raftkit::testing and raftkit::assembly, and all that they need.
-add_library(raftkit_fuzz_disk STATIC ../../src/testing/disk_image.cpp ../../src/testing/memory_disk.cpp
+add_library(raftkit_fuzz_disk STATIC ../../src/testing/disk/disk_image.cpp ../../src/testing/disk/memory_disk.cpp
                                      ../../src/assembly/identity.cpp)
 target_include_directories(raftkit_fuzz_disk PRIVATE ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(raftkit_fuzz_disk PUBLIC raftkit::config raftkit::storage raftkit::wire PRIVATE raftkit_warnings)

@@ -9,8 +9,8 @@
 
 #include "fuzz/input.hpp"
 #include "fuzz/target.hpp"
-#include "testing/batches.hpp"
 #include "testing/check.hpp"
+#include "testing/conformance/batches.hpp"
 #include "wire/codec.hpp"
 #include "wire/crc32c.hpp"
 #include "wire/frame_parser.hpp"

@@ -7,9 +7,9 @@
 #include "fuzz/target.hpp"
 #include "storage/encoding.hpp"
 #include "storage/snapshots/snapshot_format.hpp"
-#include "testing/batches.hpp"
 #include "testing/check.hpp"
-#include "testing/memory_disk.hpp"
+#include "testing/conformance/batches.hpp"
+#include "testing/disk/memory_disk.hpp"
 #include "wire/crc32c.hpp"
 
 namespace raftkit::fuzz {

@@ -9,8 +9,8 @@
 #include "storage/log_shape.hpp"
 #include "storage/record_parts.hpp"
 #include "storage/wal/format.hpp"
-#include "testing/batches.hpp"
 #include "testing/check.hpp"
+#include "testing/conformance/batches.hpp"
 
 namespace raftkit::fuzz {
 

@@ -12,9 +12,9 @@
 #include "storage/log_shape.hpp"
 #include "storage/wal/log.hpp"
 #include "storage/wal/recovery.hpp"
-#include "testing/batches.hpp"
 #include "testing/check.hpp"
-#include "testing/memory_disk.hpp"
+#include "testing/conformance/batches.hpp"
+#include "testing/disk/memory_disk.hpp"
 #include "wire/crc32c.hpp"
 
 namespace raftkit::fuzz {

@@ -10,7 +10,7 @@
 #include <thread>
 #include <vector>
 
-#include "testing/linearizability.hpp"
+#include "testing/history/linearizability.hpp"
 
 namespace raftkit::jepsen {
 

@@ -11,7 +11,7 @@
 #include "raftkit/testing/invariants.hpp"
 
 #include "base/random.hpp"
-#include "testing/cluster_oracle.hpp"
+#include "testing/checks/cluster_oracle.hpp"
 
 namespace raftkit::test {
 

@@ -23,7 +23,7 @@
 #include "base/random.hpp"
 #include "support/core_group.hpp"
 #include "testing/check.hpp"
-#include "testing/log_image.hpp"
+#include "testing/checks/log_image.hpp"
 
 namespace raftkit::test {
 

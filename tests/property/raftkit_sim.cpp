@@ -104,7 +104,7 @@
 
 #include "raftkit/testing/scenario.hpp"
 
-#include "testing/history_page.hpp"
+#include "testing/history/history_page.hpp"
 
 using namespace raftkit;  // NOLINT(google-build-using-namespace): domain words of the program
 

@@ -1,7 +1,7 @@
 // Short ways to say what is to be persisted.
 #pragma once
 
-#include "testing/batches.hpp"
+#include "testing/conformance/batches.hpp"
 
 namespace raftkit::test {
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "storage/wal/segment.hpp"
-#include "testing/memory_disk.hpp"
+#include "testing/disk/memory_disk.hpp"
 
 namespace raftkit::test {
 

@@ -1,7 +1,7 @@
 // Snapshots as strings, for tests that need no streams.
 #pragma once
 
-#include "testing/snapshots.hpp"
+#include "testing/conformance/snapshots.hpp"
 
 namespace raftkit::test {
 

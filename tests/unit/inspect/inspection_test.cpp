@@ -13,7 +13,7 @@
 #include "support/crafted_segment.hpp"
 #include "support/printing.hpp"
 #include "support/snapshots.hpp"
-#include "testing/memory_disk.hpp"
+#include "testing/disk/memory_disk.hpp"
 #include "transport/http/json.hpp"
 
 namespace raftkit::inspect {

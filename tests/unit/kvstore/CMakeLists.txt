@@ -7,7 +7,7 @@ set(sources
   transaction_test.cpp store_test.cpp validate_test.cpp defragment_test.cpp
   alarms_test.cpp)
 raftkit_unit_test(kvstore
-  SOURCES ${sources} ../../../src/testing/disk_image.cpp ../../../src/testing/memory_disk.cpp
+  SOURCES ${sources} ../../../src/testing/disk/disk_image.cpp ../../../src/testing/disk/memory_disk.cpp
           ../../support/tsan_options.cpp
   LIBRARIES kvstore_server rapidcheck)
 raftkit_uses_asio(unit_kvstore)

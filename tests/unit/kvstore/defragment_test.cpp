@@ -4,7 +4,7 @@
 #include <catch2/catch.hpp>
 
 #include "machine.hpp"
-#include "testing/snapshots.hpp"
+#include "testing/conformance/snapshots.hpp"
 
 namespace kvstore::test {
 

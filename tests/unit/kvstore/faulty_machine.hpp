@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "machine.hpp"
-#include "testing/faulty_disk.hpp"
+#include "testing/disk/faulty_disk.hpp"
 
 namespace kvstore::test {
 

@@ -21,7 +21,7 @@
 #include "state_machine/reads.hpp"
 #include "state_machine/result.hpp"
 #include "support/snapshots.hpp"
-#include "testing/memory_disk.hpp"
+#include "testing/disk/memory_disk.hpp"
 
 namespace kvstore::test {
 

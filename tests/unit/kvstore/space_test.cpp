@@ -10,7 +10,7 @@
 #include "mvcc/reclaimer.hpp"
 #include "mvcc/records.hpp"
 #include "storage/disk/disk_wrapper.hpp"
-#include "testing/snapshots.hpp"
+#include "testing/conformance/snapshots.hpp"
 
 namespace kvstore::test {
 

@@ -5,7 +5,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "testing/memory_disk.hpp"
+#include "testing/disk/memory_disk.hpp"
 
 namespace kvstore::test {
 

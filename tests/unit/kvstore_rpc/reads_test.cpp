@@ -5,7 +5,7 @@
 
 #include "member.hpp"
 #include "support/watched_disk.hpp"
-#include "testing/snapshots.hpp"
+#include "testing/conformance/snapshots.hpp"
 
 namespace kvstore::test {
 

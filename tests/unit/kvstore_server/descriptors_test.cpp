@@ -4,7 +4,7 @@
 #include "server/client_gate.hpp"
 #include "server/sparing_disk.hpp"
 #include "support/watched_disk.hpp"
-#include "testing/memory_disk.hpp"
+#include "testing/disk/memory_disk.hpp"
 
 namespace kvstore::test {
 

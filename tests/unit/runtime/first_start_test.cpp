@@ -4,8 +4,8 @@
 #include "raftkit/launch.hpp"
 #include "raftkit/tcp_transport.hpp"
 
-#include "testing/faulty_disk.hpp"
-#include "testing/memory_disk.hpp"
+#include "testing/disk/faulty_disk.hpp"
+#include "testing/disk/memory_disk.hpp"
 #include "unit/runtime/cluster.hpp"
 
 using namespace raftkit;        // NOLINT(google-build-using-namespace): domain words of the test

@@ -9,7 +9,7 @@
 #include "storage/disk/overlay_disk.hpp"
 #include "storage/encoding.hpp"
 #include "support/temporary_directory.hpp"
-#include "testing/memory_disk.hpp"
+#include "testing/disk/memory_disk.hpp"
 
 namespace raftkit::storage {
 

@@ -6,8 +6,8 @@
 #include "support/batches.hpp"
 #include "support/printing.hpp"
 #include "support/snapshots.hpp"
-#include "testing/faulty_disk.hpp"
-#include "testing/memory_disk.hpp"
+#include "testing/disk/faulty_disk.hpp"
+#include "testing/disk/memory_disk.hpp"
 
 namespace raftkit::test {
 

@@ -3,7 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include "storage/encoding.hpp"
-#include "testing/memory_disk.hpp"
+#include "testing/disk/memory_disk.hpp"
 
 namespace raftkit::storage {
 

@@ -9,7 +9,7 @@
 #include "raftkit/storage.hpp"
 
 #include "storage/disk/disk_wrapper.hpp"
-#include "testing/memory_disk.hpp"
+#include "testing/disk/memory_disk.hpp"
 
 namespace raftkit::storage {
 

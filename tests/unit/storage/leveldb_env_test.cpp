@@ -9,8 +9,8 @@
 
 #include "storage/disk/path.hpp"
 #include "storage/encoding.hpp"
-#include "testing/faulty_disk.hpp"
-#include "testing/memory_disk.hpp"
+#include "testing/disk/faulty_disk.hpp"
+#include "testing/disk/memory_disk.hpp"
 
 namespace raftkit::storage::leveldb_env_test {
 

@@ -10,8 +10,8 @@
 
 #include "support/batches.hpp"
 #include "support/printing.hpp"
-#include "testing/faulty_disk.hpp"
-#include "testing/memory_disk.hpp"
+#include "testing/disk/faulty_disk.hpp"
+#include "testing/disk/memory_disk.hpp"
 
 namespace raftkit::test {
 

@@ -1,6 +1,6 @@
 // The disk that the storage tests lose power on must lose what a real one may lose, and nothing
 // else.
-#include "testing/memory_disk.hpp"
+#include "testing/disk/memory_disk.hpp"
 
 #include <set>
 

@@ -6,7 +6,7 @@
 #include <catch2/catch.hpp>
 
 #include "support/printing.hpp"
-#include "testing/memory_disk.hpp"
+#include "testing/disk/memory_disk.hpp"
 
 namespace raftkit::storage::overlay_disk_test {
 

@@ -1,5 +1,5 @@
 // A write-ahead log when the disk fills up or fails; what else can fail: log_faults_test.cpp.
-#include "testing/log_script.hpp"
+#include "testing/conformance/log_script.hpp"
 #include "wal_log_fixture.hpp"
 
 namespace raftkit::test {

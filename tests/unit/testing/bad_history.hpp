@@ -1,7 +1,7 @@
 // A history that cannot be: a read that misses what was acknowledged before it began.
 #pragma once
 
-#include "testing/history.hpp"
+#include "testing/history/history.hpp"
 
 namespace raftkit::testing {
 

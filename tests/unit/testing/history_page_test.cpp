@@ -1,5 +1,5 @@
 // The page of a run: what is wrong stands on it in words, and nothing breaks out of its place.
-#include "testing/history_page.hpp"
+#include "testing/history/history_page.hpp"
 
 #include <sstream>
 

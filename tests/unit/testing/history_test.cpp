@@ -18,7 +18,7 @@
 // trying it everywhere. If the lists are possible, the indexes are compared: an answer must not be
 // as of an index below one that was known before the question. With model "none" only that is
 // checked.
-#include "testing/history.hpp"
+#include "testing/history/history.hpp"
 
 #include <sstream>
 
@@ -28,7 +28,7 @@
 
 #include "bad_history.hpp"
 #include "testing/ddmin.hpp"
-#include "testing/history_check.hpp"
+#include "testing/history/history_check.hpp"
 
 using namespace raftkit;           // NOLINT(google-build-using-namespace): domain words of the test
 using namespace raftkit::testing;  // NOLINT(google-build-using-namespace): as above

@@ -1,4 +1,4 @@
-#include "testing/linearizability.hpp"
+#include "testing/history/linearizability.hpp"
 
 #include <algorithm>
 #include <numeric>

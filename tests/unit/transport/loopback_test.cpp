@@ -1,7 +1,7 @@
 // The switches of the loopback network; everything else is in the conformance suite.
 #include <catch2/catch.hpp>
 
-#include "testing/transport_bench.hpp"
+#include "testing/conformance/transport_bench.hpp"
 #include "unit/transport/networks.hpp"
 
 using namespace raftkit;  // NOLINT(google-build-using-namespace): its value types

@@ -9,7 +9,7 @@
 
 #include "raftkit/request_transport.hpp"
 
-#include "testing/transport_bench.hpp"
+#include "testing/conformance/transport_bench.hpp"
 
 namespace raftkit::test {
 

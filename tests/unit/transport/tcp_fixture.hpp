@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "testing/transport_bench.hpp"
+#include "testing/conformance/transport_bench.hpp"
 #include "unit/transport/networks.hpp"
 
 namespace raftkit::test {
