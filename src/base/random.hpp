@@ -28,4 +28,10 @@ class Random {
   std::uint64_t state_;
 };
 
+/// One of them. `choices` must not be empty.
+template <class Choices>
+[[nodiscard]] const auto& any_of(Random& random, const Choices& choices) {
+  return choices[random.below(static_cast<std::uint32_t>(choices.size()))];
+}
+
 }  // namespace raftkit::base

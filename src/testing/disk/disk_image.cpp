@@ -4,10 +4,10 @@
 #include <span>
 #include <vector>
 
+#include "base/random.hpp"
 #include "storage/disk/path.hpp"
 #include "storage/leveldb/leveldb_file.hpp"
 #include "storage/wal/segment.hpp"
-#include "testing/simulation/sim_clock.hpp"
 
 namespace raftkit::testing {
 

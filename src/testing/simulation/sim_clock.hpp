@@ -166,10 +166,5 @@ class SimProcess {
   const auto span = static_cast<std::uint64_t>((most - least).count()) + 1;
   return least + SimTime(static_cast<SimTime::rep>(random.next() % span));
 }
-/// One of them. `choices` must not be empty.
-template <class Choices>
-[[nodiscard]] const auto& any_of(base::Random& random, const Choices& choices) {
-  return choices[random.below(static_cast<std::uint32_t>(choices.size()))];
-}
 
 }  // namespace raftkit::testing
