@@ -17,11 +17,7 @@ ApplyWorker::ApplyWorker(StateMachine& state_machine,
       metrics_(metrics),
       reports_(std::move(reports)),
       saved_(std::make_shared<SavedReport>(reports_.saved)),
-      writer_([](std::vector<std::function<void()>> jobs) {
-        for (auto& job : jobs)
-          job();
-      }),
-      worker_([this](std::vector<Job> jobs) { work(std::move(jobs)); }) {}
+      worker_("raftkit-apply", [this](std::vector<Job>& jobs) { work(jobs); }) {}
 
 void ApplyWorker::stop() {
   worker_.stop();
@@ -33,7 +29,7 @@ void ApplyWorker::when_drained(std::function<void()> done) {
   worker_.add([this, done = std::move(done)]() mutable { writer_.add(std::move(done)); });
 }
 
-void ApplyWorker::work(std::vector<Job> jobs) {
+void ApplyWorker::work(std::vector<Job>& jobs) {
   for (Job& job : jobs) {
     if (auto* of_the_state = std::get_if<driver::ApplyQueue::Job>(&job)) {
       queue_.add(std::move(*of_the_state));

@@ -11,9 +11,9 @@
 #include "raftkit/snapshot.hpp"
 #include "raftkit/state_machine.hpp"
 
+#include "base/worker.hpp"
 #include "driver/apply_queue.hpp"
 #include "driver/snapshot_steps.hpp"
-#include "runtime/worker.hpp"
 
 namespace raftkit::runtime {
 
@@ -83,7 +83,7 @@ class ApplyWorker {
     std::function<void(SnapshotMeta, Result<void>)> report_;
   };
 
-  void work(std::vector<Job> jobs);
+  void work(std::vector<Job>& jobs);
   void carry_out();
   void run(driver::ApplyBatch& batch);
   void run(driver::ApplyQueue::Restore& job);
@@ -96,9 +96,9 @@ class ApplyWorker {
   MetricsSink& metrics_;
   Reports reports_;
   std::shared_ptr<SavedReport> saved_;
-  driver::ApplyQueue queue_;              // used by the worker alone
-  Worker<std::function<void()>> writer_;  // writes snapshot files while apply goes on
-  Worker<Job> worker_;                    // last: its thread uses the others
+  driver::ApplyQueue queue_;                     // used by the worker alone
+  base::FunctionWorker writer_{"raftkit-save"};  // writes snapshot files while apply goes on
+  base::Worker<Job> worker_;                     // last: its thread uses the others
 };
 
 }  // namespace raftkit::runtime

@@ -12,9 +12,9 @@ DiskWorker::DiskWorker(LogStorage& log, MetricsSink& metrics, Reports reports)
     : log_(log),
       metrics_(metrics),
       reports_(std::move(reports)),
-      worker_([this](std::vector<Job> jobs) { work(std::move(jobs)); }) {}
+      worker_("raftkit-disk", [this](std::vector<Job>& jobs) { work(jobs); }) {}
 
-void DiskWorker::work(std::vector<Job> jobs) {
+void DiskWorker::work(std::vector<Job>& jobs) {
   for (Job& job : jobs) {
     if (auto* of_the_log = std::get_if<driver::DiskQueue::Job>(&job)) {
       queue_.add(std::move(*of_the_log));

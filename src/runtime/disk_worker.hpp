@@ -9,8 +9,8 @@
 #include "raftkit/log_storage.hpp"
 #include "raftkit/metrics_sink.hpp"
 
+#include "base/worker.hpp"
 #include "driver/disk_queue.hpp"
-#include "runtime/worker.hpp"
 
 namespace raftkit::runtime {
 
@@ -56,14 +56,14 @@ class DiskWorker final : private driver::DiskPorts {
   void on_held(const Error& error) override { reports_.is_full(error); }
   void on_has_room() override { reports_.has_room(); }
 
-  void work(std::vector<Job> jobs);
+  void work(std::vector<Job>& jobs);
   void carry_out();
 
   LogStorage& log_;
   MetricsSink& metrics_;
   Reports reports_;
-  driver::DiskQueue queue_;  // used by the worker alone
-  Worker<Job> worker_;       // last: its thread uses the others
+  driver::DiskQueue queue_;   // used by the worker alone
+  base::Worker<Job> worker_;  // last: its thread uses the others
 };
 
 }  // namespace raftkit::runtime

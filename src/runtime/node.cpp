@@ -147,10 +147,6 @@ Node::Impl::Impl(boost::asio::any_io_executor executor,
       requests_(strand_, executor_, request_options()),
       disk_(*log_, *metrics_, disk_reports()),
       apply_(state_machine_, kind_, *snapshots_, *metrics_, apply_reports()),
-      background_([](std::vector<std::function<void()>> jobs) {
-        for (auto& job : jobs)
-          job();
-      }),
       tick_timer_(strand_),
       alarm_timer_(strand_) {}
 

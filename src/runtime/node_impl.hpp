@@ -10,6 +10,7 @@
 #include "raftkit/node.hpp"
 #include "raftkit/slowness_log.hpp"
 
+#include "base/worker.hpp"
 #include "driver/driver.hpp"
 #include "driver/ports.hpp"
 #include "runtime/apply_worker.hpp"
@@ -18,7 +19,6 @@
 #include "runtime/observers.hpp"
 #include "runtime/requests.hpp"
 #include "runtime/state_read.hpp"
-#include "runtime/worker.hpp"
 
 namespace raftkit {
 
@@ -125,7 +125,7 @@ class Node::Impl final : public driver::Ports,
 
   runtime::DiskWorker disk_;
   runtime::ApplyWorker apply_;
-  runtime::Worker<std::function<void()>> background_;  // reads of older entries, removal of files
+  base::FunctionWorker background_{"raftkit-fetch"};  // reads of older entries, removal of files
 
   SlownessLog slow_loop_{log_sink_, options_.heartbeat_interval};
   boost::asio::steady_timer tick_timer_;

@@ -162,7 +162,7 @@ leveldb::Status LevelDbEnv::UnlockFile(leveldb::FileLock* lock) {
 void LevelDbEnv::Schedule(void (*function)(void* argument), void* argument) {
   const auto work = [=] { function(argument); };
   if (background_) return background_(work);
-  worker_->post(work);
+  worker_->add(work);
 }
 
 void LevelDbEnv::StartThread(void (*function)(void* argument), void* argument) {

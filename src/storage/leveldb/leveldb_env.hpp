@@ -6,8 +6,9 @@
 #include <optional>
 #include <utility>
 
+#include "base/worker.hpp"
+#include "storage/background.hpp"
 #include "storage/leveldb/leveldb_file.hpp"
-#include "storage/worker.hpp"
 
 namespace raftkit::storage {
 
@@ -30,7 +31,7 @@ class LevelDbEnv final : public leveldb::Env {
  public:
   explicit LevelDbEnv(Disk& disk, Background background = {})
       : shared_(disk), background_(std::move(background)) {
-    if (!background_) worker_ = std::make_unique<Worker>();
+    if (!background_) worker_ = std::make_unique<base::FunctionWorker>("raftkit-leveldb");
   }
 
   /// Why nothing is written any more. Also set where the lock was refused.
@@ -65,7 +66,7 @@ class LevelDbEnv final : public leveldb::Env {
   Background background_;
   // LevelDB's own background thread is one for the whole process: a long compaction of one database
   // would stall the writers of all others.
-  std::unique_ptr<Worker> worker_;
+  std::unique_ptr<base::FunctionWorker> worker_;
 };
 
 }  // namespace raftkit::storage

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/worker.hpp"
 #include "storage/encoding.hpp"
 #include "storage/failure_latch.hpp"
 #include "storage/room.hpp"
@@ -40,8 +41,8 @@ class WalLog final : public LogStorage {
         supply_(disk, options_) {
     if (!internals_.draw) internals_.draw = draw_from_system;
     if (internals_.background) return;
-    worker_ = std::make_unique<Worker>();
-    internals_.background = [this](auto work) { worker_->post(std::move(work)); };
+    worker_ = std::make_unique<base::FunctionWorker>("raftkit-segment");
+    internals_.background = [this](auto work) { worker_->add(std::move(work)); };
   }
 
   /// The next start need not guess whether the end is torn.
@@ -466,7 +467,7 @@ class WalLog final : public LogStorage {
   wal::Groups groups_;
   wal::Segments segments_;
 
-  std::unique_ptr<Worker> worker_;  // ends first
+  std::unique_ptr<base::FunctionWorker> worker_;  // ends first
 };
 
 template <class Number>

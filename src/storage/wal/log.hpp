@@ -8,7 +8,7 @@
 #include "raftkit/log_storage.hpp"
 #include "raftkit/storage.hpp"
 
-#include "storage/worker.hpp"
+#include "storage/background.hpp"
 
 namespace raftkit::storage {
 

@@ -1,0 +1,101 @@
+// A thread that does blocking work in order. The one file of base that the pure layers must not
+// include.
+#pragma once
+
+#include <condition_variable>
+#include <cstdint>
+#include <functional>
+#include <mutex>
+#include <pthread.h>
+#include <string>
+#include <system_error>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "raftkit/result.hpp"
+
+namespace raftkit::base {
+
+/// One thread that hands all waiting jobs at once to `work`: so that one sync can serve many
+/// writes. It starts with the worker, since there may be none to be had later. The queue is bounded
+/// by its users (the core's windows and limits). Thread-safe.
+template <class Job>
+class Worker {
+ public:
+  using Work = std::function<void(std::vector<Job>&)>;
+
+  /// `name` is what `top -H`, debuggers and profiles show: at most 15 characters.
+  Worker(const char* name, Work work) : work_(std::move(work)) {
+    try {
+      thread_ = std::thread([this] { run(); });
+      (void)::pthread_setname_np(thread_.native_handle(), name);
+    } catch (const std::system_error& error) {
+      started_ = Error(Errc::overloaded, std::string("cannot start a thread: ") + error.what());
+    }
+  }
+  /// For jobs that are functions.
+  explicit Worker(const char* name)
+      : Worker(name, [](std::vector<Job>& jobs) {
+          for (Job& job : jobs)
+            std::exchange(job, nullptr)();
+        }) {}
+  Worker(const Worker&) = delete;
+  Worker& operator=(const Worker&) = delete;
+  Worker(Worker&&) = delete;
+  Worker& operator=(Worker&&) = delete;
+  /// Does what is left, unless stop() came first.
+  ~Worker() { end(State::finishing); }
+
+  /// Without a thread nothing is ever done. Errors: overloaded.
+  [[nodiscard]] const Result<void>& started() const { return started_; }
+
+  void add(Job job) {
+    {
+      const std::lock_guard lock(mutex_);
+      if (state_ == State::stopped) return;
+      jobs_.push_back(std::move(job));
+    }
+    wake_.notify_one();  // under the lock, the thread would wake up only to wait for that
+  }
+
+  /// Waits for the jobs that the thread has taken and drops the rest. Not from that thread.
+  void stop() { end(State::stopped); }
+
+ private:
+  enum class State : std::uint8_t { running, finishing, stopped };
+
+  void end(State how) {
+    {
+      const std::lock_guard lock(mutex_);
+      state_ = how;
+      if (how == State::stopped) jobs_.clear();
+    }
+    wake_.notify_one();
+    if (thread_.joinable()) thread_.join();
+  }
+
+  void run() {
+    for (std::vector<Job> taken;; taken.clear()) {
+      {
+        std::unique_lock lock(mutex_);
+        wake_.wait(lock, [this] { return state_ != State::running || !jobs_.empty(); });
+        if (jobs_.empty()) return;
+        std::swap(taken, jobs_);
+      }
+      work_(taken);
+    }
+  }
+
+  Work work_;
+  Result<void> started_;
+  std::mutex mutex_;  // guards what follows
+  std::condition_variable wake_;
+  std::vector<Job> jobs_;
+  State state_ = State::running;
+  std::thread thread_;
+};
+
+using FunctionWorker = Worker<std::function<void()>>;
+
+}  // namespace raftkit::base
