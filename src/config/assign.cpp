@@ -1,6 +1,6 @@
 #include "config/assign.hpp"
 
-#include "config/lookalike.hpp"
+#include "base/text/lookalike.hpp"
 
 namespace raftkit::config {
 

@@ -2,9 +2,9 @@
 
 #include "raftkit/config_cluster.hpp"
 
+#include "base/text/lookalike.hpp"
+#include "base/text/text.hpp"
 #include "config/digest.hpp"
-#include "config/lookalike.hpp"
-#include "config/text.hpp"
 
 namespace raftkit::config {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text/text.hpp"
 #include "base/utf8.hpp"
-#include "config/text.hpp"
 
 namespace raftkit::config {
 

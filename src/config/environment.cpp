@@ -3,8 +3,8 @@
 #include <set>
 #include <unistd.h>
 
+#include "base/text/text.hpp"
 #include "config/assign.hpp"
-#include "config/text.hpp"
 #include "config/unknown_name.hpp"
 
 namespace raftkit::config {

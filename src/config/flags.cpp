@@ -2,10 +2,10 @@
 
 #include <optional>
 
+#include "base/text/lookalike.hpp"
+#include "base/text/text.hpp"
 #include "config/assign.hpp"
 #include "config/go_values.hpp"
-#include "config/lookalike.hpp"
-#include "config/text.hpp"
 #include "config/unknown_name.hpp"
 
 namespace raftkit::config {

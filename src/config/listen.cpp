@@ -10,7 +10,7 @@
 
 #include "raftkit/config_member.hpp"
 
-#include "config/text.hpp"
+#include "base/text/text.hpp"
 
 namespace raftkit::config {
 

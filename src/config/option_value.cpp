@@ -2,9 +2,9 @@
 
 #include "raftkit/config_value.hpp"
 
+#include "base/text/lookalike.hpp"
+#include "base/text/text.hpp"
 #include "config/go_values.hpp"
-#include "config/lookalike.hpp"
-#include "config/text.hpp"
 
 namespace raftkit::config {
 

@@ -1,9 +1,9 @@
 #include "raftkit/config_parse.hpp"
 
+#include "base/text/text.hpp"
 #include "config/environment.hpp"
 #include "config/flags.hpp"
 #include "config/limits.hpp"
-#include "config/text.hpp"
 #include "config/yaml.hpp"
 
 namespace raftkit::config {

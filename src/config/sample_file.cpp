@@ -5,9 +5,9 @@
 
 #include "raftkit/config_table.hpp"
 
+#include "base/text/text.hpp"
 #include "config/go_values.hpp"
 #include "config/groups.hpp"
-#include "config/text.hpp"
 
 namespace raftkit::config {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/text/lookalike.hpp"
 #include "config/etcd_flags.hpp"
-#include "config/lookalike.hpp"
 #include "config/nearest_name.hpp"
 
 namespace raftkit::config {

@@ -2,9 +2,9 @@
 
 #include "raftkit/config_member.hpp"
 
+#include "base/text/text.hpp"
 #include "base/utf8.hpp"
 #include "config/limits.hpp"
-#include "config/text.hpp"
 
 namespace raftkit::config {
 

@@ -6,10 +6,10 @@
 #include <system_error>
 #include <yaml-cpp/yaml.h>
 
+#include "base/text/lookalike.hpp"
+#include "base/text/text.hpp"
 #include "config/assign.hpp"
 #include "config/encoding.hpp"
-#include "config/lookalike.hpp"
-#include "config/text.hpp"
 #include "config/unknown_name.hpp"
 #include "config/yaml_scalar.hpp"
 #include "config/yaml_text.hpp"

@@ -6,8 +6,8 @@
 #include <yaml-cpp/eventhandler.h>
 #include <yaml-cpp/parser.h>
 
-#include "config/lookalike.hpp"
-#include "config/text.hpp"
+#include "base/text/lookalike.hpp"
+#include "base/text/text.hpp"
 
 namespace raftkit::config {
 

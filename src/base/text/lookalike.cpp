@@ -1,4 +1,4 @@
-#include "config/lookalike.hpp"
+#include "base/text/lookalike.hpp"
 
 #include <algorithm>
 #include <array>

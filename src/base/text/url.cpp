@@ -5,8 +5,8 @@
 
 #include "raftkit/config_url.hpp"
 
-#include "config/percent.hpp"
-#include "config/text.hpp"
+#include "base/text/percent.hpp"
+#include "base/text/text.hpp"
 
 // The rules are those of Go's net/url.Parse and URL.String, cut down to what etcd lets through, and
 // kept byte for byte where they are odd: the texts decide about member IDs.

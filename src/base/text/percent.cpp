@@ -1,4 +1,4 @@
-#include "config/percent.hpp"
+#include "base/text/percent.hpp"
 
 namespace raftkit::config {
 

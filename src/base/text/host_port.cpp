@@ -2,7 +2,7 @@
 
 #include "raftkit/config_url.hpp"
 
-#include "config/text.hpp"
+#include "base/text/text.hpp"
 
 namespace raftkit::config {
 

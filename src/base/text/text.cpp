@@ -1,10 +1,10 @@
-#include "config/text.hpp"
+#include "base/text/text.hpp"
 
 #include <algorithm>
 #include <array>
 
+#include "base/text/lookalike.hpp"
 #include "base/utf8.hpp"
-#include "config/lookalike.hpp"
 
 namespace raftkit::config {
 
