@@ -1,55 +1,54 @@
 #include "transport/url.hpp"
 
-#include "transport/parse_number.hpp"
+#include "raftkit/config_url.hpp"
+
+#include "base/text/text.hpp"
 
 namespace raftkit::transport {
 
 namespace {
 
-constexpr std::string_view kPlain = "http://";
-constexpr std::string_view kEncrypted = "https://";
-
 Error refused(std::string_view text, std::string_view why) {
-  return {Errc::invalid_option, "URL \"" + std::string(text) + "\" " + std::string(why)};
+  return {Errc::invalid_option, "URL " + config::quoted(text) + " " + std::string(why)};
+}
+
+/// An embedder may write two things that etcd refuses: a slash at the end, and the zone of an IPv6
+/// address without an escape.
+std::string as_etcd_writes(std::string_view text) {
+  std::string strict(text);
+  if (strict.ends_with('/') && !strict.ends_with("//")) strict.pop_back();
+  const std::size_t zone = strict.find('%');
+  const bool is_ipv6 = strict.find('[') < zone && zone != std::string::npos;
+  if (is_ipv6 && strict.compare(zone, 3, "%25") != 0) strict.insert(zone + 1, "25");
+  return strict;
 }
 
 }  // namespace
 
 Result<Url> parse_url(std::string_view text) {
-  Url url;
-  url.is_encrypted = text.starts_with(kEncrypted);
-  if (!url.is_encrypted && !text.starts_with(kPlain))
+  const auto url = config::Url::parse(as_etcd_writes(text));
+  if (!url) return Error(Errc::invalid_option, url.error().detail());
+  if (url->scheme() != "http" && url->scheme() != "https")
     return refused(text, "begins neither with http:// nor with https://");
-  std::string_view rest = text.substr((url.is_encrypted ? kEncrypted : kPlain).size());
-  if (rest.ends_with('/')) rest.remove_suffix(1);
-  if (rest.find_first_of("/?#@") != std::string_view::npos)
+  if (url->text().find_first_of("?#@") != std::string::npos)
     return refused(text, "must be http://host:port and nothing else");
-
-  const std::size_t colon = rest.rfind(':');
-  if (colon == std::string_view::npos || rest.ends_with(']')) return refused(text, "names no port");
-  const auto port = parse_number<std::uint16_t>(rest.substr(colon + 1));
-  if (!port) return refused(text, "has a port that is no number from 0 to 65535");
-  url.port = *port;
-  std::string_view host = rest.substr(0, colon);
-  if (host.starts_with('[') && host.ends_with(']')) {
-    host = host.substr(1, host.size() - 2);
-  } else if (host.find(':') != std::string_view::npos) {
-    return refused(text, "has an IPv6 address without brackets");
-  }
-  if (host.empty()) return refused(text, "names no host");
-  if (host.find_first_of("[]") != std::string_view::npos)
-    return refused(text, "has brackets where none belong");
-  url.host = host;
-  return url;
+  if (url->host().empty() || url->host().find(' ') != std::string::npos)
+    return refused(text, "names no host");
+  if (url->port().empty()) return refused(text, "names no port");
+  const auto port = url->port_number();
+  if (!port) return Error(Errc::invalid_option, port.error().detail());
+  return Url{url->host(), *port, url->scheme() == "https"};
 }
 
 std::string host_and_port(const Url& url) {
-  const bool is_ipv6 = url.host.find(':') != std::string::npos;
-  return (is_ipv6 ? "[" + url.host + "]" : url.host) + ":" + std::to_string(url.port);
+  std::string host;
+  for (const char character : url.host)
+    host.append(1, character).append(character == '%' ? "25" : "");
+  return config::join_host_port({host, std::to_string(url.port)});
 }
 
 std::string to_string(const Url& url) {
-  return std::string(url.is_encrypted ? kEncrypted : kPlain) + host_and_port(url);
+  return (url.is_encrypted ? "https://" : "http://") + host_and_port(url);
 }
 
 std::string joined(const std::vector<std::string>& urls) {

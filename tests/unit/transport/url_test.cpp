@@ -40,3 +40,10 @@ TEST_CASE("URLs that cannot be used are refused, quoting them", "[transport][url
   CHECK(url.error() == Errc::invalid_option);
   CHECK_THAT(url.error().message(), Catch::Contains("\"" + text + "\""));
 }
+
+TEST_CASE("The zone of an address is understood with and without its escape", "[transport][url]") {
+  const Url url{"fe80::1%eth0", 2380};
+  CHECK(*parse_url("http://[fe80::1%25eth0]:2380") == url);
+  CHECK(*parse_url("http://[fe80::1%eth0]:2380") == url);
+  CHECK(to_string(url) == "http://[fe80::1%25eth0]:2380");
+}
