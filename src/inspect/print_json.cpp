@@ -1,13 +1,13 @@
 #include <ostream>
 
+#include "base/text/escapes.hpp"
 #include "inspect/print.hpp"
-#include "transport/http/json.hpp"
 
 namespace raftkit::inspect {
 
 namespace {
 
-using transport::json_string;
+using base::json_string;
 
 /// Writes an object or an array; what stands between its parts is its business. Owner: a function.
 class Json {

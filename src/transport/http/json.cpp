@@ -1,6 +1,10 @@
 #include "transport/http/json.hpp"
 
 #include <algorithm>
+#include <utility>
+
+#define BOOST_BIND_GLOBAL_PLACEHOLDERS  // Boost 1.74 warns of its own use of them
+#include <boost/property_tree/json_parser.hpp>
 
 #include "base/utf8.hpp"
 #include "transport/parse_number.hpp"
@@ -9,143 +13,56 @@ namespace raftkit::transport {
 
 namespace {
 
-constexpr int kMaxDepth = 16;
+namespace boost_json = boost::property_tree::json_parser;
 
-/// Recursive descent; the first error stops everything.
-class Parser {
+constexpr std::size_t kMaxDepth = 16;
+
+/// Makes a JsonValue of what Boost's parser finds. Boost's own tree would not tell 5 from "5", and
+/// sets no limit to the parser's recursion.
+class ValueBuilder {
  public:
-  explicit Parser(std::string_view text) : text_(text) {}
+  using char_type = char;  // NOLINT(readability-identifier-naming): Boost's name
+  using Kind = JsonValue::Kind;
 
-  Result<JsonValue> document() {
-    JsonValue value = any(0);
-    skip_space();
-    if (position_ != text_.size()) fail();
-    if (failed_)
-      return Error(Errc::malformed, "JSON: not understood at byte " + std::to_string(position_));
-    return value;
+  void on_null() { add(Kind::null); }
+  void on_boolean(bool value) { add(Kind::boolean).text = value ? "true" : "false"; }
+  void on_number(const auto& digits) {
+    add(Kind::number).text.assign(digits.begin(), digits.end());
   }
+
+  void on_begin_string() {
+    const bool is_name = !open_.empty() && open_.back()->kind == Kind::object && !has_name_;
+    text_ = is_name ? &open_.back()->fields.emplace_back().name : &add(Kind::string).text;
+    has_name_ = is_name;
+  }
+  void on_code_units(const auto& units) { text_->append(units.begin(), units.end()); }
+  void on_code_unit(char unit) { text_->push_back(unit); }
+  void on_end_string() {}
+
+  void on_begin_array() { open_.push_back(&add(Kind::array)); }
+  void on_end_array() { open_.pop_back(); }
+  void on_begin_object() { open_.push_back(&add(Kind::object)); }
+  void on_end_object() { open_.pop_back(); }
+
+  JsonValue take() { return std::move(root_); }
 
  private:
-  void fail() { failed_ = true; }
-
-  void skip_space() {
-    constexpr std::string_view kSpace = " \t\r\n";
-    position_ = std::min(text_.find_first_not_of(kSpace, position_), text_.size());
-  }
-  /// Takes `expected` if it comes next.
-  bool take(std::string_view expected) {
-    if (text_.substr(position_, expected.size()) != expected) return false;
-    position_ += expected.size();
-    return true;
-  }
-
-  JsonValue any(int depth) {
-    skip_space();
-    JsonValue value;
-    if (depth > kMaxDepth || position_ == text_.size()) {
-      fail();
-    } else if (take("{")) {
-      object(value, depth);
-    } else if (take("[")) {
-      array(value, depth);
-    } else if (take("\"")) {
-      value.kind = JsonValue::Kind::string;
-      value.text = string();
-    } else if (take("true") || take("false")) {
-      value.kind = JsonValue::Kind::boolean;
-      value.text = text_[position_ - 2] == 'u' ? "true" : "false";
-    } else if (!take("null")) {
-      number(value);
+  JsonValue& add(Kind kind) {
+    if (open_.size() > kMaxDepth) throw boost_json::json_parser_error("nested too deeply", "", 0);
+    JsonValue* value = &root_;
+    if (std::exchange(has_name_, false)) {
+      value = &open_.back()->fields.back().value;
+    } else if (!open_.empty()) {
+      value = &open_.back()->items.emplace_back();
     }
-    return value;
+    value->kind = kind;
+    return *value;
   }
 
-  void object(JsonValue& value, int depth) {
-    value.kind = JsonValue::Kind::object;
-    skip_space();
-    if (take("}")) return;
-    while (!failed_) {
-      skip_space();
-      if (!take("\"")) return fail();
-      std::string name = string();
-      skip_space();
-      if (!take(":")) return fail();
-      value.fields.push_back({std::move(name), any(depth + 1)});
-      skip_space();
-      if (take("}")) return;
-      if (!take(",")) return fail();
-    }
-  }
-
-  void array(JsonValue& value, int depth) {
-    value.kind = JsonValue::Kind::array;
-    skip_space();
-    if (take("]")) return;
-    while (!failed_) {
-      value.items.push_back(any(depth + 1));
-      skip_space();
-      if (take("]")) return;
-      if (!take(",")) return fail();
-    }
-  }
-
-  void number(JsonValue& value) {
-    const std::size_t end =
-        std::min(text_.find_first_not_of("+-.0123456789eE", position_), text_.size());
-    value.kind = JsonValue::Kind::number;
-    value.text = text_.substr(position_, end - position_);
-    if (value.text.empty()) fail();
-    position_ = end;
-  }
-
-  std::string string() {
-    std::string value;
-    while (position_ < text_.size()) {
-      const char c = text_[position_++];
-      if (c == '"') return base::valid_utf8(value);
-      if (static_cast<unsigned char>(c) < 0x20) break;
-      if (c != '\\') {
-        value.push_back(c);
-      } else if (!escape(value)) {
-        break;
-      }
-    }
-    fail();
-    return value;
-  }
-
-  bool escape(std::string& value) {
-    if (position_ == text_.size()) return false;
-    const char c = text_[position_++];
-    constexpr std::string_view kNames = "\"\\/bfnrt";
-    constexpr std::string_view kValues = "\"\\/\b\f\n\r\t";
-    if (const auto at = kNames.find(c); at != std::string_view::npos) {
-      value.push_back(kValues[at]);
-      return true;
-    }
-    if (c != 'u') return false;
-    const auto first = code_unit();
-    if (!first || (*first >= 0xdc00 && *first < 0xe000)) return false;
-    if (*first < 0xd800 || *first >= 0xe000) {
-      base::append_character(value, *first);
-      return true;
-    }
-    if (!take("\\u")) return false;
-    const auto second = code_unit();
-    if (!second || *second < 0xdc00 || *second >= 0xe000) return false;
-    base::append_character(value, 0x10000U + ((*first - 0xd800U) << 10) + (*second - 0xdc00U));
-    return true;
-  }
-
-  std::optional<std::uint32_t> code_unit() {
-    const std::string_view digits = text_.substr(position_, 4);
-    position_ += digits.size();
-    return digits.size() == 4 ? parse_number<std::uint32_t>(digits, 16) : std::nullopt;
-  }
-
-  std::string_view text_;
-  std::size_t position_ = 0;
-  bool failed_ = false;
+  JsonValue root_;
+  std::vector<JsonValue*> open_;  // arrays and objects, the innermost last
+  std::string* text_ = nullptr;   // of the string that is being read
+  bool has_name_ = false;         // a field's value comes next
 };
 
 }  // namespace
@@ -161,26 +78,15 @@ std::optional<std::uint64_t> JsonValue::number() const {
 }
 
 Result<JsonValue> parse_json(std::string_view text) {
-  return Parser(text).document();
-}
-
-std::string json_string(std::string_view text) {
-  constexpr std::string_view kHex = "0123456789abcdef";
-  std::string quoted = "\"";
-  for (const char c : base::valid_utf8(text)) {
-    const auto code = static_cast<unsigned char>(c);
-    if (c == '"' || c == '\\') {
-      quoted.push_back('\\');
-      quoted.push_back(c);
-    } else if (code < 0x20) {
-      quoted += "\\u00";
-      quoted.push_back(kHex[code >> 4]);
-      quoted.push_back(kHex[code & 0xfU]);
-    } else {
-      quoted.push_back(c);
-    }
+  const std::string valid = base::valid_utf8(text);
+  ValueBuilder builder;
+  boost_json::detail::utf8_utf8_encoding encoding;
+  try {
+    boost_json::detail::read_json_internal(valid.begin(), valid.end(), encoding, builder, "");
+  } catch (const boost_json::json_parser_error& error) {
+    return Error(Errc::malformed, "JSON: " + error.message());
   }
-  return quoted + "\"";
+  return builder.take();
 }
 
 }  // namespace raftkit::transport

@@ -9,6 +9,8 @@
 
 #include "raftkit/result.hpp"
 
+#include "base/text/escapes.hpp"
+
 namespace raftkit::transport {
 
 /// Any JSON value. Numbers stay text, because member IDs do not fit a double.
@@ -33,10 +35,9 @@ struct JsonValue::Field {
 };
 
 /// Texts are UTF-8: a byte that is part of no character becomes U+FFFD, as json_string() writes it.
-/// Errors: malformed, saying where; also for values nested deeper than anything sensible.
+/// Errors: malformed, saying why; also for values nested deeper than anything sensible.
 [[nodiscard]] Result<JsonValue> parse_json(std::string_view text);
 
-/// With quotes and escapes. What is no UTF-8 becomes U+FFFD: JSON has no other way to say it.
-[[nodiscard]] std::string json_string(std::string_view text);
+using base::json_string;
 
 }  // namespace raftkit::transport
