@@ -24,6 +24,7 @@
 #include "raftkit/membership.hpp"
 #include "raftkit/membership_change.hpp"
 #include "raftkit/metrics_sink.hpp"
+#include "raftkit/raft_options.hpp"
 #include "raftkit/result.hpp"
 #include "raftkit/snapshot.hpp"
 #include "raftkit/state_machine.hpp"
@@ -81,16 +82,16 @@ struct NodeOptions {
   std::uint64_t retained_entries = 5'000;  ///< kept behind a snapshot for slow followers
   std::uint64_t retained_bytes = std::uint64_t{64} << 20;  ///< or this much, whichever is more
 
-  /// Per message; a larger command travels alone. At most 512 MiB. The transport must carry
-  /// messages of this size and of max_command_bytes: launch() sees to it.
-  std::size_t max_append_bytes = std::size_t{1} << 20;
-  std::size_t max_inflight_messages = 512;                     ///< unanswered, per follower
-  std::size_t max_inflight_bytes = std::size_t{64} << 20;      ///< same
-  std::size_t max_uncommitted_bytes = std::size_t{256} << 20;  ///< beyond it proposals wait
+  /// This limit and the next three are the core's: see RaftOptions. At most 512 MiB. The transport
+  /// must carry messages of this size and of max_command_bytes: launch() sees to it.
+  std::size_t max_append_bytes = RaftOptions{}.max_append_bytes;
+  std::size_t max_inflight_messages = RaftOptions{}.max_inflight_messages;
+  std::size_t max_inflight_bytes = RaftOptions{}.max_inflight_bytes;
+  std::size_t max_uncommitted_bytes = RaftOptions{}.max_uncommitted_bytes;  ///< then proposals wait
   /// Memory for proposals that wait for their answer: each takes some 400 bytes beside the command.
   std::size_t max_pending_bytes = std::size_t{256} << 20;
   std::size_t max_pending_reads = 100'000;
-  std::size_t log_window_bytes = std::size_t{16} << 20;  ///< recent entries kept in memory
+  std::size_t log_window_bytes = RaftOptions{}.log_window_bytes;  ///< recent entries kept in memory
 
   std::optional<std::uint64_t> seed;  ///< of election jitter, nothing else; drawn if absent
 
