@@ -2,6 +2,7 @@
 // lost, at each change it makes; and what it says of files that are not as it left them.
 #include <random>
 
+#include "testing/conformance/crashes.hpp"
 #include "testing/conformance/log_script.hpp"
 #include "testing/conformance/log_storage_bench.hpp"
 
@@ -35,10 +36,6 @@ Expected expect_kept(LogStorageBench& bench, int done, const std::string& when) 
   return *held;
 }
 
-std::string at_change(std::uint64_t nth) {
-  return "at change " + std::to_string(nth);
-}
-
 /// Nothing failed, and nothing is wrong.
 void expect_whole(LogStorageBench& bench, int done) {
   require(done == kScriptSteps, "it stops though nothing fails");
@@ -47,40 +44,23 @@ void expect_whole(LogStorageBench& bench, int done) {
           "it holds something else than it was told");
 }
 
+Crashes<LogStorageBench, ScriptRun> crashes(LogStorageBench& bench) {
+  return {bench,
+          [&] { return run_script(bench.store()); },
+          [&](const ScriptRun& run) { expect_whole(bench, run.done); }};
+}
+
 void power_loss_at_any_change(LogStorageBench& bench) {
-  std::size_t places = 0;
   std::size_t losses = 0;
-  for (std::uint64_t nth = 1;; ++nth) {
-    const std::size_t ways = 4 + bench.options().survivors;
-    bool is_over = false;
-    for (std::size_t way = 0; way < ways && !is_over; ++way) {
-      static constexpr Survivors kWays[] = {
-          Survivors::none, Survivors::oldest, Survivors::newest, Survivors::all};
-      const Survivors survivors = way < std::size(kWays) ? kWays[way] : Survivors::any;
-      bench.start_anew();
-      bench.faulty().set({.nth = nth, .lasts = true});
-      const int done = run_script(bench.store()).done;
-      // With work in the background not every run makes as many changes.
-      const bool was_lost = bench.faulty().matched() >= nth;
-      is_over = way == 0 && !was_lost;
-      if (!was_lost) {
-        expect_whole(bench, done);
-        continue;
-      }
-      bench.lose_power(nth * ways + way, survivors);
-      ++losses;
-      const std::string when = at_change(nth) + " the power is lost";
-      const Expected held = expect_kept(bench, done, when);
-      // What was believed once may have been told to others.
-      bench.lose_power(nth, Survivors::none);
-      bench.open();
-      const auto again = loaded(bench.store());
-      require(again.has_value() && *again == held, when, ": it holds less after the next loss");
-    }
-    bench.faulty().heal();
-    if (is_over) break;
-    ++places;
-  }
+  const auto places = crashes(bench).lose_power_at_each_change([&](auto& run, auto& when) {
+    ++losses;
+    const Expected held = expect_kept(bench, run.done, when);
+    // What was believed once may have been told to others.
+    bench.lose_power(1, Survivors::none);
+    bench.open();
+    const auto again = loaded(bench.store());
+    require(again.has_value() && *again == held, when, ": it holds less after the next loss");
+  });
   bench.count(std::to_string(losses) + " power losses at " + std::to_string(places) + " places");
   RAFTKIT_EXPECT(places >= kScriptSteps);
 }
@@ -104,18 +84,8 @@ void expect_durable(LogStorageBench& bench, int done, bool is_used, const std::s
 void kill_at_any_change(LogStorageBench& bench) {
   std::size_t kills = 0;
   for (const bool is_used : {false, true}) {
-    for (std::uint64_t nth = 1;; ++nth) {
-      bench.start_anew();
-      bench.faulty().set({.nth = nth, .lasts = true});
-      const int done = run_script(bench.store()).done;
-      if (bench.faulty().matched() < nth) {
-        expect_whole(bench, done);
-        break;
-      }
-      ++kills;
-      expect_durable(bench, done, is_used, at_change(nth) + " the process is killed");
-    }
-    bench.faulty().heal();
+    kills += crashes(bench).kill_at_each_change(
+        [&](auto& run, auto& when) { expect_durable(bench, run.done, is_used, when); });
   }
   bench.count(std::to_string(kills) + " kills");
   RAFTKIT_EXPECT(kills >= 2 * kScriptSteps);
@@ -152,7 +122,7 @@ void expect_stopped(LogStorage& log, const std::string& when) {
 void expect_refused_or_stopped(LogStorageBench& bench,
                                const ScriptRun& run,
                                const std::string& when) {
-  bench.faulty().heal();
+  if (!run.failure) return;
   if (run.failure != Errc::out_of_space) return expect_stopped(bench.store(), when);
   const auto held = loaded(bench.store());
   if (!held) return expect_stopped(bench.store(), when);
@@ -161,34 +131,10 @@ void expect_refused_or_stopped(LogStorageBench& bench,
 
 template <Errc code>
 void operation_that_fails(LogStorageBench& bench) {
-  std::size_t failures = 0;
-  for (const auto operation : {DiskOperation::open,
-                               DiskOperation::write,
-                               DiskOperation::reserve,
-                               DiskOperation::sync,
-                               DiskOperation::sync_directory,
-                               DiskOperation::rename,
-                               DiskOperation::remove}) {
-    for (const bool lasts : {false, true}) {
-      for (std::uint64_t nth = 1;; ++nth) {
-        bench.start_with({.operation = operation, .nth = nth, .code = code, .lasts = lasts});
-        const std::string when = at_time(operation, nth);
-        ScriptRun run;
-        if (bench.try_open()) {
-          run = run_script(bench.store());
-          if (bench.faulty().matched() < nth) {
-            expect_whole(bench, run.done);
-            break;
-          }
-          if (run.failure) expect_refused_or_stopped(bench, run, when);
-        }
-        ++failures;
-        bench.lose_power(nth, Survivors::any);
-        expect_kept(bench, run.done, when);
-      }
-      bench.faulty().heal();
-    }
-  }
+  const auto failures = crashes(bench).fail_each_operation(
+      code,
+      [&](auto& run, auto& when) { expect_refused_or_stopped(bench, run, when); },
+      [&](auto& run, auto& when) { expect_kept(bench, run.done, when); });
   bench.count(std::to_string(failures) + " failures");
   RAFTKIT_EXPECT(failures > kScriptSteps);
 }

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "testing/conformance/crashes.hpp"
 #include "testing/conformance/snapshot_store_bench.hpp"
 
 namespace raftkit::testing {
@@ -184,6 +185,13 @@ inline void expect_whole(SnapshotStore& store,
           "it stops though nothing fails: ",
           run.failure ? run.failure->message() : std::string());
   expect_held(store, script, script.size(), "nothing fails");
+}
+
+[[nodiscard]] inline Crashes<SnapshotStoreBench, SnapshotRun> crashes(
+    SnapshotStoreBench& bench, const SnapshotScript& script) {
+  return {bench,
+          [&] { return run_script(bench.store(), script); },
+          [&](const SnapshotRun& run) { expect_whole(bench.store(), script, run); }};
 }
 
 /// It takes, keeps and removes another one.

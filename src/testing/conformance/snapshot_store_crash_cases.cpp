@@ -6,10 +6,6 @@ namespace raftkit::testing {
 
 namespace {
 
-std::string at_change(std::uint64_t nth) {
-  return "at change " + std::to_string(nth);
-}
-
 /// Opens it after a crash.
 Shelf expect_recovered(SnapshotStoreBench& bench,
                        Footprints& footprints,
@@ -36,37 +32,17 @@ void expect_durable(SnapshotStoreBench& bench, const Shelf& held, const std::str
 }
 
 void power_loss_at_any_change(SnapshotStoreBench& bench) {
-  static constexpr Survivors kWays[] = {
-      Survivors::none, Survivors::oldest, Survivors::newest, Survivors::all};
-  const std::size_t ways = std::size(kWays) + bench.options().survivors;
   std::size_t places = 0;
   std::size_t losses = 0;
   for (std::uint64_t seed = 1; seed <= bench.options().scripts; ++seed) {
     const SnapshotScript script = make_snapshot_script(seed);
     Footprints footprints(bench.subject());
-    for (std::uint64_t nth = 1;; ++nth) {
-      bool is_over = false;
-      for (std::size_t way = 0; way < ways && !is_over; ++way) {
-        bench.start_anew();
-        bench.faulty().set({.nth = nth, .lasts = true});
-        const SnapshotRun run = run_script(bench.store(), script);
-        // With work in the background not every run makes as many changes.
-        const bool was_lost = bench.faulty().matched() >= nth;
-        is_over = way == 0 && !was_lost;
-        if (!was_lost) {
-          expect_whole(bench.store(), script, run);
-          continue;
-        }
-        bench.lose_power(nth * ways + way, way < std::size(kWays) ? kWays[way] : Survivors::any);
-        ++losses;
-        const std::string when = at_change(nth) + " the power is lost";
-        const Shelf held = expect_recovered(bench, footprints, script, run.done, when);
-        expect_usable(bench.store(), when);
-        expect_durable(bench, held, when);
-      }
-      if (is_over) break;
-      ++places;
-    }
+    places += crashes(bench, script).lose_power_at_each_change([&](auto& run, auto& when) {
+      ++losses;
+      const Shelf held = expect_recovered(bench, footprints, script, run.done, when);
+      expect_usable(bench.store(), when);
+      expect_durable(bench, held, when);
+    });
   }
   bench.count(std::to_string(losses) + " power losses at " + std::to_string(places) + " places");
   RAFTKIT_EXPECT(places > 0 || bench.options().scripts == 0);
@@ -77,22 +53,11 @@ void kill_at_any_change(SnapshotStoreBench& bench) {
   for (std::uint64_t seed = 1; seed <= bench.options().scripts; ++seed) {
     const SnapshotScript script = make_snapshot_script(seed);
     Footprints footprints(bench.subject());
-    for (std::uint64_t nth = 1;; ++nth) {
-      bench.start_anew();
-      bench.faulty().set({.nth = nth, .lasts = true});
-      const SnapshotRun run = run_script(bench.store(), script);
-      if (bench.faulty().matched() < nth) {
-        expect_whole(bench.store(), script, run);
-        break;
-      }
-      ++kills;
-      bench.close();
-      bench.faulty().heal();
-      const std::string when = at_change(nth) + " the process is killed";
+    kills += crashes(bench, script).kill_at_each_change([&](auto& run, auto& when) {
       const Shelf held = expect_recovered(bench, footprints, script, run.done, when);
       expect_durable(bench, held, when);
       expect_usable(bench.store(), when);
-    }
+    });
   }
   bench.count(std::to_string(kills) + " kills");
   RAFTKIT_EXPECT(kills > 0 || bench.options().scripts == 0);

@@ -56,40 +56,18 @@ void expect_truthful(SnapshotStoreBench& bench,
 void operation_that_fails(SnapshotStoreBench& bench) {
   const SnapshotScript script = make_snapshot_script(1);
   Footprints footprints(bench.subject());
-  std::size_t failures = 0;
-  for (const auto operation : {DiskOperation::open,
-                               DiskOperation::write,
-                               DiskOperation::reserve,
-                               DiskOperation::sync,
-                               DiskOperation::sync_directory,
-                               DiskOperation::rename,
-                               DiskOperation::remove,
-                               DiskOperation::change}) {
-    for (const bool lasts : {false, true}) {
-      for (std::uint64_t nth = 1;; ++nth) {
-        bench.start_with({.operation = operation, .nth = nth, .lasts = lasts});
-        const std::string when = at_time(operation, nth);
-        SnapshotRun run;
-        if (bench.try_open()) {
-          run = run_script(bench.store(), script);
-          if (bench.faulty().matched() < nth) {
-            expect_whole(bench.store(), script, run);
-            break;
-          }
-          bench.faulty().heal();
-          require(!run.failure || *run.failure == Errc::io_error,
-                  when,
-                  ": it says: ",
-                  run.failure ? run.failure->message() : std::string());
-          expect_truthful(bench, script, run.done, when);
-        }
-        ++failures;
-        bench.lose_power(nth, Survivors::any);
-        expect_recovered(bench, footprints, script, run.done, when);
-      }
-      bench.faulty().heal();
-    }
-  }
+  const auto at_once = [&](const SnapshotRun& run, const std::string& when) {
+    require(!run.failure || *run.failure == Errc::io_error,
+            when,
+            ": it says: ",
+            run.failure ? run.failure->message() : std::string());
+    expect_truthful(bench, script, run.done, when);
+  };
+  const auto afterwards = [&](const SnapshotRun& run, const std::string& when) {
+    expect_recovered(bench, footprints, script, run.done, when);
+  };
+  const auto failures =
+      crashes(bench, script).fail_each_operation(Errc::io_error, at_once, afterwards);
   bench.count(std::to_string(failures) + " failures");
   RAFTKIT_EXPECT(failures > script.size());
 }
