@@ -23,8 +23,11 @@ endfunction()
 
 # What has to be fast is what the tests call. Compiling them takes half of the time like this, and a tenth of the room.
 if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo" AND NOT RAFTKIT_SANITIZE)
-  add_compile_options(-O1 -g0)
+  add_compile_options(-Og -g0)
   add_link_options(LINKER:--strip-debug)
+  set(RAFTKIT_BUSY_TEST_OPTIONS -O1)  # for tests whose own code runs long
+elseif(RAFTKIT_SANITIZE)
+  add_compile_options(-Og)
 endif()
 
 add_library(raftkit_test_main STATIC support/main.cpp)

@@ -18,9 +18,9 @@ if command -v ccache >/dev/null; then
   # So that what was compiled elsewhere is found.
   export CCACHE_BASEDIR=$scratch CCACHE_NOHASHDIR=1
 fi
-# configure NAME SOURCE [CMAKE-ARGUMENT...]
+# configure NAME SOURCE [CMAKE-ARGUMENT...]: not optimised, which would take twice the time.
 configure() {
-  cmake -G Ninja -S "$2" -B "$scratch/$1" -DCMAKE_BUILD_TYPE=Release "${launcher[@]}" "${@:3}" >"$scratch/$1.log" 2>&1 || {
+  cmake -G Ninja -S "$2" -B "$scratch/$1" "${launcher[@]}" "${@:3}" >"$scratch/$1.log" 2>&1 || {
     cat "$scratch/$1.log"
     exit 1
   }

@@ -1,4 +1,5 @@
 find_package(rapidcheck REQUIRED)
+add_compile_options(${RAFTKIT_BUSY_TEST_OPTIONS})
 
 # RC_PARAMS="max_success=<cases per property>" makes it longer or shorter; what a failed run prints as its configuration
 # replays it: RC_PARAMS="max_success=<cases> seed=<seed>".
