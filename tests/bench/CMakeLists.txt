@@ -14,6 +14,11 @@ if(RAFTKIT_BUILD_EXAMPLES)
   endforeach()
 endif()
 
+add_executable(node-bench kv_processes.cpp node/cluster.cpp node/floor.cpp node/main.cpp)
+target_include_directories(node-bench PRIVATE ${PROJECT_SOURCE_DIR}/tests)
+target_link_libraries(node-bench PRIVATE raftkit::raftkit raftkit_warnings)
+raftkit_uses_asio(node-bench)
+
 add_executable(core-bench core_bench.cpp)
 target_link_libraries(core-bench PRIVATE raftkit_core raftkit_warnings)
 
