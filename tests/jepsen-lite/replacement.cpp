@@ -112,6 +112,14 @@ class Replacement final : public Fault {
     cluster_.change_flags(member,
                           {{"initial-cluster", initial}, {"initial-cluster-state", "existing"}});
     cluster_.start(member);
+    // A newcomer that cannot ask the others who it is ends, as etcd does. Other faults begin when
+    // it knows.
+    const std::string identity = cluster_.launch(member).flags.at("data-dir") + "/member/identity";
+    const auto latest = std::chrono::steady_clock::now() + kLatestAnswer;
+    while (!std::filesystem::exists(identity) && std::chrono::steady_clock::now() < latest) {
+      cluster_.check_running();
+      std::this_thread::sleep_for(kBetweenAttempts / 10);
+    }
   }
 
   Cluster& cluster_;

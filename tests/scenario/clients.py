@@ -7,7 +7,6 @@ own are skipped where there is none to be had, and said to be.
 import os
 import signal
 import socket
-import stat
 import subprocess
 import sys
 
@@ -38,9 +37,9 @@ def request_everything(place):
 def behind(cluster, command):
     """The program is started by `command` from now on, which gets it as an argument."""
     path = f"{cluster.directory}/started-by"
-    with open(path, "w", encoding="utf-8") as script:
-        script.write(f'#!/bin/sh\n{command} "{cluster.program}" "$@"\n')
-    os.chmod(path, stat.S_IRWXU)
+    # By another process: while a thread of this one forks, its child would keep the file open, and so not executable.
+    subprocess.run(["install", "/dev/stdin", path], input=f'#!/bin/sh\n{command} "{cluster.program}" "$@"\n', text=True,
+                   check=True)
     cluster.program = path
 
 
