@@ -3,7 +3,7 @@
 # and without what it calls.
 #
 # usage: tests/profile.sh [COMMAND...]     default: node-bench with one client
-# example: tests/profile.sh tests/bench/compare_etcd.py --system kvstore --only 'put, 100 clients' --rounds 1
+# example: tests/profile.sh tests/bench/compare_etcd.sh --systems kvstore --only 'put, 100 clients' --rounds 1
 #   PROFILE_STACKS=dwarf   follows calls through the programs, too, not only through the kernel; slower
 # The samples stay in build/perf.data, for `perf report` and viewers of flame graphs.
 # shellcheck disable=SC1091 # debian_packages.sh
