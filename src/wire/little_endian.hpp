@@ -12,6 +12,7 @@ namespace raftkit::wire {
 template <std::unsigned_integral Number>
 void store_little_endian(std::span<std::byte> to, Number value) {
   const std::uint64_t wide = value;
+#pragma GCC unroll 8  // then it is one instruction
   for (std::size_t i = 0; i < sizeof(Number); ++i)
     to[i] = std::byte{static_cast<unsigned char>((wide >> (8 * i)) & 0xffU)};
 }
@@ -20,6 +21,7 @@ void store_little_endian(std::span<std::byte> to, Number value) {
 template <std::unsigned_integral Number>
 [[nodiscard]] Number load_little_endian(std::span<const std::byte> from) {
   std::uint64_t wide = 0;
+#pragma GCC unroll 8  // then it is one instruction
   for (std::size_t i = 0; i < sizeof(Number); ++i)
     wide |= std::to_integer<std::uint64_t>(from[i]) << (8 * i);
   return static_cast<Number>(wide);

@@ -35,7 +35,7 @@ Result<std::uint64_t> size_of(const Descriptor& file, const std::string& path) {
 class PosixWritableFile final : public WritableFile {
  public:
   PosixWritableFile(std::string path, Descriptor file, std::uint64_t size)
-      : path_(std::move(path)), file_(std::move(file)), size_(size) {}
+      : path_(std::move(path)), file_(std::move(file)), size_(size), blank_from_(size) {}
 
   Result<void> append(std::span<const std::byte> bytes) override { return write_at(size_, bytes); }
 
@@ -49,6 +49,9 @@ class PosixWritableFile final : public WritableFile {
       bytes = bytes.subspan(written);
       offset += written;
       size_ = std::max(size_, offset);
+      has_grown_ = has_grown_ || offset > blank_from_;
+      blank_from_ = std::max(blank_from_, offset);
+      note_unsynced(written);
     }
     return {};
   }
@@ -70,10 +73,12 @@ class PosixWritableFile final : public WritableFile {
         without_interruption([&] { return ::ftruncate(file_.number(), static_cast<off_t>(size)); });
     if (result != 0) return system_error("truncate", path_, errno);
     size_ = size;
+    blank_from_ = std::min(blank_from_, size);
     return {};
   }
 
   Result<void> sync() override {
+    write_ahead();
     const int result = without_interruption([&] { return ::fdatasync(file_.number()); });
     if (result != 0) return system_error("sync", path_, errno);
     return {};
@@ -82,6 +87,28 @@ class PosixWritableFile final : public WritableFile {
   [[nodiscard]] std::uint64_t size() const override { return size_; }
 
  private:
+  /// A file that is synced after many megabytes, as a table or a snapshot is, would keep the device
+  /// from the log's syncs for all that time at once. So the system begins to write it meanwhile;
+  /// what fails then is reported by sync().
+  void note_unsynced(std::size_t bytes) {
+    constexpr std::uint64_t kStepBytes = 512 << 10;
+    const std::uint64_t before = std::exchange(unsynced_bytes_, unsynced_bytes_ + bytes);
+    if (before / kStepBytes != unsynced_bytes_ / kStepBytes)
+      (void)::sync_file_range(file_.number(), 0, 0, SYNC_FILE_RANGE_WRITE);
+  }
+
+  /// The first write to a reserved block changes the file system's own data, which costs the sync
+  /// a second write to the device. Where syncs are small, one of them pays that for many.
+  void write_ahead() {
+    constexpr std::uint64_t kSmallSyncBytes = 32 << 10;
+    constexpr std::uint64_t kAheadBytes = 256 << 10;
+    const bool is_small = std::exchange(unsynced_bytes_, 0) < kSmallSyncBytes;
+    if (!std::exchange(has_grown_, false) || !is_small) return;
+    const std::uint64_t end = std::min(size_, blank_from_ + kAheadBytes);
+    (void)write_zeros(blank_from_, end);  // if it fails, zeros are read there all the same
+    blank_from_ = end;
+  }
+
   /// 0 or an errno.
   [[nodiscard]] int allocate(std::uint64_t size) const {
     // A file system that is asked for more than it has may fill up first and refuse then, and so
@@ -95,13 +122,13 @@ class PosixWritableFile final : public WritableFile {
           file_.number(), 0, static_cast<off_t>(size_), static_cast<off_t>(size - size_));
     });
     if (result == 0) return 0;
-    return errno == EOPNOTSUPP ? write_zeros(size) : errno;
+    return errno == EOPNOTSUPP ? write_zeros(size_, size) : errno;
   }
 
-  [[nodiscard]] int write_zeros(std::uint64_t size) const {
+  [[nodiscard]] int write_zeros(std::uint64_t begin, std::uint64_t end) const {
     static constexpr std::array<std::byte, 65536> kZeros{};
-    for (std::uint64_t offset = size_; offset < size;) {
-      const auto step = std::min<std::uint64_t>(kZeros.size(), size - offset);
+    for (std::uint64_t offset = begin; offset < end;) {
+      const auto step = std::min<std::uint64_t>(kZeros.size(), end - offset);
       const auto count = without_interruption([&] {
         return ::pwrite(file_.number(), kZeros.data(), step, static_cast<off_t>(offset));
       });
@@ -114,6 +141,9 @@ class PosixWritableFile final : public WritableFile {
   std::string path_;
   Descriptor file_;
   std::uint64_t size_;
+  std::uint64_t blank_from_;  // from here on the file is reserved, and was never written
+  bool has_grown_ = false;    // into that part, since the last sync
+  std::uint64_t unsynced_bytes_ = 0;
 };
 
 class PosixReadableFile final : public ReadableFile {

@@ -44,6 +44,23 @@ bool is_locked_for_others(const std::string& path) {
 
 }  // namespace
 
+TEST_CASE("The zeros that a sync writes ahead change neither content nor size",
+          "[storage][posix]") {
+  const TemporaryDirectory directory;
+  std::string expected(700'000, '\0');
+  for (const auto& offsets : {std::vector{300'000U, 0U, 690'000U, 500U}, std::vector{100U}}) {
+    const auto file = posix_disk().open_writable(directory / "f", Disk::Open::append).value();
+    REQUIRE(file->preallocate(expected.size()));
+    for (const unsigned offset : offsets) {
+      REQUIRE(file->write_at(offset, bytes_of("abc")));
+      REQUIRE(file->sync());
+      expected.replace(offset, 3, "abc");
+    }
+  }
+
+  CHECK((read_file(posix_disk(), directory / "f", 1 << 20).value() == expected));
+}
+
 TEST_CASE("Only the owner can reach what is made", "[storage][posix]") {
   const TemporaryDirectory directory;
 
