@@ -106,11 +106,25 @@ void Channel::async_read(asio::mutable_buffer room, Handler handler) {
   } else if (has_byte_) {
     give_first_byte(room, std::move(handler));
   } else {
-    stream_.async_read_some(
-        room,
-        [self = shared_from_this(), handler = std::move(handler)](
-            error_code failed, std::size_t count) { handler(without_truncation(failed), count); });
+    stream_.async_read_some(room,
+                            [self = shared_from_this(), room, handler = std::move(handler)](
+                                error_code failed, std::size_t count) {
+                              if (!failed) count += self->read_received(room + count);
+                              handler(without_truncation(failed), count);
+                            });
   }
+}
+
+std::size_t Channel::read_received(asio::mutable_buffer room) {
+  SSL* const connection = stream_.native_handle();
+  const std::size_t size = room.size();
+  while (room.size() > 0 && BIO_ctrl_pending(SSL_get_rbio(connection)) > 0) {
+    std::size_t count = 0;
+    // The rest of a record is still to come; or the connection is over, as the next read finds.
+    if (SSL_read_ex(connection, room.data(), room.size(), &count) != 1) break;
+    room += count;
+  }
+  return size - room.size();
 }
 
 void Channel::give_first_byte(asio::mutable_buffer room, Handler handler) {

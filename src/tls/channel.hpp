@@ -63,6 +63,9 @@ class Channel : public std::enable_shared_from_this<Channel> {
   [[nodiscard]] Error failure_of(const boost::system::error_code& failed) const;
   /// A client that speaks HTTP is told so in words that it shows.
   void answer_plain_http(std::function<void()> then);
+  /// Asio gives one record at a time. This adds those that arrived with it, so that the reader
+  /// works on them, and answers them, together.
+  std::size_t read_received(boost::asio::mutable_buffer room);
   void on_watched(const boost::system::error_code& failed);
   void give_first_byte(boost::asio::mutable_buffer room, Handler handler);
 

@@ -118,6 +118,30 @@ TEST_CASE("Two sides that trust each other talk, in pieces of any size", "[tls]"
   CHECK(read(meeting, large.size() + 3) == "ab" + large + "c");
 }
 
+TEST_CASE("Records that have arrived together are read together, up to a damaged one", "[tls]") {
+  Meeting meeting;
+  const auto one = meeting.own("one");
+  meeting.shake_hands(*Meeting::open(one), *Meeting::open(trusting({}, one)));
+  meeting.opened->lowest_layer().set_option(tcp::no_delay(true));
+  for (const char* text : {"a", "b"}) {
+    meeting.opened->async_write_some(boost::asio::buffer(text, 1), [](error_code, std::size_t) {});
+    meeting.run();
+  }
+  boost::asio::write(meeting.opened->lowest_layer(), boost::asio::buffer("this is no record"));
+
+  std::vector<std::string> seen;
+  for (int reads = 0; reads < 2; ++reads) {
+    std::string room(10, ' ');
+    meeting.accepted->async_read_some(boost::asio::buffer(room),
+                                      [&](error_code failed, std::size_t count) {
+                                        seen.push_back(failed ? "failed" : room.substr(0, count));
+                                      });
+    meeting.run();
+  }
+
+  CHECK(seen == std::vector<std::string>{"ab", "failed"});
+}
+
 TEST_CASE("A certificate of an unknown authority is refused, and both sides say so", "[tls]") {
   Meeting meeting;
   const auto one = meeting.own("one");
