@@ -21,7 +21,7 @@
 namespace kvstore::mvcc {
 
 struct DatabaseOptions {
-  std::size_t cache_bytes = std::size_t{32} << 20;
+  std::size_t cache_bytes = std::size_t{16} << 20;
   std::size_t write_buffer_bytes = std::size_t{16} << 20;
 };
 

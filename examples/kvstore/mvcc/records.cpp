@@ -1,5 +1,9 @@
 #include "mvcc/records.hpp"
 
+#include <array>
+#include <bit>
+#include <endian.h>
+
 namespace kvstore::mvcc {
 
 namespace {
@@ -11,8 +15,8 @@ constexpr std::string_view kZeroInKey("\x00\xff", 2);
 
 // Big-endian, so that numbers sort.
 void append_number(std::string& out, std::uint64_t number) {
-  for (int shift = 56; shift >= 0; shift -= 8)
-    out.push_back(static_cast<char>(number >> shift));
+  const auto bytes = std::bit_cast<std::array<char, kNumberBytes>>(htobe64(number));
+  out.append(bytes.data(), bytes.size());
 }
 
 std::uint64_t number_at(std::string_view bytes, std::size_t offset) {

@@ -157,6 +157,7 @@ Result<void> Store::use(std::shared_ptr<Database> database, const View::Position
       position.compacted > 0 || !position.deletions.empty() || !census->is_complete();
   {
     const auto turn = turns_.take_for_request();
+    recent_.reset(position.revision);
     {
       const std::lock_guard lock(mutex_);
       compactor_.swap(compactor);
@@ -192,7 +193,7 @@ void Store::tell_observer(std::optional<Events> events) const {
 
 Writer Store::begin() const {
   const auto now = view();
-  Writer writer(now->database_handle(), now->position(), census_, options_.step_bytes);
+  Writer writer(now->database_handle(), now->position(), census_, recent_, options_.step_bytes);
   if (observer_ != nullptr && observer_->wants_events()) writer.events().start();
   return writer;
 }

@@ -38,6 +38,7 @@ struct StoreOptions {
   std::size_t step_bytes = std::size_t{1} << 20;
   std::shared_ptr<raftkit::LogSink> log = raftkit::null_log_sink();
   std::chrono::milliseconds retry_after = std::chrono::minutes(1);  ///< work in the background
+  std::size_t recent_bytes = std::size_t{8} << 20;                  ///< for RecentKeys
 };
 
 /// The database lives in DIRECTORY/db-N; the file DIRECTORY/current names it, so that another one
@@ -63,6 +64,8 @@ class Store {
   [[nodiscard]] std::shared_ptr<const View> view() const;
   /// Of view(), which keeps files open.
   [[nodiscard]] std::int64_t revision() const;
+  /// For readers to find() and remember() in. Threads: any.
+  [[nodiscard]] RecentKeys& recent() const { return recent_; }
 
   /// `observer` is told where the store stands, and then of each commit; the one before is not any
   /// more when this returns. Null: none is. Threads: any, but not within a call to an observer.
@@ -143,6 +146,7 @@ class Store {
   raftkit::storage::Disk& disk_;
   bool is_new_ = false;
   std::string name_;  // of the directory in use
+  mutable RecentKeys recent_{options_.recent_bytes};
   Turns turns_;
   std::shared_ptr<Census> census_;  // who has the turn changes it
   Observer* observer_ = nullptr;    // and this

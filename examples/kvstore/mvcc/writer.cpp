@@ -20,10 +20,13 @@ constexpr std::size_t kRecordBytes = 100;
 Writer::Writer(std::shared_ptr<Database> database,
                const View::Position& position,
                std::shared_ptr<Census> census,
+               RecentKeys& recent,
                std::size_t step_bytes)
     : database_(std::move(database)),
       position_(position),
       census_(std::move(census)),
+      recent_(recent),
+      stored_revision_(position.revision),
       step_bytes_(step_bytes),
       has_stored_deletions_(!position.deletions.empty()) {}
 
@@ -33,6 +36,8 @@ bool Writer::is_ended(const KeyValueView& stored) const {
 
 Result<std::optional<KeyValue>> Writer::get(std::string_view key) const {
   if (const auto found = pending_.find(key); found != pending_.end()) return found->second;
+  if (auto known = recent_.find(key, stored_revision_); known && !is_ended(known->view()))
+    return known;
   const auto stored = database_->get(current_key(key), nullptr);
   if (!stored) return stored.error();
   if (!*stored) return std::optional<KeyValue>();
@@ -86,7 +91,7 @@ void Writer::put(std::string_view key,
   attach(next.view());
   Tally change = Tally::of(next.view());
   if (previous) change += -Tally::of(previous->view());
-  set_pending(next.key, next, change);
+  set_pending(std::string(key), std::move(next), change);
 }
 
 void Writer::erase(const KeyValue& previous) {
@@ -237,6 +242,7 @@ void Writer::set_alarms(Alarms alarms) {
 
 void Writer::compact(std::int64_t revision) {
   position_.compacted = revision;
+  batch_.Put(slice(kCompactedKey), encode_number(static_cast<std::uint64_t>(revision)));
 }
 
 Result<void> Writer::carry_out_deletion() {
@@ -316,13 +322,25 @@ Result<void> Writer::commit(std::uint64_t applied) {
   }
   batch_.Put(slice(kAppliedKey), encode_number(applied));
   batch_.Put(slice(kRevisionKey), encode_number(static_cast<std::uint64_t>(position_.revision)));
-  batch_.Put(slice(kCompactedKey), encode_number(static_cast<std::uint64_t>(position_.compacted)));
   store_leases();
   store_deletions();
   store_format();
+  auto written = database_->write(batch_, Database::Durability::process_crash);
+  if (written) update_recent();
   pending_.clear();
   pending_bytes_ = 0;
-  return database_->write(batch_, Database::Durability::process_crash);
+  return written;
+}
+
+void Writer::update_recent() {
+  // A Deletion ends keys without naming them.
+  const Deletions& deletions = position_.deletions;
+  if (!deletions.empty() && deletions.back().revision > stored_revision_) {
+    recent_.reset(position_.revision);
+  } else {
+    recent_.advance(position_.revision, std::exchange(pending_, {}));
+  }
+  stored_revision_ = position_.revision;
 }
 
 void Writer::store_deletions() {

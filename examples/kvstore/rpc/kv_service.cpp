@@ -29,11 +29,40 @@ void set_limits(const ServiceContext& context, Command& command) {
   if (members != nullptr) command.set_limits(limits_known_to_all(*members));
 }
 
+raftkit::Result<etcdserverpb::RangeResponse> read_store(const KvStateMachine& state,
+                                                        const etcdserverpb::RangeRequest& request) {
+  const auto view = state.view();
+  if (!is_point_read(request)) return evaluate(*view, request);
+  const auto found = view->get(request.key(), view->revision());
+  if (!found) return found.error();
+  if (*found) state.recent().remember((*found)->view(), view->revision());
+  return answer_point_read(request, *found, view->revision());
+}
+raftkit::Result<etcdserverpb::TxnResponse> read_store(const KvStateMachine& state,
+                                                      const etcdserverpb::TxnRequest& request) {
+  return evaluate(*state.view(), request);
+}
+
+/// False: the store has to be read, which this thread must not do.
+bool answer_from_memory(KvStateMachine& state, RangeCall& call) {
+  if (!is_point_read(call.request)) return false;
+  const std::int64_t revision = state.revision();
+  const auto found = state.recent().find(call.request.key(), revision);
+  if (!found) return false;
+  call.response = answer_point_read(call.request, found, revision);
+  state.operation_counts().add(call.response);
+  call.finish();
+  return true;
+}
+bool answer_from_memory(KvStateMachine&, TxnCall&) {
+  return false;
+}
+
 /// Answers a request that changes nothing from the state as it is now.
 template <class Call>
 void answer_now(const ServiceContext& context, Call& call) {
   try {
-    auto answer = evaluate(*context.state_machine.view(), call.request);
+    auto answer = read_store(context.state_machine, call.request);
     if (!answer) return call.finish(to_status(answer.error()));
     context.state_machine.operation_counts().add(*answer);
     call.response.Swap(&*answer);
@@ -47,8 +76,7 @@ enum class Consistency { linearizable, serializable };
 
 /// At an old revision even a single key may have to be looked for behind much that was removed.
 Readers::Kind kind_of(const etcdserverpb::RangeRequest& request) {
-  const bool is_key = request.range_end().empty() && request.revision() <= 0;
-  return is_key ? Readers::Kind::key : Readers::Kind::range;
+  return is_point_read(request) ? Readers::Kind::key : Readers::Kind::range;
 }
 Readers::Kind kind_of(const etcdserverpb::TxnRequest&) {
   return Readers::Kind::range;
@@ -58,6 +86,7 @@ template <class Call>
 void read(const ServiceContext& context, Consistency consistency, std::shared_ptr<Call> call) {
   const auto answer = [&context, call](error_code unable) {
     if (unable) return call->finish(to_status(Error(unable)));
+    if (answer_from_memory(context.state_machine, *call)) return;
     const auto kind = kind_of(call->request);
     context.readers.async_read(kind, call->client(), [&context, call](error_code refused) {
       if (refused) return call->finish(to_status(Error(refused)));

@@ -41,6 +41,9 @@ constexpr std::chrono::seconds kDrainTimeout{5};
 // For everything, beyond the election timeout that handing over leadership may take.
 constexpr std::chrono::seconds kStopTimeout{10};
 
+// Some 10,000 puts. A follower that is further behind is served from the disk.
+constexpr std::size_t kLogWindowBytes = std::size_t{4} << 20;
+
 const std::string kVersionJson =
     std::string(R"({"etcdserver":")") + kVersion + R"(","etcdcluster":"3.4.0"})";
 
@@ -169,6 +172,7 @@ class Server {
     launch.version_json = kVersionJson;
     launch.max_command_bytes =
         std::max<std::size_t>(1, options_.max_request_bytes);  // none is that short
+    launch.tune = [](raftkit::NodeOptions& node) { node.log_window_bytes = kLogWindowBytes; };
     launch.log_sink = log_;
     launch.disk = disk_.get();
     // Asked on the thread that runs io_, which does not before there are services.

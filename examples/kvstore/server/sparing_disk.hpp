@@ -10,9 +10,9 @@
 namespace kvstore {
 
 /// `disk`, with LevelDB's tables opened for each read once `shares` has no descriptor for them to
-/// keep: LevelDB itself holds up to 1,000 files open for each database. Only tables, since no other
-/// file is sure to be found under its name for as long as it is read. Both arguments must outlive
-/// it and its files.
+/// keep: LevelDB itself holds thousands of files open for each database. Only tables, since no
+/// other file is sure to be found under its name for as long as it is read. Both arguments must
+/// outlive it and its files.
 [[nodiscard]] std::unique_ptr<raftkit::storage::Disk> make_sparing_disk(
     raftkit::storage::Disk& disk, DescriptorShares& shares);
 

@@ -30,6 +30,7 @@ class KvStateMachine final : public raftkit::StateMachine {
   /// What was applied last; later changes do not disturb it.
   [[nodiscard]] std::shared_ptr<const mvcc::View> view() const { return store_->view(); }
   [[nodiscard]] std::int64_t revision() const { return store_->revision(); }
+  [[nodiscard]] mvcc::RecentKeys& recent() const { return store_->recent(); }
   /// `observer` is told of each change: mvcc::Store::observe().
   void observe(mvcc::Observer* observer) { store_->observe(observer); }
   /// To be added to by those who read.

@@ -174,6 +174,22 @@ Result<RangeResponse> range(const Reader& reader,
   return response;
 }
 
+bool is_point_read(const RangeRequest& request) {
+  return request.range_end().empty() && request.revision() <= 0;
+}
+
+RangeResponse answer_point_read(const RangeRequest& request,
+                                const std::optional<mvcc::KeyValue>& found,
+                                std::int64_t revision) {
+  RangeResponse response;
+  response.mutable_header()->set_revision(revision);
+  const Limits& limits = limits_of(0);
+  Collector collector(request, response, limits);
+  if (found) collector.add(found->view());
+  collector.finish();
+  return response;
+}
+
 Result<void> check_revision(const Reader& reader, const RangeRequest& request) {
   if (request.revision() == 0) return {};
   if (request.revision() > reader.revision()) return make_error(RequestError::future_revision);

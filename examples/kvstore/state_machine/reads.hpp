@@ -21,6 +21,14 @@ namespace kvstore {
 [[nodiscard]] raftkit::Result<etcdserverpb::TxnResponse> evaluate(
     const mvcc::View& view, const etcdserverpb::TxnRequest& request);
 
+/// Whether it asks what one key is now.
+[[nodiscard]] bool is_point_read(const etcdserverpb::RangeRequest& request);
+/// The answer to a point read that has `found` this at `revision`.
+[[nodiscard]] etcdserverpb::RangeResponse answer_point_read(
+    const etcdserverpb::RangeRequest& request,
+    const std::optional<mvcc::KeyValue>& found,
+    std::int64_t revision);
+
 // What the above and requests that write have in common.
 
 [[nodiscard]] raftkit::Result<etcdserverpb::RangeResponse> range(

@@ -1,0 +1,90 @@
+#include "mvcc/recent_keys.hpp"
+
+#include <catch2/catch.hpp>
+
+#include "machine.hpp"
+
+namespace kvstore::test::recent_keys_test {
+
+namespace {
+
+using mvcc::RecentKeys;
+
+std::string in_memory(Machine& machine, const std::string& key) {
+  const auto found = (*machine).recent().find(key, (*machine).revision());
+  return found ? found->value : "unknown";
+}
+
+}  // namespace
+
+TEST_CASE("The key that was not used for the longest time leaves memory first", "[kvstore]") {
+  const std::string value(1000, 'v');
+  RecentKeys recent(2500);
+  for (std::int64_t revision = 1; revision <= 3; ++revision) {
+    recent.reset(revision);
+    for (const char* key : {"a", "a", "a", "b"})
+      recent.remember({key, {}, value}, revision);
+    CHECK(recent.find("a", revision));
+
+    recent.remember({"c", {}, value}, revision);
+
+    CHECK(recent.find("a", revision));
+    CHECK_FALSE(recent.find("b", revision));
+  }
+}
+
+TEST_CASE("A reader that a put has overtaken leaves no old value in memory", "[kvstore]") {
+  Machine machine;
+  must(machine.put("k", "old"));
+  const std::int64_t read_at = (*machine).revision();
+  must(machine.put("k", "new"));
+
+  (*machine).recent().remember({"k", {}, "old"}, read_at);
+
+  CHECK(in_memory(machine, "k") == "new");
+  CHECK_FALSE((*machine).recent().find("k", read_at));
+}
+
+TEST_CASE("However a version ends, it leaves memory", "[kvstore]") {
+  Machine machine;
+  machine.set_step_bytes(GENERATE(1U, 1U << 20));  // deleted by and by, or at once
+  machine.reopen();
+  const std::string empty = machine.capture();
+  must(machine.grant(7));
+  must(machine.put(put_of("k", "v", 7)));
+  must(machine.put(put_of("l", "v", 7)));
+  REQUIRE(in_memory(machine, "k") == "v");
+
+  SECTION("deleted") {
+    must(machine.erase("k"));
+  }
+  SECTION("deleted with a range") {
+    must(machine.erase("a", "z"));
+  }
+  SECTION("its lease ends") {
+    must(machine.revoke(7));
+  }
+  SECTION("replaced by a large one") {
+    must(machine.put("k", std::string(RecentKeys::kLargestBytes, 'v')));
+  }
+  SECTION("a snapshot replaces the store") {
+    must(machine.restore(empty, 100));
+  }
+  must(machine.put("other", "v"));
+
+  CHECK(in_memory(machine, "k") == "unknown");
+}
+
+TEST_CASE("A put after a large deletion in the same batch makes its key anew", "[kvstore]") {
+  Machine machine;
+  machine.set_step_bytes(1);
+  machine.reopen();
+  must(machine.put("k", "old"));
+  must(machine.put("l", "old"));
+
+  machine.apply({command_of(delete_of("a", "z")), command_of(put_of("k", "new"))});
+
+  CHECK(machine.read(range_of("k"))->kvs(0).version() == 1);
+}
+
+}  // namespace kvstore::test::recent_keys_test
