@@ -109,6 +109,11 @@ struct NodeOptions {
   /// disturb. With lease_reads all members wait: it is what the leases rest on.
   bool shorten_first_wait = false;
 
+  /// StateMachine::apply takes microseconds and never blocks: the node calls it on its own strand
+  /// whenever the apply worker is idle, which saves each commit two changes of thread. Calls still
+  /// come one at a time. One that takes long delays heartbeats, and may cost the leadership.
+  bool apply_on_strand = false;
+
   /// Errors: invalid_option, naming the field, the value and the bound.
   [[nodiscard]] Result<void> validate() const;
 };

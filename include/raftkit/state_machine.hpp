@@ -36,10 +36,10 @@ enum class StateMachineKind : std::uint8_t {
 /// `apply` has to be implemented.
 ///
 /// Threads: kind() and applied_index() are called by whoever creates the node; every other method
-/// on the node's apply worker, one at a time; never on the node's strand, so it may block without
-/// disturbing elections. Throwing, or returning an error where one is possible, stops the node with
-/// state_machine_failed; except for not_supported, and for capture() on disk and what it gave: that
-/// ends the transfer only.
+/// on the node's apply worker, one at a time; not on the node's strand (but see
+/// NodeOptions::apply_on_strand), so it may block without disturbing elections. Throwing, or
+/// returning an error where one is possible, stops the node with state_machine_failed; except for
+/// not_supported, and for capture() on disk and what it gave: that ends the transfer only.
 class StateMachine {
  public:
   virtual ~StateMachine() = default;

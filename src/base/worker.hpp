@@ -55,8 +55,29 @@ class Worker {
       const std::lock_guard lock(mutex_);
       if (state_ == State::stopped) return;
       jobs_.push_back(std::move(job));
+      is_due_ = true;
     }
     wake_.notify_one();  // under the lock, the thread would wake up only to wait for that
+  }
+
+  /// Adds a job that waits for the next add(), or for wake().
+  void add_quietly(Job job) {
+    const std::lock_guard lock(mutex_);
+    if (state_ != State::stopped) jobs_.push_back(std::move(job));
+  }
+  void wake() {
+    {
+      const std::lock_guard lock(mutex_);
+      if (jobs_.empty()) return;
+      is_due_ = true;
+    }
+    wake_.notify_one();
+  }
+
+  /// All jobs are done. Until the next add() the caller may use what the jobs use.
+  [[nodiscard]] bool is_idle() {
+    const std::lock_guard lock(mutex_);
+    return state_ == State::running && !is_working_ && jobs_.empty();
   }
 
   /// Waits for the jobs that the thread has taken and drops the rest. Not from that thread.
@@ -79,9 +100,12 @@ class Worker {
     for (std::vector<Job> taken;; taken.clear()) {
       {
         std::unique_lock lock(mutex_);
-        wake_.wait(lock, [this] { return state_ != State::running || !jobs_.empty(); });
+        is_working_ = false;
+        wake_.wait(lock, [this] { return state_ != State::running || is_due_; });
         if (jobs_.empty()) return;
         std::swap(taken, jobs_);
+        is_due_ = false;
+        is_working_ = true;
       }
       work_(taken);
     }
@@ -92,6 +116,8 @@ class Worker {
   std::mutex mutex_;  // guards what follows
   std::condition_variable wake_;
   std::vector<Job> jobs_;
+  bool is_due_ = false;
+  bool is_working_ = false;
   State state_ = State::running;
   std::thread thread_;
 };

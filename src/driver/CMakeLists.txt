@@ -1,4 +1,4 @@
 raftkit_layer(driver
-  SOURCES apply.cpp apply_queue.cpp contacts.cpp disk_queue.cpp driver.cpp leadership.cpp peers.cpp proposals.cpp
+  SOURCES apply.cpp apply_queue.cpp contacts.cpp disk_queue.cpp driver.cpp leadership.cpp outgoing.cpp peers.cpp proposals.cpp
           reads.cpp recovery.cpp snapshot_files.cpp snapshot_steps.cpp snapshotter.cpp strangers.cpp writes.cpp
   PUBLIC raftkit::core)

@@ -32,6 +32,7 @@ Driver::Driver(const DriverOptions& options,
       applied_(recovered.restore ? Index{0} : dispatched_.last.index),
       contacts_(options.raft.id, *recovered.snapshot.membership),
       strangers_(options.raft.id),
+      outgoing_(options.frequent_writes_per_tick),
       writes_(recovered.initial.hard_state.term),
       proposals_({options.max_pending_bytes,
                   options.max_batch_bytes,
@@ -107,6 +108,7 @@ void Driver::end_stop() {
 
 void Driver::tick() {
   ++now_;
+  outgoing_.tick();
   const SoftState state = soft_state();
   // While its term and vote are being written this node can tell nobody that it campaigns, and an
   // election that it takes part in cannot be over. On a slow disk it would otherwise give up one
@@ -129,6 +131,7 @@ void Driver::tick() {
 }
 
 void Driver::alarm() {
+  outgoing_.on_alarm();
   const SoftState state = soft_state();
   const bool has_leader = state.leader || state.role == Role::leader;
   if (has_leader || is_log_full() || !failover_.take_campaign()) return;
@@ -192,6 +195,8 @@ void Driver::on_forwarded(const Envelope& envelope, ProposeRequest& request) {
 void Driver::persisted(PersistId id, const Result<void>& outcome) {
   if (life_.is_over()) return;
   if (!outcome) return fail(outcome.error());
+  if (id == kUnawaited) return;
+  outgoing_.on_written();
   if (!writes_.is_next(id)) {
     return fail({Errc::invariant_violated,
                  "write " + std::to_string(id.value) + " completed out of order"});
@@ -223,6 +228,7 @@ void Driver::complete_next_write() {
   Writes::Write write = writes_.complete();
   auto withheld = writes_.take_withheld();
   send_now(withheld);
+  if (!withheld.empty()) send_due();
   send_after_write(write.send_after);
   if (life_.failure()) return;
   node_.persisted(write.id);
@@ -305,6 +311,7 @@ void Driver::flush() {
       ports_.observe(event);
     fail({Errc::invariant_violated, node_.violation()});
   }
+  send_due();
   drop_unneeded_files();
   report_requests();
 }
@@ -327,6 +334,7 @@ void Driver::carry_out(Ready& ready) {
   if (ready.confirmed_round > 0) lease_.confirmed(ready.confirmed_round);
   stamp_heartbeats(ready.send_now);
   send_now(ready.send_now);
+  send_due();
   if (ready.persist) write(*std::move(ready.persist), std::move(ready.restore));
   if (!ready.apply.empty()) dispatch(ready.apply);
   for (const ReadReady& read : ready.reads)
@@ -365,13 +373,16 @@ void Driver::write(PersistBatch batch, std::optional<SnapshotMeta> restore) {
     snapshotter_.installed(snapshot);
     proposals_.on_skipped(snapshot);
   }
-  if (writes_.add(batch, std::move(restore))) {
-    ports_.write(std::move(batch));
-  } else if (writes_.is_next_done()) {
-    // Nothing that its messages promise still has to be written, so they need not wait for a disk
-    // that may be slow: on a new cluster these are the pre-votes.
-    complete_next_write();
+  if (writes_.add(batch, std::move(restore))) return ports_.write(std::move(batch));
+  if (batch.hard_state) {
+    // A commit index alone is not synced, so no message can rely on it: it goes to the disk with
+    // the next write, and is durable when that one is.
+    batch.id = kUnawaited;
+    ports_.write_later(std::move(batch));
   }
+  // Nothing that its messages promise still has to be written, so they need not wait for a disk
+  // that may be slow: on a new cluster these are the pre-votes.
+  if (writes_.is_next_done()) complete_next_write();
 }
 
 }  // namespace raftkit::driver

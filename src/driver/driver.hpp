@@ -17,6 +17,7 @@
 #include "driver/lease.hpp"
 #include "driver/life.hpp"
 #include "driver/log_room.hpp"
+#include "driver/outgoing.hpp"
 #include "driver/ports.hpp"
 #include "driver/proposals.hpp"
 #include "driver/reads.hpp"
@@ -45,6 +46,7 @@ struct DriverOptions {
   /// A leader makes voters of learners that have caught up.
   bool promote_learners = true;
   Snapshotter::Limits snapshots;
+  std::uint32_t frequent_writes_per_tick = 2;  ///< see Outgoing
 };
 
 /// What the driver wakes up with, made by recover().
@@ -176,6 +178,8 @@ class Driver {
   void settle_strangers();
   void on_rejected(const PeerReport& report);
   void send_now(std::vector<Envelope>& envelopes);
+  void send_due();
+  void send_outgoing(Outgoing::Urgency least);
   void send_after_write(std::vector<Envelope>& envelopes);
 
   // leadership.cpp
@@ -210,6 +214,7 @@ class Driver {
 
   Contacts contacts_;
   Strangers strangers_;
+  Outgoing outgoing_;
   Writes writes_;
   LogRoom log_room_;
   Proposals proposals_;

@@ -27,6 +27,7 @@ class Failover {
     if (lost_leader_ == peer) lost_leader_.reset();
   }
   void leader_is(std::optional<NodeId> leader) {
+    if (leader) campaigns_left_ = 0;
     if (lost_leader_ != leader) lost_leader_.reset();
   }
   [[nodiscard]] bool has_lost(NodeId leader) const { return lost_leader_ == leader; }

@@ -49,6 +49,7 @@ void Driver::on_peer(const PeerReport& report) {
       node_.report_unreachable(report.peer);
       proposals_.on_disconnected(report.peer);
       writes_.drop_withheld(report.peer);
+      outgoing_.on_disconnected(report.peer);
       if (soft_state().leader == report.peer) failover_.lost(report.peer);
       break;
     case PeerState::refused:
@@ -92,6 +93,8 @@ void Driver::on_rejected(const PeerReport& report) {
 void Driver::announce(const MembershipPtr& membership) {
   auto peers = strangers_.announce(membership);
   if (!peers) return;
+  // A member that is removed learns of it from the commit index, before its connection ends.
+  send_outgoing(Outgoing::Urgency::commit_index);
   contacts_.members_are(*membership);
   ports_.membership_changed(membership, *std::move(peers));
 }
@@ -105,8 +108,6 @@ void Driver::settle_strangers() {
 // --- what is sent
 
 void Driver::send_now(std::vector<Envelope>& envelopes) {
-  std::vector<Envelope> ready;
-  ready.reserve(envelopes.size());
   for (Envelope& envelope : envelopes) {
     // The core passes reads of other nodes on. Transports carry only what a node says itself; the
     // node that asked will ask again.
@@ -119,10 +120,22 @@ void Driver::send_now(std::vector<Envelope>& envelopes) {
     } else if (writes_.must_wait(envelope)) {
       writes_.withhold(std::move(envelope));
     } else {
-      ready.push_back(std::move(envelope));
+      outgoing_.add(std::move(envelope));
     }
   }
-  if (ready.empty()) return;
+}
+
+void Driver::send_due() {
+  using Urgency = Outgoing::Urgency;
+  if (soft_state().role != Role::leader || !life_.takes_requests())
+    return send_outgoing(Urgency::commit_index);
+  send_outgoing(writes_.is_idle() ? Urgency::entries : Urgency::immediate);
+  if (outgoing_.take_alarm_request()) ports_.set_alarm(Outgoing::kLongestWaitMilliseconds);
+}
+
+void Driver::send_outgoing(Outgoing::Urgency least) {
+  auto ready = outgoing_.take(least);
+  if (ready.empty() || life_.failure()) return;
   metrics_.add(CounterMetric::messages_sent, ready.size());
   ports_.send(ready);
 }

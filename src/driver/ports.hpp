@@ -22,6 +22,9 @@ struct ApplyBatch {
   std::vector<Bytes> results;  ///< filled by the port: one per command
 };
 
+/// Of a write that nothing waits for. The core counts from 1.
+inline constexpr PersistId kUnawaited{0};
+
 /// Every call starts something and returns at once; how it ends is reported to the driver by the
 /// method named. Calls of one kind are carried out in order. Never calls the driver from inside.
 class Ports {
@@ -38,6 +41,9 @@ class Ports {
   /// LogStorage::write. Ends in Driver::persisted, in order. What finds no room is held, with all
   /// that comes after it, and Driver::log_is_full called: for every attempt.
   virtual void write(PersistBatch batch) = 0;
+  /// The same for a batch that is not worth waking the disk for: it keeps its place in the order,
+  /// but may wait for the disk's next job, or the next tick.
+  virtual void write_later(PersistBatch batch) = 0;
   /// LogStorage::read. Ends in Driver::fetched.
   virtual void fetch(const FetchRequest& request) = 0;
   /// LogStorage::compact. Ends in Driver::compacted. Passes writes that are held, and may be held

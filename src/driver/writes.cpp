@@ -16,14 +16,12 @@ bool is_pre_vote_request(const Envelope& envelope) {
 
 bool Writes::add(PersistBatch& batch, std::optional<SnapshotMeta> restore) {
   if (batch.hard_state) written_term_ = batch.hard_state->term;
-  const bool has_content =
-      batch.hard_state || batch.snapshot || batch.truncate_from || !batch.append.empty();
   writes_.push_back({batch.id,
-                     has_content,
+                     batch.needs_sync(),
                      written_term_,
                      std::exchange(batch.send_after, {}),
                      std::move(restore)});
-  return has_content;
+  return batch.needs_sync();
 }
 
 Writes::Write Writes::complete() {

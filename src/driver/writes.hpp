@@ -27,13 +27,14 @@ class Writes {
 
   explicit Writes(Term durable) : durable_term_(durable), written_term_(durable) {}
 
-  /// Takes what follows from the write out of `batch`. False: there is nothing to write.
+  /// Takes what follows from the write out of `batch`. False: there is nothing to sync.
   [[nodiscard]] bool add(PersistBatch& batch, std::optional<SnapshotMeta> restore);
+  [[nodiscard]] bool is_idle() const { return writes_.empty(); }
   /// Whether `id` is the next one to complete.
   [[nodiscard]] bool is_next(PersistId id) const {
     return !writes_.empty() && writes_.front().id == id;
   }
-  /// The next one waits for nothing: there was nothing to write.
+  /// The next one waits for nothing: there was nothing to sync.
   [[nodiscard]] bool is_next_done() const {
     return !writes_.empty() && !writes_.front().is_on_disk;
   }

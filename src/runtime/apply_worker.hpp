@@ -21,7 +21,7 @@ namespace raftkit::runtime {
 /// snapshot files beside it. Thread-safe.
 class ApplyWorker {
  public:
-  struct Reports {  // called on a worker thread
+  struct Reports {  // called on the thread that did the work
     std::function<void(driver::ApplyBatch, Result<void>)> applied;
     std::function<void(SnapshotMeta, Result<void>)> restored;
     std::function<void(SnapshotMeta, Result<void>)> saved;
@@ -41,6 +41,11 @@ class ApplyWorker {
   }
 
   void apply(driver::ApplyBatch batch) { worker_.add(std::move(batch)); }
+  /// On the caller's thread, unless the worker has something to do first. No other thread may add
+  /// work for the state machine meanwhile.
+  void apply_here(driver::ApplyBatch batch) {
+    worker_.is_idle() ? run(batch) : apply(std::move(batch));
+  }
   void restore(SnapshotMeta snapshot) {
     worker_.add(driver::ApplyQueue::Restore{std::move(snapshot)});
   }
@@ -96,7 +101,7 @@ class ApplyWorker {
   MetricsSink& metrics_;
   Reports reports_;
   std::shared_ptr<SavedReport> saved_;
-  driver::ApplyQueue queue_;                     // used by the worker alone
+  driver::ApplyQueue queue_;                     // used by the worker, or while that is idle
   base::FunctionWorker writer_{"raftkit-save"};  // writes snapshot files while apply goes on
   base::Worker<Job> worker_;                     // last: its thread uses the others
 };

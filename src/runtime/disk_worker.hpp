@@ -34,6 +34,9 @@ class DiskWorker final : private driver::DiskPorts {
   [[nodiscard]] const Result<void>& started() const { return worker_.started(); }
 
   void write(PersistBatch batch) { worker_.add(std::move(batch)); }
+  /// Waits for the next job, or for wake().
+  void write_later(PersistBatch batch) { worker_.add_quietly(std::move(batch)); }
+  void wake() { worker_.wake(); }
   void compact(SnapshotMeta snapshot, Index keep_from) {
     worker_.add(driver::Compaction{std::move(snapshot), keep_from});
   }

@@ -15,6 +15,9 @@ using base::no_throw;
 
 namespace {
 
+/// Disk and followers begin with a large burst while the strand still takes in the rest of it.
+constexpr std::size_t kWorkPerFlush = 256;
+
 class NullMetrics final : public MetricsSink {
  public:
   void add(CounterMetric, std::uint64_t) override {}
@@ -219,10 +222,10 @@ void Node::Impl::close() {
 }
 
 void Node::Impl::stop(detail::Completion<error_code> done) {
-  boost::asio::post(strand_, [self = shared_from_this(), done = std::move(done)]() mutable {
-    if (self->is_closed_) return done({});
-    self->stop_done_.push_back(std::move(done));
-    if (self->life_ == Life::running) self->begin_stop();
+  in_strand([done = std::move(done)](Impl& self) mutable {
+    if (self.is_closed_) return done({});
+    self.stop_done_.push_back(std::move(done));
+    if (self.life_ == Life::running) self.begin_stop();
   });
 }
 
@@ -313,6 +316,7 @@ void Node::Impl::on_tick() {
   }
   driver_->tick();
   requests_.tick();
+  disk_.wake();
   schedule_flush();
   arm_tick();
 }
@@ -358,6 +362,19 @@ void Node::Impl::set_alarm(std::uint32_t milliseconds) {
     if (code || self == nullptr || self->life_ == Life::stopped) return;
     self->driver_->alarm();
     self->schedule_flush();
+  });
+}
+
+void Node::Impl::in_strand(Work work) {
+  inbox_.add(std::move(work), [this](auto burst) {
+    boost::asio::post(strand_, [self = shared_from_this(), burst = std::move(burst)] {
+      std::size_t count = 0;
+      for (Work& each : self->inbox_.take(burst)) {
+        each(*self);
+        if (++count % kWorkPerFlush == 0) self->driver_->flush();
+      }
+      if (!self->is_flush_scheduled_) self->flush();
+    });
   });
 }
 
@@ -423,15 +440,10 @@ void Node::Impl::change_membership(const MembershipChange& change,
 }
 
 void Node::Impl::request(NodeId to, Bytes request, detail::Completion<error_code, Bytes> done) {
-  // Nothing here concerns the driver, so it is not woken.
-  boost::asio::post(strand_,
-                    [self = shared_from_this(),
-                     to,
-                     request = std::move(request),
-                     done = std::move(done)]() mutable {
-                      if (self->life_ != Life::running) return done(Errc::stopped, {});
-                      self->requests_.ask(to, std::move(request), std::move(done));
-                    });
+  in_strand([to, request = std::move(request), done = std::move(done)](Impl& self) mutable {
+    if (self.life_ != Life::running) return done(Errc::stopped, {});
+    self.requests_.ask(to, std::move(request), std::move(done));
+  });
 }
 
 Subscription Node::Impl::subscribe(boost::asio::any_io_executor on,

@@ -16,6 +16,7 @@
 #include "runtime/apply_worker.hpp"
 #include "runtime/asio.hpp"
 #include "runtime/disk_worker.hpp"
+#include "runtime/inbox.hpp"
 #include "runtime/observers.hpp"
 #include "runtime/requests.hpp"
 #include "runtime/state_read.hpp"
@@ -55,10 +56,13 @@ class Node::Impl final : public driver::Ports,
   void close();
 
  private:
+  using Work = base::UniqueFunction<void(Impl&)>;
+
   // driver::Ports
   void send(std::span<Envelope> envelopes) override;
   void membership_changed(const MembershipPtr& membership, std::vector<PeerAddress> peers) override;
   void write(PersistBatch batch) override;
+  void write_later(PersistBatch batch) override { disk_.write_later(std::move(batch)); }
   void fetch(const FetchRequest& request) override;
   void compact(const SnapshotMeta& snapshot, Index keep_from) override;
   void try_held() override { disk_.try_held(); }
@@ -83,13 +87,7 @@ class Node::Impl final : public driver::Ports,
 
   /// Runs `work` in the strand, then lets the driver act on it together with whatever else has
   /// come.
-  template <class Work>
-  void in_strand(Work work) {
-    boost::asio::post(strand_, [self = shared_from_this(), work = std::move(work)]() mutable {
-      work(*self);
-      self->schedule_flush();
-    });
-  }
+  void in_strand(Work work);
 
   Result<driver::Recovered> recover();
   [[nodiscard]] runtime::RequestOptions request_options();
@@ -113,6 +111,7 @@ class Node::Impl final : public driver::Ports,
   NodeOptions options_;
   boost::asio::any_io_executor executor_;
   boost::asio::strand<boost::asio::any_io_executor> strand_;
+  runtime::Inbox<Work> inbox_;
   std::shared_ptr<LogSink> log_sink_;
   std::shared_ptr<MetricsSink> metrics_;
   StateMachine& state_machine_;

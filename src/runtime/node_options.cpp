@@ -139,6 +139,9 @@ driver::DriverOptions driver_options(const NodeOptions& given, StateMachineKind 
   options.max_pending_bytes = given.max_pending_bytes;
   options.max_pending_reads = given.max_pending_reads;
   options.max_batch_bytes = given.max_append_bytes;
+  options.frequent_writes_per_tick =
+      1 + static_cast<std::uint32_t>(given.heartbeat_interval.count()) /
+              driver::Outgoing::kLongestWaitMilliseconds;
   options.snapshots = {
       .snapshot_count = given.snapshot_count,
       .snapshot_bytes = given.snapshot_bytes,

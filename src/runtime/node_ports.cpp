@@ -62,7 +62,7 @@ runtime::DiskWorker::Reports Node::Impl::disk_reports() {
 }
 
 void Node::Impl::apply(driver::ApplyBatch batch) {
-  apply_.apply(std::move(batch));
+  options_.apply_on_strand ? apply_.apply_here(std::move(batch)) : apply_.apply(std::move(batch));
 }
 
 void Node::Impl::restore(const SnapshotMeta& snapshot) {

@@ -82,6 +82,12 @@ bool DriverGroup::happen(std::uint64_t id) {
       member.driver->restored(jobs.front(), {});
     }
   }
+  const bool leads = member.driver->soft_state().role == Role::leader;
+  if (leads && ports.alarm && !member.held.contains(Port::leaders_alarm)) {
+    busy = true;
+    ports.alarm.reset();
+    member.driver->alarm();
+  }
   return deliver(id) || busy;
 }
 

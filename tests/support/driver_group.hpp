@@ -25,6 +25,10 @@ class FakePorts final : public driver::Ports {
     peers = std::move(others);
   }
   void write(PersistBatch batch) override { writes.push_back(std::move(batch)); }
+  void write_later(PersistBatch batch) override {
+    ++writes_for_later;
+    write(std::move(batch));
+  }
   void fetch(const FetchRequest& request) override { fetches.push_back(request); }
   void compact(const SnapshotMeta& snapshot, Index keep_from) override {
     compactions.emplace_back(snapshot, keep_from);
@@ -58,6 +62,7 @@ class FakePorts final : public driver::Ports {
   std::vector<Error> failures;
   MembershipPtr membership;
   std::vector<PeerAddress> peers;
+  int writes_for_later = 0;
   int status_changes = 0;
   int attempts = 0;  // at what is held for want of room
 };
@@ -108,7 +113,7 @@ class DriverGroup {
   [[nodiscard]] SeenMetrics& metrics() { return metrics_; }
 
   /// What a port of this node does not do by itself until resumed. `disk` holds compactions, too.
-  enum class Port { disk, compaction, state_machine, network, snapshots };
+  enum class Port { disk, compaction, state_machine, network, snapshots, leaders_alarm };
   void hold(std::uint64_t id, Port port) { members_.at(id)->held.insert(port); }
   void resume(std::uint64_t id, Port port) { members_.at(id)->held.erase(port); }
 

@@ -1,6 +1,7 @@
 // A completion handler whose type is forgotten, so that Node can hide its insides.
 #pragma once
 
+#include <concepts>
 #include <memory>
 #include <tuple>
 #include <type_traits>
@@ -11,6 +12,7 @@
 #include <boost/asio/execution/outstanding_work.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/prefer.hpp>
+#include <boost/asio/use_future.hpp>
 
 namespace raftkit::detail {
 
@@ -26,6 +28,14 @@ class Completion {
   Completion(Handler handler, const boost::asio::any_io_executor& fallback)
       : held_(std::make_unique<Model<Handler>>(std::move(handler), fallback)) {}
 
+  /// All that the handler of a plain use_future does is wake the caller. Its executor is a pool of
+  /// threads, one of which would have to be woken first.
+  using FutureHandler = typename boost::asio::async_result<boost::asio::use_future_t<>,
+                                                           void(Args...)>::completion_handler_type;
+  template <std::same_as<FutureHandler> Handler>
+  Completion(Handler handler, const boost::asio::any_io_executor& /*fallback*/)
+      : held_(std::make_unique<Direct<Handler>>(std::move(handler))) {}
+
   void operator()(Args... args) {
     if (held_) std::exchange(held_, nullptr)->complete(std::move(args)...);
   }
@@ -37,6 +47,12 @@ class Completion {
     Held& operator=(const Held&) = delete;
     virtual ~Held() = default;
     virtual void complete(Args... args) = 0;
+  };
+  template <class Handler>
+  struct Direct final : Held {
+    explicit Direct(Handler held) : handler(std::move(held)) {}
+    void complete(Args... args) override { handler(std::move(args)...); }
+    Handler handler;
   };
   template <class Handler>
   struct Model final : Held {

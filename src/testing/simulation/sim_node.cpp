@@ -203,6 +203,7 @@ void SimNode::tick_later() {
   life_->process.post(options_.heartbeat_interval * 100 / clock_percent_, [this] {
     tick_later();
     life_->driver->tick();
+    begin_on_disk();
     plan_flush();
   });
 }

@@ -193,6 +193,7 @@ class SimNode final : private driver::Ports, private driver::DiskPorts, private 
   void send(std::span<Envelope> envelopes) override;
   void membership_changed(const MembershipPtr& membership, std::vector<PeerAddress> peers) override;
   void write(PersistBatch batch) override;
+  void write_later(PersistBatch batch) override;
   void fetch(const FetchRequest& request) override;
   void compact(const SnapshotMeta& snapshot, Index keep_from) override;
   void try_held() override;

@@ -10,6 +10,11 @@ namespace raftkit::testing {
 // --- the log
 
 void SimNode::write(PersistBatch batch) {
+  write_later(std::move(batch));
+  begin_on_disk();
+}
+
+void SimNode::write_later(PersistBatch batch) {
   const auto& driver = life_->driver;
   world_.checks.wrote(id(), batch, driver->soft_state(), driver->membership());
   world_.marks.wrote(id(), batch, *driver);
@@ -17,7 +22,7 @@ void SimNode::write(PersistBatch batch) {
   if (!batch.append.empty()) reach(SimMoment::append);
   if (batch.truncate_from) reach(SimMoment::truncation);
   if (batch.snapshot) reach(SimMoment::install);
-  work_on_disk(std::move(batch));
+  life_->disk_queue.add(std::move(batch));
 }
 
 void SimNode::compact(const SnapshotMeta& snapshot, Index keep_from) {

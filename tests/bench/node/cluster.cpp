@@ -34,6 +34,7 @@ std::unique_ptr<Instance> start_member(const ClusterOptions& cluster,
   options.disk = disk;
   options.state_machine = [](const StateMachineHome&) { return std::make_unique<Stateless>(); };
   options.tune = [&](NodeOptions& node) {
+    node.apply_on_strand = cluster.apply_on_strand;
     // So the first one leads.
     if (number > 0) node.election_timeout *= 10;
     node.shorten_first_wait = number == 0;

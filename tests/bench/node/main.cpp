@@ -17,6 +17,7 @@ Three durable members in three processes, new in each round, commit commands of 
   --in-flight N,...  proposals that handlers keep going (default 1,1024; 0: none)
   --seconds S        for each figure in each round (default 2)
   --rounds N         medians of so many are printed (default 3)
+  --on-strand 1      NodeOptions::apply_on_strand
   --floor 0          leaves out disk and network alone
   --directory D      where the data lie for a while, on a real disk (default .)
   --port N           the first of three (default 24500)
@@ -47,6 +48,7 @@ Options parse(std::span<char*> words) {
       {"--in-flight", [&](auto& value) { options.in_flight = numbers(value); }},
       {"--seconds", [&](auto& value) { options.time = Seconds(std::stod(value)); }},
       {"--rounds", [&](auto& value) { options.rounds = std::stoi(value); }},
+      {"--on-strand", [&](auto& value) { options.cluster.apply_on_strand = value != "0"; }},
       {"--floor", [&](auto& value) { options.has_floor = value != "0"; }},
       {"--directory", [&](auto& value) { options.cluster.directory = value; }},
       {"--port", [&](auto& value) { options.cluster.port = std::stoi(value); }}};

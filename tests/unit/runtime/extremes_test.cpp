@@ -162,4 +162,42 @@ TEST_CASE("Options that are as good as infinite do not begin at 0 again", "[runt
   CHECK(driver::saturated_product(20, 5) == 100);
 }
 
+TEST_CASE("Commands are applied on the node's strand only if the embedder allows it", "[runtime]") {
+  Lone lone;
+  lone.options.apply_on_strand = GENERATE(false, true);
+  bool was_here = false;
+  lone.machine.before_apply = [&] {
+    was_here = lone.context.get_executor().running_in_this_thread();
+  };
+  const auto node = lone.make().value();
+
+  node->async_propose(Bytes::copy_of("a"), [&](error_code, const auto&) { lone.context.stop(); });
+  lone.context.run();
+
+  CHECK(lone.machine.applied() == std::vector<std::string>{"a"});
+  CHECK(was_here == lone.options.apply_on_strand);
+}
+
+TEST_CASE("The strand applies nothing while the apply worker uses the state machine", "[runtime]") {
+  Lone lone;
+  lone.options.apply_on_strand = true;
+  const auto node = lone.make().value();
+  std::size_t seen = 1;
+
+  const auto propose_meanwhile = [&] {
+    const Index last = node->status().last;
+    node->async_propose(Bytes::copy_of("a"), [&](error_code, const auto&) { lone.context.stop(); });
+    while (node->status().commit <= last)
+      std::this_thread::yield();
+    return seen = lone.machine.applied().size();
+  };
+  while (!node->status().published)
+    lone.context.run_one();
+  node->async_read(propose_meanwhile, [](error_code, std::size_t) {});
+  lone.context.run();
+
+  CHECK(seen == 0);
+  CHECK(lone.machine.applied() == std::vector<std::string>{"a"});
+}
+
 }  // namespace extremes_test
