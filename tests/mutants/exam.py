@@ -51,8 +51,9 @@ GIVEN_SCENARIOS = ROOT.parent / "shared/conformance/data"
 BUILT_PAGE = "docs/embedding.md"
 
 # Those with threads and clocks of their own come last: most often another one has noticed by then.
-UNIT = ["unit_core", "unit_driver", "unit_wire", "unit_base", "unit_storage", "unit_transport", "unit_testing",
-        "unit_sessions", "unit_kvstore", "unit_runtime"]
+UNIT = ["unit_core", "unit_driver", "unit_wire", "unit_base", "unit_sessions", "unit_assembly", "unit_kvstore_rpc",
+        "unit_kvstore_watch", "unit_kvstore_lease", "unit_kvstore_grpc", "unit_kvstore_server", "unit_storage", "unit_kvstore",
+        "unit_transport", "unit_testing", "unit_runtime"]
 PROGRAMS = UNIT + ["raftkit-conformance", "property_cores", "raftkit-sim"]
 # CPU seconds that a program may take, and seconds by the clock: several times what it takes without a mutant.
 UNIT_LIMIT, CONFORMANCE_LIMIT, PROPERTY_LIMIT = (60, 120), (20, 60), (120, 300)
