@@ -111,7 +111,8 @@ struct NodeOptions {
 
   /// StateMachine::apply takes microseconds and never blocks: the node calls it on its own strand
   /// whenever the apply worker is idle, which saves each commit two changes of thread. Calls still
-  /// come one at a time. One that takes long delays heartbeats, and may cost the leadership.
+  /// come one at a time. One that takes long delays heartbeats, and may cost the leadership; a node
+  /// that catches up gets up to 16 MiB of commands in one call.
   bool apply_on_strand = false;
 
   /// Errors: invalid_option, naming the field, the value and the bound.

@@ -195,7 +195,7 @@ void Driver::on_forwarded(const Envelope& envelope, ProposeRequest& request) {
 void Driver::persisted(PersistId id, const Result<void>& outcome) {
   if (life_.is_over()) return;
   if (!outcome) return fail(outcome.error());
-  if (id == kUnawaited) return;
+  if (writes_.take_unawaited(id)) return;
   outgoing_.on_written();
   if (!writes_.is_next(id)) {
     return fail({Errc::invariant_violated,
@@ -377,7 +377,6 @@ void Driver::write(PersistBatch batch, std::optional<SnapshotMeta> restore) {
   if (batch.hard_state) {
     // A commit index alone is not synced, so no message can rely on it: it goes to the disk with
     // the next write, and is durable when that one is.
-    batch.id = kUnawaited;
     ports_.write_later(std::move(batch));
   }
   // Nothing that its messages promise still has to be written, so they need not wait for a disk

@@ -22,9 +22,6 @@ struct ApplyBatch {
   std::vector<Bytes> results;  ///< filled by the port: one per command
 };
 
-/// Of a write that nothing waits for. The core counts from 1.
-inline constexpr PersistId kUnawaited{0};
-
 /// Every call starts something and returns at once; how it ends is reported to the driver by the
 /// method named. Calls of one kind are carried out in order. Never calls the driver from inside.
 class Ports {

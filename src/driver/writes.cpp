@@ -16,12 +16,19 @@ bool is_pre_vote_request(const Envelope& envelope) {
 
 bool Writes::add(PersistBatch& batch, std::optional<SnapshotMeta> restore) {
   if (batch.hard_state) written_term_ = batch.hard_state->term;
+  if (batch.hard_state && !batch.needs_sync()) unawaited_.push_back(batch.id);
   writes_.push_back({batch.id,
                      batch.needs_sync(),
                      written_term_,
                      std::exchange(batch.send_after, {}),
                      std::move(restore)});
   return batch.needs_sync();
+}
+
+bool Writes::take_unawaited(PersistId id) {
+  if (unawaited_.empty() || unawaited_.front() != id) return false;
+  unawaited_.pop_front();
+  return true;
 }
 
 Writes::Write Writes::complete() {

@@ -30,6 +30,8 @@ class Writes {
   /// Takes what follows from the write out of `batch`. False: there is nothing to sync.
   [[nodiscard]] bool add(PersistBatch& batch, std::optional<SnapshotMeta> restore);
   [[nodiscard]] bool is_idle() const { return writes_.empty(); }
+  /// Whether `id` is the next of those that had only a commit index: nothing has waited for it.
+  [[nodiscard]] bool take_unawaited(PersistId id);
   /// Whether `id` is the next one to complete.
   [[nodiscard]] bool is_next(PersistId id) const {
     return !writes_.empty() && writes_.front().id == id;
@@ -57,6 +59,7 @@ class Writes {
   Term durable_term_;
   Term written_term_;  // durable once all writes in flight are
   std::deque<Write> writes_;
+  std::deque<PersistId> unawaited_;
   std::vector<Envelope> withheld_;
 };
 

@@ -18,15 +18,15 @@ class Inbox {
   /// If `job` begins a burst, calls `post(burst)`, which must have the strand call take() later.
   template <class Post>
   void add(Job job, const Post& post) {
-    Burst burst;
-    {
-      const std::lock_guard lock(mutex_);
-      burst = open_.lock();
-      if (burst != nullptr) return burst->push_back(std::move(job));
-      open_ = burst = std::make_shared<std::vector<Job>>();
-      burst->push_back(std::move(job));
-    }
-    post(std::move(burst));
+    Burst burst;  // ends outside of the lock: its jobs may add others as they end
+    const std::lock_guard lock(mutex_);
+    burst = open_.lock();
+    if (burst != nullptr) return burst->push_back(std::move(job));
+    open_ = burst = std::make_shared<std::vector<Job>>();
+    burst->push_back(std::move(job));
+    // Under the lock. Otherwise a worker's report could join a burst that is not posted yet, and
+    // the end of a stop, which that worker posts next, would overtake the report.
+    post(burst);
   }
 
   /// Ends the burst: the next job begins another.

@@ -5,6 +5,7 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/ssl/error.hpp>
 #include <boost/asio/write.hpp>
+#include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/sslerr.h>
 #include <openssl/x509v3.h>
@@ -105,6 +106,9 @@ void Channel::async_read(asio::mutable_buffer room, Handler handler) {
     reader_ = {room, std::move(handler)};
   } else if (has_byte_) {
     give_first_byte(room, std::move(handler));
+  } else if (failure_) {
+    asio::post(socket().get_executor(),
+               [failed = failure_, handler = std::move(handler)] { handler(failed, 0); });
   } else {
     stream_.async_read_some(room,
                             [self = shared_from_this(), room, handler = std::move(handler)](
@@ -120,8 +124,11 @@ std::size_t Channel::read_received(asio::mutable_buffer room) {
   const std::size_t size = room.size();
   while (room.size() > 0 && BIO_ctrl_pending(SSL_get_rbio(connection)) > 0) {
     std::size_t count = 0;
-    // The rest of a record is still to come; or the connection is over, as the next read finds.
-    if (SSL_read_ex(connection, room.data(), room.size(), &count) != 1) break;
+    if (SSL_read_ex(connection, room.data(), room.size(), &count) != 1) {
+      // Without an error the rest of a record is still to come, or the other side has ended.
+      failure_.assign(static_cast<int>(ERR_get_error()), asio::error::get_ssl_category());
+      break;
+    }
     room += count;
   }
   return size - room.size();

@@ -72,7 +72,8 @@ class Channel : public std::enable_shared_from_this<Channel> {
   mutable TlsStream stream_;  // Asio's accessors are not const
   boost::asio::ssl::stream_base::handshake_type role_;
   std::shared_ptr<std::string> why_refused_ = std::make_shared<std::string>();
-  std::vector<std::byte> gathered_;  ///< small pieces that are written together
+  std::vector<std::byte> gathered_;    ///< small pieces that are written together
+  boost::system::error_code failure_;  ///< that read_received() met, for the next reader
 
   // watch() reads a byte, which the next reader gets first.
   bool is_watching_ = false;

@@ -26,7 +26,7 @@ class FakePorts final : public driver::Ports {
   }
   void write(PersistBatch batch) override { writes.push_back(std::move(batch)); }
   void write_later(PersistBatch batch) override {
-    ++writes_for_later;
+    written_later.push_back(batch.id);
     write(std::move(batch));
   }
   void fetch(const FetchRequest& request) override { fetches.push_back(request); }
@@ -62,7 +62,7 @@ class FakePorts final : public driver::Ports {
   std::vector<Error> failures;
   MembershipPtr membership;
   std::vector<PeerAddress> peers;
-  int writes_for_later = 0;
+  std::vector<PersistId> written_later;
   int status_changes = 0;
   int attempts = 0;  // at what is held for want of room
 };

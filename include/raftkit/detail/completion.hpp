@@ -17,7 +17,8 @@
 namespace raftkit::detail {
 
 /// Calls a handler once, by posting it to its associated executor: never inline, never under a
-/// lock, never on the node's strand. Keeps that executor's context busy until then. Move-only.
+/// lock, never on the node's strand. Keeps that executor's context busy until then. Only a future
+/// is set at once, which runs no code of the caller's. Move-only.
 template <class... Args>
 class Completion {
  public:

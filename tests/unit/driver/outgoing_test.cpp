@@ -111,11 +111,12 @@ TEST_CASE("A member hears of its removal without the leader's alarm", "[driver]"
 TEST_CASE("A commit index alone does not wake the disk, but its failure stops the node",
           "[driver]") {
   BusyGroup group;
-  const int before = group.ports(1).writes_for_later;
+  const auto& later = group.ports(1).written_later;
+  const PersistId before = later.back();
   group.commit(1, "a");
-  CHECK(group.ports(1).writes_for_later == before + 1);
+  CHECK(later.back().value == before.value + 2);  // a log sees IDs that rise
 
-  group.node(1).persisted(driver::kUnawaited, Errc::storage_failed);
+  group.node(1).persisted(later.back(), Errc::storage_failed);
   group.ring();
   CHECK(group.node(1).failure());
   CHECK(group.applied(2).back() == "earlier");

@@ -132,14 +132,14 @@ TEST_CASE("Records that have arrived together are read together, up to a damaged
   std::vector<std::string> seen;
   for (int reads = 0; reads < 2; ++reads) {
     std::string room(10, ' ');
-    meeting.accepted->async_read_some(boost::asio::buffer(room),
-                                      [&](error_code failed, std::size_t count) {
-                                        seen.push_back(failed ? "failed" : room.substr(0, count));
-                                      });
+    meeting.accepted->async_read_some(
+        boost::asio::buffer(room), [&](error_code failed, std::size_t count) {
+          seen.push_back(failed ? describe(failed) : room.substr(0, count));
+        });
     meeting.run();
   }
 
-  CHECK(seen == std::vector<std::string>{"ab", "failed"});
+  CHECK(seen == std::vector<std::string>{"ab", "the other side does not speak TLS"});
 }
 
 TEST_CASE("A certificate of an unknown authority is refused, and both sides say so", "[tls]") {
