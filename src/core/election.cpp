@@ -108,6 +108,7 @@ void Raft::on_vote_request(const Envelope& envelope, const VoteRequest& request)
     refuse_vote(envelope.from, request.kind);
     return;
   }
+  // send() only queues: the Outbox keeps a vote behind the write that makes the ballot durable.
   send(envelope.from, envelope.term, VoteResponse{request.kind, true, log_.commit_id()});
   if (!is_pre_vote) {
     timer_.elapsed = 0;

@@ -219,6 +219,7 @@ std::size_t Log::applied_to(Index index) {
   return bytes;
 }
 
+/// A slow follower holds nothing back: the leader reads its entries from the disk (FetchRequest).
 void Log::evict() {
   const Index settled = std::min(applied_, stable_);
   const auto held = [this] { return window_.bytes() + window_.count() * limits_.entry_bytes; };

@@ -221,6 +221,8 @@ Result<void> Raft::step(Envelope&& envelope) {
     return {};
   }
   if (auto* request = std::get_if<ProposeRequest>(&envelope.message)) {
+    // For RawNode's embedders. Under Node, Driver::on_forwarded takes these first, and answers
+    // them.
     const auto outcome = propose_from(envelope.from, request->proposals, request->tag);
     return outcome ? Result<void>() : Result<void>(outcome.error());
   }

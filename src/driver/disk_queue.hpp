@@ -50,7 +50,8 @@ class DiskPorts {
 /// All writes that have gathered are one group, with one sync. What finds no room has changed
 /// nothing: it is held and tried again, and compactions, which make room, pass the writes. After
 /// any other failure the log is not touched any more: what is durable is not known, so everything
-/// that follows fails as that did.
+/// that follows fails as that did. raftkit's own logs refuse after a failed fsync, too, for
+/// RawNode's embedders; this holds for any log.
 ///
 /// Owner: the disk's worker.
 class DiskQueue {
