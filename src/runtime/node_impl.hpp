@@ -90,7 +90,6 @@ class Node::Impl final : public driver::Ports,
   void in_strand(Work work);
 
   Result<driver::Recovered> recover();
-  [[nodiscard]] runtime::RequestOptions request_options();
   runtime::DiskWorker::Reports disk_reports();
   runtime::ApplyWorker::Reports apply_reports();
   void captured(Envelope request, Result<std::unique_ptr<SnapshotSource>> source);

@@ -6,7 +6,6 @@
 #include "raftkit/node.hpp"
 
 #include "runtime/driver_options.hpp"
-#include "runtime/node_impl.hpp"
 
 namespace raftkit {
 
@@ -86,17 +85,17 @@ Result<void> NodeOptions::validate() const {
   return {};
 }
 
-runtime::RequestOptions Node::Impl::request_options() {
-  return {.self = options_.self.id,
+namespace runtime {
+
+RequestOptions take_request_options(NodeOptions& given) {
+  return {.self = given.self.id,
           .first_id = draw() / 2,  // far from the largest number
           .timeout_ticks =
-              static_cast<std::uint32_t>(options_.election_timeout / options_.heartbeat_interval),
-          .max_bytes = options_.max_request_bytes,
-          .max_pending = options_.max_pending_requests,
-          .answer = std::exchange(options_.answer, nullptr)};
+              static_cast<std::uint32_t>(given.election_timeout / given.heartbeat_interval),
+          .max_bytes = given.max_request_bytes,
+          .max_pending = given.max_pending_requests,
+          .answer = std::exchange(given.answer, nullptr)};
 }
-
-namespace runtime {
 
 driver::DriverOptions driver_options(const NodeOptions& given, StateMachineKind kind) {
   const auto ticks = [&](milliseconds time) {

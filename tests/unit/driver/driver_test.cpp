@@ -741,3 +741,16 @@ TEST_CASE("A member whose log lacks what it has acknowledged stops", "[driver]")
   REQUIRE(group.ports(3).failures.size() == 1);
   CHECK(group.ports(3).failures[0] == Errc::corrupt_data);
 }
+
+TEST_CASE("A read of the log that a compaction or a truncation overtakes is no failure; others are",
+          "[driver]") {
+  const auto code =
+      GENERATE(Errc::compacted, Errc::unavailable, Errc::corrupt_data, Errc::io_error);
+  DriverGroup group({});
+  group.elect(1);
+
+  group.node(1).fetched(FetchId{1}, code);
+
+  const bool is_overtaken = code == Errc::compacted || code == Errc::unavailable;
+  CHECK(group.node(1).failure().has_value() != is_overtaken);
+}

@@ -16,11 +16,13 @@
 #include <boost/asio/post.hpp>
 
 #include "../kvstore/machine.hpp"
+#include "rpc/cluster_service.hpp"
 #include "rpc/election_service.hpp"
 #include "rpc/kv_service.hpp"
 #include "rpc/lease_expiry.hpp"
 #include "rpc/lease_service.hpp"
 #include "rpc/lock_service.hpp"
+#include "rpc/maintenance_service.hpp"
 #include "rpc/watch_service.hpp"
 
 namespace kvstore::test {
@@ -52,13 +54,15 @@ class Asked final : public Call {
 };
 
 /// Its clock stands still.
-class LoneServer final : private Replica {
+class LoneServer : private Replica {
  public:
   LoneServer() {
     lessor_->lead(kTerm);
     add_kv_methods(methods_, context_);
     add_watch_methods(methods_, hub_, required_leader_);
     add_lease_methods(methods_, context_, lease_keeper_, required_leader_);
+    add_cluster_methods(methods_, context_);
+    add_maintenance_methods(methods_, context_);
     add_lock_methods(methods_, context_);
     add_election_methods(methods_, context_);
   }
@@ -113,16 +117,30 @@ class LoneServer final : private Replica {
   }
   [[nodiscard]] std::size_t watch_count() const { return hub_.counters().watchers; }
 
+  [[nodiscard]] const ServiceContext& context() const { return context_; }
+
   Machine machine;
+  /// How the cluster ends each round of reads, and each proposal, from now on.
+  raftkit::error_code read_failure;
+  raftkit::error_code write_failure;
+  int failed_writes = 0;
 
  private:
   void propose(raftkit::Bytes bytes, ProposeDone done) override {
+    if (write_failure) {
+      ++failed_writes;
+      return done(write_failure, {});
+    }
     Command command;
     if (!parse(bytes.span(), command)) throw std::runtime_error("not a command");
     const auto result = machine.apply({command}).front();
     done({}, {raftkit::Index{1}, result});
   }
-  void read_index(ReadDone done) override { done({}); }
+  void read_index(ReadDone done) override { done(read_failure); }
+  void change_membership(raftkit::MembershipChange /*change*/, ChangeDone done) override {
+    ++failed_writes;
+    done(write_failure, membership_);
+  }
   [[nodiscard]] raftkit::NodeStatus status() const override {
     raftkit::NodeStatus status;
     status.id = raftkit::NodeId{1};
@@ -160,7 +178,7 @@ class LoneServer final : private Replica {
   // Far ahead, so that no timer of lease_expiry_ ends: advance() does its work.
   lease::Clock::time_point now_ = lease::Clock::now() + std::chrono::hours(1000);
   std::shared_ptr<lease::Lessor> lessor_ = lease::Lessor::open(*machine, lessor_options()).value();
-  LeaseKeeper lease_keeper_{io_, *this, lessor_, std::chrono::seconds(10)};
+  LeaseKeeper lease_keeper_{io_, *this, lessor_, std::chrono::milliseconds(100)};
   LeaseExpiry lease_expiry_{io_, *this, lessor_};
   Methods methods_;
 };

@@ -78,6 +78,21 @@ TEST_CASE("Nothing is read for a client that does not take what it has asked for
   CHECK_FALSE(of_slow.outcome());
 }
 
+TEST_CASE("However often reads wait for a client, all that was counted is given back",
+          "[kvstore][rpc]") {
+  const auto readers = make_readers();
+  const Kind kind = GENERATE(Kind::key, Kind::range);
+  const auto little = readers->hold("slow", 1);
+
+  for (std::size_t round = 0; round < 2 * kLimit / kPerClient; ++round) {
+    auto held = readers->hold("slow", kPerClient);
+    Read of_slow(*readers, kind, "slow");
+    REQUIRE_FALSE(Read(*readers, kind, "other").outcome());  // so the first one was put aside
+    held.reset();
+    REQUIRE_FALSE(of_slow.outcome());
+  }
+}
+
 TEST_CASE("Ranges wait for room when answers to all clients take too much; keys do not",
           "[kvstore][rpc]") {
   const auto readers = make_readers();

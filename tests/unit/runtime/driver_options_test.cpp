@@ -34,6 +34,9 @@ NodeOptions distinct() {
   options.max_pending_reads = 26;
   options.log_window_bytes = 27;
   options.seed = 28;
+  options.max_request_bytes = 29;
+  options.max_pending_requests = 30;
+  options.max_command_bytes = 31;
   return options;
 }
 
@@ -54,6 +57,16 @@ TEST_CASE("The driver gets each of a node's options", "[runtime]") {
   CHECK(options.max_pending_bytes == 25);
   CHECK(options.max_pending_reads == 26);
   CHECK(options.lease_nanoseconds == 0);
+}
+
+TEST_CASE("Requests beside the log get each of their options", "[runtime]") {
+  NodeOptions given = distinct();
+  const auto options = runtime::take_request_options(given);
+
+  CHECK(options.self == NodeId{11});
+  CHECK(options.timeout_ticks == 14);
+  CHECK(options.max_bytes == 29);
+  CHECK(options.max_pending == 30);
 }
 
 TEST_CASE("The core gets each of a node's options", "[runtime]") {

@@ -16,6 +16,14 @@ using raftkit::testing::Survivors;
 
 namespace {
 
+struct Log {
+  config::LogStorageKind kind;
+  std::string directory;  // empty: with the other data
+};
+const std::vector<Log> kLogs = {{config::LogStorageKind::wal, ""},
+                                {config::LogStorageKind::leveldb, ""},
+                                {config::LogStorageKind::wal, "/apart"}};
+
 /// On ports that were free a moment ago.
 std::vector<std::string> free_urls(std::size_t count) {
   boost::asio::io_context context;
@@ -71,7 +79,7 @@ bool knows_names(const std::string& url, std::size_t count) {
 }  // namespace
 
 TEST_CASE("A first start that is cut short at any step can be repeated", "[runtime][launch]") {
-  const auto log = GENERATE(config::LogStorageKind::wal, config::LogStorageKind::leveldb);
+  const Log log = GENERATE(from_range(kLogs));
   const auto survivors = GENERATE(Survivors::none, Survivors::newest, Survivors::all);
   const auto urls = free_urls(1);
   std::uint64_t steps = 0;
@@ -80,7 +88,8 @@ TEST_CASE("A first start that is cut short at any step can be repeated", "[runti
     FaultyDisk disk(memory);
     boost::asio::io_context context;
     LaunchOptions options = member_of(urls, 0, disk);
-    options.member.log_storage = log;
+    options.member.log_storage = log.kind;
+    options.member.wal_dir = log.directory;
     disk.set({.nth = steps + 1, .lasts = true});
     static_cast<void>(launch(context.get_executor(), options));
     is_cut_short = disk.matched() > steps;
@@ -98,7 +107,7 @@ TEST_CASE("A first start that is cut short at any step can be repeated", "[runti
 
 TEST_CASE("A first start at which one operation fails can be repeated", "[runtime][launch]") {
   using raftkit::testing::DiskOperation;
-  const auto log = GENERATE(config::LogStorageKind::wal, config::LogStorageKind::leveldb);
+  const Log log = GENERATE(from_range(kLogs));
   const auto operation =
       GENERATE(DiskOperation::change, DiskOperation::make_directory, DiskOperation::read);
   const auto urls = free_urls(1);
@@ -107,7 +116,8 @@ TEST_CASE("A first start at which one operation fails can be repeated", "[runtim
     FaultyDisk disk(memory);
     boost::asio::io_context context;
     LaunchOptions options = member_of(urls, 0, disk);
-    options.member.log_storage = log;
+    options.member.log_storage = log.kind;
+    options.member.wal_dir = log.directory;
     disk.set({.operation = operation, .nth = nth});
     const bool is_started = launch(context.get_executor(), options).has_value();
     if (disk.matched() < nth) {
