@@ -18,7 +18,7 @@ std::size_t memory_of(const KeyValue& version) {
 
 }  // namespace
 
-void RecentKeys::advance(std::int64_t revision, Changes changes) {
+void RecentKeys::advance(std::int64_t revision, Changes&& changes) {
   const std::lock_guard lock(mutex_);
   revision_ = revision;
   for (auto& [key, version] : changes) {

@@ -28,7 +28,7 @@ class RecentKeys {
   explicit RecentKeys(std::size_t max_bytes) : max_bytes_(max_bytes) {}
 
   /// The store is at `revision`, by these changes and no others.
-  void advance(std::int64_t revision, Changes changes);
+  void advance(std::int64_t revision, Changes&& changes);
   /// The store is at `revision`, and any key may have changed.
   void reset(std::int64_t revision);
   /// `version` was present at `revision`. Ignored if the store has gone on since.
