@@ -2,10 +2,12 @@
 """The mutation exam: builds raftkit with one mistake at a time, and looks which tests notice.
 
 usage: tests/mutants/run.sh [--only M07[,M08...]] [--lane LANE] [--again] [--keep] [--seeds N] [--jobs N]
+       tests/mutants/run.sh --quick [--only M07[,M08...]] [--jobs N]
        tests/mutants/run.sh --list | --page | --help
 
   --only IDS    these mutants
   --lane LANE   only unit, conformance, property or simulator; for looking, nothing is kept of it
+  --quick       asks only whether unit tests notice: builds and runs one program at a time, the nearest first
   --again       also what was examined already
   --keep        does not examine again what was examined with other sources
   --seeds N     seeds of the simulator, from 1 on (default: 600)
@@ -20,7 +22,7 @@ mutant all lanes must be green, and each mutant must compile: else the exam is v
 
 Results of other sources, or of fewer seeds than asked for, count, but they are called stale, and meet no goal.
 
-Exit status: 0 the goals are met, 1 they are not or a result is stale, 2 no exam took place.
+Exit status: 0 the goals are met (with --quick: no mutant survives), 1 they are not or a result is stale, 2 no exam took place.
 """
 import argparse
 import fcntl
@@ -54,6 +56,9 @@ BUILT_PAGE = "docs/embedding.md"
 UNIT = ["unit_core", "unit_driver", "unit_wire", "unit_base", "unit_sessions", "unit_assembly", "unit_kvstore_rpc",
         "unit_kvstore_watch", "unit_kvstore_lease", "unit_kvstore_grpc", "unit_kvstore_server", "unit_storage", "unit_kvstore",
         "unit_transport", "unit_testing", "unit_runtime"]
+# For --quick, by the beginning of the path of the patched file.
+NEAREST = {"examples/kvstore/rpc": "unit_kvstore_rpc", "examples/kvstore/watch": "unit_kvstore_watch",
+           "examples/kvstore": "unit_kvstore", **{"src/" + program.removeprefix("unit_"): program for program in UNIT}}
 PROGRAMS = UNIT + ["raftkit-conformance", "property_cores", "raftkit-sim"]
 # CPU seconds that a program may take, and seconds by the clock: several times what it takes without a mutant.
 UNIT_LIMIT, CONFORMANCE_LIMIT, PROPERTY_LIMIT = (60, 120), (20, 60), (120, 300)
@@ -279,20 +284,20 @@ def run_step(step, output, environment):
         raise
 
 
-def build(log, options):
+def build(log, options, programs=PROGRAMS):
     environment = {**os.environ, "CCACHE_BASEDIR": str(TREE), "CCACHE_NOHASHDIR": "1"}
-    steps = [["cmake", "--build", "--preset", "release", "-j", str(options.jobs), "--target", *PROGRAMS]]
+    steps = [["cmake", "--build", "--preset", "release", "-j", str(options.jobs), "--target", *programs]]
     if not (TREE / "build/release/build.ninja").exists():
         steps.insert(0, ["cmake", "--preset", "release"])
     with log.open("w") as output:
         return all(run_step(step, output, environment) for step in steps)
 
 
-def fingerprints():
+def fingerprints(programs=PROGRAMS):
     def of(path):
         with path.open("rb") as program:
             return hashlib.file_digest(program, "sha256").hexdigest()
-    return {program: of(BIN / program) for program in PROGRAMS}
+    return {program: of(BIN / program) for program in programs}
 
 
 def apply(patch):
@@ -343,6 +348,22 @@ def examine(patch, digest, baseline, options):
     return result
 
 
+def patched_file(patch):
+    return re.search(r"^\+\+\+ b/(.*)", patch.read_text(), re.MULTILINE).group(1)
+
+
+def first_to_notice(patch, baseline, options):
+    """The first unit test that fails with the mutant, or None."""
+    apply(patch)
+    nearest = [program for path, program in NEAREST.items() if patched_file(patch).startswith(path)]
+    for program in dict.fromkeys(nearest + UNIT):
+        if not build(WORK / "build.log", options, [program]):
+            raise NoExam(f"{patch.name} does not compile; see {WORK / 'build.log'}")
+        if fingerprints([program])[program] != baseline[program] and (by := unit_lane([program], options)["by"]):
+            return by
+    return None
+
+
 def mistake(patch):
     """A digest of the diff; the words before it may change."""
     text = patch.read_text()
@@ -368,7 +389,7 @@ def known_results(patches, digest, seeds):
 
 def parse(words):
     parser = argparse.ArgumentParser(add_help=False)
-    for flag in ["--again", "--keep", "--list", "--page", "-h", "--help"]:
+    for flag in ["--again", "--keep", "--list", "--page", "--quick", "-h", "--help"]:
         parser.add_argument(flag, action="store_true")
     parser.add_argument("--only", default="")
     parser.add_argument("--lane", choices=LANES)
@@ -377,7 +398,8 @@ def parse(words):
     return parser.parse_args(words)
 
 
-def hold_exam(patches, wanted, options):
+def lock_work():
+    """The lock lasts as long as the returned file is open."""
     TREE.mkdir(parents=True, exist_ok=True)
     RESULTS.mkdir(exist_ok=True)
     lock = (WORK / "lock").open("w")
@@ -385,6 +407,27 @@ def hold_exam(patches, wanted, options):
         fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
         raise NoExam("another exam is running in build/mutants") from None
+    return lock
+
+
+def hold_quick_exam(wanted, options):
+    """Returns the names of the mutants that survive."""
+    options.seeds = 0
+    digest = copy_sources()
+    baseline = examine_baseline(digest, options)
+    survivors = []
+    for number, patch in enumerate(sorted(wanted, key=patched_file), 1):
+        by = first_to_notice(patch, baseline, options)
+        print(f"[{number}/{len(wanted)}] {patch.stem}: {f'killed by {by}' if by else 'SURVIVES'}", flush=True)
+        if not by:
+            survivors.append(patch.stem)
+        if copy_sources() != digest:
+            raise NoExam("the sources have changed meanwhile")
+    print(f"unit tests notice {len(wanted) - len(survivors)} of {len(wanted)}", *survivors, sep="\n  survives: ")
+    return survivors
+
+
+def hold_exam(patches, wanted, options):
     digest = copy_sources()
     baseline = examine_baseline(digest, options)
     known = {} if options.again or options.lane else known_results(patches, digest, options.seeds)
@@ -421,8 +464,12 @@ def main():
     wanted = [patch for patch in patches if not only or patch.name.split("-")[0] in only]
     if only - {patch.name.split("-")[0] for patch in wanted}:
         raise NoExam("no such mutant: see --list")
+    if options.quick:
+        with lock_work():
+            return 1 if hold_quick_exam(wanted, options) else 0
     if not (options.list or options.page):
-        digest = hold_exam(patches, wanted, options)
+        with lock_work():
+            digest = hold_exam(patches, wanted, options)
         if options.lane:
             return 0
     else:
