@@ -109,12 +109,25 @@ Result<void> set_certificate(SSL_CTX& context,
   return {};
 }
 
+void set_verification(SSL_CTX& port, SSL_CTX& calls, const TlsOptions& options) {
+  // With etcd a list of names alone keeps out no caller that shows no certificate at all.
+  const bool asks = options.client_cert_auth || !options.trusted_ca_file.empty() ||
+                    !options.allowed_cns.empty() || !options.allowed_hostnames.empty();
+  SSL_CTX_set_verify(
+      &port, asks ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT : SSL_VERIFY_NONE, nullptr);
+  SSL_CTX_set_verify(
+      &calls, options.trusts_any_server ? SSL_VERIFY_NONE : SSL_VERIFY_PEER, nullptr);
+}
+
+/// After set_verification().
 Result<void> set_trust(SSL_CTX& context, const TlsOptions& options) {
   // As in Go, whatever stands in the file is trusted, also if another authority stands behind it.
   X509_STORE* const store = SSL_CTX_get_cert_store(&context);
   X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
   if (options.trusted_ca_file.empty()) {
-    SSL_CTX_set_default_verify_paths(&context);
+    // The system's authorities take a megabyte, and most of the time of a start.
+    if (SSL_CTX_get_verify_mode(&context) != SSL_VERIFY_NONE)
+      SSL_CTX_set_default_verify_paths(&context);
     return {};
   }
   const auto authorities = read_certificates(options.trusted_ca_file);
@@ -128,19 +141,11 @@ Result<void> set_trust(SSL_CTX& context, const TlsOptions& options) {
 
 Result<void> prepare_port(SSL_CTX& context, const TlsOptions& options, LogSink& log) {
   SSL_CTX_set_alpn_select_cb(&context, choose_protocol, nullptr);
-  // With etcd a list of names alone keeps out no caller that shows no certificate at all.
-  const bool asks = options.client_cert_auth || !options.trusted_ca_file.empty() ||
-                    !options.allowed_cns.empty() || !options.allowed_hostnames.empty();
-  SSL_CTX_set_verify(&context,
-                     asks ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT : SSL_VERIFY_NONE,
-                     nullptr);
   if (options.cert_file.empty()) return {};  // there are calls only
   return set_certificate(context, options.cert_file, options.key_file, log);
 }
 
 Result<void> prepare_calls(SSL_CTX& context, const TlsOptions& options, LogSink& log) {
-  SSL_CTX_set_verify(
-      &context, options.trusts_any_server ? SSL_VERIFY_NONE : SSL_VERIFY_PEER, nullptr);
   if (!options.protocol.empty()) {
     const std::string offer = static_cast<char>(options.protocol.size()) + options.protocol;
     SSL_CTX_set_alpn_protos(
@@ -174,6 +179,7 @@ Result<std::shared_ptr<Credentials>> read_credentials(const TlsOptions& options,
       ssl::context(ssl::context::tls_server), ssl::context(ssl::context::tls_client), rules});
   SSL_CTX& port = *credentials->port.native_handle();
   SSL_CTX& calls = *credentials->calls.native_handle();
+  set_verification(port, calls, options);
   for (SSL_CTX* const context : {&port, &calls}) {
     if (auto done = set_protocol(*context, options, *ciphers); !done) return done.error();
     if (auto done = set_trust(*context, options); !done) return done.error();

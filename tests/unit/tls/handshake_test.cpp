@@ -160,6 +160,25 @@ TEST_CASE("A certificate of an unknown authority is refused, and both sides say 
   }
 }
 
+TEST_CASE("Without authorities of its own, each side trusts those of the system", "[tls]") {
+  Meeting meeting;
+  auto one = meeting.own("one");
+  one.trusts_any_server = false;
+  one.client_cert_auth = true;
+  const auto before = Meeting::open(one);
+  // NOLINTBEGIN(concurrency-mt-unsafe): there is no other thread
+  ::setenv("SSL_CERT_FILE", one.cert_file.c_str(), 1);
+  const auto after = Meeting::open(one);
+  ::unsetenv("SSL_CERT_FILE");
+  // NOLINTEND(concurrency-mt-unsafe)
+
+  const auto outcome = meeting.shake_hands(*after, *after);
+  CHECK_FALSE(outcome.port);
+  CHECK_FALSE(outcome.caller);
+  CHECK(mentions(meeting.shake_hands(*before, *after).port, "is refused: "));
+  CHECK(mentions(meeting.shake_hands(*after, *before).caller, "is refused: "));
+}
+
 TEST_CASE("A certificate for another host is refused", "[tls]") {
   Meeting meeting;
   const auto one = meeting.own("one", {"127.0.0.2", "a.example"});
