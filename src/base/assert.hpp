@@ -61,8 +61,8 @@ template <class... Values>
 
 }  // namespace raftkit::base
 
-/// RAFTKIT_ASSERT(condition, "INV-NAME", values...): what must hold, its name in docs/protocol.md,
-/// and the values to look at when it does not.
+/// RAFTKIT_ASSERT(condition, "INV-NAME", values...): what must hold, its name (listed in
+/// tests/unit/testing/invariants_test.cpp), and the values to look at when it does not.
 #define RAFTKIT_ASSERT(condition, ...)                            \
   do {                                                            \
     if (!(condition)) [[unlikely]]                                \

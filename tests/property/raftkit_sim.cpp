@@ -12,6 +12,14 @@
 //                           MemoryDisk, which loses sectors and names
 //    SimChecks, ClusterOracle: see all of it
 //
+// Not simulated:
+//
+// * two processes on one data directory, a disk put back to an older copy, a second process with a
+//   copy of a disk: no member can tell these from the real one before they may have voted
+// * removed members that try to depose a leader, and quorums whose members come and go
+// * bounds on the size of the disk and of the log in memory
+// * Node::async_request and NodeOptions::apply_on_strand, which the driver has no part in
+//
 // What is checked, and by which code (tests/mutants/notes.md has Raft's own properties):
 //
 // * a part of a snapshot that is altered on its way is refused by its checksum, and the snapshot is
