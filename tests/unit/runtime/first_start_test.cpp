@@ -60,7 +60,12 @@ LaunchOptions member_of(const std::vector<std::string>& urls,
   options.member.election_timeout = config::Milliseconds(100);
   options.state_machine =
       [&disk](const StateMachineHome& home) -> Result<std::unique_ptr<StateMachine>> {
-    if (auto made = disk.create_directories(home.directory); !made) return made.error();
+    // As kvstore: a store is made in several steps, and only at the first start.
+    const std::string store = home.directory + "/store";
+    if (!home.is_first_start && !disk.exists(store))
+      return Error(Errc::corrupt_data, "the store is gone");
+    for (const std::string& directory : {home.directory, store})
+      if (auto made = disk.create_directories(directory); !made) return made.error();
     return std::make_unique<OnDisk>();
   };
   return options;
