@@ -1,4 +1,5 @@
 // LevelDB on a Disk: what a database of anybody may rely on.
+#include <atomic>
 #include <random>
 
 #include <catch2/catch.hpp>
@@ -43,7 +44,15 @@ class Database {
     db_.reset(db);
     return status;
   }
+  /// Keeps LevelDB's worker from writing tables until the database is closed.
+  void hold_worker() {
+    is_worker_held_ = true;
+    env_->Schedule([](void* self) { static_cast<Database*>(self)->is_worker_held_.wait(true); },
+                   this);
+  }
   void close() {
+    is_worker_held_ = false;
+    is_worker_held_.notify_all();
     db_.reset();
     env_.reset();
   }
@@ -81,6 +90,7 @@ class Database {
 
   MemoryDisk memory_;
   FaultyDisk faulty_{memory_};
+  std::atomic<bool> is_worker_held_ = false;
   std::unique_ptr<leveldb::Env> env_;
   std::unique_ptr<leveldb::DB> db_;
 };
@@ -273,7 +283,7 @@ TEST_CASE("A log that lost its end although a later one was used is damage", "[s
   REQUIRE(database.open().ok());
   const std::string old_log = newest_log(database.memory());
   // No table is ever written: then the old log is still needed.
-  database.faulty().set({.operation = DiskOperation::open, .lasts = true, .path = ".ldb"});
+  database.hold_worker();
   std::uint64_t number = 0;
   while (newest_log(database.memory()) == old_log)
     REQUIRE(database.put(number++, false, 1000).ok());
