@@ -61,7 +61,7 @@ NEAREST = {"examples/kvstore/rpc": "unit_kvstore_rpc", "examples/kvstore/watch":
            "examples/kvstore": "unit_kvstore", **{"src/" + program.removeprefix("unit_"): program for program in UNIT}}
 PROGRAMS = UNIT + ["raftkit-conformance", "property_cores", "raftkit-sim"]
 # CPU seconds that a program may take, and seconds by the clock: several times what it takes without a mutant.
-UNIT_LIMIT, CONFORMANCE_LIMIT, PROPERTY_LIMIT = (60, 120), (20, 60), (120, 300)
+UNIT_LIMIT, CONFORMANCE_LIMIT, PROPERTY_LIMIT = (180, 360), (20, 60), (120, 300)
 PROPERTY_CASES = 500
 SIMULATOR_CPU_SECONDS = 300
 MEMORY_BYTES = 8 << 30
