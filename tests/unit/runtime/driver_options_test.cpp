@@ -120,4 +120,12 @@ TEST_CASE("Without a time for requests they wait for two elections and five seco
   CHECK(runtime::driver_options(options, StateMachineKind::in_memory).request_timeout_ticks == 78);
 }
 
+TEST_CASE("What is kept during a transfer does not shrink when snapshots are very rare",
+          "[runtime]") {
+  NodeOptions options = distinct();
+  options.snapshot_count = std::uint64_t{1} << 62;  // twenty times this is 0
+  const auto made = runtime::driver_options(options, StateMachineKind::in_memory);
+  CHECK(made.snapshots.transfer_retained_entries >= options.snapshot_count);
+}
+
 }  // namespace raftkit::test

@@ -326,4 +326,23 @@ TEST_CASE("What the wrapped state machine refuses leaves the sessions as they we
   CHECK(member.snapshot() == before);
 }
 
+TEST_CASE("A null pointer of the wrapped state machine is passed on, for the node to refuse",
+          "[sessions]") {
+  struct GivesNothing final : StateMachine {
+    void apply(std::span<const Command>, EntryId, std::span<Bytes>) override {}
+    Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta&) override {
+      return std::unique_ptr<SnapshotSource>();
+    }
+    Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta&) override {
+      return std::unique_ptr<SnapshotSink>();
+    }
+  } wrapped;
+  const auto clock = std::make_shared<ClusterClock>([] { return std::uint64_t{0}; });
+  const auto machine = SessionStateMachine::create(wrapped, clock).value();
+  const SnapshotMeta meta{{Term{1}, Index{1}}, std::make_shared<const Membership>()};
+
+  CHECK(machine->capture(meta).value() == nullptr);
+  CHECK(machine->restore(meta).value() == nullptr);
+}
+
 }  // namespace snapshot_test
