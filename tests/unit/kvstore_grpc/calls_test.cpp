@@ -158,6 +158,16 @@ TEST_CASE("A call has its metadata", "[kvstore][grpc]") {
   CHECK(client.answer(too_much).status() == "8");
 }
 
+TEST_CASE("Metadata may be far longer than the 8 KiB that gRPC allows", "[kvstore][grpc]") {
+  const Methods methods = echoing();
+  Client client(methods);
+  const auto id = client.call(
+      "/test/Token", framed(""), {{"baggage", std::string(60'000, 'x')}, {"token", "abc"}});
+  client.run();
+  CHECK(client.answer(id).status() == "0");
+  CHECK(client.answer(id).bytes == echoed("abc"));
+}
+
 TEST_CASE("Compressed messages are read, and bombs are not", "[kvstore][grpc]") {
   const Methods methods = echoing();
   Client client(methods);

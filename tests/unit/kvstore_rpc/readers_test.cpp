@@ -1,7 +1,9 @@
 // The threads that read for clients, and what waits for those.
 #include "rpc/readers.hpp"
 
+#include <fstream>
 #include <future>
+#include <unistd.h>
 #include <vector>
 
 #include <catch2/catch.hpp>
@@ -147,5 +149,31 @@ TEST_CASE("An encoded answer counts for its client until it is gone", "[kvstore]
   call.reset();
   CHECK_FALSE(of_slow.outcome());
 }
+
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)  // they have their own malloc
+TEST_CASE("The memory of large answers goes back to the system", "[kvstore][rpc]") {
+  const auto resident_bytes = [] {
+    std::size_t all_pages = 0;
+    std::size_t resident_pages = 0;
+    std::ifstream("/proc/self/statm") >> all_pages >> resident_pages;
+    return resident_pages * static_cast<std::size_t>(::getpagesize());
+  };
+  const std::size_t bytes = std::size_t{64} << 20;
+  const std::size_t count = 4096;
+  const auto readers = make_readers();
+  auto held = readers->hold("slow", bytes);
+  std::vector<std::string> values(count, std::string(bytes / count, 'x'));
+  // By itself malloc gives back only what lies behind the last block in use.
+  for (std::size_t i = 0; i < count; ++i) {
+    if (i % 256 != 0) std::string().swap(values[i]);
+  }
+  const std::size_t before = resident_bytes();
+
+  held.reset();
+  readers->join();
+
+  CHECK(resident_bytes() + bytes / 2 < before);
+}
+#endif
 
 }  // namespace kvstore::test

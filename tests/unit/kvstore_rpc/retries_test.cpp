@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "member.hpp"
+#include "state_machine/limits.hpp"
 
 namespace kvstore::test {
 
@@ -106,6 +107,29 @@ TEST_CASE("A read that the cluster did not confirm says nothing about the store"
   const auto answered = reply.get();
   CHECK(answered.status.error_code() == StatusCode::UNAVAILABLE);
   CHECK(answered.response.kvs().empty());
+}
+
+TEST_CASE("Deletions and transactions are proposed with the limits that all members know",
+          "[kvstore][rpc]") {
+  Machine machine;
+  Member member(*machine);
+  const auto members = std::make_shared<raftkit::Membership>();
+  members->members.emplace_back().attributes[kLimitsAttribute] = "1";
+  member.replica.set([&](raftkit::NodeStatus& status) { status.membership = members; });
+  const auto limits_for = [&](const auto& reply) {
+    const auto proposal = member.replica.next_proposal();
+    proposal.done(Errc::proposal_dropped, {});
+    reply.wait();
+    Command command;
+    REQUIRE(parse(proposal.command.span(), command));
+    return command.limits();
+  };
+  const DeleteRangeRequest deletion = delete_of("a", "z");
+  TxnRequest transaction;
+  set(*transaction.add_success(), deletion);
+
+  CHECK(limits_for(member.call(*member.kv, &etcdserverpb::KV::Stub::DeleteRange, deletion)) == 1);
+  CHECK(limits_for(member.txn(transaction)) == 1);
 }
 
 }  // namespace kvstore::test

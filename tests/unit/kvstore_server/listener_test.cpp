@@ -1,5 +1,6 @@
 // Connections of clients until it is clear what they speak.
 #include <fcntl.h>
+#include <netinet/tcp.h>
 #include <optional>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -90,6 +91,24 @@ TEST_CASE("A client for whom there is no descriptor is served when there is", "[
   port.run_until_taken();
 
   CHECK(port.http);
+}
+
+TEST_CASE("The system asks a silent client's host whether it is still there", "[kvstore][server]") {
+  Port port;
+  tcp::socket client = port.connect();
+  boost::asio::write(client, boost::asio::buffer(kHttp2Greeting));
+  port.run_until_taken();
+  const auto option = [taken = port.grpc.value().lowest_layer().native_handle()](int level,
+                                                                                 int name) {
+    int value = 0;
+    socklen_t size = sizeof value;
+    REQUIRE(::getsockopt(taken, level, name, &value, &size) == 0);
+    return value;
+  };
+
+  CHECK(option(SOL_SOCKET, SO_KEEPALIVE) == 1);
+  const int asking_seconds = option(IPPROTO_TCP, TCP_KEEPCNT) * option(IPPROTO_TCP, TCP_KEEPINTVL);
+  CHECK(option(IPPROTO_TCP, TCP_KEEPIDLE) + asking_seconds <= 60);
 }
 
 }  // namespace kvstore::test

@@ -147,4 +147,12 @@ TEST_CASE("Numbers that mean no limit are none", "[kvstore][options]") {
   CHECK(server.options.watch_progress_interval == std::chrono::minutes(10));
 }
 
+TEST_CASE("One port for peers and for clients is refused, under whatever name",
+          "[kvstore][options]") {
+  CHECK_THAT(Server().refusal_of({"--listen-peer-urls=http://127.0.0.1:1",
+                                  "--listen-client-urls=http://localhost:1",
+                                  "--advertise-client-urls=http://localhost:1"}),
+             Contains("that port is taken by --listen-peer-urls=http://127.0.0.1:1"));
+}
+
 }  // namespace kvstore::test
