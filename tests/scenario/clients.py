@@ -5,6 +5,7 @@ Exit status: 0 all cases hold, 1 not, 77 etcdctl is not installed. Cases that ne
 own are skipped where there is none to be had, and said to be.
 """
 import os
+import resource
 import signal
 import socket
 import subprocess
@@ -16,6 +17,7 @@ from refusals import Failed, Skipped, expect, run
 GREETING = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + bytes([0, 0, 0, 4, 0, 0, 0, 0, 0])
 STOP_SECONDS = 15
 MIB = b"x" * (1 << 20)
+NEW_FILE_MIB = 40  # well beyond the write buffer, after which the store begins another file
 
 
 def frame(kind, flags, stream, content):
@@ -74,7 +76,7 @@ def idle_connections_take_all_descriptors(cluster):
         except OSError:  # refused
             pass
     wait_until("clients wait", lambda: "clients_wait" in cluster.log(0))
-    for i in range(14):
+    for i in range(NEW_FILE_MIB):
         if etcdctl(["put", f"k{i}"], cluster.client(1), MIB).returncode != 0:
             raise Failed(f"cannot put k{i}")
     if first.poll() is not None:
@@ -84,6 +86,14 @@ def idle_connections_take_all_descriptors(cluster):
     cluster.wait_until_healthy(0)
     if (count := cluster.log(0).count("clients_wait")) != 1:
         raise Failed(f"{count} lines for one spell")
+
+
+def soft_limit_of_descriptors(cluster):
+    """The member takes as many as it may."""
+    behind(cluster, "ulimit -n 512; ulimit -Sn 256; exec")
+    soft, hard = resource.prlimit(start_alone(cluster).pid, resource.RLIMIT_NOFILE)
+    if soft != hard:
+        raise Failed(f"its limit is {soft}, and could be {hard}")
 
 
 def more_tables_than_descriptors(cluster):
@@ -107,6 +117,17 @@ def client_that_does_not_read(cluster):
         connection.recv(1)
         process.send_signal(signal.SIGTERM)
         ended(process, -signal.SIGTERM)
+    expect(cluster.log(0), "stopped: closed everything")
+
+
+def disk_that_does_not_answer(cluster):
+    """Stopping has a last deadline. A pipe stands in for the disk: opening it waits for ever."""
+    process = start_alone(cluster)
+    os.mkfifo(f"{cluster.data(0)}/member/state/db-1/CURRENT-LOG.tmp")
+    if all(etcdctl(["put", f"k{i}"], cluster.client(0), MIB).returncode == 0 for i in range(NEW_FILE_MIB)):
+        raise Failed("the store has not opened the pipe")
+    process.send_signal(signal.SIGTERM)
+    ended(process, -signal.SIGTERM)
 
 
 def reader_of_the_log_ends(cluster):
@@ -133,8 +154,8 @@ def process_1_of_a_container(cluster):
     expect(cluster.log(0), "stopped: closed everything")
 
 
-CASES = [idle_connections_take_all_descriptors, more_tables_than_descriptors, client_that_does_not_read,
-         reader_of_the_log_ends, process_1_of_a_container]
+CASES = [idle_connections_take_all_descriptors, soft_limit_of_descriptors, more_tables_than_descriptors,
+         client_that_does_not_read, disk_that_does_not_answer, reader_of_the_log_ends, process_1_of_a_container]
 
 
 if __name__ == "__main__":
