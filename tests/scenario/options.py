@@ -13,7 +13,7 @@ import urllib.request
 from clients import start_alone
 from limits import must, refusal
 from members import wait_until
-from refusals import Failed, expect, run
+from refusals import Failed, expect, refused, run
 
 
 def get(place, path="/version", **headers):
@@ -139,6 +139,27 @@ def log_by_its_older_names(cluster):
         expect(log.read(), " W | option_deprecated", "--log-output", "--debug", " D | ")
 
 
+def members_compare_what_they_hold(cluster):
+    """Gamma is given the store of a cluster in which another value was put."""
+    other = f"{cluster.directory}/other"
+    start_alone(cluster, data_dir=other)
+    must(["put", "k", "wrong"], cluster.client(0))
+    cluster.stop()
+    cluster.flags = ["--experimental-corrupt-check-time=500ms"]
+    cluster.start()
+    must(["put", "k", "right"], cluster.client(2))
+    cluster.kill(2)
+    shutil.rmtree(f"{cluster.data(2)}/member/state")
+    os.rename(f"{other}/member/state", f"{cluster.data(2)}/member/state")
+
+    cluster.wait_until_healthy(0)
+    cluster.start_member(2)
+    wait_until("the leader names gamma", lambda: any("members_differ: gamma" in cluster.log(i) for i in range(3)))
+
+    cluster.kill(2)
+    refused(cluster, 2, 1, "this member may hold wrong data", experimental_initial_corrupt_check="true")
+
+
 def options_without_effect(cluster):
     start_alone(cluster, backend_batch_limit=5, feature_gates="LeaseCheckpoint=true", snapshot="any", enable_v2="false")
     expect(cluster.log(0), "--backend-batch-limit=5 changes nothing: ", "LeaseCheckpoint=true changes nothing",
@@ -149,7 +170,7 @@ def options_without_effect(cluster):
 
 CASES = [log_in_a_directory_of_its_own, a_log_that_is_moved, nothing_is_made_durable, a_cluster_of_one_does_not_wait, clients_of_http_apart,
          hosts_that_are_not_known, pages_of_other_sites, two_learners, progress_of_quiet_watches, what_is_slow_is_logged,
-         log_in_json, log_by_its_older_names, options_without_effect]
+         log_in_json, log_by_its_older_names, members_compare_what_they_hold, options_without_effect]
 
 if __name__ == "__main__":
     sys.exit(run(CASES, __doc__, "options.data"))
