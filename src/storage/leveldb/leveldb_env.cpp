@@ -3,7 +3,6 @@
 #include "raftkit/storage.hpp"
 
 #include "storage/disk/path.hpp"
-#include "storage/encoding.hpp"
 
 namespace raftkit::storage {
 
@@ -28,9 +27,6 @@ leveldb::Status hand_out(Opened opened, File** result) {
 bool is_info_log(const std::string& path) {
   return file_name(path) == "LOG";
 }
-
-/// Holds the name of the newest log, which LevelDB itself would not miss.
-constexpr std::string_view kNewestLog = "/CURRENT-LOG";
 
 Result<void> check_current(Disk& disk, const std::string& directory) {
   if (disk.exists(directory + "/CURRENT")) return {};
@@ -77,19 +73,13 @@ leveldb::Status LevelDbEnv::NewWritableFile(const std::string& path,
 }
 
 Result<std::unique_ptr<LevelDbFile>> LevelDbEnv::create(const std::string& path) {
-  const bool is_log = role_of(path) == LevelDbRole::log;
-  if (is_log) {
-    if (auto sealed = shared_.seal_logs(parent_directory(path)); !sealed)
-      return std::move(sealed).error();
+  auto opened = shared_.disk().open_writable(path, Disk::Open::truncate);
+  if (!opened) return std::move(opened).error();
+  auto file = std::make_unique<LevelDbFile>(shared_, path, *std::move(opened));
+  if (role_of(path) == LevelDbRole::log) {
+    if (auto switched = shared_.switch_to(*file); !switched) return std::move(switched).error();
   }
-  auto file = shared_.disk().open_writable(path, Disk::Open::truncate);
-  if (!file) return std::move(file).error();
-  if (is_log) {
-    const std::string newest = parent_directory(path) + std::string(kNewestLog);
-    auto named = write_file_atomically(shared_.disk(), newest, bytes_of(file_name(path)));
-    if (!named) return std::move(named).error();  // else the log's own name is durable, too
-  }
-  return std::make_unique<LevelDbFile>(shared_, path, *std::move(file));
+  return file;
 }
 
 bool LevelDbEnv::FileExists(const std::string& path) {
@@ -108,7 +98,7 @@ leveldb::Status LevelDbEnv::GetChildren(const std::string& directory,
 }
 
 leveldb::Status LevelDbEnv::RemoveFile(const std::string& path) {
-  if (const auto failure = shared_.failure()) return to_status(*failure);
+  if (const auto switched = shared_.finish_switch(); !switched) return to_status(switched.error());
   // Failing leaves garbage, which LevelDB removes when it opens the database again.
   const auto removed = shared_.disk().remove_file(path);
   return removed ? leveldb::Status::OK() : to_status(removed.error());

@@ -103,7 +103,7 @@ Result<bool> has_successor(Disk& disk, const std::string& path) {
   return false;
 }
 
-/// A log is sealed before its successor is made, so one that ends early and has a successor with
+/// A log is sealed before its successor is written, so one that ends early and has a successor with
 /// something in it has lost durable bytes. (An empty successor proves nothing: recovery makes it
 /// before it is done with the old log.)
 Result<void> check_end(Disk& disk, const std::string& path, const RecoveredStream& stream) {
@@ -133,23 +133,41 @@ LevelDbRole role_of(std::string_view path) {
   return LevelDbRole::other;
 }
 
-void LevelDbShared::add_log(LevelDbFile& log) {
-  const std::lock_guard lock(mutex_);
+Result<void> LevelDbShared::switch_to(LevelDbFile& log) {
+  std::unique_lock lock(mutex_);
+  const auto old = std::find_if(logs_.begin(), logs_.end(), [&](const LevelDbFile* each) {
+    return parent_directory(each->path()) == parent_directory(log.path());
+  });
+  if (old != logs_.end()) {
+    switches_.push_back({std::exchange(*old, &log)->detach(), log.path()});
+    return {};
+  }
   logs_.push_back(&log);
+  switches_.push_back({nullptr, log.path()});
+  lock.unlock();
+  return finish_switch();
+}
+
+Result<void> LevelDbShared::finish_switch() {
+  std::vector<Switch> due;  // outlives the lock, which the destructor of a log takes
+  const std::lock_guard lock(mutex_);
+  if (const auto failed = failure()) return *failed;
+  due.swap(switches_);
+  for (const auto& [old_log, new_path] : due) {
+    if (old_log != nullptr) {
+      if (auto sealed = old_log->seal(); !sealed) return latch_.fail(sealed.error());
+    }
+    // This makes the new log's own name durable, too.
+    const std::string newest = parent_directory(new_path) + std::string(kNewestLog);
+    const auto named = write_file_atomically(disk_, newest, bytes_of(file_name(new_path)));
+    if (!named) return latch_.fail(named.error());
+  }
+  return {};
 }
 
 void LevelDbShared::remove_log(LevelDbFile& log) {
   const std::lock_guard lock(mutex_);
   std::erase(logs_, &log);
-}
-
-Result<void> LevelDbShared::seal_logs(const std::string& directory) {
-  const std::lock_guard lock(mutex_);
-  for (LevelDbFile* log : logs_) {
-    if (parent_directory(log->path()) != directory) continue;
-    if (auto sealed = log->seal(); !sealed) return sealed;
-  }
-  return {};
 }
 
 LevelDbFile::LevelDbFile(LevelDbShared& shared,
@@ -159,10 +177,7 @@ LevelDbFile::LevelDbFile(LevelDbShared& shared,
       path_(std::move(path)),
       role_(role_of(path_)),
       file_(std::move(file)),
-      buffer_(is_framed() ? kFrameHeaderBytes : 0, '\0'),
-      name_is_durable_(role_ == LevelDbRole::log) {
-  if (role_ == LevelDbRole::log) shared_.add_log(*this);
-}
+      buffer_(is_framed() ? kFrameHeaderBytes : 0, '\0') {}
 
 LevelDbFile::~LevelDbFile() {  // see the header
   if (role_ == LevelDbRole::log) shared_.remove_log(*this);
@@ -188,6 +203,17 @@ leveldb::Status LevelDbFile::Flush() {
 
 leveldb::Status LevelDbFile::Sync() {
   return shared_.change([this] { return sync(); });
+}
+
+std::unique_ptr<LevelDbFile> LevelDbFile::detach() {
+  auto same = std::make_unique<LevelDbFile>(shared_, path_, std::move(file_));
+  same->buffer_.swap(buffer_);
+  same->size_ = size_;
+  same->durable_ = durable_;
+  same->reserved_ = reserved_;
+  same->name_is_durable_ = true;  // when it is sealed: switches are finished in order
+  is_sealed_ = true;
+  return same;
 }
 
 Result<void> LevelDbFile::seal() {
@@ -225,6 +251,7 @@ Result<void> LevelDbFile::write_frame(FrameKind kind) {
 }
 
 Result<void> LevelDbFile::write_buffer() {
+  if (auto begun = begin_log(); !begun) return begun;
   if (role_ == LevelDbRole::log) reserve();
   if (auto written = file_->write_at(size_, bytes_of(buffer_)); !written) return written;
   size_ += buffer_.size();
@@ -234,6 +261,11 @@ Result<void> LevelDbFile::write_buffer() {
   }
   buffer_.resize(is_framed() ? kFrameHeaderBytes : 0);
   return {};
+}
+
+Result<void> LevelDbFile::begin_log() {
+  if (role_ != LevelDbRole::log || std::exchange(name_is_durable_, true)) return {};
+  return shared_.finish_switch();
 }
 
 void LevelDbFile::reserve() {
@@ -247,6 +279,7 @@ void LevelDbFile::reserve() {
 }
 
 Result<void> LevelDbFile::sync() {
+  if (auto begun = begin_log(); !begun) return begun;
   if (is_sealed_behind()) {
     if (auto sealed = seal_behind(); !sealed) return sealed;
   }

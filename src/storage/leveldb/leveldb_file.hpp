@@ -21,6 +21,9 @@ namespace raftkit::storage {
 
 class LevelDbFile;
 
+/// Holds the name of the newest log, which LevelDB itself would not miss.
+inline constexpr std::string_view kNewestLog = "/CURRENT-LOG";
+
 /// What becomes of an Error inside LevelDB, which knows only kinds and words.
 [[nodiscard]] leveldb::Status to_status(const Error& error);
 
@@ -42,17 +45,25 @@ class LevelDbShared {
   }
   [[nodiscard]] std::optional<Error> failure() const { return latch_.first(); }
 
-  /// Logs that are being written.
-  void add_log(LevelDbFile& log);
+  /// Makes `log` the newest of its directory. LevelDB calls this under the mutex that its readers
+  /// need, so the syncs wait for finish_switch(), except while the database is opened.
+  [[nodiscard]] Result<void> switch_to(LevelDbFile& log);
+  /// Seals the old log and names the new one in kNewestLog, durably. Due before a byte goes to the
+  /// new log, and before the old one is removed.
+  [[nodiscard]] Result<void> finish_switch();
   void remove_log(LevelDbFile& log);
-  /// Ends those in `directory`, durably.
-  [[nodiscard]] Result<void> seal_logs(const std::string& directory);
 
  private:
+  struct Switch {
+    std::unique_ptr<LevelDbFile> old_log;
+    std::string new_path;
+  };
+
   Disk& disk_;
   FailureLatch latch_;
-  std::mutex mutex_;  // guards logs_; held while they are made durable
+  std::mutex mutex_;  // guards logs_ and switches_; held while a switch is made durable
   std::vector<LevelDbFile*> logs_;
+  std::vector<Switch> switches_;
 };
 
 enum class LevelDbRole : std::uint8_t {
@@ -76,8 +87,7 @@ enum class LevelDbRole : std::uint8_t {
 /// too: with a changed digit it may name an older manifest that a crash has left, and an older
 /// database.
 ///
-/// Owner: one thread at a time, as LevelDB promises; a log is sealed by whoever opens the next one,
-/// which is the thread that wrote it.
+/// Owner: one thread at a time, as LevelDB promises.
 class LevelDbFile final : public leveldb::WritableFile {
  public:
   LevelDbFile(LevelDbShared& shared, std::string path, std::unique_ptr<storage::WritableFile> file);
@@ -91,6 +101,8 @@ class LevelDbFile final : public leveldb::WritableFile {
   leveldb::Status Flush() override;
   leveldb::Status Sync() override;
 
+  /// The same log in an object that LevelDB does not delete. This one writes nothing more.
+  [[nodiscard]] std::unique_ptr<LevelDbFile> detach();
   /// Ends a log for good, durably.
   [[nodiscard]] Result<void> seal();
 
@@ -106,6 +118,7 @@ class LevelDbFile final : public leveldb::WritableFile {
   }
   [[nodiscard]] Result<void> seal_behind();
   [[nodiscard]] Result<void> write_buffer();
+  [[nodiscard]] Result<void> begin_log();
   void reserve();
   [[nodiscard]] Result<void> sync();
 
@@ -118,7 +131,7 @@ class LevelDbFile final : public leveldb::WritableFile {
   std::uint64_t size_ = 0;
   std::uint64_t durable_ = 0;
   std::uint64_t reserved_ = 0;
-  bool name_is_durable_;
+  bool name_is_durable_ = false;
   bool is_sealed_ = false;
 };
 

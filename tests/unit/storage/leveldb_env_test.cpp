@@ -164,6 +164,52 @@ TEST_CASE("A new log begins only when the old one is durable", "[storage][env]")
   CHECK(database.count() == static_cast<int>(number) - 1);
 }
 
+TEST_CASE("Nothing is synced while LevelDB changes logs, which its readers wait for",
+          "[storage][env]") {
+  MemoryDisk memory;
+  FaultyDisk disk(memory);
+  REQUIRE(memory.create_directories("/db"));
+  const auto env = make_leveldb_env(disk);
+  std::unique_ptr<leveldb::WritableFile> log;
+  const auto change_to = [&](const std::string& path) {
+    leveldb::WritableFile* next = nullptr;
+    REQUIRE(env->NewWritableFile(path, &next).ok());
+    log.reset(next);
+  };
+  change_to("/db/000001.log");
+  disk.set({.operation = GENERATE(DiskOperation::sync, DiskOperation::sync_directory)});
+
+  change_to("/db/000002.log");
+
+  CHECK(disk.matched() == 0);
+  REQUIRE(log->Append("record").ok());
+  CHECK_FALSE(log->Flush().ok());
+  log.reset();
+  CHECK(memory.content("/db/000002.log").empty());
+}
+
+TEST_CASE("A database whose new log gets no write survives a power loss at each step",
+          "[storage][env]") {
+  const auto survivors =
+      GENERATE(Survivors::none, Survivors::newest, Survivors::any, Survivors::all);
+  bool is_cut_short = true;
+  for (std::uint64_t step = 1; is_cut_short; ++step) {
+    Database database;
+    REQUIRE(database.open().ok());
+    REQUIRE(database.put(0, true).ok());
+    database.faulty().set({.nth = step, .lasts = true});
+    database.flush();
+    database.flush();
+    is_cut_short = database.faulty().matched() >= step;
+    database.lose_power(step, survivors);
+
+    const auto status = database.open();
+    CAPTURE(step, status.ToString());
+    REQUIRE(status.ok());
+    CHECK(database.count() == 1);
+  }
+}
+
 TEST_CASE("After a failed write a database takes no other", "[storage][env]") {
   const auto operation = GENERATE(DiskOperation::write, DiskOperation::sync);
   Database database;
