@@ -5,3 +5,6 @@ add_subdirectory(simulated)
 add_subdirectory(counter)
 add_subdirectory(jobs)
 add_subdirectory(kvstore)
+
+raftkit_use_precompiled(raftkit_precompiled simulated counter jobs jobs_simulated kvstore kvstore_proto kvstore_mvcc
+                        kvstore_state_machine kvstore_lease kvstore_watch kvstore_grpc kvstore_server)

@@ -17,6 +17,11 @@ add_subdirectory(prometheus)
 add_subdirectory(assembly)
 add_subdirectory(inspect)
 
+raftkit_precompile(raftkit_precompiled)
+# Not the layers that do without Asio: its static objects would get into them.
+raftkit_use_precompiled(raftkit_precompiled raftkit_tls raftkit_runtime raftkit_transport raftkit_testing raftkit_assembly
+                        raftkit_inspect raftkit-inspect)
+
 # All of the above but the testing tools.
 add_library(raftkit INTERFACE)
 add_library(raftkit::raftkit ALIAS raftkit)

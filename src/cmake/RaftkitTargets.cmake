@@ -6,7 +6,7 @@ find_program(RAFTKIT_CCACHE ccache)
 if(PROJECT_IS_TOP_LEVEL AND RAFTKIT_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   # So that a clone in another place finds what this one has compiled, whichever script builds it.
   set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1
-      CCACHE_DEPEND=1
+      CCACHE_DEPEND=1 CCACHE_SLOPPINESS=pch_defines,time_macros  # what precompiled headers need
       GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864  # large pages: the compiler is a tenth faster
       ${RAFTKIT_CCACHE})
   # What one clone has compiled names its sources in another one, too.

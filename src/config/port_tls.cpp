@@ -34,7 +34,7 @@ const Names& names_of(PortUse use) {
   return use == PortUse::peers ? peers : clients;
 }
 
-Error refused(const std::string& text) {
+Error unusable(const std::string& text) {
   return {Errc::invalid_option, text};
 }
 
@@ -78,8 +78,8 @@ Result<void> check_pair(const std::string& cert_flag,
                         const std::string& key) {
   if (cert.empty() == key.empty()) return {};
   const bool has_cert = key.empty();
-  return refused("--" + (has_cert ? cert_flag + "=" + cert : key_flag + "=" + key) + " needs --" +
-                 (has_cert ? key_flag : cert_flag) + ", too");
+  return unusable("--" + (has_cert ? cert_flag + "=" + cert : key_flag + "=" + key) + " needs --" +
+                  (has_cert ? key_flag : cert_flag) + ", too");
 }
 
 Result<void> check_pairs(const Names& names, const TlsOptions& options) {
@@ -145,13 +145,13 @@ Result<void> complete_port_tls(PortUse use,
     run.notices.push_back(ignored(pairs.error().message()));
   }
   if (!options.allowed_cns.empty() && !options.allowed_hostnames.empty())
-    return refused("--" + names.allowed_cn + " and --" + names.allowed_hostname +
-                   " exclude each other: use one of them");
+    return unusable("--" + names.allowed_cn + " and --" + names.allowed_hostname +
+                    " exclude each other: use one of them");
 
   if (encrypted != urls.end() && !port.is_usable())
-    return refused("--" + std::string(listen_option) + "=" + encrypted->text() +
-                   ": https needs --" + cert + " and --" + key + ", or --" + names.prefix +
-                   "auto-tls");
+    return unusable("--" + std::string(listen_option) + "=" + encrypted->text() +
+                    ": https needs --" + cert + " and --" + key + ", or --" + names.prefix +
+                    "auto-tls");
   if (port.auto_tls && !options.cert_file.empty()) {
     port.auto_tls = false;
     run.notices.push_back(ignored("--" + names.prefix + "auto-tls is ignored: there is --" + cert));

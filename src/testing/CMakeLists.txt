@@ -10,13 +10,6 @@ inline constexpr char kHistoryPage[] = R\"page(@page_content@)page\";
 raftkit_layer(testing
   SOURCES checks/checked_node.cpp checks/cluster_oracle.cpp checks/invariants.cpp checks/invariants_ready.cpp
           checks/log_image.cpp
-          conformance/log_storage_cases.cpp conformance/log_storage_conformance.cpp
-          conformance/log_storage_crash_cases.cpp conformance/log_storage_moment_cases.cpp
-          conformance/snapshot_store_cases.cpp conformance/snapshot_store_conformance.cpp
-          conformance/snapshot_store_crash_cases.cpp conformance/snapshot_store_damage_cases.cpp
-          conformance/snapshot_store_fault_cases.cpp conformance/transport_bench.cpp
-          conformance/transport_conformance.cpp conformance/transport_connection_cases.cpp
-          conformance/transport_message_cases.cpp conformance/transport_snapshot_cases.cpp
           disk/disk_image.cpp disk/memory_disk.cpp
           history/history.cpp history/history_check.cpp history/history_page.cpp history/linearizability.cpp
           history/list_machine.cpp
@@ -28,7 +21,21 @@ raftkit_layer(testing
   PUBLIC raftkit::driver raftkit::sessions raftkit::transport Threads::Threads
   PRIVATE raftkit::storage raftkit::wire)
 target_include_directories(raftkit_testing PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
-raftkit_compiled_apart(raftkit_testing conformance/log_storage_cases.cpp conformance/snapshot_store_crash_cases.cpp
-                                       simulation/sim_checks.cpp simulation/sim_limits.cpp)
-raftkit_compiled_apart(raftkit_testing conformance/snapshot_store_fault_cases.cpp conformance/transport_snapshot_cases.cpp)
+raftkit_compiled_apart(raftkit_testing simulation/sim_checks.cpp simulation/sim_limits.cpp)
 raftkit_compiled_apart(raftkit_testing history/history_page.cpp)
+
+# The conformance suites are test cases: what has to be fast is what they call.
+add_library(raftkit_suites OBJECT
+  conformance/log_storage_cases.cpp conformance/log_storage_conformance.cpp
+  conformance/log_storage_crash_cases.cpp conformance/log_storage_moment_cases.cpp
+  conformance/snapshot_store_cases.cpp conformance/snapshot_store_conformance.cpp
+  conformance/snapshot_store_crash_cases.cpp conformance/snapshot_store_damage_cases.cpp
+  conformance/snapshot_store_fault_cases.cpp conformance/transport_bench.cpp
+  conformance/transport_conformance.cpp conformance/transport_connection_cases.cpp
+  conformance/transport_message_cases.cpp conformance/transport_snapshot_cases.cpp)
+target_include_directories(raftkit_suites PRIVATE ${PROJECT_SOURCE_DIR}/src)
+target_link_libraries(raftkit_suites PRIVATE raftkit::storage raftkit::transport raftkit_warnings)
+target_compile_options(raftkit_suites PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og>)
+raftkit_compiled_apart(raftkit_suites conformance/log_storage_cases.cpp conformance/snapshot_store_crash_cases.cpp)
+raftkit_compiled_apart(raftkit_suites conformance/snapshot_store_fault_cases.cpp conformance/transport_snapshot_cases.cpp)
+target_sources(raftkit_testing PRIVATE $<TARGET_OBJECTS:raftkit_suites>)

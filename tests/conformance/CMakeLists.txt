@@ -3,6 +3,7 @@ add_executable(raftkit-conformance change_suite.cpp group.cpp interaction_suite.
                                    script.cpp)
 target_include_directories(raftkit-conformance PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(raftkit-conformance PRIVATE raftkit::testing raftkit_warnings)
+raftkit_test_code(raftkit-conformance)
 
 # conformance(<name> <folder>): all files below the folder; skipped where it is absent.
 function(conformance name folder)

@@ -117,7 +117,10 @@ git=(git -C "$scratch/repository" -c user.name=test -c user.email=test@localhost
 "${git[@]}" init --quiet --initial-branch=main
 "${git[@]}" add --all
 "${git[@]}" commit --quiet --message="what is tested"
-configure fetched "$here/core" -DCMAKE_PROJECT_TOP_LEVEL_INCLUDES="$here/fetch.cmake" \
+# In batches it takes a third of the time. The trial of the packages compiles each file alone.
+batches=(-DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=32)
+[ "$1" != --installed ] || batches=()
+configure fetched "$here/core" "${batches[@]}" -DCMAKE_PROJECT_TOP_LEVEL_INCLUDES="$here/fetch.cmake" \
   -DREPOSITORY="file://$scratch/repository"
 cmake --build "$scratch/fetched"
 cmake --install "$scratch/fetched" --prefix "$scratch/program" >"$scratch/install.log"

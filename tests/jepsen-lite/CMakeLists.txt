@@ -3,6 +3,7 @@ foreach(name IN ITEMS wrong_early_acknowledgement wrong_local_reads wrong_torn_t
   add_executable(kvstore_${name} ${name}.cpp)
   target_link_libraries(kvstore_${name} PRIVATE kvstore_server raftkit_warnings)
   raftkit_uses_asio(kvstore_${name})
+  raftkit_test_code(kvstore_${name})
 endforeach()
 
 add_executable(jepsen-lite
@@ -11,6 +12,7 @@ add_executable(jepsen-lite
   registers.cpp replacement.cpp storm.cpp switch.cpp transfers.cpp watchers.cpp workload.cpp)
 target_include_directories(jepsen-lite PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(jepsen-lite PRIVATE raftkit::testing kvstore_client raftkit_warnings)
+raftkit_test_code(jepsen-lite)
 raftkit_compiled_apart(jepsen-lite lists.cpp replacement.cpp)
 raftkit_compiled_apart(jepsen-lite transfers.cpp)
 if(NOT RAFTKIT_SANITIZE)  # a sanitizer wants to be loaded first
@@ -42,6 +44,7 @@ add_executable(kvstore_wrong_watches ${PROJECT_SOURCE_DIR}/examples/kvstore/main
 target_include_directories(kvstore_wrong_watches BEFORE PRIVATE ${tree}/examples/kvstore)
 target_link_libraries(kvstore_wrong_watches PRIVATE kvstore_server raftkit_warnings)
 raftkit_uses_asio(kvstore_wrong_watches)
+raftkit_test_code(kvstore_wrong_watches)
 
 # jepsen_test(<name> <server> <verdict> <option>...): as root, if it asks for faults.
 function(jepsen_test name server verdict)

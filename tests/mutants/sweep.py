@@ -72,7 +72,7 @@ def build(options):
         flags = f"-O1 -w -I{SWITCHES} -include mistake.hpp"
         settings = {"CMAKE_BUILD_TYPE": "None", "CMAKE_CXX_FLAGS": flags, "CMAKE_UNITY_BUILD": "ON",
                     "CMAKE_UNITY_BUILD_BATCH_SIZE": "16", "RAFTKIT_WARNINGS_AS_ERRORS": "OFF",
-                    "RAFTKIT_BUILD_BENCHMARKS": "OFF"}
+                    "RAFTKIT_BUILD_BENCHMARKS": "OFF", "RAFTKIT_CATCH_MAIN": "OFF"}
         subprocess.run(["cmake", "-S", TREE, "-B", BUILD, "-G", "Ninja",
                         *(f"-D{name}={value}" for name, value in settings.items())],
                        check=True, stdout=subprocess.DEVNULL)

@@ -1,5 +1,4 @@
 find_package(rapidcheck REQUIRED)
-add_compile_options(${RAFTKIT_BUSY_TEST_OPTIONS})
 
 # RC_PARAMS="max_success=<cases per property>" makes it longer or shorter; what a failed run prints as its configuration
 # replays it: RC_PARAMS="max_success=<cases> seed=<seed>".
@@ -7,12 +6,14 @@ add_executable(property_cores core_world.cpp cores_test.cpp hostile_test.cpp log
                               membership_test.cpp progress_test.cpp quorum_test.cpp sessions_test.cpp)
 target_include_directories(property_cores PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(property_cores PRIVATE raftkit_test_main raftkit_test_support raftkit::sessions raftkit_warnings rapidcheck)
+target_compile_options(property_cores PRIVATE ${RAFTKIT_BUSY_TEST_OPTIONS})
 add_test(NAME property/cores COMMAND property_cores)
 set_tests_properties(property/cores PROPERTIES LABELS property TIMEOUT 600)
 
 # Whole clusters under plans that rapidcheck shrinks.
 add_executable(property_plans simulated_plans_test.cpp)
 target_link_libraries(property_plans PRIVATE raftkit_test_main raftkit::testing raftkit_warnings rapidcheck)
+raftkit_test_code(property_plans)
 add_test(NAME property/plans COMMAND property_plans)
 set_tests_properties(property/plans PROPERTIES LABELS property TIMEOUT 600)
 
@@ -28,6 +29,7 @@ endif()
 add_library(raftkit_sim_main OBJECT raftkit_sim.cpp)
 target_include_directories(raftkit_sim_main PRIVATE ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(raftkit_sim_main PRIVATE raftkit::testing raftkit_warnings)
+target_compile_options(raftkit_sim_main PRIVATE ${RAFTKIT_BUSY_TEST_OPTIONS})
 add_executable(raftkit-sim $<TARGET_OBJECTS:raftkit_sim_main>)
 target_link_libraries(raftkit-sim PRIVATE raftkit::testing raftkit_warnings)
 add_test(NAME property/simulation COMMAND raftkit-sim --fresh --seeds ${simulation_seeds} --jobs 2)
@@ -75,7 +77,7 @@ function(wrong_simulator name mutant property)
   # is: that would take most of the time.
   add_library(raftkit_core_wrong_${name} OBJECT ${sources})
   set_target_properties(raftkit_core_wrong_${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-  target_compile_options(raftkit_core_wrong_${name} PRIVATE -O1)
+  raftkit_test_code(raftkit_core_wrong_${name})
   target_include_directories(raftkit_core_wrong_${name} PRIVATE ${tree}/src ${PROJECT_SOURCE_DIR}/src)
   target_link_libraries(raftkit_core_wrong_${name} PRIVATE raftkit::base)
   add_executable(raftkit-sim-wrong-${name}

@@ -3,12 +3,18 @@
 # usage: simulation_notices.sh RAFTKIT-SIM PROPERTY
 set -eu
 seeds=100 # always the same ones: this test must not depend on luck
-status=0
-said=$("$1" --seeds $seeds --first 1 --jobs 1) || status=$?
-echo "$said"
-runs=$(echo "$said" | grep -cF "FAILED: $2: ") || true
-if [ "$status" -ne 1 ] || [ "$runs" -eq 0 ]; then
-  echo "FAILED: exit status $status instead of 1, or none of $seeds runs violates '$2'"
-  exit 1
-fi
-echo "noticed: $runs of $seeds runs violate '$2'"
+for seed in $(seq $seeds); do
+  status=0
+  said=$("$1" --seeds 1 --first "$seed" --jobs 1) || status=$?
+  echo "$said"
+  if [ "$status" -gt 1 ]; then
+    echo "FAILED: seed $seed ends with exit status $status"
+    exit 1
+  fi
+  if [ "$status" -eq 1 ] && echo "$said" | grep -qF "FAILED: $2: "; then
+    echo "noticed: seed $seed violates '$2'"
+    exit 0
+  fi
+done
+echo "FAILED: none of $seeds runs violates '$2'"
+exit 1

@@ -39,7 +39,7 @@ std::string escaped(std::string_view text) {
 }
 
 /// As json_string, and nothing in it ends the script that it stands in.
-std::string quoted(std::string_view text) {
+std::string json_string(std::string_view text) {
   std::string safe;
   for (const char letter : transport::json_string(text)) {
     if (letter == '<') {
@@ -115,13 +115,13 @@ void write_operations(std::ostream& out, const History& history, const HistoryFi
     out << "{\"id\":" << each.id << ",\"client\":" << each.client << ",\"node\":" << each.node.value
         << ",\"call\":" << milliseconds_of(each.call) << ",\"ret\":" << or_null(each.returned)
         << ",\"outcome\":\"" << to_string(each.outcome) << "\",\"key\":" << unsigned{each.input.key}
-        << ",\"does\":" << quoted(does) << ",\"brief\":" << quoted(brief)
-        << ",\"what\":" << quoted(describe(history, each)) << ",\"answer\":"
-        << (each.output ? quoted("length " + std::to_string(each.output->length)) : "null")
+        << ",\"does\":" << json_string(does) << ",\"brief\":" << json_string(brief)
+        << ",\"what\":" << json_string(describe(history, each)) << ",\"answer\":"
+        << (each.output ? json_string("length " + std::to_string(each.output->length)) : "null")
         << ",\"index\":" << (each.index ? to_string(*each.index) : "null");
     if (around)
-      out << ",\"before\":" << quoted(describe(around->first))
-          << ",\"after\":" << quoted(describe(around->second));
+      out << ",\"before\":" << json_string(describe(around->first))
+          << ",\"after\":" << json_string(describe(around->second));
     out << '}';
   });
 }
@@ -132,7 +132,7 @@ std::string data_of(const History& history, const HistoryFinding& finding) {
   out << "{\"end\":" << milliseconds_of(history.end)
       << ",\"failure\":" << (history.failure ? "true" : "false") << ",\"kind\":\""
       << (finding.kind == Kind::model ? "model" : "other")
-      << "\",\"reason\":" << quoted(finding.reason)
+      << "\",\"reason\":" << json_string(finding.reason)
       << ",\"impossible\":" << (finding.impossible ? std::to_string(*finding.impossible) : "null");
   write_array(out, "core", finding.core, write_number);
   write_operations(out, history, finding);
@@ -142,7 +142,7 @@ std::string data_of(const History& history, const HistoryFinding& finding) {
     out << '}';
   });
   write_array(out, "faults", history.faults, [&](const History::Fault& each) {
-    out << "{\"name\":" << quoted(each.name) << ",\"who\":" << quoted(each.who)
+    out << "{\"name\":" << json_string(each.name) << ",\"who\":" << json_string(each.who)
         << ",\"t0\":" << milliseconds_of(each.begin) << ",\"t1\":" << milliseconds_of(each.end)
         << '}';
   });

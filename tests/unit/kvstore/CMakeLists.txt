@@ -11,3 +11,4 @@ raftkit_unit_test(kvstore
           ../../support/tsan_options.cpp
   LIBRARIES kvstore_server rapidcheck)
 raftkit_uses_asio(unit_kvstore)
+raftkit_compiled_apart(unit_kvstore store_test.cpp)

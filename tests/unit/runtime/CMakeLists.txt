@@ -13,5 +13,6 @@ raftkit_unit_test(coroutines
 raftkit_uses_asio(unit_coroutines)
 if(NOT RAFTKIT_SANITIZE)
   target_compile_options(unit_coroutines PRIVATE -fsanitize=address -fno-omit-frame-pointer)
+  set_target_properties(unit_coroutines PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
   target_link_options(unit_coroutines PRIVATE -fsanitize=address)
 endif()

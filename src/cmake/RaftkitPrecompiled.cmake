@@ -1,0 +1,39 @@
+# With RAFTKIT_PRECOMPILE the headers of other libraries are read once for many targets. Never raftkit's own: a change in one
+# would have everything compiled again.
+if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  set(RAFTKIT_PRECOMPILE OFF)
+endif()
+
+# raftkit_precompile(<name> <header>...): the standard library, Asio, protobuf and these, with the options of this directory.
+# Each takes 200 MB.
+function(raftkit_precompile name)
+  if(NOT RAFTKIT_PRECOMPILE)
+    return()
+  endif()
+  set(headers
+    algorithm array atomic charconv chrono condition_variable deque filesystem fstream functional future list map memory mutex
+    optional random set span sstream string thread unordered_map utility variant vector
+    boost/asio/io_context.hpp boost/asio/ip/tcp.hpp boost/asio/post.hpp boost/asio/steady_timer.hpp boost/asio/strand.hpp
+    boost/asio/write.hpp google/protobuf/extension_set.h google/protobuf/generated_message_bases.h ${ARGN})
+  list(TRANSFORM headers REPLACE ".+" "<\\0>")
+  file(CONFIGURE OUTPUT ${name}.cpp CONTENT "")
+  add_library(${name} OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/${name}.cpp)
+  target_precompile_headers(${name} PRIVATE ${headers})
+  target_link_libraries(${name} PRIVATE raftkit_warnings Boost::headers)
+  set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)
+endfunction()
+
+# raftkit_use_precompiled(<name> <target>...)
+# Only for targets that are optimised as <name> is: g++ would take the level from the header.
+function(raftkit_use_precompiled name)
+  if(NOT RAFTKIT_PRECOMPILE)
+    return()
+  endif()
+  foreach(target IN LISTS ARGN)
+    target_precompile_headers(${target} REUSE_FROM ${name})
+    # g++ refuses the header where these differ.
+    set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE OFF)
+    target_compile_options(${target} PRIVATE -fPIC -Wpedantic)
+    target_compile_definitions(${target} PRIVATE BOOST_ALL_NO_LIB)
+  endforeach()
+endfunction()
