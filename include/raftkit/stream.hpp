@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>  // before Asio: Boost 1.74 forgets it
 #include <vector>
 
@@ -15,6 +16,7 @@
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/dispatch.hpp>
 #include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/system_executor.hpp>
 
 #include "raftkit/log_sink.hpp"
 #include "raftkit/result.hpp"
@@ -127,12 +129,21 @@ class Stream {
   /// Asio's own handlers can only be moved, and may belong on another executor.
   template <class Any>
   Handler kept(Any handler) {
-    auto executor = boost::asio::get_associated_executor(handler, get_executor());
-    return [executor = std::move(executor), handler = std::make_shared<Any>(std::move(handler))](
-               boost::system::error_code failed, std::size_t count) {
-      boost::asio::dispatch(executor,
-                            [handler, failed, count] { std::move (*handler)(failed, count); });
-    };
+    auto shared = std::make_shared<Any>(std::move(handler));
+    if constexpr (std::is_same_v<boost::asio::associated_executor_t<Any>,
+                                 boost::asio::system_executor>) {
+      // It has none of its own, and the channel calls it on the socket's.
+      return [shared = std::move(shared)](boost::system::error_code failed, std::size_t count) {
+        std::move (*shared)(failed, count);
+      };
+    } else {
+      auto executor = boost::asio::get_associated_executor(*shared, get_executor());
+      return [executor = std::move(executor), shared](boost::system::error_code failed,
+                                                      std::size_t count) {
+        boost::asio::dispatch(executor,
+                              [shared, failed, count] { std::move (*shared)(failed, count); });
+      };
+    }
   }
   void read_encrypted(boost::asio::mutable_buffer room, Handler handler);
   void write_encrypted(const std::vector<boost::asio::const_buffer>& bytes, Handler handler);

@@ -1,6 +1,8 @@
 #include "tls/channel.hpp"
 
 #include <algorithm>
+#include <array>
+#include <sys/socket.h>
 
 #include <boost/asio/post.hpp>
 #include <boost/asio/ssl/error.hpp>
@@ -19,8 +21,8 @@ namespace {
 namespace asio = boost::asio;
 using boost::system::error_code;
 
-/// What goes into one record.
-constexpr std::size_t kRecordBytes = std::size_t{16} << 10;
+/// What one write takes.
+constexpr std::size_t kWriteBytes = 4 * kRecordBytes;
 
 constexpr std::string_view kPlainHttp =
     "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\n"
@@ -37,23 +39,21 @@ bool is_reason(const error_code& failed, int reason) {
          ERR_GET_REASON(static_cast<unsigned long>(failed.value())) == reason;
 }
 
-/// Many close the connection without a word. What is sent here says itself where it ends.
-error_code without_truncation(const error_code& failed) {
-  return failed == asio::ssl::error::stream_truncated ? error_code(asio::error::eof) : failed;
+SSL_CTX& handle_of(const asio::ssl::context& context) {
+  return *const_cast<asio::ssl::context&>(context).native_handle();  // Asio's accessor is not const
 }
 
 }  // namespace
 
 Channel::Channel(Socket socket, const Credentials& credentials)
-    : stream_(Wire(std::move(socket)), const_cast<asio::ssl::context&>(credentials.port)),
-      role_(asio::ssl::stream_base::server) {
-  judge_with(credentials);
+    : socket_(std::move(socket)), engine_(handle_of(credentials.port), credentials.rules) {
+  SSL_set_accept_state(engine_.connection());
 }
 
 Channel::Channel(Socket socket, const Credentials& credentials, const std::string& host)
-    : stream_(Wire(std::move(socket)), const_cast<asio::ssl::context&>(credentials.calls)),
-      role_(asio::ssl::stream_base::client) {
-  SSL* const connection = stream_.native_handle();
+    : socket_(std::move(socket)), engine_(handle_of(credentials.calls), credentials.rules) {
+  SSL* const connection = engine_.connection();
+  SSL_set_connect_state(connection);
   if (is_address(host)) {
     X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(connection), host.c_str());
   } else {
@@ -65,29 +65,56 @@ Channel::Channel(Socket socket, const Credentials& credentials, const std::strin
     SSL_set_hostflags(connection, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
     SSL_set1_host(connection, host.c_str());
   }
-  judge_with(credentials);
 }
 
-void Channel::judge_with(const Credentials& credentials) {
-  error_code ignored;
-  stream_.set_verify_callback(Judge(credentials.rules, why_refused_), ignored);
-}
-
-void Channel::async_handshake(std::function<void(Result<void>)> done) {
-  stream_.async_handshake(role_,
-                          [self = shared_from_this(), done = std::move(done)](error_code failed) {
-                            if (!failed) return done({});
-                            const Error error = self->failure_of(failed);
-                            if (!is_reason(failed, SSL_R_HTTP_REQUEST)) return done(error);
-                            self->answer_plain_http([done, error] { done(error); });
+// Many close the connection without a word of TLS. That counts as its end: what is sent here says
+// itself whether it is whole.
+template <class Then>
+void Channel::await_input(Then then) {
+  if (engine_.has_input()) {
+    return asio::post(
+        socket_.get_executor(), [self = shared_from_this(), then = std::move(then)]() mutable {
+          then(self->socket_.is_open() ? error_code() : asio::error::operation_aborted);
+        });
+  }
+  const auto room = engine_.input_room();
+  socket_.async_read_some(asio::buffer(room.data(), room.size()),
+                          [self = shared_from_this(), then = std::move(then)](
+                              error_code failed, std::size_t count) mutable {
+                            self->engine_.on_received(count);
+                            then(failed);
                           });
 }
 
+void Channel::post(Handler handler, const error_code& failed) {
+  asio::post(socket_.get_executor(),
+             [handler = std::move(handler), failed] { handler(failed, 0); });
+}
+
+void Channel::async_handshake(std::function<void(Result<void>)> done) {
+  shake_hands([this, done = std::move(done)](error_code failed, std::size_t) {
+    if (!failed) return done({});
+    const Error error = failure_of(failed);
+    if (!is_reason(failed, SSL_R_HTTP_REQUEST)) return done(error);
+    answer_plain_http([done, error] { done(error); });
+  });
+}
+
+void Channel::shake_hands(Handler handler) {
+  const Engine::Step step = engine_.shake_hands();
+  // Also after a failure: the other side is told why.
+  send(0, [this, step, handler = std::move(handler)](error_code unsent, std::size_t) {
+    if (step && step->failed) return handler(step->failed, 0);
+    if (step || unsent) return handler(unsent, 0);
+    await_input(
+        [this, handler](error_code failed) { failed ? handler(failed, 0) : shake_hands(handler); });
+  });
+}
+
 Error Channel::failure_of(const error_code& failed) const {
-  if (!why_refused_->empty()) return {Errc::malformed, *why_refused_};
-  const bool is_connection_lost = failed == asio::error::eof ||
-                                  failed == asio::ssl::error::stream_truncated ||
-                                  failed.category() != asio::error::get_ssl_category();
+  if (!engine_.why_refused().empty()) return {Errc::malformed, engine_.why_refused()};
+  if (failed == asio::error::eof) return {Errc::peer_unreachable, "the connection ended"};
+  const bool is_connection_lost = failed.category() != asio::error::get_ssl_category();
   return {is_connection_lost ? Errc::peer_unreachable : Errc::malformed, describe(failed)};
 }
 
@@ -102,107 +129,127 @@ void Channel::answer_plain_http(std::function<void()> then) {
 }
 
 void Channel::async_read(asio::mutable_buffer room, Handler handler) {
+  if (room.size() == 0) return post(std::move(handler), {});
   if (is_watching_) {
     reader_ = {room, std::move(handler)};
-  } else if (has_byte_) {
-    give_first_byte(room, std::move(handler));
-  } else if (failure_) {
-    asio::post(socket().get_executor(),
-               [failed = failure_, handler = std::move(handler)] { handler(failed, 0); });
-  } else {
-    stream_.async_read_some(room,
-                            [self = shared_from_this(), room, handler = std::move(handler)](
-                                error_code failed, std::size_t count) {
-                              if (!failed) count += self->read_received(room + count);
-                              handler(without_truncation(failed), count);
-                            });
+    return;
   }
-}
-
-std::size_t Channel::read_received(asio::mutable_buffer room) {
-  SSL* const connection = stream_.native_handle();
-  const std::size_t size = room.size();
-  while (room.size() > 0 && BIO_ctrl_pending(SSL_get_rbio(connection)) > 0) {
-    std::size_t count = 0;
-    if (SSL_read_ex(connection, room.data(), room.size(), &count) != 1) {
-      // Without an error the rest of a record is still to come, or the other side has ended.
-      failure_.assign(static_cast<int>(ERR_get_error()), asio::error::get_ssl_category());
-      break;
-    }
-    room += count;
-  }
-  return size - room.size();
-}
-
-void Channel::give_first_byte(asio::mutable_buffer room, Handler handler) {
-  has_byte_ = false;
-  *static_cast<std::byte*>(room.data()) = byte_;
-  asio::post(socket().get_executor(), [handler = std::move(handler)] { handler({}, 1); });
-}
-
-void Channel::async_write(const std::vector<asio::const_buffer>& bytes, Handler handler) {
-  const auto first =
-      std::find_if(bytes.begin(), bytes.end(), [](const auto& piece) { return piece.size() != 0; });
-  asio::const_buffer next = first == bytes.end() ? asio::const_buffer() : *first;
-  if (next.size() < kRecordBytes && bytes.end() - first > 1) {
-    gathered_.resize(kRecordBytes);
-    const std::size_t size = asio::buffer_copy(asio::buffer(gathered_), bytes);
-    next = asio::buffer(gathered_, size);
-  }
-  stream_.async_write_some(next,
-                           [self = shared_from_this(), handler = std::move(handler)](
-                               error_code failed, std::size_t count) { handler(failed, count); });
+  await_input([this, room, handler = std::move(handler)](error_code failed) mutable {
+    if (failed) return handler(failed, 0);
+    const Engine::Step step = engine_.read({static_cast<std::byte*>(room.data()), room.size()});
+    send_alerts();
+    step ? handler(step->failed, step->count) : async_read(room, std::move(handler));
+  });
 }
 
 void Channel::watch(std::function<void()> done) {
   on_watched_ = std::move(done);
-  if (std::exchange(is_watching_, true)) return;
-  stream_.async_read_some(
-      asio::buffer(&byte_, 1),
-      [self = shared_from_this()](error_code failed, std::size_t) { self->on_watched(failed); });
+  if (!std::exchange(is_watching_, true)) await_record();
+}
+
+void Channel::await_record() {
+  await_input([this](error_code failed) {
+    if (failed) return on_watched(failed);
+    const Engine::Step step = engine_.peek();
+    send_alerts();
+    step ? on_watched(step->failed) : await_record();
+  });
 }
 
 void Channel::on_watched(const error_code& failed) {
   is_watching_ = false;
   has_ended_ = static_cast<bool>(failed);
-  has_byte_ = !failed;
-  if (auto reader = std::exchange(reader_, std::nullopt)) {
-    if (failed) return reader->handler(without_truncation(failed), 0);
-    return give_first_byte(reader->room, std::move(reader->handler));
-  }
+  if (auto reader = std::exchange(reader_, std::nullopt))
+    return failed ? reader->handler(failed, 0)
+                  : async_read(reader->room, std::move(reader->handler));
   if (const auto done = std::exchange(on_watched_, nullptr)) done();
 }
 
-void Channel::end() {
-  stream_.async_shutdown([self = shared_from_this()](error_code) {
+void Channel::async_write(const std::vector<asio::const_buffer>& bytes, Handler handler) {
+  if (is_ending_) return post(std::move(handler), asio::error::shut_down);
+  const auto [failed, count] = encrypt(bytes);
+  if (failed) return post(std::move(handler), failed);
+  send(count, std::move(handler));
+}
+
+Engine::Outcome Channel::encrypt(const std::vector<asio::const_buffer>& bytes) {
+  std::array<std::byte, kRecordBytes> record;  // small pieces share one
+  std::size_t count = 0;
+  for (asio::const_buffer piece : bytes) {
+    while (piece.size() != 0) {
+      const std::size_t copied =
+          asio::buffer_copy(asio::buffer(record) + count % kRecordBytes, piece);
+      piece += copied;
+      count += copied;
+      if (count % kRecordBytes != 0) continue;
+      const error_code failed = engine_.write(record);
+      if (failed || count == kWriteBytes) return {failed, count};
+    }
+  }
+  return {engine_.write(std::span(record).first(count % kRecordBytes)), count};
+}
+
+void Channel::send(std::size_t count, Handler handler) {
+  is_sending_ = true;
+  if (sending_.empty()) sending_.swap(engine_.output());
+  auto on_sent = [this, self = shared_from_this(), count, handler = std::move(handler)](
+                     error_code failed, std::size_t sent) mutable {
+    sending_.erase(sending_.begin(), sending_.begin() + static_cast<std::ptrdiff_t>(sent));
+    // Most connections are idle, or have little to say at a time.
+    if (sending_.empty() && sending_.capacity() > kRecordBytes) sending_.shrink_to_fit();
+    if (!failed && !(sending_.empty() && engine_.output().empty()))
+      return send(count, std::move(handler));
+    is_sending_ = false;
     error_code ignored;
-    self->socket().shutdown(Socket::shutdown_send, ignored);
-  });
+    if (is_ending_) socket_.shutdown(Socket::shutdown_send, ignored);
+    handler(failed, failed ? 0 : count);
+  };
+  socket_.async_write_some(asio::buffer(sending_), std::move(on_sent));
+}
+
+void Channel::send_alerts() {
+  std::vector<std::byte>& alerts = engine_.output();
+  if (alerts.empty() || !sending_.empty()) return;
+  const auto sent =
+      ::send(socket_.native_handle(), alerts.data(), alerts.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+  if (sent > 0) alerts.erase(alerts.begin(), alerts.begin() + sent);
+}
+
+void Channel::end() {
+  if (std::exchange(is_ending_, true)) return;
+  engine_.end();
+  if (!is_sending_) send(0, [](error_code, std::size_t) {});
 }
 
 std::string_view Channel::protocol() const {
   const unsigned char* name = nullptr;
   unsigned int size = 0;
-  SSL_get0_alpn_selected(stream_.native_handle(), &name, &size);
+  SSL_get0_alpn_selected(engine_.connection(), &name, &size);
   return {static_cast<const char*>(static_cast<const void*>(name)), size};
 }
 
 CertificatePtr Channel::certificate() const {
-  return CertificatePtr(SSL_get1_peer_certificate(stream_.native_handle()));
+  return CertificatePtr(SSL_get1_peer_certificate(engine_.connection()));
 }
 
 std::size_t Channel::read(std::span<std::byte> room, error_code& failed) {
-  const std::size_t count = stream_.read_some(asio::buffer(room.data(), room.size()), failed);
-  failed = without_truncation(failed);
-  return count;
+  while (true) {
+    if (const Engine::Step step = engine_.read(room)) {
+      failed = step->failed;
+      return step->count;
+    }
+    engine_.on_received(wire_->read_wire(engine_.input_room(), failed));
+    if (failed) return 0;
+  }
 }
 
 std::size_t Channel::write(std::span<const std::byte> bytes, error_code& failed) {
-  return stream_.write_some(asio::buffer(bytes.data(), bytes.size()), failed);
-}
-
-bool Channel::has_unread() const {
-  return SSL_has_pending(stream_.native_handle()) == 1;
+  bytes = bytes.first(std::min(bytes.size(), kWriteBytes));
+  failed = engine_.write(bytes);
+  for (std::span rest(engine_.output()); !rest.empty() && !failed;)
+    rest = rest.subspan(wire_->write_wire(rest, failed));
+  engine_.output().clear();
+  return failed ? 0 : bytes.size();
 }
 
 }  // namespace raftkit::tls

@@ -12,11 +12,11 @@
 
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/ssl/stream.hpp>
 
 #include "raftkit/result.hpp"
 
 #include "tls/credentials.hpp"
+#include "tls/engine.hpp"
 #include "tls/wire.hpp"
 
 namespace raftkit::tls {
@@ -42,50 +42,54 @@ class Channel : public std::enable_shared_from_this<Channel> {
   [[nodiscard]] bool has_ended() const { return has_ended_; }
   void end();
 
-  [[nodiscard]] Socket& socket() { return stream_.lowest_layer(); }
-  [[nodiscard]] const Socket& socket() const { return stream_.lowest_layer(); }
+  [[nodiscard]] Socket& socket() { return socket_; }
+  [[nodiscard]] const Socket& socket() const { return socket_; }
   [[nodiscard]] std::string_view protocol() const;
   /// That the other side has shown; null: none.
   [[nodiscard]] CertificatePtr certificate() const;
 
-  // For a thread that may wait.
+  // For a thread that may wait. After use_wire() it calls these alone.
 
-  void use_wire(PatientWire& wire) { stream_.next_layer().replace_by(wire); }
+  void use_wire(PatientWire& wire) { wire_ = &wire; }
   std::size_t read(std::span<std::byte> room, boost::system::error_code& failed);
   std::size_t write(std::span<const std::byte> bytes, boost::system::error_code& failed);
-  /// Whether something has been received that read() gives without waiting.
-  [[nodiscard]] bool has_unread() const;
+  /// Whether something has been received that read() has not given yet.
+  [[nodiscard]] bool has_unread() const { return engine_.has_input(); }
 
  private:
-  using TlsStream = boost::asio::ssl::stream<Wire>;
-
-  void judge_with(const Credentials& credentials);
+  void shake_hands(Handler handler);
   [[nodiscard]] Error failure_of(const boost::system::error_code& failed) const;
   /// A client that speaks HTTP is told so in words that it shows.
   void answer_plain_http(std::function<void()> then);
-  /// Asio gives one record at a time. This adds those that arrived with it, so that the reader
-  /// works on them, and answers them, together.
-  std::size_t read_received(boost::asio::mutable_buffer room);
+  /// Calls `then` with the socket's error, or when the engine has input; never at once.
+  template <class Then>
+  void await_input(Then then);
+  void await_record();
   void on_watched(const boost::system::error_code& failed);
-  void give_first_byte(boost::asio::mutable_buffer room, Handler handler);
+  /// Up to a limit; the count says how much.
+  Engine::Outcome encrypt(const std::vector<boost::asio::const_buffer>& bytes);
+  /// Sends all of the engine's output, then reports `count`. One at a time.
+  void send(std::size_t count, Handler handler);
+  /// What the socket does not take at once goes with the next write.
+  void send_alerts();
+  void post(Handler handler, const boost::system::error_code& failed);
 
-  mutable TlsStream stream_;  // Asio's accessors are not const
-  boost::asio::ssl::stream_base::handshake_type role_;
-  std::shared_ptr<std::string> why_refused_ = std::make_shared<std::string>();
-  std::vector<std::byte> gathered_;    ///< small pieces that are written together
-  boost::system::error_code failure_;  ///< that read_received() met, for the next reader
+  Socket socket_;
+  Engine engine_;
+  PatientWire* wire_ = nullptr;
 
-  // watch() reads a byte, which the next reader gets first.
+  bool is_sending_ = false;
+  std::vector<std::byte> sending_;  ///< taken from the engine, whose output may grow meanwhile
+  bool is_ending_ = false;
+
   bool is_watching_ = false;
   bool has_ended_ = false;
-  std::byte byte_{};
-  bool has_byte_ = false;
   std::function<void()> on_watched_;
   struct Reader {
     boost::asio::mutable_buffer room;
     Handler handler;
   };
-  std::optional<Reader> reader_;  ///< came while the byte was awaited
+  std::optional<Reader> reader_;  ///< came while watch() waited
 };
 
 }  // namespace raftkit::tls

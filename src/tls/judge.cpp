@@ -42,8 +42,7 @@ std::string common_name_of(X509& certificate) {
 
 }  // namespace
 
-bool Judge::operator()(bool is_good, boost::asio::ssl::verify_context& context) const {
-  X509_STORE_CTX* const store = context.native_handle();
+bool Judge::takes(bool is_good, X509_STORE_CTX* store) {
   X509* const certificate = X509_STORE_CTX_get_current_cert(store);
   if (is_good && certificate != nullptr) {
     const bool is_its_own = X509_STORE_CTX_get_error_depth(store) == 0;
@@ -56,10 +55,10 @@ bool Judge::operator()(bool is_good, boost::asio::ssl::verify_context& context) 
     }
   }
   const int error = X509_STORE_CTX_get_error(store);
-  *why_ = "its certificate " +
-          (certificate == nullptr ? "" : "(" + subject_of(*certificate) + ") ") + "is refused: " +
-          (error == X509_V_ERR_APPLICATION_VERIFICATION ? "its name is not one that is allowed"
-                                                        : X509_verify_cert_error_string(error));
+  why_ = "its certificate " +
+         (certificate == nullptr ? "" : "(" + subject_of(*certificate) + ") ") + "is refused: " +
+         (error == X509_V_ERR_APPLICATION_VERIFICATION ? "its name is not one that is allowed"
+                                                       : X509_verify_cert_error_string(error));
   return false;
 }
 

@@ -5,8 +5,6 @@
 #include <string>
 #include <vector>
 
-#include <boost/asio/ssl/verify_context.hpp>
-
 #include "raftkit/tls_options.hpp"
 
 #include "tls/handles.hpp"
@@ -29,19 +27,18 @@ struct Rules {
 /// Judges the certificates of one connection. Owner: the connection.
 class Judge {
  public:
-  /// `why` gets the reason of a refusal.
-  Judge(std::shared_ptr<const Rules> rules, std::shared_ptr<std::string> why)
-      : rules_(std::move(rules)), why_(std::move(why)) {}
+  explicit Judge(std::shared_ptr<const Rules> rules) : rules_(std::move(rules)) {}
 
   /// Called for each certificate of the chain, from the authority on; `is_good`: OpenSSL takes it.
-  bool operator()(bool is_good, boost::asio::ssl::verify_context& context) const;
+  [[nodiscard]] bool takes(bool is_good, X509_STORE_CTX* store);
+  [[nodiscard]] const std::string& why_refused() const { return why_; }
 
  private:
   [[nodiscard]] bool is_withdrawn(X509& certificate) const;
   [[nodiscard]] bool is_allowed(X509& certificate) const;
 
   std::shared_ptr<const Rules> rules_;
-  std::shared_ptr<std::string> why_;
+  std::string why_;
 };
 
 }  // namespace raftkit::tls

@@ -82,10 +82,7 @@ void Stream::close() {
 }
 
 std::string describe(const error_code& failed) {
-  if (failed == boost::asio::ssl::error::stream_truncated ||
-      failed.category() != boost::asio::error::get_ssl_category())
-    return failed == boost::asio::ssl::error::stream_truncated ? "the connection ended"
-                                                               : failed.message();
+  if (failed.category() != boost::asio::error::get_ssl_category()) return failed.message();
   const int reason = ERR_GET_REASON(static_cast<unsigned long>(failed.value()));
   // From there on they are what the other side has said.
   if (reason > SSL_AD_REASON_OFFSET)

@@ -5,10 +5,12 @@
 #include <thread>
 #include <utility>  // Boost 1.74 needs it before Asio on g++ 12
 
+#include <boost/asio/bind_executor.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/read.hpp>
 #include <boost/asio/write.hpp>
 #include <catch2/catch.hpp>
+#include <openssl/err.h>
 
 #include "raftkit/stream.hpp"
 
@@ -57,6 +59,13 @@ class Meeting {
     });
     run();
     return outcome;
+  }
+
+  void connect(TlsVersion version = TlsVersion::tls_1_3) {
+    TlsOptions options = own("both");
+    options.max_version = version;
+    const Outcome outcome = shake_hands(*open(options), *open(options));
+    REQUIRE_FALSE((outcome.port || outcome.caller));
   }
 
   void run() {
@@ -269,6 +278,93 @@ TEST_CASE("A caller that only watches notices the end, and loses nothing that co
   meeting.run();
   CHECK(calls == 2);
   CHECK(meeting.accepted->has_ended());
+}
+
+TEST_CASE("Both sides write more than the sockets hold, at the same time", "[tls]") {
+  Meeting meeting;
+  meeting.connect();
+  std::string sent;
+  while (sent.size() < 2'000'000)
+    sent += std::to_string(sent.size());
+  std::string answer(sent.size(), ' ');
+
+  for (Stream* side : {&*meeting.opened, &*meeting.accepted}) {
+    side->lowest_layer().set_option(tcp::socket::send_buffer_size(20'000));
+    side->lowest_layer().set_option(tcp::no_delay(true));
+    boost::asio::async_write(*side, boost::asio::buffer(sent), [](error_code, std::size_t) {});
+  }
+  boost::asio::async_read(
+      *meeting.opened, boost::asio::buffer(answer), [](error_code, std::size_t) {});
+
+  CHECK((read(meeting, sent.size()) == sent));
+  CHECK((answer == sent));
+}
+
+TEST_CASE("The end comes after a write that is under way, and reading goes on", "[tls]") {
+  Meeting meeting;
+  meeting.connect(GENERATE(TlsVersion::tls_1_2, TlsVersion::tls_1_3));
+  std::vector<error_code> outcomes;
+  const auto note = [&](error_code failed, std::size_t) { outcomes.push_back(failed); };
+  std::string room(10, ' ');
+
+  meeting.accepted->async_write_some(boost::asio::buffer("abc", 3), note);
+  meeting.accepted->end();
+  boost::asio::async_read(*meeting.opened, boost::asio::buffer(room), note);
+  meeting.run();
+  meeting.accepted->async_write_some(boost::asio::buffer("d", 1), note);
+  meeting.opened->async_write_some(boost::asio::buffer("e", 1), note);
+
+  CHECK(read(meeting, 1) == "e");
+  CHECK(room.starts_with("abc "));
+  CHECK(outcomes ==
+        std::vector<error_code>{{}, boost::asio::error::eof, boost::asio::error::shut_down, {}});
+}
+
+TEST_CASE("A read that is cancelled loses nothing", "[tls]") {
+  Meeting meeting;
+  meeting.connect();
+  error_code outcome;
+  std::string room(10, ' ');
+
+  meeting.accepted->async_read_some(boost::asio::buffer(room),
+                                    [&](error_code failed, std::size_t) { outcome = failed; });
+  meeting.accepted->lowest_layer().cancel();
+  meeting.opened->async_write_some(boost::asio::buffer("abc", 3), [](error_code, std::size_t) {});
+  meeting.run();
+
+  CHECK(outcome == boost::asio::error::operation_aborted);
+  CHECK(read(meeting, 1) == "a");
+  CHECK(read(meeting, 2) == "bc");
+}
+
+TEST_CASE("An error that other code has left in OpenSSL does not end a connection", "[tls]") {
+  Meeting meeting;
+  meeting.connect();
+  const std::string sent(30'000, 'x');  // the second record is received in two parts
+  boost::asio::async_write(
+      *meeting.opened, boost::asio::buffer(sent), [](error_code, std::size_t) {});
+  meeting.run();
+
+  ERR_raise(ERR_LIB_USER, 1);
+
+  CHECK(read(meeting, sent.size()).size() == sent.size());
+}
+
+TEST_CASE("A handler with an executor of its own is called there", "[tls]") {
+  boost::asio::io_context other;
+  Meeting meeting;
+  meeting.connect();
+  int calls = 0;
+
+  boost::asio::async_write(
+      *meeting.opened,
+      boost::asio::buffer("a", 1),
+      boost::asio::bind_executor(other, [&](error_code, std::size_t) { ++calls; }));
+  meeting.run();
+  CHECK(calls == 0);
+  other.run();
+
+  CHECK(calls == 1);
 }
 
 }  // namespace raftkit::tls::handshake_test

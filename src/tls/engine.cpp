@@ -1,0 +1,145 @@
+#include "tls/engine.hpp"
+
+#include <algorithm>
+#include <cstring>
+#include <new>
+#include <utility>  // before Asio: Boost 1.74 forgets it
+
+#include <boost/asio/error.hpp>
+#include <boost/asio/ssl/error.hpp>
+#include <openssl/err.h>
+
+namespace raftkit::tls {
+
+namespace {
+
+/// A whole record with what encryption adds.
+constexpr std::size_t kInputBytes = kRecordBytes + 1024;
+/// Far more than a handshake or a write makes. It ends a connection whose other side provokes
+/// alerts and does not read them.
+constexpr std::size_t kMaxOutputBytes = std::size_t{1} << 20;
+
+}  // namespace
+
+struct Engine::Callbacks {
+  static int read(BIO* wire, char* room, std::size_t size, std::size_t* count) {
+    auto& unread = static_cast<Engine*>(BIO_get_data(wire))->unread_;
+    *count = std::min(size, unread.size());
+    if (unread.empty()) {
+      BIO_set_retry_read(wire);
+      return 0;
+    }
+    std::memcpy(room, unread.data(), *count);
+    unread = unread.subspan(*count);
+    return 1;
+  }
+
+  static int write(BIO* wire, const char* data, std::size_t size, std::size_t* count) {
+    Engine& engine = *static_cast<Engine*>(BIO_get_data(wire));
+    const auto bytes = std::as_bytes(std::span(data, size));
+    try {
+      if (engine.output_.size() > kMaxOutputBytes) throw std::bad_alloc();
+      engine.output_.insert(engine.output_.end(), bytes.begin(), bytes.end());
+    } catch (const std::bad_alloc&) {
+      engine.failure_ = boost::asio::error::no_buffer_space;
+      return 0;
+    }
+    *count = size;
+    return 1;
+  }
+
+  static long control(BIO* /*wire*/, int command, long /*number*/, void* /*pointer*/) {
+    return command == BIO_CTRL_FLUSH ? 1 : 0;
+  }
+
+  static int verify(int is_good, X509_STORE_CTX* store) {
+    const auto* connection =
+        static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+    auto* engine = static_cast<Engine*>(BIO_get_data(SSL_get_rbio(connection)));
+    return engine->judge_.takes(is_good == 1, store) ? 1 : 0;
+  }
+
+  /// Never freed: a connection may outlive static objects.
+  static const BIO_METHOD* method() {
+    static const BIO_METHOD* const kMethod = [] {
+      BIO_METHOD* const made = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "raftkit");
+      if (made == nullptr) throw std::bad_alloc();
+      BIO_meth_set_read_ex(made, read);
+      BIO_meth_set_write_ex(made, write);
+      BIO_meth_set_ctrl(made, control);
+      return made;
+    }();
+    return kMethod;
+  }
+};
+
+Engine::Engine(SSL_CTX& context, std::shared_ptr<const Rules> rules)
+    : judge_(std::move(rules)), input_(kInputBytes), connection_(SSL_new(&context)) {
+  BIO* const wire = connection_ == nullptr ? nullptr : BIO_new(Callbacks::method());
+  if (wire == nullptr) throw std::bad_alloc();
+  BIO_set_data(wire, this);
+  SSL_set_bio(connection(), wire, wire);
+  if (const int mode = SSL_get_verify_mode(connection()); mode != SSL_VERIFY_NONE)
+    SSL_set_verify(connection(), mode, Callbacks::verify);
+}
+
+template <class Call>
+Engine::Step Engine::attempt(const Call& call) {
+  if (failure_) return Outcome{failure_};
+  // Errors that other code has left with this thread would count as this call's. Looking is much
+  // cheaper than clearing.
+  if (ERR_peek_error() != 0) ERR_clear_error();
+  std::size_t count = 0;
+  const int result = call(&count);
+  if (failure_) return Outcome{failure_};
+  if (result == 1) return Outcome{{}, count};
+  const int kind = SSL_get_error(connection(), result);
+  if (kind == SSL_ERROR_WANT_READ) return std::nullopt;
+  if (kind == SSL_ERROR_ZERO_RETURN) return Outcome{boost::asio::error::eof};
+  failure_.assign(static_cast<int>(ERR_get_error()), boost::asio::error::get_ssl_category());
+  if (!failure_) failure_ = boost::asio::ssl::error::unexpected_result;
+  return Outcome{failure_};
+}
+
+Engine::Step Engine::shake_hands() {
+  return attempt([&](std::size_t*) { return SSL_do_handshake(connection()); });
+}
+
+Engine::Step Engine::read(std::span<std::byte> room) {
+  const auto read_record = [&](std::size_t* count) {
+    return SSL_read_ex(connection(), room.data(), room.size(), count);
+  };
+  std::size_t all = 0;
+  while (!room.empty() && (all == 0 || has_input())) {
+    const Step step = attempt(read_record);
+    if (!step || step->failed) return all == 0 ? step : Outcome{{}, all};
+    all += step->count;
+    room = room.subspan(step->count);
+  }
+  return Outcome{{}, all};
+}
+
+Engine::Step Engine::peek() {
+  std::byte first{};
+  return attempt([&](std::size_t* count) { return SSL_peek_ex(connection(), &first, 1, count); });
+}
+
+boost::system::error_code Engine::write(std::span<const std::byte> bytes) {
+  if (bytes.empty()) return {};
+  const Step step = attempt([&](std::size_t* count) {
+    return SSL_write_ex(connection(), bytes.data(), bytes.size(), count);
+  });
+  // Only amid a message of the handshake does a write need input.
+  return step ? step->failed : boost::asio::error::not_connected;
+}
+
+void Engine::end() {
+  if (!failure_) SSL_shutdown(connection());
+}
+
+bool Engine::has_input() const {
+  return !unread_.empty() || failure_ || SSL_pending(connection()) > 0 ||
+         (SSL_get_shutdown(connection()) & SSL_RECEIVED_SHUTDOWN) != 0;
+}
+
+}  // namespace raftkit::tls

@@ -1,0 +1,76 @@
+// OpenSSL's part of one connection: bytes in, bytes out, no socket.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include <boost/system/error_code.hpp>
+#include <openssl/ssl.h>
+
+#include "tls/handles.hpp"
+#include "tls/judge.hpp"
+
+namespace raftkit::tls {
+
+/// What goes into one record.
+inline constexpr std::size_t kRecordBytes = std::size_t{16} << 10;
+
+/// Never waits. After each step the caller sends output(). Owner: its Channel's.
+class Engine {
+ public:
+  struct Outcome {
+    boost::system::error_code failed;
+    std::size_t count = 0;
+  };
+  /// Empty: all input is used up, and the step has to be repeated with more.
+  using Step = std::optional<Outcome>;
+
+  Engine(SSL_CTX& context, std::shared_ptr<const Rules> rules);
+  Engine(const Engine&) = delete;
+  Engine& operator=(const Engine&) = delete;
+  Engine(Engine&&) = delete;
+  Engine& operator=(Engine&&) = delete;
+  ~Engine() = default;
+
+  [[nodiscard]] Step shake_hands();
+  /// Of all records that have arrived, so that the reader answers them together. An error behind
+  /// them is for the next call. Errors: eof: the other side has ended.
+  [[nodiscard]] Step read(std::span<std::byte> room);
+  /// Ends as read() would, and takes nothing.
+  [[nodiscard]] Step peek();
+  [[nodiscard]] boost::system::error_code write(std::span<const std::byte> bytes);
+  /// Tells the other side that nothing more comes. Once.
+  void end();
+
+  /// Whether a step can get further without more from the other side.
+  [[nodiscard]] bool has_input() const;
+  /// Only while !has_input(): where to receive, and how much has come.
+  [[nodiscard]] std::span<std::byte> input_room() { return input_; }
+  void on_received(std::size_t count) { unread_ = input_room().first(count); }
+  /// The caller removes what it sends.
+  [[nodiscard]] std::vector<std::byte>& output() { return output_; }
+
+  [[nodiscard]] SSL* connection() const { return connection_.get(); }
+  /// Why the other side's certificate was refused; empty: it was not.
+  [[nodiscard]] const std::string& why_refused() const { return judge_.why_refused(); }
+
+ private:
+  struct Callbacks;
+
+  /// `call` calls OpenSSL, which gives 1 for success.
+  template <class Call>
+  Step attempt(const Call& call);
+
+  Judge judge_;
+  std::vector<std::byte> input_;
+  std::span<const std::byte> unread_;  ///< of input_
+  std::vector<std::byte> output_;
+  boost::system::error_code failure_;  ///< after which OpenSSL must not be called
+  std::unique_ptr<SSL, Free<SSL_free>> connection_;
+};
+
+}  // namespace raftkit::tls
