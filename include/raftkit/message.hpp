@@ -133,6 +133,9 @@ struct ProposeResponse {
 /// Asks the leader up to which index a linearizable read must wait. Not bound to a term.
 struct ReadIndexRequest {
   ReadId read;
+  /// The reader's own when it asked, which may spare the leader a round of heartbeats. A transport
+  /// may leave it out.
+  Term reader_term{};
   friend bool operator==(const ReadIndexRequest&, const ReadIndexRequest&) = default;
 };
 

@@ -29,7 +29,7 @@ void Raft::tick_leader(Leader& self) {
 Result<void> Raft::step_leader(Leader& self, const Envelope& envelope) {
   const Message& message = envelope.message;
   if (const auto* request = std::get_if<ReadIndexRequest>(&message)) {
-    on_read_index(self, {request->read, envelope.from});
+    on_read_index(self, {request->read, envelope.from, request->reader_term});
     return {};
   }
   if (const auto* transfer = std::get_if<TransferRequest>(&message)) {
@@ -116,9 +116,13 @@ void Raft::on_read_index(Leader& self, ReadIndexQueue::Read read) {
 }
 
 void Raft::start_read(Leader& self, ReadIndexQueue::Read read) {
-  const bool is_quorum_alone = self.tracker.quorum_read_round(options_.id) == kNoLimit;
+  // A follower that asks in this term says what its answer to a heartbeat would: it had not voted
+  // for a later leader when its read began. That holds for this read alone. Of three voters the two
+  // are a quorum.
+  const NodeId witness = read.origin_term == ballot_.term ? read.origin : options_.id;
+  const bool is_confirmed = self.tracker.is_quorum(options_.id, witness);
   const bool has_lease = options_.lease_reads == LeaseReads::by_ticks && !self.has_lost_lease;
-  if (has_lease || is_quorum_alone) {
+  if (has_lease || is_confirmed) {
     answer_read({read, log_.commit()});
     return;
   }

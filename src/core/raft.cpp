@@ -256,7 +256,7 @@ Result<void> Raft::read_index(ReadId read) {
     return {};
   }
   if (!leader()) return Errc::no_leader;
-  send(*leader(), Term{0}, ReadIndexRequest{read});
+  send(*leader(), Term{0}, ReadIndexRequest{read, ballot_.term});
   return {};
 }
 

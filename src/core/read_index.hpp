@@ -22,6 +22,7 @@ class ReadIndexQueue {
   struct Read {
     ReadId id;
     NodeId origin;
+    Term origin_term{};  ///< when it asked; 0: unknown
   };
   struct Answer {
     Read read;

@@ -57,6 +57,12 @@ std::uint64_t Tracker::quorum_read_round(NodeId self) const {
   });
 }
 
+bool Tracker::is_quorum(NodeId one, NodeId other) const {
+  const auto outcome = quorum_vote(
+      *membership_, [&](NodeId node) { return std::optional<bool>(node == one || node == other); });
+  return outcome == VoteOutcome::won;
+}
+
 bool Tracker::take_quorum_active(NodeId self) {
   const auto outcome = quorum_vote(*membership_, [&](NodeId node) {
     return std::optional<bool>(node == self || at(node).recently_active());

@@ -39,6 +39,8 @@ class Tracker {
   [[nodiscard]] Index quorum_match() const;
   /// The newest read round that a quorum has confirmed; `self` confirms all by itself.
   [[nodiscard]] std::uint64_t quorum_read_round(NodeId self) const;
+  /// Whether these are a quorum by themselves. They may be the same node.
+  [[nodiscard]] bool is_quorum(NodeId one, NodeId other) const;
   /// Whether a quorum was heard of since the last time this was asked. Forgets who was, except
   /// `self`.
   bool take_quorum_active(NodeId self);

@@ -94,7 +94,8 @@ class Reader {
       case proto::Envelope::kProposeResponse:
         return propose_response(head_.propose_response());
       case proto::Envelope::kReadIndexRequest:
-        return Message(ReadIndexRequest{ReadId{head_.read_index_request().read()}});
+        return Message(ReadIndexRequest{ReadId{head_.read_index_request().read()},
+                                        Term{head_.read_index_request().reader_term()}});
       case proto::Envelope::kReadIndexResponse:
         return Message(ReadIndexResponse{ReadId{head_.read_index_response().read()},
                                          Index{head_.read_index_response().index()}});

@@ -109,7 +109,9 @@ struct Filler {
     message.set_first_index(response.first->index.value);
   }
   void operator()(ReadIndexRequest& request) const {
-    out.mutable_read_index_request()->set_read(request.read.value);
+    auto& message = *out.mutable_read_index_request();
+    message.set_read(request.read.value);
+    message.set_reader_term(request.reader_term.value);
   }
   void operator()(ReadIndexResponse& response) const {
     auto& message = *out.mutable_read_index_response();

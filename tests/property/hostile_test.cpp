@@ -238,7 +238,7 @@ class HostilePeers {
       case 10:
         return ProposeRequest{{}, {any_proposal()}};
       case 11:
-        return ReadIndexRequest{ReadId{any(3)}};
+        return ReadIndexRequest{ReadId{any(3)}, any_id().term};
       default:
         return any(2) == 0 ? Message(ReadIndexResponse{ReadId{any(3)}, any_index()})
                            : Message(ProposeResponse{});

@@ -169,7 +169,8 @@ TEST_CASE("A follower asks its leader, and hands out the answer", "[core][read][
   bench.run();
   const auto sent = bench.take_sent();
   REQUIRE(sent.size() == 1);
-  CHECK(sent[0] == Envelope{{}, NodeId{1}, NodeId{2}, Term{0}, ReadIndexRequest{ReadId{7}}});
+  CHECK(sent[0] ==
+        Envelope{{}, NodeId{1}, NodeId{2}, Term{0}, ReadIndexRequest{ReadId{7}, Term{2}}});
   bench.answer(2, ReadIndexResponse{ReadId{7}, Index{5}});
 
   CHECK(bench.reads == Reads{{ReadId{7}, Index{5}}});
@@ -185,6 +186,55 @@ TEST_CASE("A leader answers a read to whoever asked", "[core][read]") {
   CHECK(bench.reads.empty());
   CHECK(bench.take_sent<ReadIndexResponse>(3) ==
         std::vector{ReadIndexResponse{ReadId{7}, Index{2}}});
+}
+
+TEST_CASE("A follower that asks in the leader's term confirms its own read, and no other",
+          "[core][read]") {
+  CoreBench bench;
+  bench.lead_all();
+  REQUIRE(bench.node().read_index(ReadId{6}));
+  newest_round(bench);
+
+  REQUIRE(bench.receive(3, 0, ReadIndexRequest{ReadId{7}, bench.status().term}));
+  bench.run();
+
+  const auto sent = bench.take_sent();
+  REQUIRE_FALSE(sent.empty());
+  CHECK(sent.back().message == Message(ReadIndexResponse{ReadId{7}, Index{2}}));
+  CHECK(bench.reads.empty());
+}
+
+TEST_CASE("A follower's read waits for heartbeats where the two are no quorum of one term",
+          "[core][read]") {
+  struct Case {
+    std::size_t voters;
+    std::uint64_t reader;
+    Term term;
+  };
+  const Case given =
+      GENERATE(Case{3, 3, Term{1}}, Case{3, 3, Term{3}}, Case{4, 3, Term{2}}, Case{3, 9, Term{2}});
+  CAPTURE(given.voters, given.reader, given.term);
+  CoreBench bench({.voters = given.voters});
+  bench.lead_all();
+  REQUIRE(bench.status().term == Term{2});
+
+  REQUIRE(bench.receive(given.reader, 0, ReadIndexRequest{ReadId{7}, given.term}));
+  bench.run();
+
+  CHECK(bench.take_sent<ReadIndexResponse>().empty());
+}
+
+TEST_CASE("A follower's read waits for the new leader's first commit, too", "[core][read]") {
+  CoreBench bench({.term = 2, .log = {2}});
+  bench.lead();
+
+  REQUIRE(bench.receive(3, 0, ReadIndexRequest{ReadId{7}, bench.status().term}));
+  bench.run();
+  CHECK(bench.take_sent<ReadIndexResponse>().empty());
+  bench.acknowledge(2, 3);
+
+  CHECK(bench.take_sent<ReadIndexResponse>(3) ==
+        std::vector{ReadIndexResponse{ReadId{7}, Index{3}}});
 }
 
 TEST_CASE("A deposed leader passes a read on to its successor, for the one who asked",

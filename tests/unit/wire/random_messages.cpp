@@ -123,7 +123,7 @@ rc::Gen<Message> any_small_message() {
         return ProposeResponse{{number, id.term.value},
                                yes ? std::optional(id) : std::optional<EntryId>()};
       default:
-        return yes ? Message(ReadIndexRequest{ReadId{number}})
+        return yes ? Message(ReadIndexRequest{ReadId{number}, Term{number / 2}})
                    : Message(ReadIndexResponse{ReadId{number}, id.index});
     }
   });
