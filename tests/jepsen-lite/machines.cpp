@@ -2,7 +2,6 @@
 
 #include <filesystem>
 #include <fstream>
-#include <sched.h>
 #include <sys/mount.h>
 
 #include "jepsen-lite/unavailable.hpp"
@@ -39,8 +38,7 @@ std::string find_slow_disk() {
 
 Machines::Machines(const std::string& directory, std::size_t members)
     : directory_(std::filesystem::absolute(directory)), members_(members) {
-  // What is mounted from now on ends with this process.
-  if (unshare(CLONE_NEWNS) == 0) (void)mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr);
+  PowerDisk::keep_mounts_private();
   // First, as certificates are for addresses.
   try {
     network_.emplace(members_);

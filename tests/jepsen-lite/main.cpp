@@ -193,7 +193,7 @@ int run(const Options& options) {
   ClusterOptions cluster_options = options.cluster;
   if (options.power_cuts > 0) {
     cluster_options.data_directory = directory + "/disk";
-    PowerDisk::unmount_leftover(cluster_options.data_directory);
+    PowerDisk::keep_mounts_private();
   }
   prepare_directory(directory);
   // Both outlive the servers.

@@ -6,6 +6,7 @@
 #include <cstring>
 #include <fcntl.h>
 #include <filesystem>
+#include <sched.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/statvfs.h>
@@ -97,9 +98,9 @@ void PowerDisk::make_room() {
   std::filesystem::remove(ballast());
 }
 
-void PowerDisk::unmount_leftover(const std::string& directory) {
-  while (umount2(directory.c_str(), MNT_DETACH) == 0) {
-  }
+void PowerDisk::keep_mounts_private() {
+  // A process that may not do this may not mount either, which the constructor reports.
+  if (unshare(CLONE_NEWNS) == 0) ::mount("none", "/", nullptr, MS_REC | MS_SLAVE, nullptr);
 }
 
 }  // namespace raftkit::jepsen

@@ -8,6 +8,11 @@ namespace raftkit::jepsen {
 /// An ext4 file system in a file, mounted at a directory. Owner: one thread.
 class PowerDisk {
  public:
+  /// Keeps this process's mounts from all others; they end with it. A container that starts
+  /// meanwhile would copy them, and hold on to a file system that is cut: restore() would get that
+  /// one again. To be called before the first thread starts.
+  static void keep_mounts_private();
+
   /// Throws Unavailable.
   PowerDisk(std::string image, std::string directory);
   PowerDisk(const PowerDisk&) = delete;
@@ -23,9 +28,6 @@ class PowerDisk {
   /// Something else takes all the room that there is.
   void fill();
   void make_room();
-
-  /// What an earlier run that was killed may have left mounted: nobody finds it there any more.
-  static void unmount_leftover(const std::string& directory);
 
  private:
   [[nodiscard]] bool mount();
