@@ -15,10 +15,24 @@ function(raftkit_test_ports variable)
   set(${variable} ${first} PARENT_SCOPE)
 endfunction()
 
-# raftkit_busy_tests(<test>...): tests that compute all the time. run.sh gives ctest two places per processor and one: these
-# take two, those that mostly wait take one.
+# run.sh gives ctest two places per processor and one. The first to get them are the tests that compute all the time, one per
+# processor, and beside them those that mostly wait. Tests with servers under load come when the processors are free.
+
+# raftkit_busy_tests(<test>...)
 function(raftkit_busy_tests)
-  set_tests_properties(${ARGN} PROPERTIES PROCESSORS 2)
+  cmake_host_system_information(RESULT processors QUERY NUMBER_OF_LOGICAL_CORES)
+  foreach(test IN LISTS ARGN)
+    get_property(earlier GLOBAL PROPERTY RAFTKIT_BUSY_TESTS)
+    list(LENGTH earlier count)
+    math(EXPR processor "${count} % ${processors}")
+    set_tests_properties(${test} PROPERTIES RESOURCE_LOCK processor_${processor} COST 1000)
+    set_property(GLOBAL APPEND PROPERTY RAFTKIT_BUSY_TESTS ${test})
+  endforeach()
+endfunction()
+
+# raftkit_waiting_tests(<test>...)
+function(raftkit_waiting_tests)
+  set_tests_properties(${ARGN} PROPERTIES COST 500)
 endfunction()
 
 # What has to be fast is what the tests call. Compiling them takes half of the time like this, and a tenth of the room.
@@ -137,13 +151,12 @@ if(NOT RAFTKIT_SANITIZE)  # who uses the package would have to sanitize, too
   add_test(NAME package/consumer
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/consumer/run.sh ${PROJECT_BINARY_DIR}
                    ${CMAKE_CURRENT_BINARY_DIR}/consumer ${port})
-  set_tests_properties(package/consumer PROPERTIES LABELS package TIMEOUT 600 COST 100)
-  raftkit_busy_tests(package/consumer)
+  set_tests_properties(package/consumer PROPERTIES LABELS package TIMEOUT 600 COST 400)
   if(RAFTKIT_BUILD_EXAMPLES)
     add_test(NAME package/debian
              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packages/check.sh ${PROJECT_BINARY_DIR}
                      ${CMAKE_CURRENT_BINARY_DIR}/packages)
-    set_tests_properties(package/debian PROPERTIES LABELS package TIMEOUT 300)
+    set_tests_properties(package/debian PROPERTIES LABELS package TIMEOUT 300 COST 40)
   endif()
 endif()
 if(RAFTKIT_BUILD_BENCHMARKS)

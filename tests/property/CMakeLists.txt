@@ -48,10 +48,8 @@ add_test(NAME property/simulation_files
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation_files.sh $<TARGET_FILE:raftkit-sim>)
 set_tests_properties(property/simulation_files PROPERTIES LABELS property TIMEOUT 300)
 
-raftkit_busy_tests(property/cores property/plans property/pinned_plans property/quiet_hour property/simulation_files)
-# It has two threads; what waits runs beside it. What takes the longest is begun first.
-set_tests_properties(property/simulation PROPERTIES PROCESSORS 3 COST 1000)
-set_tests_properties(property/cores PROPERTIES COST 100)
+raftkit_busy_tests(property/cores property/plans property/simulation property/quiet_hour property/pinned_plans
+                   property/simulation_files)
 
 # Simulators with a core that is wrong on purpose: they show that a run like the one above fails when raftkit is broken.
 # A sanitizer would find nothing else there.

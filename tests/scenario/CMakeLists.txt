@@ -16,14 +16,13 @@ scenario(options 300 --jobs 3)
 scenario(reconfigurations 300)
 scenario(runbooks 300 --jobs 3)
 scenario(refusals 300 --jobs 3 --inspect $<TARGET_FILE:raftkit-inspect>)
-set_tests_properties(cluster/refusals PROPERTIES COST 1000)
+raftkit_waiting_tests(cluster/etcdctl_transcript cluster/reconfigurations cluster/refusals)
 if(RAFTKIT_SANITIZE)  # sanitizers need memory of their own
   scenario(catch_up 300 --memory-mib 0)
 else()
   scenario(catch_up 300)
   add_library(failing_reads MODULE failing_reads.cpp)  # a sanitizer wants to be loaded first
   scenario(hardship 300 --seconds 30 --library $<TARGET_FILE:failing_reads>)
-  raftkit_busy_tests(cluster/hardship)
   raftkit_cluster_test(hosts TIMEOUT 300  # of which it needs twenty
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/hosts.py --kvstore $<TARGET_FILE:kvstore>
             --directory ${CMAKE_CURRENT_BINARY_DIR}/hosts.data)

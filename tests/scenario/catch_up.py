@@ -19,6 +19,7 @@ import subprocess
 import sys
 import threading
 import time
+import urllib.request
 
 from members import NAMES, START_SECONDS, Cluster, etcdctl, wait_until
 
@@ -115,26 +116,29 @@ def fill(cluster, member, mib):
     written = 0
     shown = time.monotonic()
     while written < wanted:
-        puts = "".join(f"put big/{written + i:07} {random_text(VALUE_BYTES)}\n"
-                       for i in range(min(VALUES_PER_WRITE, wanted - written)))
-        write(cluster, member, f"\n{puts}\n\n")
-        written += puts.count("\n")
+        keys = [f"big/{number:07}" for number in range(written, min(written + VALUES_PER_WRITE, wanted))]
+        write(cluster, member, keys)
+        written += len(keys)
         if time.monotonic() - shown > 10:
             shown = time.monotonic()
             print(f"{written} of {wanted} values written", flush=True)
     return written
 
 
-def write(cluster, member, transaction):
-    """Again while it is refused: on a machine that stands still for a second, the leader changes."""
+def write(cluster, member, keys):
+    """As JSON: etcdctl takes ten times as long to read so much. Again while it is refused: on a machine that stands still
+    for a second, the leader changes."""
+    puts = [{"request_put": {"key": base64.b64encode(key.encode()).decode(),
+                             "value": base64.b64encode(os.urandom(VALUE_BYTES)).decode()}} for key in keys]
     deadline = time.monotonic() + START_SECONDS
-    while (result := etcdctl(["txn"], cluster.client(member), transaction.encode())).returncode != 0:
-        if time.monotonic() > deadline:
-            raise Failed(f"cannot write: {result.stderr.decode()}")
-
-
-def random_text(size):
-    return base64.b64encode(os.urandom(size * 3 // 4)).decode()
+    while True:
+        try:
+            with urllib.request.urlopen(cluster.client_url(member) + "/v3/kv/txn", json.dumps({"success": puts}).encode(),
+                                        timeout=START_SECONDS):
+                return
+        except OSError as error:
+            if time.monotonic() > deadline:
+                raise Failed(f"cannot write: {error}") from error
 
 
 def contents(cluster, member, first):

@@ -5,6 +5,7 @@ raftkit_unit_test(runtime
   LIBRARIES raftkit_test_support raftkit::assembly raftkit::prometheus raftkit::runtime raftkit::transport
             raftkit::storage)
 raftkit_uses_asio(unit_runtime)
+raftkit_waiting_tests(unit/runtime)
 
 # g++ 12 destroys twice what braces within a co_await hold, and says nothing: AddressSanitizer does.
 raftkit_unit_test(coroutines

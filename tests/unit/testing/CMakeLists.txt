@@ -4,4 +4,3 @@ raftkit_unit_test(testing
           snapshot_store_conformance_test.cpp
   LIBRARIES raftkit_test_support raftkit::testing)
 raftkit_busy_tests(unit/testing)
-set_tests_properties(unit/testing PROPERTIES COST 90)  # the longest of those that compute

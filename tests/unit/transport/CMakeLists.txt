@@ -7,3 +7,4 @@ raftkit_unit_test(transport
   SOURCES ${sources}
   LIBRARIES raftkit::transport raftkit::testing rapidcheck_catch)
 raftkit_uses_asio(unit_transport)
+raftkit_waiting_tests(unit/transport)
