@@ -151,7 +151,7 @@ if(NOT RAFTKIT_SANITIZE)  # who uses the package would have to sanitize, too
   add_test(NAME package/consumer
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/consumer/run.sh ${PROJECT_BINARY_DIR}
                    ${CMAKE_CURRENT_BINARY_DIR}/consumer ${port})
-  set_tests_properties(package/consumer PROPERTIES LABELS package TIMEOUT 600 COST 400)
+  set_tests_properties(package/consumer PROPERTIES LABELS package TIMEOUT 600 COST 2000)
   if(RAFTKIT_BUILD_EXAMPLES)
     add_test(NAME package/debian
              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packages/check.sh ${PROJECT_BINARY_DIR}

@@ -27,6 +27,6 @@ ensure_etcd
 lock_build "$preset"
 configure_build "$preset" -DRAFTKIT_BUILD_TESTS=ON -DRAFTKIT_BUILD_EXAMPLES=ON
 echo "building (progress in brackets; the first time takes minutes)"
-cmake --build --preset "$preset" || fail "building failed; see the messages above"
+cmake --build --preset "$preset" --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" || fail "building failed; see the messages above"
 unlock_build
 exec ctest --preset "$preset" --parallel $((2 * $(nproc) + 1)) "$@"

@@ -12,3 +12,4 @@ raftkit_unit_test(kvstore
   LIBRARIES kvstore_server rapidcheck)
 raftkit_uses_asio(unit_kvstore)
 raftkit_compiled_apart(unit_kvstore store_test.cpp)
+set_tests_properties(unit/kvstore PROPERTIES COST 45)  # not last: it takes long
