@@ -61,7 +61,7 @@ struct Engine::Callbacks {
 
   /// Never freed: a connection may outlive static objects.
   static const BIO_METHOD* method() {
-    static const BIO_METHOD* const kMethod = [] {
+    static const BIO_METHOD* const shared = [] {
       BIO_METHOD* const made = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "raftkit");
       if (made == nullptr) throw std::bad_alloc();
       BIO_meth_set_read_ex(made, read);
@@ -69,7 +69,7 @@ struct Engine::Callbacks {
       BIO_meth_set_ctrl(made, control);
       return made;
     }();
-    return kMethod;
+    return shared;
   }
 };
 
