@@ -118,13 +118,16 @@ async function election(client) {
   observer.on('change', value => heard.push(value));
   const first = post.campaign('first');
   await first.wait();
+  // Until the observer has named a leader, etcd3 takes each candidate that it sees for the leader.
+  while (heard.at(-1) !== 'first') await sleep(10);
   const second = post.campaign('second');
+  const secondIsElected = second.wait(); // a later call would miss the event
   await second.getCampaignKey();
   await first.proclaim('first again');
   while (heard.at(-1) !== 'first again') await sleep(10);
   assert.equal(await post.leader(), 'first again', 'the leader');
   await first.resign();
-  await second.wait();
+  await secondIsElected;
   while (heard.at(-1) !== 'second') await sleep(10);
   assert.deepEqual(heard.filter(Boolean), ['first', 'first again', 'second'], 'what an observer hears');
   await observer.cancel();
