@@ -6,11 +6,10 @@ add_subdirectory(counter)
 add_subdirectory(jobs)
 add_subdirectory(kvstore)
 
-raftkit_use_precompiled(raftkit_precompiled simulated counter jobs jobs_simulated kvstore kvstore_proto kvstore_mvcc
-                        kvstore_state_machine kvstore_lease kvstore_watch kvstore_grpc kvstore_server)
+raftkit_use_precompiled(raftkit_precompiled kvstore kvstore_proto kvstore_mvcc kvstore_state_machine
+                        kvstore_lease kvstore_watch kvstore_grpc kvstore_server)
 
-# Each would hold 20 MB of the library's line numbers.
-if(NOT RAFTKIT_SANITIZE)
-  set_property(TARGET simulated counter jobs jobs_simulated APPEND PROPERTY LINK_OPTIONS
-               $<$<CONFIG:RelWithDebInfo>:LINKER:--strip-debug>)
+# The small ones are read and tested, never deployed.
+if(RAFTKIT_BUILD_TESTS)
+  raftkit_built_like_tests(raw_node simulated counter jobs jobs_simulated)
 endif()

@@ -52,6 +52,15 @@ function(raftkit_test_code)
   raftkit_use_precompiled(raftkit_precompiled_for_tests ${ARGN})
 endfunction()
 
+# raftkit_built_like_tests(<target>...): the same for targets of other directories.
+function(raftkit_built_like_tests)
+  foreach(property IN ITEMS COMPILE_OPTIONS LINK_OPTIONS)
+    get_directory_property(options DIRECTORY ${CMAKE_CURRENT_FUNCTION_LIST_DIR} ${property})
+    set_property(TARGET ${ARGN} APPEND PROPERTY ${property} ${options})
+  endforeach()
+  raftkit_test_code(${ARGN})
+endfunction()
+
 find_library(RAFTKIT_CATCH_MAIN Catch2WithMain DOC "Catch2's main as the system has compiled it; OFF: support/main.cpp")
 if(RAFTKIT_CATCH_MAIN AND NOT RAFTKIT_SANITIZE)
   add_library(raftkit_test_main INTERFACE)

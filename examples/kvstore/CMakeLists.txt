@@ -68,7 +68,10 @@ kvstore_layer(server
           server/server.cpp server/services.cpp server/server_main.cpp server/slowness.cpp server/sparing_disk.cpp
           server/timed_stream.cpp server/unused_options.cpp
   LIBRARIES kvstore_lease kvstore_watch kvstore_grpc PkgConfig::SYSTEMD)
-set_target_properties(kvstore_server PROPERTIES UNITY_BUILD_BATCH_SIZE 16)  # larger ones take long after each change
+set_target_properties(kvstore_server PROPERTIES UNITY_BUILD_BATCH_SIZE 33)  # server/ is the second batch
+raftkit_private_names(rpc/election_service.cpp transact)
+raftkit_private_names(server/probes.cpp contains)
+raftkit_private_names(server/services.cpp kPatience)
 target_compile_definitions(kvstore_server PRIVATE RAFTKIT_VERSION="${PROJECT_VERSION}")
 
 add_executable(kvstore main.cpp)

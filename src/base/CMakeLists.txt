@@ -4,4 +4,4 @@ raftkit_layer(base
           protobuf_wire.cpp sinks.cpp state_machine.cpp utf8.cpp
           text/escapes.cpp text/host_port.cpp text/lookalike.cpp text/percent.cpp text/text.cpp text/url.cpp
   PUBLIC Boost::headers)
-raftkit_compiled_apart(raftkit_base text/url.cpp)
+raftkit_private_names(text/url.cpp kNone)

@@ -21,6 +21,10 @@ if(PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND mib_per_job
   add_compile_options(--param=ggc-min-heapsize=1500000)
 endif()
 
+# The code is position-independent so that it can go into shared libraries, not so that a loader can replace its functions.
+# Without this g++ inlines none of them.
+add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition>)
+
 add_library(raftkit_warnings INTERFACE)
 target_compile_options(raftkit_warnings INTERFACE
   -Wall -Wextra -Wpedantic

@@ -51,8 +51,9 @@ void Reads::on_ready(const ReadReady& ready, Index applied) {
 
 void Reads::on_applied(Index applied) {
   while (!waiting_for_apply_.empty() && waiting_for_apply_.begin()->first <= applied) {
-    auto node = waiting_for_apply_.extract(waiting_for_apply_.begin());
-    answer(node.mapped(), {}, node.key());
+    auto [index, waiter] = std::move(*waiting_for_apply_.begin());
+    waiting_for_apply_.erase(waiting_for_apply_.begin());
+    answer(waiter, {}, index);
   }
 }
 

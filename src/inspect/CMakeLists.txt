@@ -11,4 +11,4 @@ target_compile_definitions(raftkit-inspect PRIVATE RAFTKIT_VERSION="${PROJECT_VE
 if(RAFTKIT_INSTALL)
   install(TARGETS raftkit-inspect DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT raftkit_server)
 endif()
-raftkit_compiled_apart(raftkit_inspect print_text.cpp)
+raftkit_private_names(print_text.cpp print)

@@ -11,5 +11,6 @@ raftkit_layer(storage
           wal/format.cpp wal/log.cpp wal/recovery.cpp wal/segment.cpp wal/supply.cpp wal/writer.cpp
   PUBLIC raftkit::base
   PRIVATE raftkit::wire leveldb::leveldb)
-raftkit_compiled_apart(raftkit_storage leveldb/log_records.cpp wal/recovery.cpp)
-raftkit_compiled_apart(raftkit_storage snapshots/snapshot_format.cpp)
+raftkit_private_names(leveldb/log_records.cpp checksum kVersion)
+raftkit_private_names(snapshots/snapshot_format.cpp kMagic kVersion)
+raftkit_private_names(wal/recovery.cpp corrupt)

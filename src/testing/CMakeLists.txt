@@ -21,8 +21,10 @@ raftkit_layer(testing
   PUBLIC raftkit::driver raftkit::sessions raftkit::transport Threads::Threads
   PRIVATE raftkit::storage raftkit::wire)
 target_include_directories(raftkit_testing PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
-raftkit_compiled_apart(raftkit_testing simulation/sim_checks.cpp simulation/sim_limits.cpp)
-raftkit_compiled_apart(raftkit_testing history/history_page.cpp)
+raftkit_private_names(history/history_page.cpp or_null)
+raftkit_private_names(simulation/scenario.cpp kMost)
+raftkit_private_names(simulation/sim_checks.cpp is_pre_vote)
+raftkit_private_names(simulation/sim_limits.cpp Outcome)
 
 # The conformance suites are test cases: what has to be fast is what they call.
 add_library(raftkit_suites OBJECT
@@ -36,6 +38,6 @@ add_library(raftkit_suites OBJECT
 target_include_directories(raftkit_suites PRIVATE ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(raftkit_suites PRIVATE raftkit::storage raftkit::transport raftkit_warnings)
 target_compile_options(raftkit_suites PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og>)
-raftkit_compiled_apart(raftkit_suites conformance/log_storage_cases.cpp conformance/snapshot_store_crash_cases.cpp)
-raftkit_compiled_apart(raftkit_suites conformance/snapshot_store_fault_cases.cpp conformance/transport_snapshot_cases.cpp)
+raftkit_private_names(conformance/log_storage_crash_cases.cpp everything)
+raftkit_private_names(conformance/snapshot_store_fault_cases.cpp expect_recovered)
 target_sources(raftkit_testing PRIVATE $<TARGET_OBJECTS:raftkit_suites>)

@@ -14,4 +14,5 @@ raftkit_layer(transport
 raftkit_uses_asio(raftkit_transport)
 # With sanitizers, g++ 12 sees uninitialised members in Beast's parser.
 set_property(SOURCE http/http.cpp APPEND PROPERTY COMPILE_OPTIONS $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
-raftkit_compiled_apart(raftkit_transport http/peer_pages.cpp snapshots/snapshot_stream.cpp)
+raftkit_private_names(http/peer_pages.cpp kCluster)
+raftkit_private_names(snapshots/snapshot_stream.cpp kGoodbye)

@@ -18,4 +18,4 @@ protobuf_generate(TARGET raftkit_wire LANGUAGE cpp OUT_VAR generated_files
                   PROTOC_OUT_DIR ${generated}/wire)
 set_source_files_properties(${generated}/wire/raftkit.pb.cc PROPERTIES COMPILE_OPTIONS -w)
 target_include_directories(raftkit_wire SYSTEM PRIVATE ${generated})
-raftkit_compiled_apart(raftkit_wire snapshot_records.cpp)
+raftkit_private_names(snapshot_records.cpp kFormat kHeaderCrcOffset kMagic)

@@ -118,7 +118,7 @@ git=(git -C "$scratch/repository" -c user.name=test -c user.email=test@localhost
 "${git[@]}" add --all
 "${git[@]}" commit --quiet --message="what is tested"
 # In batches it takes a third of the time. The trial of the packages compiles each file alone.
-batches=(-DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=32)
+batches=(-DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=40)
 [ "$1" != --installed ] || batches=()
 configure fetched "$here/core" "${batches[@]}" -DCMAKE_PROJECT_TOP_LEVEL_INCLUDES="$here/fetch.cmake" \
   -DREPOSITORY="file://$scratch/repository"

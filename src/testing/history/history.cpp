@@ -15,7 +15,6 @@ namespace raftkit::testing {
 
 namespace {
 
-using transport::json_string;
 using transport::JsonValue;
 using Outcome = HistoryOperation::Outcome;
 
@@ -238,14 +237,15 @@ void write_history(std::ostream& out, const History& history) {
   out << R"({"type":"header","v":1,"model":")"
       << kModels.at(static_cast<std::size_t>(history.model)) << R"(","seed":")" << history.seed
       << R"(","nodes":)" << history.nodes << R"(,"clock":"ns-since-start","args":)"
-      << json_string(history.reproduce) << R"(,"trace":")" << hex(history.trace_hash)
+      << transport::json_string(history.reproduce) << R"(,"trace":")" << hex(history.trace_hash)
       << R"(","end":)" << history.end << R"(,"failure":)"
-      << (history.failure ? json_string(*history.failure) : "null") << "}\n";
+      << (history.failure ? transport::json_string(*history.failure) : "null") << "}\n";
   for (const HistoryOperation& each : history.operations)
     write(out, history, each);
   for (const auto& fault : history.faults)
-    out << R"({"type":"fault","name":)" << json_string(fault.name) << R"(,"t0":)" << fault.begin
-        << R"(,"t1":)" << fault.end << R"(,"args":{"who":)" << json_string(fault.who) << "}}\n";
+    out << R"({"type":"fault","name":)" << transport::json_string(fault.name) << R"(,"t0":)"
+        << fault.begin << R"(,"t1":)" << fault.end << R"(,"args":{"who":)"
+        << transport::json_string(fault.who) << "}}\n";
   for (const auto& leader : history.leaders)
     out << R"({"type":"leader","node":)" << leader.node.value << R"(,"term":)" << leader.term.value
         << R"(,"t":)" << leader.begin << R"(,"t1":)" << or_null(leader.end) << "}\n";

@@ -7,9 +7,7 @@ set(sources
   transaction_test.cpp store_test.cpp validate_test.cpp defragment_test.cpp
   alarms_test.cpp recent_keys_test.cpp)
 raftkit_unit_test(kvstore
-  SOURCES ${sources} ../../../src/testing/disk/disk_image.cpp ../../../src/testing/disk/memory_disk.cpp
-          ../../support/tsan_options.cpp
-  LIBRARIES kvstore_server rapidcheck)
+  SOURCES ${sources} ../../support/tsan_options.cpp
+  LIBRARIES kvstore_server raftkit::testing rapidcheck)
 raftkit_uses_asio(unit_kvstore)
-raftkit_compiled_apart(unit_kvstore store_test.cpp)
 set_tests_properties(unit/kvstore PROPERTIES COST 45)  # not last: it takes long

@@ -7,7 +7,7 @@
 
 #include "testing/disk/memory_disk.hpp"
 
-namespace kvstore::test {
+namespace kvstore::store_test {
 
 namespace {
 
@@ -136,4 +136,4 @@ TEST_CASE("A store whose directory does not say which database it is, is left al
   CHECK(shown(Store::open(options_on(disk)).value()->begin()) == Shown{"a=1@2"});
 }
 
-}  // namespace kvstore::test
+}  // namespace kvstore::store_test

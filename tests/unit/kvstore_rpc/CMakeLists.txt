@@ -1,7 +1,6 @@
 set(sources reconfiguration_test.cpp election_test.cpp lease_keeper_test.cpp lease_test.cpp lock_test.cpp maintenance_test.cpp quota_test.cpp
             readers_test.cpp reads_test.cpp retries_test.cpp unconfirmed_test.cpp)
 raftkit_unit_test(kvstore_rpc
-  SOURCES ${sources} ../../../src/testing/disk/disk_image.cpp ../../../src/testing/disk/memory_disk.cpp
-          ../../support/tsan_options.cpp
-  LIBRARIES kvstore_server kvstore_client)
+  SOURCES ${sources} ../../support/tsan_options.cpp
+  LIBRARIES kvstore_server raftkit::testing kvstore_client)
 raftkit_uses_asio(unit_kvstore_rpc)
