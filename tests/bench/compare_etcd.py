@@ -134,7 +134,8 @@ def measurements(cluster, options):
     cluster.load("--op put --fill 10000")
     cluster.come_to_rest()
     for name in filter(is_wanted, LOADS):
-        yield name, cluster.load(f"{LOADS[name]} --seconds {options.seconds}")
+        for _ in range(options.turns):
+            yield name, cluster.load(f"{LOADS[name]} --seconds {options.seconds}")
     if options.large and any(map(is_wanted, LARGE_LOADS)):
         yield "large: fill", cluster.load(f"--op put --fill {options.large} --clients 1000 --seconds 36000")
         for name in filter(is_wanted, LARGE_LOADS):
@@ -181,6 +182,7 @@ def parse():
     parser = argparse.ArgumentParser(prog="compare_etcd.sh", description=__doc__,
                                      epilog="KVSTORE_BIN: where kvstore, kv-bench and kv-pause are")
     for name, default, text in [("seconds", 4, "for each figure"), ("rounds", 3, "how often"),
+                                ("turns", 1, "of each system at each load in a round; many short ones even out a noisy machine"),
                                 ("large", 200_000, "keys of the large store; 0: none"),
                                 ("pauses", 2, "leaders that each signal ends in a round"),
                                 ("dir", ".", "where the data lie for a while, on a real disk")]:
