@@ -92,7 +92,7 @@ void JsonCall::convert_elsewhere(Encoded message) {
   boost::asio::post(work_.workers, [self, message = std::move(message)]() mutable {
     const std::size_t size = message.bytes().size();
     auto converted = self->convert(message.bytes());
-    message = {};  // else it is held twice until the client has taken everything
+    std::exchange(message, {});  // else it is held twice until the client has taken everything
     boost::asio::post(self->executor(), [self, size, converted = std::move(converted)]() mutable {
       self->is_converting_ = false;
       self->waiting_bytes_ -= size;

@@ -45,6 +45,7 @@ void Connection::tick(Session::Clock::time_point now) {
   const bool asks = rules_.ping_interval.count() > 0;
   const bool is_lost = asks && silence - rules_.ping_interval >= rules_.ping_timeout;
   if (is_lost || (is_ending_ && silence >= kLinger)) return close();
+  if (!is_writing_ && out_.capacity() > kSmallBuffer) out_ = std::vector<std::uint8_t>();
   if (!session_) return;
   session_->tick(now);
   if (asks && silence >= rules_.ping_interval && !std::exchange(is_pinged_, true)) session_->ping();
@@ -107,7 +108,6 @@ void Connection::on_written(error_code failed) {
   is_writing_ = false;
   if (failed) return close();
   hear();
-  if (out_.capacity() > kSmallBuffer) out_ = {};
   flush();
 }
 

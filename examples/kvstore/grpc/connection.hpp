@@ -29,7 +29,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   /// Session::drain(); it closes when everything is answered.
   void drain(const Status& why);
   void close();
-  /// About once a second: closes it if the client is gone.
+  /// About once a second: closes it if the client is gone, and frees a large buffer.
   void tick(Session::Clock::time_point now);
 
  private:

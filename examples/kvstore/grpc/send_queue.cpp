@@ -47,7 +47,7 @@ std::size_t SendQueue::take(std::span<std::uint8_t> buffer) {
     filled += count;
     taken_ += count;
     if (count < rest.size()) break;
-    piece = {};  // frees it
+    std::exchange(piece, {});  // an assignment would keep the string's memory
     ++first_;
     taken_ = 0;
   }
@@ -55,6 +55,9 @@ std::size_t SendQueue::take(std::span<std::uint8_t> buffer) {
   if (size_ == 0) {
     // Most calls wait for long, or never send again. `{}` would keep the memory.
     pieces_ = std::vector<Piece>();
+    first_ = 0;
+  } else if (2 * first_ >= pieces_.size()) {
+    pieces_.erase(pieces_.begin(), pieces_.begin() + static_cast<std::ptrdiff_t>(first_));
     first_ = 0;
   }
   return filled;

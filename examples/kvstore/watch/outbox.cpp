@@ -81,7 +81,7 @@ void Outbox::remove_first() {
   ++first_;
   if (is_empty()) {
     items_.clear();
-    if (items_.capacity() > kKeptItems) items_ = {};
+    if (items_.capacity() > kKeptItems) items_.shrink_to_fit();
     first_ = 0;
   } else if (first_ >= kManyTaken && 2 * first_ >= items_.size()) {
     items_.erase(items_.begin(), items_.begin() + static_cast<std::ptrdiff_t>(first_));

@@ -7,6 +7,7 @@
 #include <catch2/catch.hpp>
 
 #include "grpc/connection.hpp"
+#include "support/heap.hpp"
 
 namespace kvstore::http2::test {
 
@@ -16,8 +17,9 @@ using boost::asio::ip::tcp;
 using std::chrono::seconds;
 
 constexpr char kPing = 6;  // type of a frame
+constexpr char kData = 0;
 
-/// A client that says no more than its greeting.
+/// A client that says nothing unless it is told to.
 class SilentClient {
  public:
   explicit SilentClient(const ConnectionRules& rules) : socket_(io_) {
@@ -33,6 +35,21 @@ class SilentClient {
     (void)types_of_frames();
   }
 
+  /// Calls a method that answers with `answer`.
+  void ask_for(const std::shared_ptr<const std::string>& answer) {
+    using std::string_literals::operator""s;
+    methods_.add("/s/m", {.answer = [answer](const std::shared_ptr<Call>& call, std::string_view) {
+                   call->send(*answer, answer);
+                   call->finish({});
+                 }});
+    // POST, http, path, authority and content-type, as HPACK writes them.
+    const std::string fields = "\203\206\4\4/s/m\1\1h\17\20\20application/grpc";
+    const std::string headers =
+        "\0\0"s + static_cast<char>(fields.size()) + "\1\4\0\0\0\1"s + fields;
+    const std::string empty_message = "\0\0\5\0\1\0\0\0\1\0\0\0\0\0"s;
+    boost::asio::write(socket_, boost::asio::buffer(headers + empty_message));
+  }
+
   void pass(seconds time) { connection_->tick(Session::Clock::now() + time); }
 
   /// Of those that have come since the last call.
@@ -44,7 +61,8 @@ class SilentClient {
     while (socket_.available() >= head.size()) {
       boost::asio::read(socket_, boost::asio::buffer(head));
       types += head[3];
-      std::string content(static_cast<unsigned char>(head[2]), '\0');
+      std::string content(
+          256UL * static_cast<unsigned char>(head[1]) + static_cast<unsigned char>(head[2]), '\0');
       boost::asio::read(socket_, boost::asio::buffer(content));
     }
     return types;
@@ -66,6 +84,17 @@ class SilentClient {
 };
 
 }  // namespace
+
+TEST_CASE("A silent connection frees the buffer of its last answer", "[kvstore][grpc]") {
+  SilentClient client({});
+  const auto answer = std::make_shared<const std::string>(30'000, 'x');
+  const std::size_t kept = raftkit::test::heap_growth([&] {
+    client.ask_for(answer);
+    REQUIRE(client.types_of_frames().find(kData) != std::string::npos);
+    client.pass(seconds(1));
+  });
+  CHECK(kept < answer->size() / 2);
+}
 
 TEST_CASE("A silent client is pinged, and left when nothing comes back", "[kvstore][grpc]") {
   SilentClient client({.ping_interval = seconds(100), .ping_timeout = seconds(20)});

@@ -1,15 +1,16 @@
 // What calls take while nothing happens: a server has thousands of them.
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)  // they count for themselves
 
-#include <malloc.h>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include <catch2/catch.hpp>
+#include <google/protobuf/wrappers.pb.h>
 
 #include "grpc/message_reader.hpp"
 #include "grpc/send_queue.hpp"
+#include "support/heap.hpp"
 
 namespace kvstore::http2::test {
 
@@ -21,11 +22,11 @@ const std::string kMessage(1000, 'x');
 /// What `act` leaves allocated, for each time.
 template <class Act>
 std::size_t bytes_after(Act act) {
-  const std::size_t before = mallinfo2().uordblks;
-  for (std::size_t i = 0; i < kCount; ++i)
-    act(i);
-  const std::size_t after = mallinfo2().uordblks;
-  return after > before ? (after - before) / kCount : 0;  // malloc itself keeps a few back
+  const auto repeat = [&] {
+    for (std::size_t i = 0; i < kCount; ++i)
+      act(i);
+  };
+  return raftkit::test::heap_growth(repeat) / kCount;
 }
 
 }  // namespace
@@ -38,6 +39,32 @@ TEST_CASE("A queue whose client has taken everything holds no memory", "[kvstore
           queues[i].add(kMessage, owner);
           queues[i].take(taken);
         }) < 10);
+}
+
+TEST_CASE("A queue whose client is always a little behind does not grow", "[kvstore][grpc]") {
+  google::protobuf::StringValue message;
+  message.set_value(kMessage);
+  SendQueue queue;
+  queue.add(message);
+  std::vector<std::uint8_t> taken(queue.size());
+  CHECK(bytes_after([&](std::size_t) {
+          queue.add(message);
+          queue.take(taken);
+        }) < 10);
+  CHECK(queue.size() == taken.size());
+}
+
+TEST_CASE("A queue frees a large message while small ones still wait", "[kvstore][grpc]") {
+  google::protobuf::StringValue large;
+  large.set_value(std::string(100'000, 'x'));
+  std::vector<std::uint8_t> taken(kPrefixBytes + large.ByteSizeLong());
+  SendQueue queue;
+  CHECK(raftkit::test::heap_growth([&] {
+          queue.add(large);
+          for (int small = 0; small < 5; ++small)
+            queue.add(google::protobuf::StringValue());
+          queue.take(taken);
+        }) < 10'000);
 }
 
 TEST_CASE("A stream between two messages holds no memory", "[kvstore][grpc]") {

@@ -3,6 +3,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "support/heap.hpp"
+#include "watch/outbox.hpp"
 #include "watching.hpp"
 
 namespace kvstore::test {
@@ -61,6 +63,17 @@ TEST_CASE("A message may be larger than what may wait", "[watch][slow]") {
   CHECK(client.take_all() == Texts{"0@2 a=1/2"});
   watched.reads.run_all();
   CHECK(client.take_all() == Texts{"0@3 a=2/3"});
+}
+
+TEST_CASE("An outbox that was emptied keeps no room for its backlog", "[kvstore][watch]") {
+  watch::Outbox outbox([] {}, 1);
+  const watch::Message message = {std::make_shared<const std::string>()};
+  CHECK(raftkit::test::heap_growth([&] {
+          for (int count = 0; count < 10'000; ++count)
+            (void)outbox.push(message, 0);
+          while (outbox.take().message)
+            continue;
+        }) < 10'000);
 }
 
 }  // namespace kvstore::test
