@@ -21,9 +21,6 @@ namespace {
 namespace asio = boost::asio;
 using boost::system::error_code;
 
-/// What one write takes.
-constexpr std::size_t kWriteBytes = 4 * kRecordBytes;
-
 constexpr std::string_view kPlainHttp =
     "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\n"
     "this port is encrypted: write https, not http\r\n";
@@ -173,20 +170,30 @@ void Channel::async_write(const std::vector<asio::const_buffer>& bytes, Handler 
 }
 
 Engine::Outcome Channel::encrypt(const std::vector<asio::const_buffer>& bytes) {
+  const std::size_t all = std::min(asio::buffer_size(bytes), kWriteBytes);
+  engine_.output().reserve(engine_.output().size() + encrypted_size(all));
   std::array<std::byte, kRecordBytes> record;  // small pieces share one
+  std::size_t gathered = 0;
   std::size_t count = 0;
   for (asio::const_buffer piece : bytes) {
-    while (piece.size() != 0) {
-      const std::size_t copied =
-          asio::buffer_copy(asio::buffer(record) + count % kRecordBytes, piece);
-      piece += copied;
-      count += copied;
-      if (count % kRecordBytes != 0) continue;
-      const error_code failed = engine_.write(record);
-      if (failed || count == kWriteBytes) return {failed, count};
+    while (piece.size() != 0 && count < all) {
+      const std::size_t size = std::min(kRecordBytes, all - count);
+      const std::byte* content = record.data();
+      if (gathered == 0 && piece.size() >= size) {
+        content = static_cast<const std::byte*>(piece.data());
+        piece += size;
+      } else {
+        const std::size_t copied = asio::buffer_copy(asio::buffer(record, size) + gathered, piece);
+        piece += copied;
+        gathered += copied;
+        if (gathered < size) break;
+      }
+      if (const error_code failed = engine_.write({content, size})) return {failed};
+      count += size;
+      gathered = 0;
     }
   }
-  return {engine_.write(std::span(record).first(count % kRecordBytes)), count};
+  return {{}, count};
 }
 
 void Channel::send(std::size_t count, Handler handler) {
@@ -200,6 +207,7 @@ void Channel::send(std::size_t count, Handler handler) {
     if (!failed && !(sending_.empty() && engine_.output().empty()))
       return send(count, std::move(handler));
     is_sending_ = false;
+    if (!failed) sending_.swap(engine_.output());  // the next write finds this memory in the cache
     error_code ignored;
     if (is_ending_) socket_.shutdown(Socket::shutdown_send, ignored);
     handler(failed, failed ? 0 : count);

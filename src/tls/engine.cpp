@@ -13,8 +13,10 @@ namespace raftkit::tls {
 
 namespace {
 
-/// A whole record with what encryption adds.
-constexpr std::size_t kInputBytes = kRecordBytes + 1024;
+/// The room for input grows when a read fills it, and shrinks after some that did not need it.
+constexpr std::size_t kSmallInputBytes = encrypted_size(kRecordBytes);
+constexpr std::size_t kLargeInputBytes = encrypted_size(kWriteBytes);
+constexpr std::size_t kSmallReadsToShrink = 8;
 /// Far more than a handshake or a write makes. It ends a connection whose other side provokes
 /// alerts and does not read them.
 constexpr std::size_t kMaxOutputBytes = std::size_t{1} << 20;
@@ -74,7 +76,7 @@ struct Engine::Callbacks {
 };
 
 Engine::Engine(SSL_CTX& context, std::shared_ptr<const Rules> rules)
-    : judge_(std::move(rules)), input_(kInputBytes), connection_(SSL_new(&context)) {
+    : judge_(std::move(rules)), input_(kSmallInputBytes), connection_(SSL_new(&context)) {
   BIO* const wire = connection_ == nullptr ? nullptr : BIO_new(Callbacks::method());
   if (wire == nullptr) throw std::bad_alloc();
   BIO_set_data(wire, this);
@@ -135,6 +137,18 @@ boost::system::error_code Engine::write(std::span<const std::byte> bytes) {
 
 void Engine::end() {
   if (!failure_) SSL_shutdown(connection());
+}
+
+std::span<std::byte> Engine::input_room() {
+  const std::size_t size = large_reads_left_ > 0 ? kLargeInputBytes : kSmallInputBytes;
+  if (input_.size() != size) input_ = std::vector<std::byte>(size);
+  return input_;
+}
+
+void Engine::on_received(std::size_t count) {
+  unread_ = std::span(input_).first(count);
+  if (large_reads_left_ > 0) --large_reads_left_;
+  if (count >= kSmallInputBytes) large_reads_left_ = kSmallReadsToShrink;
 }
 
 bool Engine::has_input() const {

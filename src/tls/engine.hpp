@@ -18,6 +18,14 @@ namespace raftkit::tls {
 
 /// What goes into one record.
 inline constexpr std::size_t kRecordBytes = std::size_t{16} << 10;
+/// What one write takes.
+inline constexpr std::size_t kWriteBytes = 4 * kRecordBytes;
+
+/// At most, with the cipher suites that raftkit offers and in full records.
+[[nodiscard]] constexpr std::size_t encrypted_size(std::size_t bytes) {
+  constexpr std::size_t kOverheadOfRecord = 32;
+  return bytes + (bytes / kRecordBytes + 1) * kOverheadOfRecord;
+}
 
 /// Never waits. After each step the caller sends output(). Owner: its Channel's.
 class Engine {
@@ -49,8 +57,8 @@ class Engine {
   /// Whether a step can get further without more from the other side.
   [[nodiscard]] bool has_input() const;
   /// Only while !has_input(): where to receive, and how much has come.
-  [[nodiscard]] std::span<std::byte> input_room() { return input_; }
-  void on_received(std::size_t count) { unread_ = input_room().first(count); }
+  [[nodiscard]] std::span<std::byte> input_room();
+  void on_received(std::size_t count);
   /// The caller removes what it sends.
   [[nodiscard]] std::vector<std::byte>& output() { return output_; }
 
@@ -68,6 +76,7 @@ class Engine {
   Judge judge_;
   std::vector<std::byte> input_;
   std::span<const std::byte> unread_;  ///< of input_
+  std::size_t large_reads_left_ = 0;   ///< until input_ shrinks
   std::vector<std::byte> output_;
   boost::system::error_code failure_;  ///< after which OpenSSL must not be called
   std::unique_ptr<SSL, Free<SSL_free>> connection_;

@@ -127,6 +127,29 @@ TEST_CASE("Two sides that trust each other talk, in pieces of any size", "[tls]"
   CHECK(read(meeting, large.size() + 3) == "ab" + large + "c");
 }
 
+TEST_CASE("Large and small writes take turns, with pieces that end anywhere in a record", "[tls]") {
+  Meeting meeting;
+  meeting.connect(GENERATE(TlsVersion::tls_1_2, TlsVersion::tls_1_3));
+  meeting.opened->lowest_layer().set_option(tcp::no_delay(true));
+  std::string text;
+  while (text.size() < 150'000)
+    text += std::to_string(text.size());
+
+  for (const std::size_t size : {5'000UL, 16'383UL, 16'384UL, 16'385UL, 40'000UL, 70'000UL}) {
+    CAPTURE(size);
+    std::vector<boost::asio::const_buffer> pieces;
+    for (std::size_t at = 0; at < text.size(); at += size)
+      pieces.emplace_back(boost::asio::buffer(boost::asio::buffer(text) + at, size));
+    boost::asio::async_write(*meeting.opened, pieces, [](error_code, std::size_t) {});
+    REQUIRE((read(meeting, text.size()) == text));
+    for (std::size_t small = 1; small <= 10; ++small) {
+      boost::asio::async_write(
+          *meeting.opened, boost::asio::buffer(text, small), [](error_code, std::size_t) {});
+      REQUIRE(read(meeting, small) == text.substr(0, small));
+    }
+  }
+}
+
 TEST_CASE("Records that have arrived together are read together, up to a damaged one", "[tls]") {
   Meeting meeting;
   const auto one = meeting.own("one");
