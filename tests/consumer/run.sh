@@ -10,6 +10,7 @@ here=$(realpath "$(dirname "${BASH_SOURCE[0]}")")
 root=$(realpath "$here/../..")
 port=${3:-24680}
 
+export LDFLAGS=-Wl,--strip-debug # the libraries' line numbers are most of a link
 launcher=()
 compiler=(g++)
 if command -v ccache >/dev/null; then
@@ -101,7 +102,7 @@ compile() {
   read -ra flags <<<"$(pkg-config --cflags "$2")"
   read -ra libraries <<<"$(pkg-config --libs "$2")"
   "${compiler[@]}" -std=c++20 -c -o "$scratch/$1.o" "${flags[@]}" "$3"
-  g++ -o "$scratch/$1" "$scratch/$1.o" "${libraries[@]}"
+  g++ "$LDFLAGS" -o "$scratch/$1" "$scratch/$1.o" "${libraries[@]}"
 }
 compile by_pkg_config raftkit "$here/full/main.cpp"
 rm -r "$scratch/data"
