@@ -156,7 +156,10 @@ void Cluster::check_running() {
     int status = 0;
     if (!is_running(member) || waitpid(*processes_[member], &status, WNOHANG) <= 0) continue;
     processes_[member].reset();
-    throw MemberEnded("n" + std::to_string(member) + " ended by itself, see " + log_file(member));
+    const std::string how = WIFSIGNALED(status) ? "signal " + std::to_string(WTERMSIG(status))
+                                                : "status " + std::to_string(WEXITSTATUS(status));
+    throw MemberEnded("n" + std::to_string(member) + " ended by itself with " + how + ", see " +
+                      log_file(member));
   }
 }
 
