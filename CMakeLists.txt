@@ -43,12 +43,12 @@ else()
   add_subdirectory(src EXCLUDE_FROM_ALL)  # what nothing links is not compiled
 endif()
 
+if(RAFTKIT_BUILD_EXAMPLES)
+  add_subdirectory(examples)
+endif()
 if(RAFTKIT_BUILD_TESTS)
   enable_testing()
   add_subdirectory(tests)
-endif()
-if(RAFTKIT_BUILD_EXAMPLES)
-  add_subdirectory(examples)
 endif()
 
 raftkit_write_batches(${PROJECT_SOURCE_DIR})

@@ -8,8 +8,3 @@ add_subdirectory(kvstore)
 
 raftkit_use_precompiled(raftkit_precompiled kvstore kvstore_proto kvstore_mvcc kvstore_state_machine
                         kvstore_lease kvstore_watch kvstore_grpc kvstore_server)
-
-# The small ones are read and tested, never deployed.
-if(RAFTKIT_BUILD_TESTS)
-  raftkit_built_like_tests(raw_node simulated counter jobs jobs_simulated)
-endif()

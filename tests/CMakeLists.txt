@@ -52,14 +52,15 @@ function(raftkit_test_code)
   raftkit_use_precompiled(raftkit_precompiled_for_tests ${ARGN})
 endfunction()
 
-# raftkit_built_like_tests(<target>...): the same for targets of other directories.
-function(raftkit_built_like_tests)
+if(RAFTKIT_BUILD_EXAMPLES)
+  # These are read and tested, never deployed.
+  set(small_examples raw_node simulated counter jobs jobs_simulated)
   foreach(property IN ITEMS COMPILE_OPTIONS LINK_OPTIONS)
-    get_directory_property(options DIRECTORY ${CMAKE_CURRENT_FUNCTION_LIST_DIR} ${property})
-    set_property(TARGET ${ARGN} APPEND PROPERTY ${property} ${options})
+    get_directory_property(options ${property})
+    set_property(TARGET ${small_examples} APPEND PROPERTY ${property} ${options})
   endforeach()
-  raftkit_test_code(${ARGN})
-endfunction()
+  raftkit_test_code(${small_examples})
+endif()
 
 find_library(RAFTKIT_CATCH_MAIN Catch2WithMain DOC "Catch2's main as the system has compiled it; OFF: support/main.cpp")
 if(RAFTKIT_CATCH_MAIN AND NOT RAFTKIT_SANITIZE)
@@ -78,12 +79,8 @@ raftkit_test_code(raftkit_test_support)
 
 if(RAFTKIT_BUILD_EXAMPLES)
   # gRPC's own client for kvstore: an independent judge of its server.
-  find_package(PkgConfig REQUIRED)
   find_package(Protobuf REQUIRED)
-  pkg_check_modules(GRPC REQUIRED IMPORTED_TARGET grpc++)
-  # gRPC sets it for Windows; g++ would refuse the precompiled header.
-  list(REMOVE_ITEM GRPC_CFLAGS_OTHER -DNOMINMAX)
-  set_target_properties(PkgConfig::GRPC PROPERTIES INTERFACE_COMPILE_OPTIONS "${GRPC_CFLAGS_OTHER}")
+  find_package(gRPC CONFIG REQUIRED)  # pkg-config takes 15 s for Abseil's many modules
   find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
   set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
   set(protos ${PROJECT_SOURCE_DIR}/examples/kvstore)
@@ -98,7 +95,9 @@ if(RAFTKIT_BUILD_EXAMPLES)
   target_compile_options(kvstore_client PRIVATE -w)
   set_target_properties(kvstore_client PROPERTIES UNITY_BUILD OFF)
   target_include_directories(kvstore_client SYSTEM PUBLIC ${generated})
-  target_link_libraries(kvstore_client PUBLIC kvstore_proto PkgConfig::GRPC)
+  target_link_libraries(kvstore_client PUBLIC kvstore_proto gRPC::grpc++)
+  # gRPC's -pthread defines it, and g++ would refuse the precompiled header. glibc does not need it.
+  target_compile_options(kvstore_client PUBLIC -U_REENTRANT)
   raftkit_test_code(kvstore_client)
 endif()
 
