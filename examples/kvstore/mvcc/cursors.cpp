@@ -10,6 +10,16 @@ leveldb::ReadOptions at(const leveldb::Snapshot* snapshot) {
   return options;
 }
 
+/// Until it merges tables, LevelDB keeps each record that was written to a key, and Next() steps
+/// through all of them. A seek costs a few dozen steps. It pays for a key that has had many puts,
+/// and a large share of all puts since it was created.
+bool is_often_overwritten(const VersionInfo& info) {
+  constexpr std::int64_t kManyPuts = 64;
+  constexpr std::int64_t kMostRevisionsPerPut = 512;
+  return info.version >= kManyPuts &&
+         (info.mod_revision - info.create_revision) / kMostRevisionsPerPut < info.version;
+}
+
 }  // namespace
 
 PresentCursor::PresentCursor(Database& database,
@@ -21,7 +31,11 @@ PresentCursor::PresentCursor(Database& database,
 }
 
 void PresentCursor::next() {
-  iterator_->Next();
+  if (is_often_overwritten(now_.info)) {
+    iterator_->Seek(current_key(now_.key) + '\0');
+  } else {
+    iterator_->Next();
+  }
   read();
 }
 

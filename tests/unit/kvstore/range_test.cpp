@@ -30,6 +30,19 @@ RangeRequest sorted(RangeRequest::SortTarget target, RangeRequest::SortOrder ord
 
 }  // namespace
 
+TEST_CASE("A range goes on with the very next key after one that is often overwritten",
+          "[kvstore][range]") {
+  const std::string next("a\0", 2);
+  Machine machine;
+  machine.apply({command_of(put_of(next, "once"))});
+  for (int count = 1; count <= 100; ++count) {
+    const std::string value = std::to_string(count);
+    machine.apply({command_of(put_of("a", value)), command_of(put_of("b", value))});
+  }
+
+  CHECK(shown(*machine.read(everything())) == Shown{"a=100", next + "=once", "b=100"});
+}
+
 TEST_CASE("A range is a key, or the keys before an end, or all keys from one on",
           "[kvstore][range]") {
   const Machine machine = filled();
