@@ -20,10 +20,11 @@ namespace raftkit::tls {
 inline constexpr std::size_t kRecordBytes = std::size_t{16} << 10;
 /// What one write takes.
 inline constexpr std::size_t kWriteBytes = 4 * kRecordBytes;
+/// At most, with the cipher suites that raftkit offers.
+inline constexpr std::size_t kOverheadOfRecord = 32;
 
-/// At most, with the cipher suites that raftkit offers and in full records.
+/// At most, if all records but the last are full.
 [[nodiscard]] constexpr std::size_t encrypted_size(std::size_t bytes) {
-  constexpr std::size_t kOverheadOfRecord = 32;
   return bytes + (bytes / kRecordBytes + 1) * kOverheadOfRecord;
 }
 
