@@ -329,8 +329,8 @@ Result<std::unique_ptr<leveldb::RandomAccessFile>> open_random_access(Disk& disk
   auto sealed = read_sealed(**file, path);
   if (!sealed) return std::move(sealed).error();
   // A small table is not read again: it is open for long, and may be damaged meanwhile.
-  if (sealed->size() < (*file)->size()) sealed->clear();
-  return std::make_unique<TableFile>(*std::move(file), *std::move(sealed));
+  std::string content = sealed->size() < (*file)->size() ? std::string() : *std::move(sealed);
+  return std::make_unique<TableFile>(*std::move(file), std::move(content));
 }
 
 }  // namespace raftkit::storage

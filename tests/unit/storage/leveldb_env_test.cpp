@@ -10,6 +10,7 @@
 
 #include "storage/disk/path.hpp"
 #include "storage/encoding.hpp"
+#include "support/heap.hpp"
 #include "testing/disk/faulty_disk.hpp"
 #include "testing/disk/memory_disk.hpp"
 
@@ -390,6 +391,25 @@ TEST_CASE("LevelDB's log for people is not written", "[storage][env]") {
 
 // A misdirected write puts one sector over another. Both hold a whole table with a single state
 // record, of term 8 and of term 11: all checksums are right, and the log is that of term 8 again.
+TEST_CASE("A large table that is open keeps none of its content in memory", "[storage][leveldb]") {
+  MemoryDisk disk;
+  REQUIRE(disk.create_directories("/db"));
+  const auto env = make_leveldb_env(disk);
+  leveldb::WritableFile* created = nullptr;
+  REQUIRE(env->NewWritableFile("/db/000005.ldb", &created).ok());
+  const std::unique_ptr<leveldb::WritableFile> written(created);
+  REQUIRE(written->Append(std::string(200'000, 'a')).ok());
+  REQUIRE(written->Sync().ok());
+
+  leveldb::RandomAccessFile* opened = nullptr;
+  const std::size_t kept =
+      test::heap_growth([&] { (void)env->NewRandomAccessFile("/db/000005.ldb", &opened); });
+
+  const std::unique_ptr<leveldb::RandomAccessFile> table(opened);
+  CHECK(table != nullptr);
+  CHECK(kept < 4096);
+}
+
 // Larger tables of the log need no more than a seal at the end: their blocks do not fit into a
 // sector.
 TEST_CASE("A table in another one's place, or without its end, is noticed", "[storage][leveldb]") {
