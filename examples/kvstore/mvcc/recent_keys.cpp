@@ -1,31 +1,38 @@
 #include "mvcc/recent_keys.hpp"
 
+#include <bit>
+#include <memory>
 #include <utility>
 
 namespace kvstore::mvcc {
 
 namespace {
 
-constexpr std::size_t kNodeBytes = 200;  // in the list and in the map
+constexpr std::size_t kNodeBytes = 180;  // with what the allocator adds
 
 bool is_worth_keeping(const KeyValueView& version) {
   return version.key.size() + version.value.size() <= RecentKeys::kLargestBytes;
 }
 
 std::size_t memory_of(const KeyValue& version) {
-  return kNodeBytes + version.key.size() + version.value.size();
+  return kNodeBytes + version.key.size() + version.value.capacity();
 }
 
 }  // namespace
 
-void RecentKeys::advance(std::int64_t revision, Changes&& changes) {
+RecentKeys::RecentKeys(std::size_t max_bytes)
+    : max_bytes_(max_bytes),
+      buckets_(std::bit_floor(max_bytes / kNodeBytes + 1)),
+      nodes_({buckets_.data(), buckets_.size()}) {}
+
+void RecentKeys::advance(std::int64_t revision, const Changes& changes) {
   const std::lock_guard lock(mutex_);
   revision_ = revision;
-  for (auto& [key, version] : changes) {
+  for (const auto& [key, version] : changes) {
     if (version && is_worth_keeping(version->view())) {
-      keep(*std::move(version));
-    } else {
-      forget(key);
+      keep(version->view());
+    } else if (const auto known = nodes_.find(key); known != nodes_.end()) {
+      forget(*known);
     }
   }
 }
@@ -33,49 +40,65 @@ void RecentKeys::advance(std::int64_t revision, Changes&& changes) {
 void RecentKeys::reset(std::int64_t revision) {
   const std::lock_guard lock(mutex_);
   revision_ = revision;
-  bytes_ = 0;
-  places_.clear();
-  versions_.clear();
+  clear();
 }
 
 void RecentKeys::remember(const KeyValueView& version, std::int64_t revision) {
   if (!is_worth_keeping(version)) return;
   const std::lock_guard lock(mutex_);
-  if (revision == revision_) keep(KeyValue(version));
+  if (revision == revision_) keep(version);
 }
 
 std::optional<KeyValue> RecentKeys::find(std::string_view key, std::int64_t revision) {
   const std::lock_guard lock(mutex_);
-  const auto place = places_.find(key);
-  if (place == places_.end() || revision != revision_) return std::nullopt;
-  versions_.splice(versions_.begin(), versions_, place->second);
-  return *place->second;
+  const auto known = nodes_.find(key);
+  if (known == nodes_.end() || revision != revision_) return std::nullopt;
+  known->was_used = true;
+  return known->version;
 }
 
-void RecentKeys::keep(KeyValue version) {
-  if (const auto place = places_.find(version.key); place != places_.end()) {
-    KeyValue& known = *place->second;
-    bytes_ -= memory_of(known);
-    known.info = version.info;
-    known.value.swap(version.value);
-    versions_.splice(versions_.begin(), versions_, place->second);
+void RecentKeys::keep(const KeyValueView& version) {
+  if (const auto known = nodes_.find(version.key); known != nodes_.end()) {
+    bytes_ -= memory_of(known->version);
+    const std::size_t room = known->version.value.capacity();
+    if (version.value.size() <= room && version.value.size() >= room / 2) {
+      known->version.value = version.value;
+    } else {
+      std::string(version.value).swap(known->version.value);
+    }
+    known->version.info = version.info;
+    known->was_used = true;
+    bytes_ += memory_of(known->version);
   } else {
-    // In this order nothing is half done if memory runs out.
-    std::list<KeyValue> node;
-    node.push_back(std::move(version));
-    places_.emplace(node.front().key, node.begin());
-    versions_.splice(versions_.begin(), node);
+    auto node = std::make_unique<Node>();
+    node->version = KeyValue(version);
+    bytes_ += memory_of(node->version);
+    nodes_.insert(*node);
+    queue_.push_back(*node.release());
   }
-  bytes_ += memory_of(versions_.front());
-  while (bytes_ > max_bytes_)
-    forget(versions_.back().key);
+  make_room();
 }
 
-void RecentKeys::forget(std::string_view key) {
-  const auto place = places_.extract(key);
-  if (place.empty()) return;
-  bytes_ -= memory_of(*place.mapped());
-  versions_.erase(place.mapped());
+void RecentKeys::make_room() {
+  while (bytes_ > max_bytes_) {
+    if (std::exchange(queue_.front().was_used, false)) {
+      queue_.splice(queue_.end(), queue_, queue_.begin());
+    } else {
+      forget(queue_.front());
+    }
+  }
+}
+
+void RecentKeys::forget(Node& node) {
+  const std::unique_ptr<Node> owned(&node);
+  bytes_ -= memory_of(node.version);
+  nodes_.erase(nodes_.iterator_to(node));
+  queue_.erase(queue_.iterator_to(node));
+}
+
+void RecentKeys::clear() {
+  while (!queue_.empty())
+    forget(queue_.front());
 }
 
 }  // namespace kvstore::mvcc

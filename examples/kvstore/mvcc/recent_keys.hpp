@@ -3,13 +3,15 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <list>
 #include <map>
 #include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <unordered_map>
+#include <vector>
+
+#include <boost/intrusive/list.hpp>
+#include <boost/intrusive/unordered_set.hpp>
 
 #include "mvcc/types.hpp"
 
@@ -25,10 +27,15 @@ class RecentKeys {
   /// Of key and value. Larger versions are not kept: copying them would hold the lock for long.
   static constexpr std::size_t kLargestBytes = 4096;
 
-  explicit RecentKeys(std::size_t max_bytes) : max_bytes_(max_bytes) {}
+  explicit RecentKeys(std::size_t max_bytes);
+  RecentKeys(const RecentKeys&) = delete;
+  RecentKeys& operator=(const RecentKeys&) = delete;
+  RecentKeys(RecentKeys&&) = delete;
+  RecentKeys& operator=(RecentKeys&&) = delete;
+  ~RecentKeys() { clear(); }  // the containers own nothing
 
   /// The store is at `revision`, by these changes and no others.
-  void advance(std::int64_t revision, Changes&& changes);
+  void advance(std::int64_t revision, const Changes& changes);
   /// The store is at `revision`, and any key may have changed.
   void reset(std::int64_t revision);
   /// `version` was present at `revision`. Ignored if the store has gone on since.
@@ -38,16 +45,36 @@ class RecentKeys {
   [[nodiscard]] std::optional<KeyValue> find(std::string_view key, std::int64_t revision);
 
  private:
+  /// Most of a look-up is waiting for memory. So one node is in both containers, and a use only
+  /// marks it: moving it to the end of the queue would touch three others.
+  struct Node : boost::intrusive::unordered_set_base_hook<boost::intrusive::store_hash<true>>,
+                boost::intrusive::list_base_hook<> {
+    KeyValue version;
+    bool was_used = false;  // since it took its place in the queue
+  };
+  struct KeyOf {
+    using type = std::string_view;  // NOLINT(readability-identifier-naming): Boost's name
+    type operator()(const Node& node) const { return node.version.key; }
+  };
+  using Nodes = boost::intrusive::unordered_set<Node,
+                                                boost::intrusive::key_of_value<KeyOf>,
+                                                boost::intrusive::hash<std::hash<std::string_view>>,
+                                                boost::intrusive::compare_hash<true>,
+                                                boost::intrusive::power_2_buckets<true>>;
+
   // With the mutex held:
-  void keep(KeyValue version);
-  void forget(std::string_view key);
+  void keep(const KeyValueView& version);
+  void make_room();
+  void forget(Node& node);
+  void clear();
 
   const std::size_t max_bytes_;
   std::mutex mutex_;  // guards what follows
   std::int64_t revision_ = 0;
   std::size_t bytes_ = 0;
-  std::list<KeyValue> versions_;  // the one that was used last in front
-  std::unordered_map<std::string_view, std::list<KeyValue>::iterator> places_;
+  std::vector<Nodes::bucket_type> buckets_;
+  Nodes nodes_;
+  boost::intrusive::list<Node> queue_;  // the front goes first, unless it was used
 };
 
 }  // namespace kvstore::mvcc

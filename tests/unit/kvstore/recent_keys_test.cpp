@@ -22,7 +22,7 @@ TEST_CASE("The key that was not used for the longest time leaves memory first", 
   RecentKeys recent(2500);
   for (std::int64_t revision = 1; revision <= 3; ++revision) {
     recent.reset(revision);
-    for (const char* key : {"a", "a", "a", "b"})
+    for (const char* key : {"a", "b"})
       recent.remember({key, {}, value}, revision);
     CHECK(recent.find("a", revision));
 
@@ -31,6 +31,20 @@ TEST_CASE("The key that was not used for the longest time leaves memory first", 
     CHECK(recent.find("a", revision));
     CHECK_FALSE(recent.find("b", revision));
   }
+}
+
+TEST_CASE("A value in memory counts with the size that it has now", "[kvstore]") {
+  RecentKeys recent(5000);
+  recent.remember({"a", {}, "small"}, 0);
+  recent.remember({"b", {}, std::string(4000, 'v')}, 0);
+  recent.remember({"b", {}, "small"}, 0);
+  recent.remember({"c", {}, std::string(3000, 'v')}, 0);
+  for (const char* key : {"a", "b", "c"})
+    CHECK(recent.find(key, 0));
+
+  recent.remember({"b", {}, std::string(4000, 'v')}, 0);
+
+  CHECK_FALSE((recent.find("b", 0) && recent.find("c", 0)));
 }
 
 TEST_CASE("A reader that a put has overtaken leaves no old value in memory", "[kvstore]") {
