@@ -34,7 +34,8 @@ endfunction()
 kvstore_layer(mvcc
   SOURCES mvcc/agreement.cpp mvcc/alarms.cpp mvcc/census.cpp mvcc/compactor.cpp mvcc/cursors.cpp mvcc/database.cpp mvcc/deletions.cpp
           mvcc/hasher.cpp mvcc/history_hash.cpp mvcc/lease_records.cpp mvcc/leases.cpp mvcc/reclaimer.cpp mvcc/records.cpp
-          mvcc/recent_keys.cpp mvcc/store.cpp mvcc/verified_db.cpp mvcc/view.cpp mvcc/writer.cpp mvcc/writer_leases.cpp
+          mvcc/recent_keys.cpp mvcc/stage.cpp mvcc/staged_db.cpp mvcc/staged_snapshot.cpp mvcc/store.cpp
+          mvcc/verified_db.cpp mvcc/view.cpp mvcc/writer.cpp mvcc/writer_leases.cpp
   LIBRARIES raftkit::raftkit leveldb::leveldb PkgConfig::ISAL)
 kvstore_layer(state_machine
   SOURCES state_machine/applier.cpp state_machine/changes.cpp state_machine/compare.cpp

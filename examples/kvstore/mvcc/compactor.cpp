@@ -226,7 +226,7 @@ Result<bool> Compactor::step(std::int64_t revision) {
   }
   if (!changes->status().ok()) return database_->error(changes->status());
   if (count == 0) return false;
-  if (auto written = database_->write(batch, Database::Durability::process_crash); !written) {
+  if (auto written = database_->write(batch, Database::Durability::staged); !written) {
     return written.error();
   }
   next_ = std::move(next);
@@ -249,7 +249,7 @@ Result<bool> Compactor::forget_lease_sums(std::int64_t revision) {
   }
   if (!sums->status().ok()) return database_->error(sums->status());
   if (count == 0) return false;
-  if (auto written = database_->write(batch, Database::Durability::process_crash); !written) {
+  if (auto written = database_->write(batch, Database::Durability::staged); !written) {
     return written.error();
   }
   return count == kChangesPerBatch;

@@ -44,7 +44,8 @@ Result<std::shared_ptr<Database>> Database::open(raftkit::storage::Disk& disk,
   leveldb::DB* opened = nullptr;
   const leveldb::Status status = leveldb::DB::Open(settings, directory, &opened);
   if (!status.ok()) return database->error(status);
-  database->db_ = verify_reads(std::unique_ptr<leveldb::DB>(opened));
+  database->db_ = std::make_unique<StagedDb>(verify_reads(std::unique_ptr<leveldb::DB>(opened)),
+                                             options.stages);
   return database;
 }
 
@@ -67,7 +68,7 @@ Result<std::optional<std::string>> Database::get(std::string_view key,
 Result<void> Database::write(leveldb::WriteBatch& batch, Durability durability) {
   leveldb::WriteOptions options;
   leveldb::Status status;
-  if (durability == Durability::power_loss) {
+  if (durability == Durability::synced) {
     const auto turn = syncs_.take_for_request();
     options.sync = true;
     status = db_->Write(options, &batch);
@@ -90,6 +91,7 @@ std::uint64_t Database::used_bytes() {
   const leveldb::Range everything("", "\xff");
   std::uint64_t bytes = 0;
   db_->GetApproximateSizes(&everything, 1, &bytes);
+  bytes += db_->bytes();
   // With the block cache, which has its own way to say how much of this it is.
   std::string text;
   if (!db_->GetProperty("leveldb.approximate-memory-usage", &text)) return bytes;

@@ -16,6 +16,8 @@
 #include "raftkit/disk.hpp"
 #include "raftkit/result.hpp"
 
+#include "mvcc/slice.hpp"
+#include "mvcc/staged_db.hpp"
 #include "mvcc/turns.hpp"
 
 namespace kvstore::mvcc {
@@ -23,6 +25,7 @@ namespace kvstore::mvcc {
 struct DatabaseOptions {
   std::size_t cache_bytes = std::size_t{16} << 20;
   std::size_t write_buffer_bytes = std::size_t{16} << 20;
+  StagedDb::Limits stages = {};
 };
 
 /// Thread-safe.
@@ -47,11 +50,13 @@ class Database {
   /// The value at `key`, or empty.
   [[nodiscard]] raftkit::Result<std::optional<std::string>> get(std::string_view key,
                                                                 const leveldb::Snapshot* snapshot);
-  /// Writes `batch` and empties it. With power_loss, it and everything written before it survive a
-  /// power loss; without, a power loss may take a suffix of what was written. Errors: io_error;
-  /// nothing more can be written.
-  enum class Durability { process_crash, power_loss };
+  /// Writes `batch` and empties it. A `synced` one survives a power loss, with everything written
+  /// before it; of `staged` ones any crash may take a suffix. Errors: io_error, also of an earlier
+  /// staged write; nothing more can be written.
+  enum class Durability { staged, synced };
   [[nodiscard]] raftkit::Result<void> write(leveldb::WriteBatch& batch, Durability durability);
+  /// Returns when LevelDB has all that is staged. If it fails, so does the next write().
+  void drain() { (void)db_->drain(); }
   /// Drops what was removed or overwritten between the two keys. Not for db(): see syncs_.
   void merge_tables(std::string_view begin, std::string_view end);
   /// Bytes in tables and of what waits to be written into some, roughly.
@@ -70,17 +75,10 @@ class Database {
   std::unique_ptr<leveldb::Env> env_;
   std::unique_ptr<const leveldb::FilterPolicy> filter_;
   std::unique_ptr<leveldb::Cache> cache_;
-  std::unique_ptr<leveldb::DB> db_;
+  std::unique_ptr<StagedDb> db_;
   // LevelDB 1.23 crashes when a sync fails while it merges tables on request: the failure wakes the
   // caller, who takes back the request that LevelDB's thread is still at.
   Turns syncs_;
 };
-
-[[nodiscard]] inline leveldb::Slice slice(std::string_view text) {
-  return {text.data(), text.size()};
-}
-[[nodiscard]] inline std::string_view view(const leveldb::Slice& slice) {
-  return {slice.data(), slice.size()};
-}
 
 }  // namespace kvstore::mvcc

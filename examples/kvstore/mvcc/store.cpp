@@ -129,7 +129,7 @@ Result<void> Store::open_current() {
     first.Put(slice(kAppliedKey), encode_number(start.applied));
     first.Put(slice(kRevisionKey), encode_number(static_cast<std::uint64_t>(start.revision)));
     first.Put(slice(kCompactedKey), encode_number(static_cast<std::uint64_t>(start.compacted)));
-    if (auto written = (*database)->write(first, Durability::power_loss); !written) return written;
+    if (auto written = (*database)->write(first, Durability::synced); !written) return written;
     if (auto named = make_current(name_); !named) return named;
   }
   const auto position = read_position(**database);
@@ -230,6 +230,7 @@ Result<bool> Store::take_step() {
 }
 
 void Store::renew_view() {
+  view()->database().drain();
   const auto turn = turns_.take_in_background();
   const auto now = view();
   auto next = std::make_shared<const View>(now->database_handle(), now->position());
@@ -245,15 +246,13 @@ void Store::rewrite(std::string_view stored) {
   leveldb::WriteBatch batch;
   *value ? batch.Put(slice(stored), slice(**value)) : batch.Delete(slice(stored));
   // If it fails, so does the next change, whose caller is told.
-  (void)now->database().write(batch, Durability::process_crash);
+  (void)now->database().write(batch, Durability::staged);
 }
 
 void Store::async_sync(std::function<void(Result<std::uint64_t>)> done) {
   boost::asio::post(syncs_, [now = view(), done = std::move(done)] {
-    // LevelDB's log is written in order: with this batch, which is empty, everything before it is
-    // durable.
     leveldb::WriteBatch nothing;
-    if (auto written = now->database().write(nothing, Durability::power_loss); !written) {
+    if (auto written = now->database().write(nothing, Durability::synced); !written) {
       return done(written.error());
     }
     done(now->position().applied);
@@ -312,12 +311,12 @@ Store::Replacement::~Replacement() {
 Result<void> Store::Replacement::add(std::string_view key, std::string_view value) {
   batch_.Put(slice(key), slice(value));
   if (batch_.ApproximateSize() < kReplacementBatchBytes) return {};
-  return database_->write(batch_, Durability::process_crash);
+  return database_->write(batch_, Durability::staged);
 }
 
 Result<void> Store::Replacement::commit(std::uint64_t applied) {
   batch_.Put(slice(kAppliedKey), encode_number(applied));
-  if (auto written = database_->write(batch_, Durability::power_loss); !written) return written;
+  if (auto written = database_->write(batch_, Durability::synced); !written) return written;
   const auto position = read_position(*database_);
   if (!position) return position.error();
   is_named_ = true;

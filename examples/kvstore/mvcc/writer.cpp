@@ -325,7 +325,7 @@ Result<void> Writer::commit(std::uint64_t applied) {
   store_leases();
   store_deletions();
   store_format();
-  auto written = database_->write(batch_, Database::Durability::process_crash);
+  auto written = database_->write(batch_, Database::Durability::staged);
   if (written) update_recent();
   pending_.clear();
   pending_bytes_ = 0;
@@ -338,7 +338,7 @@ void Writer::update_recent() {
   if (!deletions.empty() && deletions.back().revision > stored_revision_) {
     recent_.reset(position_.revision);
   } else {
-    recent_.advance(position_.revision, std::exchange(pending_, {}));
+    recent_.advance(position_.revision, pending_);
   }
   stored_revision_ = position_.revision;
 }

@@ -101,7 +101,7 @@ class Writer {
   /// What is held in memory until commit(), roughly.
   [[nodiscard]] std::size_t held_bytes() const { return batch_.ApproximateSize() + pending_bytes_; }
 
-  /// Writes everything; on return a process crash loses nothing, and a power loss at most a suffix.
+  /// Writes everything; a crash loses a suffix of the commits at most, and none that was synced.
   /// Errors: io_error · out_of_space; the writer must be given up.
   [[nodiscard]] raftkit::Result<void> commit(std::uint64_t applied);
   [[nodiscard]] const View::Position& position() const { return position_; }

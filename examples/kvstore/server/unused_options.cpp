@@ -39,7 +39,7 @@ constexpr std::string_view kProxy = "v2 Proxy";
 constexpr std::string_view kExperimental = "Experimental";
 constexpr std::string_view kDeprecated = "Deprecated";
 
-constexpr std::string_view kBatches = "the store is written with each batch of commands";
+constexpr std::string_view kBatches = "the store is written after 1 MiB or 100 ms";
 constexpr std::string_view kSizedSteps = "a compaction goes in steps of about 1 MiB";
 constexpr std::string_view kWholeTtl =
     "leases begin anew, with their whole time to live, when another member leads";

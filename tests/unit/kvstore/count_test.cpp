@@ -127,7 +127,7 @@ TEST_CASE("A store that a version without a census has written to is counted ane
     batch.Put(mvcc::slice(mvcc::kCensusKey), mvcc::encode_number(4) + mvcc::encode_number(1));
     batch.Put(mvcc::tally_key("2"), mvcc::encode_number(7) + mvcc::encode_number(7));
   }
-  REQUIRE(database.write(batch, mvcc::Database::Durability::process_crash));
+  REQUIRE(database.write(batch, mvcc::Database::Durability::staged));
 
   machine.reopen();
 

@@ -25,6 +25,7 @@ Machine filled_with(std::uint64_t keys) {
   machine.reopen();
   for (std::uint64_t i = 0; i < keys; ++i)
     must(machine.put("k" + std::to_string(i), raftkit::test::noise(kValueBytes, i)));
+  machine.drain();
   return machine;
 }
 

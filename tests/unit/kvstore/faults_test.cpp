@@ -88,8 +88,10 @@ TEST_CASE("What a store calls durable after an operation that failed once is dur
                                   DiskOperation::remove,
                                   DiskOperation::make_directory,
                                   DiskOperation::read);
+  const std::size_t stage_bytes = GENERATE(0U, 4096U);
   for (std::uint64_t nth = 1;; ++nth) {
     FaultyMachine machine;
+    machine.set_stage_bytes(stage_bytes);
     machine.disk().set({.operation = operation, .nth = nth});
     const auto has_failed = [&] { return machine.disk().matched() >= nth; };
     const std::uint64_t durable = machine.open() ? fill(machine, has_failed) : 0;

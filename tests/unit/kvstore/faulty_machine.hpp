@@ -17,6 +17,8 @@ class FaultyMachine {
  public:
   /// Reads that are not cached come from the disk each time.
   void set_cache_bytes(std::size_t bytes) { cache_bytes_ = bytes; }
+  /// By default nothing is staged, so that the apply() that meets a fault tells of it.
+  void set_stage_bytes(std::size_t bytes) { stage_bytes_ = bytes; }
   [[nodiscard]] raftkit::Result<void> open() {
     machine_.reset();
     mvcc::StoreOptions options;
@@ -24,6 +26,7 @@ class FaultyMachine {
     options.disk = &disk_;
     options.database.cache_bytes = cache_bytes_;
     options.database.write_buffer_bytes = 4096;  // several logs and tables
+    options.database.stages.bytes = stage_bytes_;
     options.retry_after = std::chrono::milliseconds(1);
     auto opened = KvStateMachine::open(options);
     if (!opened) return std::move(opened).error();
@@ -78,6 +81,7 @@ class FaultyMachine {
   raftkit::testing::MemoryDisk memory_;
   raftkit::testing::FaultyDisk disk_{memory_};
   std::size_t cache_bytes_ = mvcc::DatabaseOptions().cache_bytes;
+  std::size_t stage_bytes_ = 0;
   std::unique_ptr<KvStateMachine> machine_;
 };
 

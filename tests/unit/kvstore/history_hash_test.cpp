@@ -257,7 +257,7 @@ TEST_CASE("The hash notices a lease that is missing from the table", "[kvstore][
 
   leveldb::WriteBatch loss;
   loss.Delete(mvcc::lease_key(7));
-  must(machine.view()->database().write(loss, mvcc::Database::Durability::process_crash));
+  must(machine.view()->database().write(loss, mvcc::Database::Durability::staged));
   machine.reopen();
 
   CHECK(hash_of(machine) != before);

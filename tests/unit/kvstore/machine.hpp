@@ -96,6 +96,7 @@ class Machine {
     options.directory = "store";
     options.disk = disk_.get();
     options.database.write_buffer_bytes = write_buffer_bytes_;
+    options.database.stages.bytes = write_buffer_bytes_ / 2;
     options.step_bytes = step_bytes_;
     auto opened = KvStateMachine::open(options);
     if (!opened) throw std::runtime_error(opened.error().message());
@@ -178,6 +179,8 @@ class Machine {
       if (!done.get_future().get()) throw std::runtime_error("compaction failed");
     } while (!view()->position().deletions.empty());
   }
+  /// LevelDB has all that was applied, though not durably.
+  void drain() const { view()->database().drain(); }
   /// The applied index that is durable from now on.
   std::uint64_t sync() {
     std::promise<raftkit::Result<raftkit::Index>> done;

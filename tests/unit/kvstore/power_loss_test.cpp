@@ -43,11 +43,13 @@ TEST_CASE("A power loss takes a suffix of the batches, never a part of one",
       machine.set_write_buffer_bytes(4096);  // several logs and tables
       machine.reopen();
       fill(machine, 40);
+      machine.drain();
+      fill(machine, 45);
 
       machine.lose_power(seed, survivors);
 
-      CHECK(machine.applied() <= 80);
-      if (survivors == Survivors::all) CHECK(machine.applied() == 80);
+      CHECK(machine.applied() <= 90);
+      if (survivors == Survivors::all) CHECK(machine.applied() >= 80);
       check_prefix(machine);
     }
   }
@@ -120,8 +122,9 @@ TEST_CASE("A store that power took while it was made is new again", "[kvstore][p
 
 TEST_CASE("A store whose writes fail stops the node instead of going on", "[kvstore][power_loss]") {
   Machine machine;
-  must(machine.put("k", "1"));
   machine.disk().lose_power(1, Survivors::all);  // everything that is open fails from now on
+  must(machine.put("k", "1"));
+  machine.drain();
 
   CHECK_THROWS_AS(machine.put("k", "2"), std::runtime_error);
   CHECK(machine.view()->revision() == 2);

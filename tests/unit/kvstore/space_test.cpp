@@ -79,7 +79,7 @@ void check_compaction_ends(mvcc::Store& store, std::int64_t revision, std::uint6
 
 /// Past the store, as damage or another version would.
 void write_past_the_store(mvcc::Database& database, leveldb::WriteBatch batch) {
-  REQUIRE(database.write(batch, mvcc::Database::Durability::process_crash));
+  REQUIRE(database.write(batch, mvcc::Database::Durability::staged));
 }
 
 }  // namespace
@@ -100,6 +100,7 @@ TEST_CASE("History goes although LevelDB never catches up with what is written",
     writer.end_revision();
     if (opening == openings) writer.compact(writer.revision());
     REQUIRE(store->commit(writer, opening));
+    store->view()->database().drain();
     if (opening == openings) check_compaction_ends(*store, writer.revision(), openings - 1);
     disk.set_busy(false);
   }
@@ -114,7 +115,7 @@ TEST_CASE("A sync that fails while tables are merged is an error, and nothing wo
   for (int opening = 0; opening < 2; ++opening) {  // two tables with the same key
     const auto database = mvcc::Database::open(disk, "db", {}).value();
     batch.Put("k", "v");
-    REQUIRE(database->write(batch, mvcc::Database::Durability::power_loss));
+    REQUIRE(database->write(batch, mvcc::Database::Durability::synced));
   }
   const auto database = mvcc::Database::open(disk, "db", {}).value();
   disk.set_busy(true);
@@ -123,7 +124,7 @@ TEST_CASE("A sync that fails while tables are merged is an error, and nothing wo
   memory.fail_sync_after(0);
   auto sync = std::async(std::launch::async, [&] {
     leveldb::WriteBatch nothing;
-    return database->write(nothing, mvcc::Database::Durability::power_loss);
+    return database->write(nothing, mvcc::Database::Durability::synced);
   });
 
   // Time enough to fail amid the merge, if it could.

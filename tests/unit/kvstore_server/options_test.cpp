@@ -68,7 +68,7 @@ TEST_CASE("An option that changes nothing is taken, with a word about what happe
   REQUIRE(server.refusal_of({"--backend-batch-limit=5", "--enable-v2=false", "--vv=5"}).empty());
   CHECK(server.warnings() ==
         std::vector<std::string>{"--backend-batch-limit=5 changes nothing: the store is written "
-                                 "with each batch of commands",
+                                 "after 1 MiB or 100 ms",
                                  "--vv is ignored, as by etcd since 2.0"});
 
   CHECK_THAT(server.refusal_of({"--backend-batch-limit=many"}),

@@ -103,7 +103,7 @@ TEST_CASE("A history that cannot be read ends the watcher that needs it, and no 
   auto& database = watched.machine.view()->database();
   leveldb::WriteBatch damage;
   damage.Put(mvcc::history_key("a", 2), "x");
-  must(database.write(damage, mvcc::Database::Durability::process_crash));
+  must(database.write(damage, mvcc::Database::Durability::staged));
   must(watched.machine.put("c", "1"));
 
   Client client(*watched.hub);

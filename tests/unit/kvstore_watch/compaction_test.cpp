@@ -59,8 +59,7 @@ TEST_CASE("What an older version compacted away is not passed over in silence",
   compact(watched, 4);
   leveldb::WriteBatch removal;
   removal.Delete(mvcc::change_key(4, 0));
-  must(
-      watched.machine.view()->database().write(removal, mvcc::Database::Durability::process_crash));
+  must(watched.machine.view()->database().write(removal, mvcc::Database::Durability::staged));
   watched.machine.apply({}, 1);
   Client client(*watched.hub);
   for (const int start : {4, 5})
