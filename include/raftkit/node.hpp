@@ -115,6 +115,11 @@ struct NodeOptions {
   /// that catches up gets up to 16 MiB of commands in one call.
   bool apply_on_strand = false;
 
+  /// While commits follow each other within this time, the workers for disk and state machine look
+  /// for their next job instead of sleeping: waking them is a good part of a commit on a fast disk.
+  /// Each then takes a whole processor; without commits, none. 500 us is a good value; at most 1 s.
+  std::chrono::microseconds worker_spin{0};
+
   /// Errors: invalid_option, naming the field, the value and the bound.
   [[nodiscard]] Result<void> validate() const;
 };

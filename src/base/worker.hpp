@@ -2,6 +2,8 @@
 // include.
 #pragma once
 
+#include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <cstdint>
 #include <functional>
@@ -25,8 +27,11 @@ class Worker {
  public:
   using Work = std::function<void(std::vector<Job>&)>;
 
-  /// `name` is what `top -H`, debuggers and profiles show: at most 15 characters.
-  Worker(const char* name, Work work) : work_(std::move(work)) {
+  /// `name` is what `top -H`, debuggers and profiles show: at most 15 characters. While jobs
+  /// come within `spin` of the last one's end, the thread looks for the next one for so long before
+  /// it sleeps.
+  Worker(const char* name, Work work, std::chrono::microseconds spin = {})
+      : work_(std::move(work)), spin_(spin) {
     try {
       thread_ = std::thread([this] { run(); });
       (void)::pthread_setname_np(thread_.native_handle(), name);
@@ -90,6 +95,7 @@ class Worker {
     {
       const std::lock_guard lock(mutex_);
       state_ = how;
+      is_due_ = true;
       if (how == State::stopped) jobs_.clear();
     }
     wake_.notify_one();
@@ -101,7 +107,7 @@ class Worker {
       {
         std::unique_lock lock(mutex_);
         is_working_ = false;
-        wake_.wait(lock, [this] { return state_ != State::running || is_due_; });
+        wait(lock);
         if (jobs_.empty()) return;
         std::swap(taken, jobs_);
         is_due_ = false;
@@ -111,12 +117,27 @@ class Worker {
     }
   }
 
+  void wait(std::unique_lock<std::mutex>& lock) {
+    using Clock = std::chrono::steady_clock;
+    const auto end = Clock::now() + spin_;
+    if (are_jobs_frequent_ && state_ == State::running) {
+      lock.unlock();
+      while (!(is_due_ && lock.try_lock()) && Clock::now() < end)
+        std::this_thread::yield();
+      if (!lock) lock.lock();
+    }
+    wake_.wait(lock, [this] { return state_ != State::running || is_due_; });
+    are_jobs_frequent_ = Clock::now() < end;
+  }
+
   Work work_;
+  std::chrono::microseconds spin_;
+  bool are_jobs_frequent_ = false;  // used by the thread alone
   Result<void> started_;
   std::mutex mutex_;  // guards what follows
   std::condition_variable wake_;
   std::vector<Job> jobs_;
-  bool is_due_ = false;
+  std::atomic<bool> is_due_ = false;  // read without the mutex, too
   bool is_working_ = false;
   State state_ = State::running;
   std::thread thread_;

@@ -331,6 +331,7 @@ RaftStatus Raft::status() const {
                     .progress = {}};
   if (const auto* self = std::get_if<Leader>(&state_)) {
     status.transfer_target = self->transfer_target;
+    status.progress.reserve(self->tracker.all().size());
     for (const Progress& progress : self->tracker.all())
       status.progress.push_back(progress.status());
   }

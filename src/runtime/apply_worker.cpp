@@ -10,14 +10,16 @@ ApplyWorker::ApplyWorker(StateMachine& state_machine,
                          StateMachineKind kind,
                          SnapshotStore& snapshots,
                          MetricsSink& metrics,
-                         Reports reports)
+                         Reports reports,
+                         std::chrono::microseconds spin)
     : state_machine_(state_machine),
       kind_(kind),
       steps_(state_machine, kind, snapshots),
       metrics_(metrics),
       reports_(std::move(reports)),
       saved_(std::make_shared<SavedReport>(reports_.saved)),
-      worker_("raftkit-apply", [this](std::vector<Job>& jobs) { work(jobs); }) {}
+      worker_(
+          "raftkit-apply", [this](std::vector<Job>& jobs) { work(jobs); }, spin) {}
 
 void ApplyWorker::stop() {
   worker_.stop();

@@ -1,6 +1,7 @@
 // The state machine's thread.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -29,11 +30,13 @@ class ApplyWorker {
     std::function<void(Envelope, Result<std::unique_ptr<SnapshotSource>>)> captured;
   };
 
+  /// `spin`: see base::Worker.
   ApplyWorker(StateMachine& state_machine,
               StateMachineKind kind,
               SnapshotStore& snapshots,
               MetricsSink& metrics,
-              Reports reports);
+              Reports reports,
+              std::chrono::microseconds spin = {});
 
   /// Errors: overloaded: there is no thread to be had.
   [[nodiscard]] const Result<void>& started() const {

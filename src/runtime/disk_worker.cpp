@@ -8,11 +8,15 @@
 
 namespace raftkit::runtime {
 
-DiskWorker::DiskWorker(LogStorage& log, MetricsSink& metrics, Reports reports)
+DiskWorker::DiskWorker(LogStorage& log,
+                       MetricsSink& metrics,
+                       Reports reports,
+                       std::chrono::microseconds spin)
     : log_(log),
       metrics_(metrics),
       reports_(std::move(reports)),
-      worker_("raftkit-disk", [this](std::vector<Job>& jobs) { work(jobs); }) {}
+      worker_(
+          "raftkit-disk", [this](std::vector<Job>& jobs) { work(jobs); }, spin) {}
 
 void DiskWorker::work(std::vector<Job>& jobs) {
   for (Job& job : jobs) {

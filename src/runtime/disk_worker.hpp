@@ -28,7 +28,11 @@ class DiskWorker final : private driver::DiskPorts {
     std::function<void(std::chrono::nanoseconds)> took = [](std::chrono::nanoseconds) {};
   };
 
-  DiskWorker(LogStorage& log, MetricsSink& metrics, Reports reports);
+  /// `spin`: see base::Worker.
+  DiskWorker(LogStorage& log,
+             MetricsSink& metrics,
+             Reports reports,
+             std::chrono::microseconds spin = {});
 
   /// Errors: overloaded: there is no thread to be had.
   [[nodiscard]] const Result<void>& started() const { return worker_.started(); }

@@ -148,8 +148,8 @@ Node::Impl::Impl(boost::asio::any_io_executor executor,
       snapshots_(std::move(parts.snapshots)),
       transport_(parts.transport(strand_)),
       requests_(strand_, executor_, runtime::take_request_options(options_)),
-      disk_(*log_, *metrics_, disk_reports()),
-      apply_(state_machine_, kind_, *snapshots_, *metrics_, apply_reports()),
+      disk_(*log_, *metrics_, disk_reports(), options_.worker_spin),
+      apply_(state_machine_, kind_, *snapshots_, *metrics_, apply_reports(), options_.worker_spin),
       tick_timer_(strand_),
       alarm_timer_(strand_) {}
 

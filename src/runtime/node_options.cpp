@@ -78,6 +78,10 @@ Result<void> NodeOptions::validate() const {
   if (request_timeout < milliseconds(0)) {
     return refused("request_timeout", show(request_timeout), "must not be negative");
   }
+  if (worker_spin.count() < 0 || worker_spin > std::chrono::seconds(1)) {
+    return refused(
+        "worker_spin", std::to_string(worker_spin.count()) + " us", "must be from 0 to 1000000 us");
+  }
   if (auto fits = check_size("max_command_bytes", max_command_bytes); !fits) return fits;
   if (auto fits = check_size("max_append_bytes", max_append_bytes); !fits) return fits;
   if (auto fits = check_size("max_request_bytes", max_request_bytes); !fits) return fits;

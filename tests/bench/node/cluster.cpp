@@ -35,6 +35,7 @@ std::unique_ptr<Instance> start_member(const ClusterOptions& cluster,
   options.state_machine = [](const StateMachineHome&) { return std::make_unique<Stateless>(); };
   options.tune = [&](NodeOptions& node) {
     node.apply_on_strand = cluster.apply_on_strand;
+    node.worker_spin = cluster.worker_spin;
     // So the first one leads.
     if (number > 0) node.election_timeout *= 10;
     node.shorten_first_wait = number == 0;

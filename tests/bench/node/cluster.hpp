@@ -18,6 +18,7 @@ struct ClusterOptions {
   std::string directory;
   int port = 24500;  ///< the first of three
   bool apply_on_strand = false;
+  std::chrono::microseconds worker_spin{0};
 };
 
 /// Throws what fails. Owner: the main thread.

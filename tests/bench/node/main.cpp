@@ -18,6 +18,7 @@ Three durable members in three processes, new in each round, commit commands of 
   --seconds S        for each figure in each round (default 2)
   --rounds N         medians of so many are printed (default 3)
   --on-strand 1      NodeOptions::apply_on_strand
+  --spin US          NodeOptions::worker_spin
   --floor 0          leaves out disk and network alone
   --directory D      where the data lie for a while, on a real disk (default .)
   --port N           the first of three (default 24500)
@@ -49,6 +50,10 @@ Options parse(std::span<char*> words) {
       {"--seconds", [&](auto& value) { options.time = Seconds(std::stod(value)); }},
       {"--rounds", [&](auto& value) { options.rounds = std::stoi(value); }},
       {"--on-strand", [&](auto& value) { options.cluster.apply_on_strand = value != "0"; }},
+      {"--spin",
+       [&](auto& value) {
+         options.cluster.worker_spin = std::chrono::microseconds(std::stoi(value));
+       }},
       {"--floor", [&](auto& value) { options.has_floor = value != "0"; }},
       {"--directory", [&](auto& value) { options.cluster.directory = value; }},
       {"--port", [&](auto& value) { options.cluster.port = std::stoi(value); }}};

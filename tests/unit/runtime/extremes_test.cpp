@@ -2,6 +2,7 @@
 // options.
 #include <chrono>
 #include <limits>
+#include <sys/resource.h>
 
 #include "driver/snapshotter.hpp"
 #include "support/no_threads.hpp"
@@ -176,6 +177,25 @@ TEST_CASE("Commands are applied on the node's strand only if the embedder allows
 
   CHECK(lone.machine.applied() == std::vector<std::string>{"a"});
   CHECK(was_here == lone.options.apply_on_strand);
+}
+
+TEST_CASE("With worker_spin the apply worker does not sleep between commits", "[runtime]") {
+  constexpr long kCommits = 200;
+  Lone lone;
+  lone.options.worker_spin = std::chrono::seconds(1);
+  rusage apply_worker{};
+  lone.machine.before_apply = [&] { ::getrusage(RUSAGE_THREAD, &apply_worker); };
+  const auto node = lone.make().value();
+
+  for (long answered = 0; answered < kCommits;) {
+    const long goal = answered + 1;
+    node->async_propose(Bytes::copy_of("a"), [&](error_code, const auto&) { ++answered; });
+    while (answered < goal)
+      lone.context.run_one();
+  }
+
+  const long sleeps = apply_worker.ru_nvcsw;
+  CHECK(sleeps < kCommits / 2);
 }
 
 TEST_CASE("The strand applies nothing while the apply worker uses the state machine", "[runtime]") {

@@ -643,6 +643,10 @@ TEST_CASE("Options that contradict each other are refused", "[runtime]") {
       "lease_reads"));
   CHECK(refuses([](NodeOptions& options) { options.clock_drift_percent = 91; },
                 "clock_drift_percent"));
+  CHECK(refuses([](NodeOptions& options) { options.worker_spin = std::chrono::microseconds(-1); },
+                "worker_spin"));
+  CHECK(refuses([](NodeOptions& options) { options.worker_spin = std::chrono::seconds(2); },
+                "worker_spin"));
 }
 
 TEST_CASE("Sizes that no message could carry are refused", "[runtime]") {
