@@ -9,6 +9,9 @@ namespace raftkit::tls {
 namespace {
 
 constexpr std::string_view kAllOfTls12 = "ECDHE+AESGCM:ECDHE+CHACHA20";
+/// OpenSSL's own, but in the order of Go, and so of etcd: the first one costs least.
+constexpr std::string_view kAllOfTls13 =
+    "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
 
 void append(std::string& list, std::string_view name) {
   if (!list.empty()) list += ':';
@@ -49,6 +52,7 @@ Result<Ciphers> choose_ciphers(const std::vector<std::string>& names) {
     return Error(Errc::invalid_option,
                  "all cipher suites are weak: one with ECDHE and GCM or CHACHA20 is needed");
   if (names.empty()) chosen.tls_1_2 = kAllOfTls12;
+  if (names.empty()) chosen.tls_1_3 = kAllOfTls13;
   return chosen;
 }
 

@@ -19,7 +19,7 @@ TEST_CASE("Without a choice there are suites for both versions", "[tls]") {
   const auto chosen = choose_ciphers({});
   REQUIRE(chosen);
   CHECK_FALSE(chosen->tls_1_2.empty());
-  CHECK(chosen->tls_1_3.empty());
+  CHECK(chosen->tls_1_3.starts_with("TLS_AES_128_GCM_SHA256:"));
 }
 
 TEST_CASE("A cipher suite that there is not, and weak ones alone, are refused", "[tls]") {
