@@ -108,7 +108,10 @@ Result<void> Compactor::work(std::int64_t revision) {
   // First: what they ended may be old enough to go.
   if (auto carried_out = repeat(options_.carry_out_deletions); !carried_out) return carried_out;
   if (auto removed = repeat([&] { return step(revision); }); !removed) return removed;
-  return repeat([&] { return forget_lease_sums(revision); });
+  if (auto forgotten = repeat([&] { return forget_lease_sums(revision); }); !forgotten)
+    return forgotten;
+  // Callers are told that it is gone, and a merge of tables drops only what LevelDB knows to be.
+  return database_->drain();
 }
 
 /// What cannot be removed only takes space, and may be removed later: e.g. when files can be opened
@@ -146,6 +149,7 @@ void Compactor::merge_tables(std::int64_t revision) {
   if (asked == 0) return reclaimer_.merge_tables(is_stopping_);
   reclaimer_.merge_all_tables(is_stopping_, options_.rewrite);
   if (is_stopping_) return;
+  const Result<void> outcome = database_->drain();
   std::vector<Done> done;
   {
     const std::lock_guard lock(mutex_);
@@ -155,7 +159,7 @@ void Compactor::merge_tables(std::int64_t revision) {
     defragmenting_.erase(defragmenting_.begin(), end);
   }
   for (const Done& each : done)
-    each({});
+    each(outcome);
 }
 
 bool Compactor::finish() {

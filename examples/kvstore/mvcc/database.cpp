@@ -80,6 +80,12 @@ Result<void> Database::write(leveldb::WriteBatch& batch, Durability durability) 
   return {};
 }
 
+Result<void> Database::drain() {
+  const leveldb::Status status = db_->drain();
+  if (!status.ok()) return error(status);
+  return {};
+}
+
 void Database::merge_tables(std::string_view begin, std::string_view end) {
   const auto turn = syncs_.take_in_background();
   const leveldb::Slice first = slice(begin);
@@ -91,7 +97,7 @@ std::uint64_t Database::used_bytes() {
   const leveldb::Range everything("", "\xff");
   std::uint64_t bytes = 0;
   db_->GetApproximateSizes(&everything, 1, &bytes);
-  bytes += db_->bytes();
+  bytes += staged_bytes();
   // With the block cache, which has its own way to say how much of this it is.
   std::string text;
   if (!db_->GetProperty("leveldb.approximate-memory-usage", &text)) return bytes;

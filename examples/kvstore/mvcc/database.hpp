@@ -55,8 +55,10 @@ class Database {
   /// staged write; nothing more can be written.
   enum class Durability { staged, synced };
   [[nodiscard]] raftkit::Result<void> write(leveldb::WriteBatch& batch, Durability durability);
-  /// Returns when LevelDB has all that is staged. If it fails, so does the next write().
-  void drain() { (void)db_->drain(); }
+  /// Returns when LevelDB has all that is staged. Errors: as write().
+  [[nodiscard]] raftkit::Result<void> drain();
+  /// What is in no file yet, roughly.
+  [[nodiscard]] std::uint64_t staged_bytes() const { return db_->bytes(); }
   /// Drops what was removed or overwritten between the two keys. Not for db(): see syncs_.
   void merge_tables(std::string_view begin, std::string_view end);
   /// Bytes in tables and of what waits to be written into some, roughly.

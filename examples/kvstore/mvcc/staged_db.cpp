@@ -36,7 +36,7 @@ Status StagedDb::Write(const leveldb::WriteOptions& options, leveldb::WriteBatch
   leveldb::WriteBatch nothing;
   Status synced = inner_->Write(options, &nothing);
   const Lock lock(mutex_);
-  if (outcome_.ok()) outcome_ = synced;
+  if (!synced.ok()) fail(synced);
   return synced;
 }
 
@@ -55,17 +55,26 @@ Status StagedDb::stage(const leveldb::WriteBatch& batch, Lock& lock) {
   try {
     layers_->open->add(batch);
   } catch (const std::bad_alloc&) {
-    outcome_ = Status::IOError("no memory for a write");
+    fail(Status::IOError("no memory for a write"));
   }
-  if (is_first || is_full() || !outcome_.ok()) changed_.notify_all();
+  if (is_first || is_full()) changed_.notify_all();
   return outcome_;
 }
 
 Status StagedDb::write_directly(leveldb::WriteBatch& batch, Lock& lock) {
-  if (drain(lock).ok()) outcome_ = inner_->Write({}, &batch);
-  // With a new stage: a reader may be about to combine the old one with what was stored before.
-  if (outcome_.ok()) set_layers({std::make_shared<Stage>(), {}, snapshot_of_inner()});
+  if (!drain(lock).ok()) return outcome_;
+  if (const Status written = inner_->Write({}, &batch); !written.ok()) {
+    fail(written);
+  } else {
+    // With a new stage: a reader may be about to combine the old one with what was stored before.
+    set_layers({std::make_shared<Stage>(), {}, snapshot_of_inner()});
+  }
   return outcome_;
+}
+
+void StagedDb::fail(const Status& why) {
+  if (outcome_.ok()) outcome_ = why;
+  changed_.notify_all();
 }
 
 Status StagedDb::drain() {
@@ -101,9 +110,8 @@ void StagedDb::run() {
         store_closed_stage(batch, lock);
       } catch (const std::bad_alloc&) {
         if (!lock) lock.lock();
-        outcome_ = Status::IOError("no memory for a write");
+        fail(Status::IOError("no memory for a write"));
       }
-      changed_.notify_all();
     }
   }
 }
@@ -121,10 +129,10 @@ void StagedDb::store_closed_stage(leveldb::WriteBatch& batch, Lock& lock) {
   const Status status = inner_->Write({}, &batch);
   auto stored = snapshot_of_inner();
   lock.lock();
-  if (outcome_.ok()) outcome_ = status;
-  if (!status.ok()) return;
+  if (!status.ok()) return fail(status);
   set_layers({layers_->open, {}, std::move(stored)});
   ++stored_stages_;
+  changed_.notify_all();
 }
 
 // --- reads

@@ -91,6 +91,7 @@ class StagedDb final : public leveldb::DB {
   [[nodiscard]] leveldb::Status write_directly(leveldb::WriteBatch& batch, Lock& lock);
   [[nodiscard]] leveldb::Status drain(Lock& lock);
   [[nodiscard]] bool is_open_stage_empty() const { return layers_->open->last_batch() == 0; }
+  void fail(const leveldb::Status& why);
   void close_stage();
   void store_closed_stage(leveldb::WriteBatch& batch, Lock& lock);
 

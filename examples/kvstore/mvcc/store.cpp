@@ -230,7 +230,6 @@ Result<bool> Store::take_step() {
 }
 
 void Store::renew_view() {
-  view()->database().drain();
   const auto turn = turns_.take_in_background();
   const auto now = view();
   auto next = std::make_shared<const View>(now->database_handle(), now->position());
@@ -281,6 +280,7 @@ Store::Sizes Store::sizes() const {
   const auto now = view();
   Sizes sizes;
   sizes.in_use_bytes = now->database().used_bytes();
+  sizes.file_bytes = now->database().staged_bytes();
   const std::string& directory = now->database().directory();
   const auto names = disk_.list(directory);
   if (!names) return sizes;

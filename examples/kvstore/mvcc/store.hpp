@@ -46,7 +46,7 @@ struct StoreOptions {
 class Store {
  public:
   struct Sizes {
-    std::uint64_t file_bytes = 0;
+    std::uint64_t file_bytes = 0;    ///< with what is about to be written
     std::uint64_t in_use_bytes = 0;  ///< without what a compaction of the files would free
   };
 

@@ -151,7 +151,7 @@ TEST_CASE("A deletion that a power loss interrupts goes on after the start", "[k
     const auto turn = store->take_turn();
     fill_and_delete(*store);
   }
-  store->view()->database().drain();
+  REQUIRE(store->view()->database().drain());
   disk.lose_power(1, raftkit::testing::Survivors::all);
   store.reset();
 

@@ -278,6 +278,21 @@ TEST_CASE("A compaction amid which the disk fails once is not over before all hi
   CHECK(nth > 4);
 }
 
+TEST_CASE("A compaction whose stage the disk refuses is an error",
+          "[kvstore][faults][compaction]") {
+  FaultyMachine machine;
+  machine.set_stage_bytes(4096);
+  REQUIRE(machine.open());
+  machine.apply(command_of(put_of("k", "old")));
+  machine.apply(command_of(put_of("k", "new")));
+  machine.disk().set({.operation = DiskOperation::write, .lasts = true});
+
+  const bool is_done =
+      try_apply(machine, command_of(compaction_at(3))) && wait_for_compaction(*machine, 3);
+
+  CHECK_FALSE(is_done);
+}
+
 TEST_CASE("A restore amid which one operation fails leaves what was there, or all that came",
           "[kvstore][faults]") {
   Machine from;

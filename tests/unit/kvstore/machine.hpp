@@ -180,7 +180,7 @@ class Machine {
     } while (!view()->position().deletions.empty());
   }
   /// LevelDB has all that was applied, though not durably.
-  void drain() const { view()->database().drain(); }
+  void drain() const { view()->database().drain().value(); }
   /// The applied index that is durable from now on.
   std::uint64_t sync() {
     std::promise<raftkit::Result<raftkit::Index>> done;

@@ -124,7 +124,7 @@ TEST_CASE("A store whose writes fail stops the node instead of going on", "[kvst
   Machine machine;
   machine.disk().lose_power(1, Survivors::all);  // everything that is open fails from now on
   must(machine.put("k", "1"));
-  machine.drain();
+  CHECK_FALSE(machine.view()->database().drain());
 
   CHECK_THROWS_AS(machine.put("k", "2"), std::runtime_error);
   CHECK(machine.view()->revision() == 2);

@@ -100,10 +100,20 @@ TEST_CASE("History goes although LevelDB never catches up with what is written",
     writer.end_revision();
     if (opening == openings) writer.compact(writer.revision());
     REQUIRE(store->commit(writer, opening));
-    store->view()->database().drain();
+    REQUIRE(store->view()->database().drain());
     if (opening == openings) check_compaction_ends(*store, writer.revision(), openings - 1);
     disk.set_busy(false);
   }
+}
+
+TEST_CASE("The size of a store has what is still staged", "[kvstore]") {
+  Machine machine;
+  machine.set_write_buffer_bytes(std::size_t{4} << 20);
+  machine.reopen();
+
+  must(machine.put("k", noise(600'000)));
+
+  CHECK((*machine).sizes().in_use_bytes > 600'000);
 }
 
 TEST_CASE("A sync that fails while tables are merged is an error, and nothing worse",
@@ -145,6 +155,7 @@ TEST_CASE("When most of the data is deleted and compacted its space is free agai
   for (int i = 0; i < key_count; ++i)
     must(
         machine.put(std::to_string(10'000 + i), noise(value_bytes, static_cast<std::uint64_t>(i))));
+  machine.drain();
   const auto before = (*machine).sizes().file_bytes;
   CHECK(before > key_count * value_bytes);
   must(machine.erase("10000", std::to_string(10'000 + key_count * 9 / 10)));
@@ -168,6 +179,7 @@ TEST_CASE("The space of old versions is free again though nothing is written any
   machine.reopen();
   for (std::uint32_t i = 0; i < versions; ++i)
     must(machine.put("key", noise(value_bytes, i)));
+  machine.drain();
   const auto before = (*machine).sizes().file_bytes;
 
   const std::int64_t revision = machine.view()->revision();  // without holding the view

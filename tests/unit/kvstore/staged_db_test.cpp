@@ -223,12 +223,11 @@ TEST_CASE("After a stage was refused no write is taken, and what was taken can b
   FaultyDisk disk(memory);
   auto database = open(disk);
   REQUIRE(put(*database, {{"a", "1"}}));
-  database->drain();
+  REQUIRE(database->drain());
   disk.set({.operation = DiskOperation::write});
   REQUIRE(put(*database, {{"b", "2"}}));
 
-  database->drain();
-
+  CHECK_FALSE(database->drain());
   CHECK_FALSE(put(*database, {{"c", GENERATE(std::string(), std::string(kStageBytes, 'v'))}}));
   leveldb::WriteBatch nothing;
   CHECK_FALSE(database->write(nothing, Database::Durability::synced));

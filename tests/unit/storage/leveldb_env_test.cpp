@@ -389,8 +389,6 @@ TEST_CASE("LevelDB's log for people is not written", "[storage][env]") {
   CHECK_FALSE(database.memory().exists("/db/LOG.old"));
 }
 
-// A misdirected write puts one sector over another. Both hold a whole table with a single state
-// record, of term 8 and of term 11: all checksums are right, and the log is that of term 8 again.
 TEST_CASE("A large table that is open keeps none of its content in memory", "[storage][leveldb]") {
   MemoryDisk disk;
   REQUIRE(disk.create_directories("/db"));
@@ -410,6 +408,8 @@ TEST_CASE("A large table that is open keeps none of its content in memory", "[st
   CHECK(kept < 4096);
 }
 
+// A misdirected write puts one sector over another. Both hold a whole table with a single state
+// record, of term 8 and of term 11: all checksums are right, and the log is that of term 8 again.
 // Larger tables of the log need no more than a seal at the end: their blocks do not fit into a
 // sector.
 TEST_CASE("A table in another one's place, or without its end, is noticed", "[storage][leveldb]") {
