@@ -38,11 +38,11 @@ class Stage::Adder final : public leveldb::WriteBatch::Handler {
 };
 
 void Stage::add(const leveldb::WriteBatch& batch) {
-  constexpr std::size_t kNodeBytes = 64;  // in the map
+  constexpr std::size_t node_bytes = 64;  // in the map
   const std::lock_guard lock(mutex_);
   Adder adder(*this);
   (void)batch.Iterate(&adder);  // fails only for a batch that was read from a file
-  bytes_ += batch.ApproximateSize() + adder.record_count() * (kNodeBytes + sizeof(Version));
+  bytes_ += batch.ApproximateSize() + adder.record_count() * (node_bytes + sizeof(Version));
   ++last_batch_;
 }
 

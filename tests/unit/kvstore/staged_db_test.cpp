@@ -8,7 +8,7 @@
 #include <catch2/catch.hpp>
 
 #include "mvcc/database.hpp"
-#include "testing/conformance/snapshots.hpp"
+#include "support/snapshots.hpp"
 #include "testing/disk/faulty_disk.hpp"
 #include "testing/disk/memory_disk.hpp"
 
@@ -169,15 +169,15 @@ TEST_CASE("A reader beside a writer sees whole batches, and never an older one t
           "[kvstore][stages]") {
   MemoryDisk disk;
   const auto database = open(disk);
-  constexpr std::size_t kLast = 3000;
+  constexpr std::size_t last = 3000;
   auto writer = std::async(std::launch::async, [&] {
-    for (std::size_t size = 1; size <= kLast; ++size) {
+    for (std::size_t size = 1; size <= last; ++size) {
       const std::string value = std::to_string(size);
       const std::string padding(size % 7 == 0 ? kStageBytes : 0, 'v');
       (void)put(*database, {{"a", value}, {"m", padding}, {"z", value}});
     }
   });
-  for (std::size_t seen = 0; seen < kLast;) {
+  for (std::size_t seen = 0; seen < last;) {
     const Content content = walk(*database, nullptr);
     if (content.empty() && seen == 0) continue;
     REQUIRE(content.at("a") == content.at("z"));

@@ -180,14 +180,14 @@ TEST_CASE("Commands are applied on the node's strand only if the embedder allows
 }
 
 TEST_CASE("With worker_spin the apply worker does not sleep between commits", "[runtime]") {
-  constexpr long kCommits = 200;
+  constexpr long commits = 200;
   Lone lone;
   lone.options.worker_spin = std::chrono::seconds(1);
   rusage apply_worker{};
   lone.machine.before_apply = [&] { ::getrusage(RUSAGE_THREAD, &apply_worker); };
   const auto node = lone.make().value();
 
-  for (long answered = 0; answered < kCommits;) {
+  for (long answered = 0; answered < commits;) {
     const long goal = answered + 1;
     node->async_propose(Bytes::copy_of("a"), [&](error_code, const auto&) { ++answered; });
     while (answered < goal)
@@ -195,7 +195,7 @@ TEST_CASE("With worker_spin the apply worker does not sleep between commits", "[
   }
 
   const long sleeps = apply_worker.ru_nvcsw;
-  CHECK(sleeps < kCommits / 2);
+  CHECK(sleeps < commits / 2);
 }
 
 TEST_CASE("The strand applies nothing while the apply worker uses the state machine", "[runtime]") {
