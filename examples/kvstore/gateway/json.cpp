@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
+#include <google/protobuf/reflection.h>
 #include <google/protobuf/struct.pb.h>
 #include <google/protobuf/util/json_util.h>
 #include <google/protobuf/util/type_resolver_util.h>
@@ -70,9 +71,16 @@ Complaint unknown_value(const pb::Value& value, const pb::FieldDescriptor& field
 }
 
 Complaint unknown_value(const pb::Struct& object, const pb::Descriptor& type) {
-  for (const auto& [name, value] : object.fields()) {
-    const pb::FieldDescriptor* field = find_field(type, name);
+  // Not fields(): under ThreadSanitizer protobuf's headers lay a map out unlike its library does.
+  const auto entries = pb::Struct::GetReflection()->GetRepeatedFieldRef<pb::Message>(
+      object, pb::Struct::descriptor()->field(0));
+  for (const pb::Message& entry : entries) {
+    const pb::Reflection& parts = *entry.GetReflection();
+    const pb::FieldDescriptor* field =
+        find_field(type, parts.GetString(entry, entry.GetDescriptor()->map_key()));
     if (field == nullptr) continue;
+    const auto& value =
+        static_cast<const pb::Value&>(parts.GetMessage(entry, entry.GetDescriptor()->map_value()));
     if (auto complaint = unknown_value(value, *field)) return complaint;
   }
   return std::nullopt;

@@ -15,6 +15,11 @@ int end(const StopReason& reason) {
   if (reason.signal == 0 || reason.exit_status != 0) return reason.exit_status;
   if (::getpid() == 1) return 0;
   (void)std::signal(reason.signal, SIG_DFL);
+  // A handler may run with it blocked: under ThreadSanitizer each one does.
+  sigset_t blocked;
+  (void)::sigemptyset(&blocked);
+  (void)::sigaddset(&blocked, reason.signal);
+  (void)::pthread_sigmask(SIG_UNBLOCK, &blocked, nullptr);
   (void)std::raise(reason.signal);
   constexpr int by_signal = 128;
   return by_signal + reason.signal;

@@ -19,6 +19,11 @@ struct ProbedMember : QuietMember {
   std::map<std::string, HttpPage> pages;
 
   ProbedMember() { probes.add_to(pages); }
+  ProbedMember(const ProbedMember&) = delete;
+  ProbedMember& operator=(const ProbedMember&) = delete;
+  ProbedMember(ProbedMember&&) = delete;
+  ProbedMember& operator=(ProbedMember&&) = delete;
+  ~ProbedMember() { readers->join(); }  // they post to io
 
   /// The status and the text of a page.
   std::string ask(const std::string& path, const std::string& query = "") {
