@@ -29,6 +29,8 @@ FIRST_RELEASE = "249cfec"
 NOT_IN_BATCHES = "-bugprone-suspicious-include,-google-global-names-in-headers"
 NAMESPACE = re.compile(r"^namespace (\S+) \{$.*?^\}  // namespace \1$", re.MULTILINE | re.DOTALL)
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"', re.MULTILINE)
+# What RaftkitBatches.cmake writes for a source with raftkit_private_names().
+RENAMING = re.compile(r'((?:^#define .*\n)+)#include "(.+)"\n((?:#undef .*\n)+)', re.MULTILINE)
 
 
 def git(root, *arguments):
@@ -51,6 +53,7 @@ class Compilation:
     def __init__(self, root, build):
         self._options = {}  # by file that the compiler is given
         self._batches = {}  # the one that each source is in
+        self._renamings = {}  # the lines before and after a source's #include
         for entry in json.loads((build / "compile_commands.json").read_text()):
             words = iter(shlex.split(entry["command"]))
             options = []
@@ -61,7 +64,11 @@ class Compilation:
                     options.append(word)
             given = pathlib.Path(entry["file"])
             self._options[given] = options
-            sources = INCLUDE.findall(given.read_text()) if given.parent.name == "Unity" else [given]
+            sources = [given]
+            if given.parent.name == "Unity":
+                sources = INCLUDE.findall(given.read_text())
+                for before, source, after in RENAMING.findall(given.read_text()):
+                    self._renamings[(root / source).resolve()] = before, after
             self._batches.update(((root / source).resolve(), given) for source in sources)
 
     def batch(self, path):
@@ -76,6 +83,12 @@ class Compilation:
 
     def options(self, path):
         return self._options[self.batch(path)]
+
+    def inclusion(self, path):
+        """The lines that include a file in a batch, with its private names kept apart as the build keeps them."""
+        before, after = self._renamings.get(path, ("", ""))
+        before = before.replace("\n", "  // NOLINT(readability-identifier-naming)\n")
+        return f'{before}#include "{path}"\n{after}'
 
 
 @functools.cache
@@ -148,7 +161,7 @@ def main():
         if time.monotonic() > end:
             return None
         with tempfile.NamedTemporaryFile("w", suffix=".cpp") as main_file:
-            main_file.writelines(f'#include "{file}"\n' for file in batch)
+            main_file.writelines(compilation.inclusion(file) for file in batch)
             main_file.flush()
             return subprocess.run(
                 ["clang-tidy", "--quiet", f"--config-file={root}/.clang-tidy", f"--checks={NOT_IN_BATCHES}",
