@@ -18,7 +18,8 @@
 //   copy of a disk: no member can tell these from the real one before they may have voted
 // * removed members that try to depose a leader, and quorums whose members come and go
 // * bounds on the size of the disk and of the log in memory
-// * Node::async_request and NodeOptions::apply_on_strand, which the driver has no part in
+// * Node::async_request, NodeOptions::apply_on_strand and worker_spin, which the driver has no
+//   part in
 //
 // What is checked, and by which code (tests/mutants/notes.md has Raft's own properties):
 //
