@@ -110,7 +110,7 @@ function(raftkit_unit_test layer)
   raftkit_test_code(unit_${layer})
   add_test(NAME unit/${layer} COMMAND unit_${layer})
   set_tests_properties(unit/${layer} PROPERTIES LABELS unit TIMEOUT 600)
-  if(RAFTKIT_SANITIZE)  # up to twenty times as slow
+  if(RAFTKIT_SANITIZE AND layer STREQUAL "testing")  # 22 minutes under ThreadSanitizer
     set_tests_properties(unit/${layer} PROPERTIES TIMEOUT 3600)
   endif()
 endfunction()
