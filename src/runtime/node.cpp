@@ -194,7 +194,7 @@ Result<void> Node::Impl::start() {
   boost::asio::post(strand_, [self = shared_from_this()] {
     if (self->life_ == Life::stopped) return;  // destroyed before the executor ran
     self->driver_->start();
-    self->next_tick_ = std::chrono::steady_clock::now();
+    self->ticks_.start(std::chrono::steady_clock::now());
     self->lead_alone();
     self->arm_tick();
     self->schedule_flush();
@@ -297,25 +297,24 @@ void Node::Impl::failed(const Error& error) {
 // --- the clock
 
 void Node::Impl::arm_tick() {
-  next_tick_ += options_.heartbeat_interval;
-  tick_timer_.expires_at(next_tick_);
+  tick_timer_.expires_at(ticks_.wake_at());
   tick_timer_.async_wait([weak = weak_from_this()](error_code code) {
     const auto self = weak.lock();
-    if (!code && self != nullptr && self->life_ != Life::stopped) self->on_tick();
+    if (code || self == nullptr || self->life_ == Life::stopped) return;
+    self->tick(self->ticks_.on_timer(std::chrono::steady_clock::now()));
   });
 }
 
-void Node::Impl::on_tick() {
-  const auto now = std::chrono::steady_clock::now();
-  // A process that was stopped for a while has missed ticks, not lived through them: catching up in
-  // a burst would let it time out, or campaign, before it has read a single waiting message.
-  if (now - next_tick_ > options_.heartbeat_interval) {
+void Node::Impl::tick(const runtime::TickSchedule::Due& due) {
+  if (due.ticks == 0) return;
+  if (due.stall) {
     metrics_->add(CounterMetric::late_heartbeats, 1);
-    slow_loop_.report("slow_loop", "the work that heartbeats wait for", now - next_tick_);
-    next_tick_ = now;
+    slow_loop_.report("slow_loop", "the work that heartbeats wait for", *due.stall);
   }
-  driver_->tick();
-  requests_.tick();
+  for (int each = 0; each < due.ticks; ++each) {
+    driver_->tick();
+    requests_.tick();
+  }
   disk_.wake();
   schedule_flush();
   arm_tick();
@@ -387,6 +386,8 @@ void Node::Impl::schedule_flush() {
 void Node::Impl::flush() {
   is_flush_scheduled_ = false;
   driver_->flush();
+  const bool follows = driver_->soft_state().role == Role::follower;
+  if (!follows && life_ != Life::stopped && ticks_.stop_deferring()) arm_tick();
   publish_status();
 }
 

@@ -160,6 +160,8 @@ void Node::Impl::drop_snapshot(EntryId last) {
 
 void Node::Impl::on_message(Envelope envelope, StoreId store) {
   if (life_ == Life::stopped) return;
+  if (driver_->soft_state().role == Role::follower)
+    tick(ticks_.on_message(std::chrono::steady_clock::now()));
   driver_->receive(std::move(envelope), store);
   schedule_flush();
 }
