@@ -34,6 +34,11 @@ void tune(tcp::socket& socket, std::chrono::milliseconds unanswered) {
 #endif
 }
 
+Clock::time_point next_beat(Clock::duration period) {
+  const Clock::time_point now = Clock::now();
+  return now + period - now.time_since_epoch() % period;
+}
+
 asio::ip::address plain(const asio::ip::address& address) {
   if (!address.is_v6() || !address.to_v6().is_v4_mapped()) return address;
   return asio::ip::make_address_v4(asio::ip::v4_mapped, address.to_v6());

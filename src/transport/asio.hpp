@@ -23,6 +23,9 @@ using Clock = std::chrono::steady_clock;
 /// a short queue in the kernel, because what is in there cannot be overtaken any more. Best effort.
 void tune(tcp::socket& socket, std::chrono::milliseconds unanswered);
 
+/// The next multiple of `period` on the clock: timers that are set to it wake the process together.
+[[nodiscard]] Clock::time_point next_beat(Clock::duration period);
+
 /// An address of IPv4 as such: a socket that listens on [::] tells it as ::ffff:10.0.0.1.
 [[nodiscard]] asio::ip::address plain(const asio::ip::address& address);
 

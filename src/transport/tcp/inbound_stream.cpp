@@ -97,7 +97,7 @@ Error InboundStream::misdirected(NodeId from, NodeId to) const {
 }
 
 void InboundStream::tick() {
-  timer_.expires_after(context_->options.idle_timeout / 4);
+  timer_.expires_at(next_beat(Clock::duration(context_->options.idle_timeout) / 4));
   timer_.async_wait([self = shared_from_this()](boost::system::error_code ec) {
     if (ec || !self->on_closed_) return;
     const auto now = Clock::now();

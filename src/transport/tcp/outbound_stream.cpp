@@ -100,7 +100,7 @@ void OutboundStream::watch_for_end() {
 }
 
 void OutboundStream::tick() {
-  timer_.expires_after(context_->options.idle_timeout / 4);
+  timer_.expires_at(next_beat(Clock::duration(context_->options.idle_timeout) / 4));
   timer_.async_wait([self = shared_from_this()](boost::system::error_code ec) {
     if (ec || self->owner_ == nullptr) return;
     const auto now = Clock::now();
