@@ -1,10 +1,20 @@
 #include "mvcc/stage.hpp"
 
 #include <algorithm>
+#include <bit>
+#include <endian.h>
 
 #include "mvcc/slice.hpp"
 
 namespace kvstore::mvcc {
+
+Stage::Key::Key(std::string_view all) : bytes(all) {
+  std::array<char, sizeof(head)> first = {};
+  all.copy(first.data(), first.size());
+  head = std::bit_cast<decltype(head)>(first);
+  for (std::uint64_t& part : head)
+    part = be64toh(part);
+}
 
 /// Adds the records of one batch, with the mutex held.
 class Stage::Adder final : public leveldb::WriteBatch::Handler {
@@ -21,7 +31,7 @@ class Stage::Adder final : public leveldb::WriteBatch::Handler {
  private:
   void add(std::string_view key, std::optional<std::string_view> value) {
     // One search, though a key that is known is copied in vain.
-    const Version*& newest = stage_.versions_[copy_of(key)];
+    const Version*& newest = stage_.versions_[Key(copy_of(key))];
     newest = memory_.new_object<Version>(Version{batch_, value, newest});
     ++record_count_;
   }
@@ -38,7 +48,7 @@ class Stage::Adder final : public leveldb::WriteBatch::Handler {
 };
 
 void Stage::add(const leveldb::WriteBatch& batch) {
-  constexpr std::size_t node_bytes = 64;  // in the map
+  constexpr std::size_t node_bytes = 72;  // in the map
   const std::lock_guard lock(mutex_);
   Adder adder(*this);
   (void)batch.Iterate(&adder);  // fails only for a batch that was read from a file
@@ -49,14 +59,14 @@ void Stage::add(const leveldb::WriteBatch& batch) {
 std::optional<Stage::Record> Stage::as_of(const Versions::value_type& versions,
                                           std::uint64_t last_batch) {
   for (const Version* each = versions.second; each != nullptr; each = each->older) {
-    if (each->batch <= last_batch) return Record{versions.first, each->value};
+    if (each->batch <= last_batch) return Record{versions.first.bytes, each->value};
   }
   return std::nullopt;
 }
 
 std::optional<Stage::Record> Stage::find(std::string_view key, std::uint64_t last_batch) const {
   const std::lock_guard lock(mutex_);
-  const auto found = versions_.find(key);
+  const auto found = versions_.find(Key(key));
   return found == versions_.end() ? std::nullopt : as_of(*found, last_batch);
 }
 
@@ -70,7 +80,7 @@ void Stage::copy_to(leveldb::WriteBatch& batch) const {
 
 void Stage::Cursor::seek(std::string_view key) {
   const std::lock_guard lock(stage_->mutex_);
-  at_ = stage_->versions_.lower_bound(key);
+  at_ = stage_->versions_.lower_bound(Key(key));
   settle();
 }
 

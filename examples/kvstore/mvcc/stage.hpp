@@ -1,6 +1,7 @@
 // Writes that have not reached LevelDB yet.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -9,6 +10,7 @@
 #include <mutex>
 #include <optional>
 #include <string_view>
+#include <tuple>
 
 #include <leveldb/write_batch.h>
 
@@ -18,7 +20,19 @@ namespace kvstore::mvcc {
 /// last one that it wants to see. What it is shown stays valid as long as the stage. Thread-safe.
 class Stage {
   struct Version;
-  using Versions = std::pmr::map<std::string_view, const Version*>;  // the newest of each key
+  /// Sorts as its bytes do. The first of them lie in the map's node, so that most comparisons wait
+  /// for no other memory.
+  struct Key {
+    explicit Key(std::string_view all);
+    bool operator<(const Key& other) const {
+      return std::tie(head[0], head[1], bytes) <
+             std::tie(other.head[0], other.head[1], other.bytes);
+    }
+
+    std::array<std::uint64_t, 2> head = {};  // big-endian, filled with zeros
+    std::string_view bytes;
+  };
+  using Versions = std::pmr::map<Key, const Version*>;  // the newest of each key
 
  public:
   struct Record {
@@ -71,9 +85,10 @@ class Stage {
   [[nodiscard]] static std::optional<Record> as_of(const Versions::value_type& versions,
                                                    std::uint64_t last_batch);
 
-  mutable std::mutex mutex_;  // guards memory_ and versions_
+  mutable std::mutex mutex_;  // guards the next three
   std::pmr::monotonic_buffer_resource memory_;
-  Versions versions_{&memory_};
+  std::pmr::monotonic_buffer_resource nodes_;  // apart from the values: a search touches few pages
+  Versions versions_{&nodes_};
   std::atomic<std::uint64_t> last_batch_ = 0;
   std::atomic<std::size_t> bytes_ = 0;
 };

@@ -230,7 +230,7 @@ void Writer::set_pending(const std::string& key,
                          std::optional<KeyValue> version,
                          const Tally& change) {
   undo_.push_back({key, pending_.extract(key), change});
-  census_->add(key, change);
+  if (change != Tally{}) census_->add(key, change);  // a long search in a large store
   pending_bytes_ += key.size() + (version ? version->value.size() : 0);
   pending_.emplace(key, std::move(version));
 }

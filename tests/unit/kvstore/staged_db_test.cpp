@@ -88,12 +88,12 @@ class Twins {
   }
 
  private:
-  /// With the bytes that sort first and last.
+  /// With the bytes that sort first and last, also where the parts of a stage's Key meet.
   std::string some_key() {
     std::string key(random_() % 4, '\0');
     for (char& byte : key)
       byte = std::string_view("\0a\xff", 3)[random_() % 3];
-    return key;
+    return std::string(random_() % 3 * 7, 'a') + key;
   }
   void compare(const leveldb::Snapshot* snapshot, const Content& content) {
     const std::string key = some_key();
