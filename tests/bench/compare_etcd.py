@@ -1,5 +1,6 @@
 """Measures three kvstore processes and three of etcd with the same flags and the same load. Each round has new clusters, which
-take each load in turn. Prints the medians of the rounds, and the ratio of the first system to the last."""
+take each load in turn; from round to round their order is reversed. Prints the medians of the turns, and the ratio of the first
+system to the last: the median of the ratios of neighbouring turns, which the machine's changing speed moves least."""
 import argparse
 import collections
 import contextlib
@@ -148,7 +149,7 @@ def measurements(cluster, options):
             yield name, cluster.pause(signal)
 
 
-def run_round(options, table):
+def run_round(systems, options, table):
     def steps(system, port):
         with tempfile.TemporaryDirectory(prefix="compare-etcd.", dir=options.dir) as directory:
             cluster = Cluster(system, directory, port)
@@ -162,20 +163,29 @@ def run_round(options, table):
 
     with contextlib.ExitStack() as stack:
         runs = [stack.enter_context(contextlib.closing(steps(system, 24379 + 10 * number)))
-                for number, system in enumerate(options.systems.split(","))]
+                for number, system in enumerate(systems)]
         for _ in itertools.zip_longest(*runs):
             pass
 
 
-def show(name, rounds_by_system):
+def show(name, turns_by_system):
     print(name)
-    rows = []
-    for system, rounds in rounds_by_system.items():
-        rows.append({unit: (max if unit == "failed" else statistics.median)(each[unit] for each in rounds) for unit in rounds[0]})
-        print(f"  {system[-12:]:12}", *(f"{value:7.0f} {unit}" for unit, value in rows[-1].items()))
-    if len(rows) > 1:
-        ratios = ((f"{rows[0][unit] / value:.2f}" if value else "", " " * len(unit)) for unit, value in rows[-1].items())
-        print(f"  {'ratio':12}", " ".join(f"{ratio:>7} {gap}" for ratio, gap in ratios).rstrip())
+    for system, turns in turns_by_system.items():
+        figures = {unit: (max if unit == "failed" else statistics.median)(each[unit] for each in turns) for unit in turns[0]}
+        print(f"  {system[-12:]:12}", *(f"{value:7.0f} {unit}" for unit, value in figures.items()))
+    if len(turns_by_system) < 2:
+        return
+    first, *_, last = turns_by_system.values()
+    ratios = {unit: [ours[unit] / theirs[unit] for ours, theirs in zip(first, last) if theirs[unit]] for unit in first[0]}
+
+    def show_ratios(title, pick):
+        cells = ((f"{pick(values):.2f}" if len(values) == len(first) else "", " " * len(unit)) for unit, values in ratios.items())
+        print(f"  {title:12}", " ".join(f"{ratio:>7} {gap}" for ratio, gap in cells).rstrip())
+
+    show_ratios("ratio", statistics.median)
+    if len(first) >= 4:
+        show_ratios("1st quartile", lambda values: statistics.quantiles(values)[0])
+        show_ratios("3rd quartile", lambda values: statistics.quantiles(values)[2])
 
 
 def parse():
@@ -203,12 +213,13 @@ def main():
     if not (BIN / "kv-bench").exists():
         sys.exit(f"no {BIN}/kv-bench: cmake --build --preset release --target benchmarks")
     os.makedirs(options.dir, exist_ok=True)
+    systems = options.systems.split(",")
     table = collections.defaultdict(lambda: collections.defaultdict(list))
     for number in range(1, options.rounds + 1):
         print(f"round {number} of {options.rounds}", file=sys.stderr)
-        run_round(options, table)
-    for name, rounds_by_system in table.items():
-        show(name, rounds_by_system)
+        run_round(systems if number % 2 else systems[::-1], options, table)
+    for name, turns_by_system in table.items():
+        show(name, turns_by_system)
 
 
 if __name__ == "__main__":
