@@ -300,12 +300,14 @@ void Node::Impl::arm_tick() {
   tick_timer_.expires_at(ticks_.wake_at());
   tick_timer_.async_wait([weak = weak_from_this()](error_code code) {
     const auto self = weak.lock();
-    if (code || self == nullptr || self->life_ == Life::stopped) return;
+    if (code || self == nullptr) return;
     self->tick(self->ticks_.on_timer(std::chrono::steady_clock::now()));
   });
 }
 
 void Node::Impl::tick(const runtime::TickSchedule::Due& due) {
+  if (life_ == Life::stopped) return;
+  if (tick_timer_.expiry() != ticks_.wake_at()) arm_tick();
   if (due.ticks == 0) return;
   if (due.stall) {
     metrics_->add(CounterMetric::late_heartbeats, 1);
@@ -317,7 +319,10 @@ void Node::Impl::tick(const runtime::TickSchedule::Due& due) {
   }
   disk_.wake();
   schedule_flush();
-  arm_tick();
+}
+
+void Node::Impl::stop_deferring_ticks() {
+  tick(ticks_.stop_deferring(std::chrono::steady_clock::now()));
 }
 
 /// Without other voters there is no leader to wait for.
@@ -367,6 +372,7 @@ void Node::Impl::set_alarm(std::uint32_t milliseconds) {
 void Node::Impl::in_strand(Work work) {
   inbox_.add(std::move(work), [this](auto burst) {
     boost::asio::post(strand_, [self = shared_from_this(), burst = std::move(burst)] {
+      self->stop_deferring_ticks();
       std::size_t count = 0;
       for (Work& each : self->inbox_.take(burst)) {
         each(*self);
@@ -386,8 +392,8 @@ void Node::Impl::schedule_flush() {
 void Node::Impl::flush() {
   is_flush_scheduled_ = false;
   driver_->flush();
-  const bool follows = driver_->soft_state().role == Role::follower;
-  if (!follows && life_ != Life::stopped && ticks_.stop_deferring()) arm_tick();
+  const SoftState state = driver_->soft_state();
+  if (state.role != Role::follower || !state.leader) stop_deferring_ticks();
   publish_status();
 }
 

@@ -96,6 +96,7 @@ class Node::Impl final : public driver::Ports,
   void captured(Envelope request, Result<std::unique_ptr<SnapshotSource>> source);
   void arm_tick();
   void tick(const runtime::TickSchedule::Due& due);
+  void stop_deferring_ticks();
   void lead_alone();
   void shorten_first_wait(const PeerReport& report);
   void schedule_flush();

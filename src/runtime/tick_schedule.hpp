@@ -6,9 +6,10 @@
 
 namespace raftkit::runtime {
 
-/// A tick is due once per interval. A follower is woken as often by its leader, so its ticks are
-/// deferred: it takes what is due just before it reads a message, and the timer only wakes it when
-/// an interval has passed without one. Each message finds the same count as with a punctual timer.
+/// A tick is due once per interval. An idle follower is woken as often by its leader, so its ticks
+/// are deferred: it takes what is due just before it reads the leader's message, and the timer only
+/// wakes it when an interval has passed without one. Any other work ends that, and first takes what
+/// is due: each message and each request finds the same count as with a punctual timer.
 ///
 /// Owner: the node's strand.
 class TickSchedule {
@@ -24,7 +25,7 @@ class TickSchedule {
   explicit TickSchedule(Clock::duration interval) : interval_(interval) {}
 
   void start(Clock::time_point now) { due_ = now + interval_; }
-  /// For the timer. It changes when ticks are taken, and with stop_deferring().
+  /// For the timer. Each of the calls below may change it.
   [[nodiscard]] Clock::time_point wake_at() const {
     return is_deferring_ ? due_ + interval_ : due_;
   }
@@ -37,20 +38,24 @@ class TickSchedule {
     return due;
   }
 
-  /// A follower is about to read a message.
-  [[nodiscard]] Due on_message(Clock::time_point now) {
+  /// A follower is about to read a message of its leader.
+  [[nodiscard]] Due on_leader(Clock::time_point now) {
     has_heard_ = true;
-    return is_deferring_ && now >= due_ ? take(now) : Due{};
+    return take_deferred(now);
   }
 
-  /// The node is no follower. Returns whether wake_at() has changed.
-  [[nodiscard]] bool stop_deferring() {
-    const bool was_deferring = is_deferring_;
+  /// The node is about to do anything else, or follows no leader.
+  [[nodiscard]] Due stop_deferring(Clock::time_point now) {
+    const Due due = take_deferred(now);
     is_deferring_ = has_heard_ = false;
-    return was_deferring;
+    return due;
   }
 
  private:
+  [[nodiscard]] Due take_deferred(Clock::time_point now) {
+    return is_deferring_ && now >= due_ ? take(now) : Due{};
+  }
+
   [[nodiscard]] Due take(Clock::time_point now) {
     // A process that was stopped for a while has missed ticks, not lived through them: catching up
     // in a burst would let it time out, or campaign, before it has read a single waiting message.
@@ -66,7 +71,7 @@ class TickSchedule {
   Clock::duration interval_;
   Clock::time_point due_;
   bool is_deferring_ = false;
-  bool has_heard_ = false;  // since the timer last woke the node
+  bool has_heard_ = false;  // of the leader, since the last timer or other work
 };
 
 }  // namespace raftkit::runtime

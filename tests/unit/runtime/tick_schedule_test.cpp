@@ -27,7 +27,7 @@ struct Clockwork {
   }
   void hear_at(int time) {
     run_until(time);
-    ticks += schedule.on_message(at(time)).ticks;
+    ticks += schedule.on_leader(at(time)).ticks;
   }
   /// The last message comes at 950.
   void follow() {
@@ -74,20 +74,26 @@ TEST_CASE("When its leader falls silent a follower's ticks are punctual from the
   }
 }
 
-TEST_CASE("A node that stops following is woken for its next tick", "[runtime][ticks]") {
+TEST_CASE("Other work finds the ticks that are due, and the next one is punctual",
+          "[runtime][ticks]") {
   Clockwork node;
   node.follow();
-  CHECK(node.schedule.stop_deferring());
-  CHECK(node.schedule.wake_at() == at(1000));
-  node.run_until(1000);
-  CHECK(node.schedule.wake_at() == at(1100));
-  CHECK_FALSE(node.schedule.stop_deferring());
+  const int time = GENERATE(951, 999, 1000, 1099);
+  node.ticks += node.schedule.stop_deferring(at(time)).ticks;
+  CHECK(node.ticks == time / kInterval);
+
+  const int next = (time / kInterval + 1) * kInterval;
+  REQUIRE(node.schedule.wake_at() == at(next));
+  const auto due = node.schedule.on_timer(at(next + 1));
+  CHECK(due.ticks == 1);
+  CHECK_FALSE(due.stall);
+  CHECK(node.schedule.wake_at() == at(next + kInterval));
 }
 
 TEST_CASE("A timer that expired before a message took its ticks takes none", "[runtime][ticks]") {
   Clockwork node;
   node.follow();
-  CHECK(node.schedule.on_message(at(1101)).ticks == 2);
+  CHECK(node.schedule.on_leader(at(1101)).ticks == 2);
   CHECK(node.schedule.on_timer(at(1102)).ticks == 0);
 }
 
@@ -96,10 +102,10 @@ TEST_CASE("A process that was stopped takes one tick, and tells for how long", "
   node.follow();
   const bool is_message_first = GENERATE(false, true);
   const auto due =
-      is_message_first ? node.schedule.on_message(at(9000)) : node.schedule.on_timer(at(9000));
+      is_message_first ? node.schedule.on_leader(at(9000)) : node.schedule.on_timer(at(9000));
   CHECK(due.ticks == 1);
   CHECK(due.stall == milliseconds(7900));
-  CHECK(node.schedule.on_message(at(9099)).ticks == 0);
+  CHECK(node.schedule.on_leader(at(9099)).ticks == 0);
   CHECK(node.schedule.wake_at() >= at(9100));
 }
 
