@@ -42,15 +42,16 @@ RangeRequest key_alone(const std::string& key) {
   return request;
 }
 
-/// Puts `value` unless that is what the key has.
-TxnRequest replacement(const etcdserverpb::PutRequest& put) {
-  TxnRequest request;
-  Compare& compare = *request.add_compare();
-  compare.set_key(put.key());
-  compare.set_target(Compare::VALUE);
-  compare.set_result(Compare::NOT_EQUAL);
-  compare.set_value(put.value());
-  *request.add_success()->mutable_request_put() = put;
+/// Deletes `key` if its revision of the kind `target` is still `revision`.
+TxnRequest deletion_if(const std::string& key,
+                       Compare::CompareTarget target,
+                       std::int64_t revision) {
+  TxnRequest request = if_created_at(key, revision);
+  if (target == Compare::MOD) {
+    request.mutable_compare(0)->set_target(target);
+    request.mutable_compare(0)->set_mod_revision(revision);
+  }
+  request.add_success()->mutable_request_delete_range()->set_key(key);
   return request;
 }
 
@@ -98,13 +99,15 @@ void Contestant::enter() {
   put.set_key(entry_.key);
   put.set_value(entry_.value.value_or(""));
   put.set_lease(entry_.lease);
-  // A client that asks again, perhaps after it has lost the connection, keeps its place.
+  // A client that asks again, perhaps after it has lost the connection, keeps its place. It writes
+  // the key again, so that its earlier call can tell that the key is not its own any more.
   TxnRequest request = if_created_at(entry_.key, 0);
   *request.add_success()->mutable_request_put() = put;
   *request.add_success()->mutable_request_range() = first_in_contest(entry_.name);
   *request.add_failure()->mutable_request_range() = key_alone(entry_.key);
   *request.add_failure()->mutable_request_range() = first_in_contest(entry_.name);
-  if (entry_.value) *request.add_failure()->mutable_request_txn() = replacement(put);
+  if (!entry_.value) put.set_ignore_value(true);
+  *request.add_failure()->mutable_request_put() = put;
   client_.call<TxnResponse>(
       kTransact,
       request,
@@ -114,6 +117,7 @@ void Contestant::enter() {
 }
 
 void Contestant::on_entered(const TxnResponse& response) {
+  has_created_key_ = response.succeeded();
   entry_.revision = response.succeeded()
                         ? response.header().revision()
                         : response.responses(0).response_range().kvs(0).create_revision();
@@ -173,9 +177,22 @@ void Contestant::on_event(const Status& status, const WatchResponse& response) {
   finish(status);
 }
 
+// A client waits at node 1, which freezes. It asks node 2 with the same lease, and so with the same
+// key, and gets the lock. Node 1 wakes up and finds the first call cancelled: it must not delete
+// the key now. So a key that is first goes only if this call has created it and no other has
+// written it since. Any other key holds no lock, and a call that still waits with it enters again.
 void Contestant::leave(int attempts) {
-  TxnRequest request = if_created_at(entry_.key, entry_.revision);
-  request.add_success()->mutable_request_delete_range()->set_key(entry_.key);
+  const RangeRequest all = first_in_contest(entry_.name);
+  TxnRequest request = if_created_at(all.key(), entry_.revision - 1);
+  Compare& none_is_older = *request.mutable_compare(0);
+  none_is_older.set_range_end(all.range_end());
+  none_is_older.set_result(Compare::GREATER);
+  if (has_created_key_) {
+    *request.add_success()->mutable_request_txn() =
+        deletion_if(entry_.key, Compare::MOD, entry_.revision);
+  }
+  *request.add_failure()->mutable_request_txn() =
+      deletion_if(entry_.key, Compare::CREATE, entry_.revision);
   client_.call<TxnResponse>(
       kTransact,
       request,

@@ -40,7 +40,8 @@ class Contestant : public std::enable_shared_from_this<Contestant> {
 
   /// `done` is called once, when it is first, or cannot be.
   void start();
-  /// Unless `done` was called: it will not be, and the key goes.
+  /// Unless `done` was called: it will not be, and the key goes, unless another call of the same
+  /// client may have won with it.
   void give_up();
 
  private:
@@ -56,6 +57,7 @@ class Contestant : public std::enable_shared_from_this<Contestant> {
   LocalClient client_;
   Entry entry_;
   Done done_;
+  bool has_created_key_ = false;
   bool has_given_up_ = false;
   std::unique_ptr<LocalWatch> watch_;  // of the key before this one
 };

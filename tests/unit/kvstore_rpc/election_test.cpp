@@ -77,9 +77,17 @@ TEST_CASE("A leader that campaigns again proclaims", "[kvstore][election]") {
   LoneServer server;
   (void)server.wait_for(campaign(server, 1, "one"));
   CHECK(server.wait_for(campaign(server, 1, "one")).leader().rev() == 2);
-  CHECK(server.machine.view()->revision() == 2);
   CHECK(server.wait_for(campaign(server, 1, "two")).leader().rev() == 2);
   CHECK(server.wait_for(ask_for_leader(server, "Leader")).kv().value() == "two");
+}
+
+TEST_CASE("An abandoned campaign does not depose the leader that its retry has made",
+          "[kvstore][election]") {
+  LoneServer server;
+  (void)server.wait_for(campaign(server, 1, "one"));
+  campaign(server, 1, "one")->go_away();
+  (void)server.wait_for(ask_for_leader(server, "Leader"));
+  CHECK(server.wait_for(ask_for_leader(server, "Leader")).kv().key() == "post/1");
 }
 
 TEST_CASE("An observer is told of each leader and what it proclaims", "[kvstore][election]") {

@@ -85,7 +85,46 @@ TEST_CASE("A client that goes away when it has the lock keeps it", "[kvstore][lo
   (void)server.wait_for(owner);
   owner->go_away();
   (void)server.wait_for(lock(server, 1));
-  CHECK(server.machine.view()->revision() == 2);
+  CHECK(server.machine.read(everything())->kvs(0).create_revision() == 2);
+}
+
+TEST_CASE("An abandoned call never frees the lock of its retry", "[kvstore][lock]") {
+  LoneServer server;
+  std::shared_ptr<Asked<LockResponse>> retry;
+  SECTION("it created the key, and hears late that it is cancelled") {
+    const auto abandoned = lock(server, 1);
+    retry = lock(server, 1);
+    abandoned->go_away();
+  }
+  SECTION("it arrives after the retry") {
+    retry = lock(server, 1);
+    lock(server, 1)->go_away();
+  }
+  (void)server.wait_for(retry);
+
+  const auto third = lock(server, 2);
+  server.run_until([&] { return third->status || server.watch_count() == 1; });
+  CHECK(keys_in(server) == Keys{"name/1", "name/2"});
+  CHECK(server.machine.read(range_of("name/1"))->kvs(0).create_revision() == 2);
+}
+
+TEST_CASE("A call that gives up on a free lock leaves it free", "[kvstore][lock]") {
+  LoneServer server;
+  lock(server, 1)->go_away();
+  server.run_until([&] { return server.machine.view()->revision() == 3; });
+  CHECK(keys_in(server).empty());
+}
+
+TEST_CASE("A client whose calls all give up while they wait leaves no key behind",
+          "[kvstore][lock]") {
+  LoneServer server;
+  (void)server.wait_for(lock(server, 1));
+  const auto first = lock(server, 2);
+  const auto retry = lock(server, 2);
+  server.run_until([&] { return server.watch_count() == 2; });
+  first->go_away();
+  retry->go_away();
+  CHECK(keys_in(server) == Keys{"name/1"});
 }
 
 TEST_CASE("Locks of clients that take them by themselves count", "[kvstore][lock]") {
