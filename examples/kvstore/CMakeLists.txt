@@ -38,8 +38,8 @@ kvstore_layer(mvcc
           mvcc/verified_db.cpp mvcc/view.cpp mvcc/writer.cpp mvcc/writer_leases.cpp
   LIBRARIES raftkit::raftkit leveldb::leveldb PkgConfig::ISAL)
 kvstore_layer(state_machine
-  SOURCES state_machine/applier.cpp state_machine/changes.cpp state_machine/compare.cpp
-          state_machine/kv_state_machine.cpp state_machine/lease_commands.cpp state_machine/limits.cpp
+  SOURCES state_machine/applier.cpp state_machine/changes.cpp state_machine/compare.cpp state_machine/features.cpp
+          state_machine/kv_state_machine.cpp state_machine/lease_commands.cpp
           state_machine/reads.cpp state_machine/request_error.cpp
           state_machine/result.cpp state_machine/snapshot_stream.cpp state_machine/space.cpp state_machine/transaction.cpp
           state_machine/validate.cpp
@@ -59,12 +59,13 @@ kvstore_layer(server
           metrics/call_metrics.cpp metrics/member_metrics.cpp metrics/metrics_page.cpp
           metrics/process_metrics.cpp metrics/raft_metrics.cpp
           rpc/alarms.cpp rpc/cluster_service.cpp rpc/contest.cpp rpc/election_service.cpp rpc/hash_kv.cpp
+          rpc/auth_service.cpp rpc/feature_level.cpp rpc/hash_exchange.cpp rpc/lease_checkpointer.cpp rpc/quarantine.cpp rpc/version.cpp
           rpc/health_service.cpp rpc/kv_service.cpp rpc/leader_observer.cpp rpc/lease_expiry.cpp rpc/lease_keeper.cpp
           rpc/lease_service.cpp rpc/local_watch.cpp rpc/lock_service.cpp rpc/maintenance_service.cpp rpc/propose.cpp
           rpc/readers.cpp rpc/reconfiguration.cpp rpc/required_leader.cpp rpc/roll_call.cpp rpc/room.cpp rpc/status.cpp rpc/unary_call.cpp rpc/watch_service.cpp
           server/auto_compaction.cpp server/checks.cpp server/client_gate.cpp server/client_listener.cpp server/client_options.cpp
           server/compaction_plan.cpp server/corruption_check.cpp
-          server/descriptors.cpp server/hash_page.cpp server/http.cpp server/http_access.cpp server/http_get.cpp server/http_reply.cpp
+          server/descriptors.cpp server/hash_page.cpp server/http.cpp server/http_access.cpp server/http_reply.cpp
           server/http_target.cpp server/monitoring.cpp server/options.cpp server/other_names.cpp server/probes.cpp server/process_end.cpp
           server/server.cpp server/services.cpp server/server_main.cpp server/slowness.cpp server/sparing_disk.cpp
           server/timed_stream.cpp server/unused_options.cpp

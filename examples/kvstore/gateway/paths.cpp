@@ -42,6 +42,8 @@ constexpr std::array kRoutes = {
     Route{"maintenance/hashkv", "/etcdserverpb.Maintenance/HashKV"},
     Route{"maintenance/snapshot", "/etcdserverpb.Maintenance/Snapshot"},
     Route{"maintenance/transfer-leadership", "/etcdserverpb.Maintenance/MoveLeader"},
+    Route{"maintenance/downgrade", "/etcdserverpb.Maintenance/Downgrade"},
+    Route{"auth/status", "/etcdserverpb.Auth/AuthStatus"},
     Route{"auth/enable", "/etcdserverpb.Auth/AuthEnable"},
     Route{"auth/disable", "/etcdserverpb.Auth/AuthDisable"},
     Route{"auth/authenticate", "/etcdserverpb.Auth/Authenticate"},

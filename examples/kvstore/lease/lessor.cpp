@@ -61,9 +61,8 @@ void Lessor::put(const mvcc::Lease& lease) {
   }
   if (!is_new) return;
   entry->second.ttl = lease.ttl;
-  if (!term_) return;
-  entry->second.expires = options_.now() + duration_of(lease.ttl);
-  deadlines_.add({entry->second.expires, lease.id});
+  entry->second.promised = entry->second.expires = options_.now() + duration_of(lease.ttl);
+  if (term_) deadlines_.add({entry->second.expires, lease.id});
 }
 
 std::vector<Lessor::RenewDone> Lessor::erase(std::int64_t id) {
@@ -156,14 +155,61 @@ std::vector<Lessor::RenewDone> Lessor::take_waiting() {
 
 /// The leader of before may have renewed any of them up to the moment when it was replaced.
 void Lessor::restart_all() {
-  const Clock::time_point begin = options_.now() + options_.election_timeout;
-  for (auto& [id, entry] : leases_)
-    entry.expires = begin + duration_of(entry.ttl);
-  for (const auto& [id, left] : checkpoints_) {
-    Entry& entry = leases_.at(id);
-    entry.expires = begin + duration_of(std::min(left, entry.ttl));
+  term_began_ = options_.now();
+  has_resumed_ = false;
+  for (auto& [id, entry] : leases_) {
+    entry.promised = term_began_ + duration_of(entry.ttl);
+    entry.expires = entry.promised + options_.election_timeout;
+    entry.is_inherited = true;
   }
   rebuild_deadlines();
+}
+
+void Lessor::resume_checkpoints(raftkit::Term term) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (term_ != term || std::exchange(has_resumed_, true) || checkpoints_.empty()) return;
+    for (const auto& [id, left] : checkpoints_) {
+      Entry& entry = leases_.at(id);
+      if (!entry.is_inherited) continue;
+      entry.promised = term_began_ + duration_of(left);
+      // Its client needs some time to find the new leader.
+      entry.expires = std::max(entry.promised, term_began_ + options_.election_timeout);
+    }
+    rebuild_deadlines();
+  }
+  options_.on_earlier_expiry();
+}
+
+std::vector<Checkpoint> Lessor::due_checkpoints(std::size_t most) const {
+  std::vector<std::pair<std::int64_t, Checkpoint>> due;  // with the seconds that are left
+  {
+    const std::lock_guard lock(mutex_);
+    if (!term_ || !has_resumed_) return {};
+    const Clock::time_point now = options_.now();
+    for (const auto& [id, entry] : leases_) {
+      // Rounded up: a lease may end late, never early. And 0 would mean no checkpoint.
+      const std::int64_t left =
+          std::max<std::int64_t>(1, std::chrono::ceil<seconds>(entry.promised - now).count());
+      const seconds unrenewed{entry.ttl - left};
+      if (unrenewed < (entry.is_inherited ? kSecond : seconds(kCheckpointInterval))) continue;
+      const auto recorded = checkpoints_.find(id);
+      if (recorded == checkpoints_.end()) {
+        due.push_back({left, {id, entry.ttl}});
+      } else if (left < recorded->second) {
+        due.push_back({left, {id, left}});
+      }
+    }
+  }
+  const auto last = due.begin() + static_cast<std::ptrdiff_t>(std::min(most, due.size()));
+  std::partial_sort(due.begin(), last, due.end(), [](const auto& one, const auto& other) {
+    return std::pair(one.first, one.second.id) < std::pair(other.first, other.second.id);
+  });
+  std::vector<Checkpoint> checkpoints;
+  std::transform(due.begin(), last, std::back_inserter(checkpoints), [](const auto& each) {
+    return each.second;
+  });
+  return checkpoints;
 }
 
 void Lessor::rebuild_deadlines() {
@@ -187,8 +233,9 @@ void Lessor::renew(std::int64_t id, RenewDone done) {
       return;
     } else if (entry != leases_.end()) {
       // Right after a change of leader it may last longer: deadlines_ must not become earlier.
-      entry->second.expires =
-          std::max(entry->second.expires, options_.now() + duration_of(entry->second.ttl));
+      entry->second.promised = options_.now() + duration_of(entry->second.ttl);
+      entry->second.expires = std::max(entry->second.expires, entry->second.promised);
+      entry->second.is_inherited = false;
       outcome = entry->second.ttl;
       ++counts_.renewed;
     }
@@ -201,10 +248,28 @@ Result<std::optional<Remaining>> Lessor::remaining(std::int64_t id) const {
   if (!term_) return Errc::not_leader;
   const auto entry = leases_.find(id);
   if (entry == leases_.end()) return std::optional<Remaining>();
-  Remaining remaining{.granted = entry->second.ttl, .is_ending = ending_.contains(id)};
+  Remaining remaining{.granted = entry->second.ttl,
+                      .is_ending = ending_.contains(id),
+                      .has_checkpoint = checkpoints_.contains(id)};
   const auto left = std::chrono::floor<seconds>(entry->second.expires - options_.now());
   if (!remaining.is_ending) remaining.seconds = std::max<std::int64_t>(0, left.count());
   return std::optional(remaining);
+}
+
+std::vector<std::int64_t> Lessor::ids_by_expiry() const {
+  std::vector<std::pair<Clock::time_point, std::int64_t>> leases;
+  {
+    const std::lock_guard lock(mutex_);
+    leases.reserve(leases_.size());
+    for (const auto& [id, entry] : leases_)
+      leases.emplace_back(entry.expires, id);
+  }
+  std::sort(leases.begin(), leases.end());
+  std::vector<std::int64_t> ids;
+  ids.reserve(leases.size());
+  for (const auto& [expires, id] : leases)
+    ids.push_back(id);
+  return ids;
 }
 
 std::optional<Deadline> Lessor::first_deadline() {

@@ -28,6 +28,7 @@ struct Remaining {
   std::int64_t seconds = 0;
   std::int64_t granted = 0;  ///< its whole TTL
   bool is_ending = false;    ///< it has expired, and its end is proposed
+  bool has_checkpoint = false;
 };
 
 /// Leases to be ended by a LeaseRevoke each, with `term` as expired_in_term.
@@ -35,6 +36,17 @@ struct Expired {
   raftkit::Term term;
   std::vector<std::int64_t> ids;
 };
+
+/// An entry of the command LeaseCheckpoints.
+struct Checkpoint {
+  std::int64_t id = 0;
+  std::int64_t seconds = 0;
+
+  friend bool operator==(const Checkpoint&, const Checkpoint&) = default;
+};
+
+/// Under a stable leader, a lease gets a checkpoint when it has not been renewed for so long.
+inline constexpr std::chrono::minutes kCheckpointInterval{5};
 
 /// Since the start.
 struct LeaseCounts {
@@ -66,13 +78,15 @@ class Lessor final : public LeaseObserver, public std::enable_shared_from_this<L
   [[nodiscard]] static raftkit::Result<std::shared_ptr<Lessor>> open(KvStateMachine& machine,
                                                                      LessorOptions options);
 
-  /// This member leads in `term`: all leases begin anew, with their whole TTL or what a checkpoint
-  /// left of it. To be called for each such term, also if it led in the one before; again for the
-  /// same one it does nothing.
-  ///
-  /// A renewal does not change the checkpoint. Who proposes checkpoints has to propose another one,
-  /// with 0 left, before a client is told of a renewal; nothing does so yet.
+  /// This member leads in `term`: all leases begin anew, with their whole TTL. To be called for
+  /// each such term, also if it led in the one before; again for the same one it does nothing.
   void lead(raftkit::Term term);
+  /// Shortens the leases that have not been renewed since lead(`term`) to what their checkpoints
+  /// say. To be called once this member has applied all entries of earlier terms.
+  void resume_checkpoints(raftkit::Term term);
+  /// The checkpoints to propose now, at most `most`, of the leases that end first. Leases that a
+  /// client renews at this leader get none. Nothing before resume_checkpoints().
+  [[nodiscard]] std::vector<Checkpoint> due_checkpoints(std::size_t most) const;
   /// This member does not lead any more.
   void follow();
   /// In which it leads.
@@ -84,6 +98,9 @@ class Lessor final : public LeaseObserver, public std::enable_shared_from_this<L
   void renew(std::int64_t id, RenewDone done);
   /// Empty: there is no such lease here. Errors: not_leader.
   [[nodiscard]] raftkit::Result<std::optional<Remaining>> remaining(std::int64_t id) const;
+  /// All leases, the one that ends first in front. A follower hears of no renewals, and orders them
+  /// by their grants.
+  [[nodiscard]] std::vector<std::int64_t> ids_by_expiry() const;
 
   /// What has expired, to be proposed at once: each lease once, and again only after
   /// expiry_failed(). Nothing while this member does not lead.
@@ -101,7 +118,9 @@ class Lessor final : public LeaseObserver, public std::enable_shared_from_this<L
  private:
   struct Entry {
     std::int64_t ttl = 0;
-    Clock::time_point expires;  // of no meaning while this member follows
+    Clock::time_point promised;  // no client counts on it for longer
+    Clock::time_point expires;   // later than that after a change of leader
+    bool is_inherited = false;   // neither granted nor renewed since this member leads
   };
   /// A lease that was handed out by take_expired().
   struct Ending {
@@ -123,9 +142,12 @@ class Lessor final : public LeaseObserver, public std::enable_shared_from_this<L
   /// Guards everything below. Held while all leases are read, at a start and after a snapshot.
   mutable std::mutex mutex_;
   std::unordered_map<std::int64_t, Entry> leases_;
-  std::map<std::int64_t, std::int64_t> checkpoints_;  // seconds left, of those that have one
-  std::optional<raftkit::Term> term_;                 // in which this member leads
-  Deadlines deadlines_;                               // of all leases, while it does
+  std::unordered_map<std::int64_t, std::int64_t>
+      checkpoints_;                    // seconds left, of those that have one
+  std::optional<raftkit::Term> term_;  // in which this member leads
+  Clock::time_point term_began_;
+  bool has_resumed_ = false;  // its checkpoints, in this term
+  Deadlines deadlines_;       // of all leases, while it does
   std::map<std::int64_t, Ending> ending_;
   Clock::time_point second_;  // in which the last were handed out: when it began, and how many
   std::size_t taken_ = 0;

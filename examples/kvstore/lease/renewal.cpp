@@ -16,8 +16,16 @@ constexpr int kMaxRounds = 4;
 /// Lives in the callbacks that it waits for.
 class Renewal : public std::enable_shared_from_this<Renewal> {
  public:
-  Renewal(std::shared_ptr<Lessor> lessor, Confirm confirm, std::int64_t id, Lessor::RenewDone done)
-      : lessor_(std::move(lessor)), confirm_(std::move(confirm)), id_(id), done_(std::move(done)) {}
+  Renewal(std::shared_ptr<Lessor> lessor,
+          Confirm confirm,
+          RemoveCheckpoint remove_checkpoint,
+          std::int64_t id,
+          Lessor::RenewDone done)
+      : lessor_(std::move(lessor)),
+        confirm_(std::move(confirm)),
+        remove_checkpoint_(std::move(remove_checkpoint)),
+        id_(id),
+        done_(std::move(done)) {}
 
   void start() {
     if (++round_ > kMaxRounds) return done_(Errc::timed_out);
@@ -26,25 +34,30 @@ class Renewal : public std::enable_shared_from_this<Renewal> {
     if (!term) return done_(Errc::not_leader);
     lessor_->renew(id_, [self = shared_from_this(), term = *term](const auto& renewed) {
       if (!renewed) return self->done_(renewed);
-      self->confirm_(term, [self, ttl = *renewed](raftkit::error_code code) {
-        code ? self->done_(Error(code)) : self->finish(ttl);
+      self->confirm_(term, [self, term, ttl = *renewed](raftkit::error_code code) {
+        code ? self->done_(Error(code)) : self->finish(term, ttl);
       });
     });
   }
 
  private:
-  void finish(std::int64_t ttl) {
+  void finish(raftkit::Term term, std::int64_t ttl) {
     // What had been committed before the round is applied now: it may have ended the lease, or
     // granted it.
     const auto remaining = lessor_->remaining(id_);
     if (!remaining) return done_(remaining.error());
     if (!*remaining) return done_(0);
     const bool is_renewed = ttl > 0 && !(*remaining)->is_ending;
-    is_renewed ? done_(ttl) : start();
+    if (!is_renewed) return start();
+    if (!(*remaining)->has_checkpoint) return done_(ttl);
+    remove_checkpoint_(term, id_, [self = shared_from_this(), ttl](raftkit::error_code code) {
+      code ? self->done_(Error(code)) : self->done_(ttl);
+    });
   }
 
   std::shared_ptr<Lessor> lessor_;
   Confirm confirm_;
+  RemoveCheckpoint remove_checkpoint_;
   std::int64_t id_;
   Lessor::RenewDone done_;
   int round_ = 0;
@@ -54,9 +67,12 @@ class Renewal : public std::enable_shared_from_this<Renewal> {
 
 void async_renew(std::shared_ptr<Lessor> lessor,
                  Confirm confirm,
+                 RemoveCheckpoint remove_checkpoint,
                  std::int64_t id,
                  Lessor::RenewDone done) {
-  std::make_shared<Renewal>(std::move(lessor), std::move(confirm), id, std::move(done))->start();
+  std::make_shared<Renewal>(
+      std::move(lessor), std::move(confirm), std::move(remove_checkpoint), id, std::move(done))
+      ->start();
 }
 
 }  // namespace kvstore::lease

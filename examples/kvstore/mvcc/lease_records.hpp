@@ -45,7 +45,8 @@ struct Attached {
 
 /// Sorts before the records that hold for `main` and earlier revisions, and after newer ones.
 [[nodiscard]] std::string lease_sum_key(std::int64_t main);
-/// Members of different versions compare sums of it: it must never change.
+/// Members of different versions compare sums of it: it must never change. The checkpoint does not
+/// count, so that a program which skips checkpoints in the log has the same sums.
 [[nodiscard]] std::uint64_t lease_hash(const Lease& lease);
 
 }  // namespace kvstore::mvcc

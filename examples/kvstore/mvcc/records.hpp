@@ -7,7 +7,7 @@
 //   l, a, p                  -> leases: mvcc/lease_records.hpp
 //   m NAME                   -> applied index, revision, compacted revision, format, deletions that
 //                               are not carried out yet, how many leases there are,
-//                               alarms
+//                               alarms, feature level
 #pragma once
 
 #include <cstddef>
@@ -27,6 +27,7 @@ inline constexpr std::string_view kCompactedKey = "mcompacted";
 inline constexpr std::string_view kDeletionsKey = "mdeletions";
 inline constexpr std::string_view kFormatKey = "mformat";
 inline constexpr std::string_view kLeasesKey = "mleases";
+inline constexpr std::string_view kLevelKey = "mlevel";
 inline constexpr std::string_view kRevisionKey = "mrevision";
 inline constexpr std::uint64_t kFormat = 1;
 /// For as long as there are Deletions: versions that do not know them would show what is deleted.
@@ -37,6 +38,10 @@ inline constexpr std::uint64_t kFormatWithLeases = 3;
 /// For as long as there are alarms: versions that do not know them would put what the others
 /// refuse.
 inline constexpr std::uint64_t kFormatWithAlarms = 4;
+/// While the feature level is kFirstGuardedLevel or higher. Programs that record no level refuse
+/// this format; later ones look at the level itself.
+inline constexpr std::uint64_t kFormatWithLevel = 5;
+inline constexpr std::uint32_t kFirstGuardedLevel = 4;
 
 inline constexpr char kCurrentTable = 'c';
 inline constexpr char kHistoryTable = 'h';

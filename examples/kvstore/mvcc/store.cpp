@@ -22,7 +22,7 @@ constexpr const char* kCurrentFile = "current";
 const std::string kDatabasePrefix = "db-";
 
 /// Where an existing database stands.
-Result<View::Position> read_position(Database& database) {
+Result<View::Position> read_position(Database& database, std::uint32_t newest_level) {
   const auto number = [&](std::string_view key) -> Result<std::uint64_t> {
     const auto stored = database.get(key, nullptr);
     if (!stored) return stored.error();
@@ -33,10 +33,10 @@ Result<View::Position> read_position(Database& database) {
   };
   const auto format = number(kFormatKey);
   if (!format) return format.error();
-  if (*format < kFormat || *format > kFormatWithAlarms) {
+  if (*format < kFormat || *format > kFormatWithLevel) {
     return database.corruption("its format is " + std::to_string(*format) +
                                ", and this version understands only " + std::to_string(kFormat) +
-                               " to " + std::to_string(kFormatWithAlarms));
+                               " to " + std::to_string(kFormatWithLevel));
   }
   const auto applied = number(kAppliedKey);
   const auto revision = number(kRevisionKey);
@@ -59,6 +59,16 @@ Result<View::Position> read_position(Database& database) {
   if (!raised) return raised.error();
   auto alarms = decode_alarms(raised->value_or(""));
   if (!alarms) return database.corruption("the record of alarms is damaged");
+  const auto level = database.get(kLevelKey, nullptr);
+  if (!level) return level.error();
+  const auto feature_level = decode_feature_level(level->value_or(encode(FeatureLevel{})));
+  if (!feature_level) return database.corruption("the record of the feature level is damaged");
+  if (feature_level->level > newest_level) {
+    return Error(Errc::corrupt_data,
+                 database.directory() + " is at feature level " +
+                     std::to_string(feature_level->level) + ", and this program knows only " +
+                     std::to_string(newest_level) + ": start the newer kvstore");
+  }
   return View::Position{.applied = *applied,
                         .revision = static_cast<std::int64_t>(*revision),
                         .compacted = static_cast<std::int64_t>(*compacted),
@@ -66,7 +76,8 @@ Result<View::Position> read_position(Database& database) {
                         .lease_count = static_cast<std::int64_t>(*lease_count),
                         .lease_sum = *lease_sum,
                         .alarms = *std::move(alarms),
-                        .format = *format};
+                        .format = *format,
+                        .feature_level = *feature_level};
 }
 
 }  // namespace
@@ -132,7 +143,7 @@ Result<void> Store::open_current() {
     if (auto written = (*database)->write(first, Durability::synced); !written) return written;
     if (auto named = make_current(name_); !named) return named;
   }
-  const auto position = read_position(**database);
+  const auto position = read_position(**database, options_.newest_level);
   if (!position) return position.error();
   return use(*database, *position);
 }
@@ -179,6 +190,16 @@ std::shared_ptr<const View> Store::view() const {
 std::int64_t Store::revision() const {
   const std::lock_guard lock(mutex_);
   return view_->revision();
+}
+
+Alarms Store::alarms() const {
+  const std::lock_guard lock(mutex_);
+  return view_->position().alarms;
+}
+
+FeatureLevel Store::feature_level() const {
+  const std::lock_guard lock(mutex_);
+  return view_->position().feature_level;
 }
 
 void Store::observe(Observer* observer) {
@@ -317,7 +338,7 @@ Result<void> Store::Replacement::add(std::string_view key, std::string_view valu
 Result<void> Store::Replacement::commit(std::uint64_t applied) {
   batch_.Put(slice(kAppliedKey), encode_number(applied));
   if (auto written = database_->write(batch_, Durability::synced); !written) return written;
-  const auto position = read_position(*database_);
+  const auto position = read_position(*database_, store_.options_.newest_level);
   if (!position) return position.error();
   is_named_ = true;
   if (auto switched = store_.make_current(name_); !switched) return switched;

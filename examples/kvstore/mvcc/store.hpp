@@ -39,6 +39,8 @@ struct StoreOptions {
   std::shared_ptr<raftkit::LogSink> log = raftkit::null_log_sink();
   std::chrono::milliseconds retry_after = std::chrono::minutes(1);  ///< work in the background
   std::size_t recent_bytes = std::size_t{8} << 20;                  ///< for RecentKeys
+  /// A store or snapshot at a higher feature level is refused.
+  std::uint32_t newest_level = kFirstGuardedLevel;
 };
 
 /// The database lives in DIRECTORY/db-N; the file DIRECTORY/current names it, so that another one
@@ -64,6 +66,8 @@ class Store {
   [[nodiscard]] std::shared_ptr<const View> view() const;
   /// Of view(), which keeps files open.
   [[nodiscard]] std::int64_t revision() const;
+  [[nodiscard]] Alarms alarms() const;
+  [[nodiscard]] FeatureLevel feature_level() const;
   /// For readers to find() and remember() in. Threads: any.
   [[nodiscard]] RecentKeys& recent() const { return recent_; }
 

@@ -8,6 +8,7 @@
 #include "mvcc/alarms.hpp"
 #include "mvcc/database.hpp"
 #include "mvcc/deletions.hpp"
+#include "mvcc/feature_level.hpp"
 #include "mvcc/types.hpp"
 
 namespace kvstore::mvcc {
@@ -25,6 +26,14 @@ class View {
     std::uint64_t lease_sum = 0;  ///< of lease_hash() of each lease
     Alarms alarms = {};           ///< that are raised
     std::uint64_t format = 0;     ///< of the database, with every batch that needs another one
+    FeatureLevel feature_level = {};
+
+    /// The lowest format that says all there is, once the deletions are carried out.
+    [[nodiscard]] std::uint64_t format_without_deletions() const {
+      if (feature_level.level >= kFirstGuardedLevel) return kFormatWithLevel;
+      if (!alarms.empty()) return kFormatWithAlarms;
+      return lease_count > 0 ? kFormatWithLeases : kFormat;
+    }
   };
 
   /// The database as it is now.

@@ -240,6 +240,11 @@ void Writer::set_alarms(Alarms alarms) {
   batch_.Put(slice(kAlarmsKey), encode(position_.alarms));
 }
 
+void Writer::set_feature_level(const FeatureLevel& feature_level) {
+  position_.feature_level = feature_level;
+  batch_.Put(slice(kLevelKey), encode(feature_level));
+}
+
 void Writer::compact(std::int64_t revision) {
   position_.compacted = revision;
   batch_.Put(slice(kCompactedKey), encode_number(static_cast<std::uint64_t>(revision)));
@@ -363,10 +368,9 @@ void Writer::store_leases() {
 /// The lowest that says all there is. Not back to 2: a version that knows only deletions would
 /// carry them out and leave behind what was noted of leases' keys.
 void Writer::store_format() {
-  std::uint64_t format = kFormat;
-  if (!position_.deletions.empty()) format = std::max(kFormatWithDeletions, position_.format);
-  if (position_.lease_count > 0) format = kFormatWithLeases;
-  if (!position_.alarms.empty()) format = kFormatWithAlarms;
+  std::uint64_t format = position_.format_without_deletions();
+  if (format == kFormat && !position_.deletions.empty())
+    format = std::clamp(position_.format, kFormatWithDeletions, kFormatWithAlarms);
   if (format == position_.format) return;
   batch_.Put(slice(kFormatKey), encode_number(format));
   position_.format = format;

@@ -82,6 +82,8 @@ class Writer {
 
   /// Makes no revision, and is not taken back by rollback().
   void set_alarms(Alarms alarms);
+  /// The same.
+  void set_feature_level(const FeatureLevel& feature_level);
 
   /// What observers are told of the changes.
   [[nodiscard]] EventLog& events() { return events_; }

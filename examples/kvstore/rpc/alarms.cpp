@@ -1,11 +1,11 @@
 #include "rpc/alarms.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "rpc/propose.hpp"
-#include "state_machine/limits.hpp"
 
 namespace kvstore {
 
@@ -14,16 +14,6 @@ using mvcc::Alarm;
 using mvcc::Alarms;
 
 namespace {
-
-/// By this member, now.
-Alarms found(const ServiceContext& context) {
-  Alarms alarms;
-  const raftkit::NodeStatus status = context.replica.status();
-  if (status.log_full) alarms.insert({status.id.value, etcdserverpb::NOSPACE});
-  for (const std::uint64_t id : context.corrupt_members->get())
-    alarms.insert({id, etcdserverpb::CORRUPT});
-  return alarms;
-}
 
 void list(const ServiceContext& context, AlarmCall& call) {
   const auto wanted = call.request.alarm();
@@ -36,14 +26,20 @@ void list(const ServiceContext& context, AlarmCall& call) {
   call.finish_without_header();
 }
 
+/// The alarm that this member shows while its log is full. It is not in the log, which takes
+/// nothing.
+std::optional<Alarm> full_log_alarm(const raftkit::NodeStatus& status) {
+  if (!status.log_full) return std::nullopt;
+  return Alarm{status.id.value, etcdserverpb::NOSPACE};
+}
+
 void change(const ServiceContext& context, const std::shared_ptr<AlarmCall>& call) {
-  if (!all_know_alarms(*context.replica.status().membership))
-    return call->finish({StatusCode::unavailable, "etcdserver: not capable"});
   Command command;
   *command.mutable_alarm() = call->request;
   propose(context, command, call, [&context, call] {
     const AlarmRequest& request = call->request;
-    const bool is_found = found(context).contains({request.memberid(), request.alarm()});
+    const bool is_found =
+        full_log_alarm(context.replica.status()) == Alarm{request.memberid(), request.alarm()};
     if (request.action() == AlarmRequest::DEACTIVATE && is_found)
       return call->finish({StatusCode::failed_precondition,
                            "kvstore: this alarm ends by itself when its cause does"});
@@ -54,9 +50,34 @@ void change(const ServiceContext& context, const std::shared_ptr<AlarmCall>& cal
 }  // namespace
 
 Alarms alarms_of(const ServiceContext& context) {
-  Alarms alarms = context.state_machine.view()->position().alarms;
-  alarms.merge(found(context));
+  Alarms alarms = context.state_machine.alarms();
+  const raftkit::NodeStatus status = context.replica.status();
+  std::erase_if(alarms, [&](const Alarm& alarm) {
+    return alarm.kind == etcdserverpb::CORRUPT && alarm.member != kNoMemberNamed &&
+           !status.membership->contains(raftkit::NodeId{alarm.member});
+  });
+  if (const auto full = full_log_alarm(status)) alarms.insert(*full);
   return alarms;
+}
+
+bool is_named_corrupt(const ServiceContext& context) {
+  const Alarms alarms = context.state_machine.alarms();
+  return !alarms.empty() &&
+         alarms.contains({context.replica.status().id.value, etcdserverpb::CORRUPT});
+}
+
+void propose_alarm(const ServiceContext& context,
+                   AlarmRequest::AlarmAction action,
+                   const Alarm& alarm,
+                   std::function<void()> done) {
+  Command command;
+  AlarmRequest& request = *command.mutable_alarm();
+  request.set_action(action);
+  request.set_memberid(alarm.member);
+  request.set_alarm(static_cast<etcdserverpb::AlarmType>(alarm.kind));
+  submit(context,
+         command,
+         [done = std::move(done)](raftkit::error_code, const raftkit::ProposeResult&) { done(); });
 }
 
 void serve_alarms(const ServiceContext& context, const std::shared_ptr<AlarmCall>& call) {
@@ -71,7 +92,7 @@ void raise_no_space(const ServiceContext& context,
                     std::function<void()> done) {
   const raftkit::NodeStatus status = context.replica.status();
   const Alarm alarm = {status.id.value, etcdserverpb::NOSPACE};
-  if (context.state_machine.view()->position().alarms.contains(alarm)) return done();
+  if (context.state_machine.alarms().contains(alarm)) return done();
   if (context.quota->is_newly_full()) {
     context.log->log(raftkit::LogLevel::error,
                      "no_space",
@@ -80,15 +101,7 @@ void raise_no_space(const ServiceContext& context,
                      {{"used", std::to_string(used_bytes)},
                       {"quota", std::to_string(context.quota->most_bytes())}});
   }
-  if (!all_know_alarms(*status.membership)) return done();
-  Command command;
-  AlarmRequest& request = *command.mutable_alarm();
-  request.set_action(AlarmRequest::ACTIVATE);
-  request.set_memberid(alarm.member);
-  request.set_alarm(etcdserverpb::NOSPACE);
-  context.replica.propose(
-      encode(command),
-      [done = std::move(done)](raftkit::error_code, const raftkit::ProposeResult&) { done(); });
+  propose_alarm(context, AlarmRequest::ACTIVATE, alarm, std::move(done));
 }
 
 }  // namespace kvstore

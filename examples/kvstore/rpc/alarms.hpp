@@ -13,9 +13,20 @@ namespace kvstore {
 
 using AlarmCall = UnaryCall<etcdserverpb::AlarmRequest, etcdserverpb::AlarmResponse>;
 
-/// Those that the log has raised, until it clears them, and those that this member finds now, which
-/// end with their cause.
+/// The member ID of a CORRUPT alarm when no majority tells which member's data are wrong.
+inline constexpr std::uint64_t kNoMemberNamed = 0;
+
+/// The alarms in the log, without CORRUPT for members that were removed, and with NOSPACE while
+/// this member's log is full.
 [[nodiscard]] mvcc::Alarms alarms_of(const ServiceContext& context);
+/// Whether the alarm CORRUPT names this member.
+[[nodiscard]] bool is_named_corrupt(const ServiceContext& context);
+
+/// Raises or ends an alarm through the log. Calls `done`, on any thread, whatever the outcome.
+void propose_alarm(const ServiceContext& context,
+                   etcdserverpb::AlarmRequest::AlarmAction action,
+                   const mvcc::Alarm& alarm,
+                   std::function<void()> done);
 
 void serve_alarms(const ServiceContext& context, const std::shared_ptr<AlarmCall>& call);
 

@@ -30,4 +30,12 @@ void async_hash_kv(const ServiceContext& context,
       });
 }
 
+void async_hash_committed(const ServiceContext& context, std::int64_t revision, HashKvDone done) {
+  context.replica.read_index(
+      [&context, revision, done = std::move(done)](raftkit::error_code failed) {
+        if (failed) return done(raftkit::Error(failed));
+        async_hash_kv(context, revision, mvcc::Hasher::Pace::gentle, done);
+      });
+}
+
 }  // namespace kvstore

@@ -20,5 +20,13 @@ void async_hash_kv(const ServiceContext& context,
                    std::int64_t revision,
                    mvcc::Hasher::Pace pace,
                    HashKvDone done);
+/// The same for a comparison: slowly, and after this member has applied all that is committed.
+/// Errors, too: as Replica::read_index().
+void async_hash_committed(const ServiceContext& context, std::int64_t revision, HashKvDone done);
+
+/// Whether an error of these means that the member cannot read its store.
+[[nodiscard]] inline bool is_damage(const raftkit::Error& error) {
+  return error == raftkit::Errc::corrupt_data || error == raftkit::Errc::io_error;
+}
 
 }  // namespace kvstore

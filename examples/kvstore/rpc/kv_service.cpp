@@ -4,7 +4,6 @@
 
 #include "rpc/propose.hpp"
 #include "rpc/room.hpp"
-#include "state_machine/limits.hpp"
 #include "state_machine/reads.hpp"
 #include "state_machine/space.hpp"
 #include "state_machine/validate.hpp"
@@ -22,12 +21,6 @@ using TxnCall = UnaryCall<etcdserverpb::TxnRequest, etcdserverpb::TxnResponse>;
 using CompactCall = UnaryCall<etcdserverpb::CompactionRequest, etcdserverpb::CompactionResponse>;
 
 namespace {
-
-/// For commands whose cost depends on what is stored.
-void set_limits(const ServiceContext& context, Command& command) {
-  const raftkit::MembershipPtr members = context.replica.status().membership;
-  if (members != nullptr) command.set_limits(limits_known_to_all(*members));
-}
 
 raftkit::Result<etcdserverpb::RangeResponse> read_store(const KvStateMachine& state,
                                                         const etcdserverpb::RangeRequest& request) {
@@ -119,7 +112,6 @@ void erase(const ServiceContext& context, std::shared_ptr<DeleteRangeCall> call)
   if (const auto refused = validate(call->request)) return call->finish(to_status(*refused));
   Command command;
   command.mutable_delete_range()->Swap(&call->request);
-  set_limits(context, command);
   propose(context, command, std::move(call));
 }
 
@@ -135,7 +127,6 @@ void transact(const ServiceContext& context, std::shared_ptr<TxnCall> call) {
   with_room(context, space_of(call->request), call, [&context, call] {
     Command command;
     command.mutable_txn()->Swap(&call->request);
-    set_limits(context, command);
     propose(context, command, call);
   });
 }

@@ -33,7 +33,7 @@ void LeaseExpiry::propose_end(std::int64_t id, raftkit::Term term) {
   Command command;
   command.mutable_lease_revoke()->set_id(id);
   command.mutable_lease_revoke()->set_expired_in_term(term.value);
-  replica_.propose(encode(command), [this, id](error_code code, const raftkit::ProposeResult&) {
+  submit(context_, command, [this, id](error_code code, const raftkit::ProposeResult&) {
     if (!code) return;
     lessor_->expiry_failed(id);
     boost::asio::post(timer_.get_executor(), [this] { check(); });

@@ -10,16 +10,18 @@
 #include "raftkit/node.hpp"
 
 #include "lease/lessor.hpp"
-#include "rpc/replica.hpp"
+#include "rpc/service_context.hpp"
 
 namespace kvstore {
 
 /// Owner: the thread that runs `io`, alone.
 class LeaseExpiry {
  public:
-  /// `io` and `replica` must outlive it, and it must outlive the last run of `io`.
-  LeaseExpiry(boost::asio::io_context& io, Replica& replica, std::shared_ptr<lease::Lessor> lessor)
-      : replica_(replica), lessor_(std::move(lessor)), timer_(io) {}
+  /// `io` and `context` must outlive it, and it must outlive the last run of `io`.
+  LeaseExpiry(boost::asio::io_context& io,
+              const ServiceContext& context,
+              std::shared_ptr<lease::Lessor> lessor)
+      : context_(context), lessor_(std::move(lessor)), timer_(io) {}
 
   /// To be called for each change of who leads.
   void on_status(const raftkit::NodeStatus& status);
@@ -30,7 +32,7 @@ class LeaseExpiry {
  private:
   void propose_end(std::int64_t id, raftkit::Term term);
 
-  Replica& replica_;
+  const ServiceContext& context_;
   const std::shared_ptr<lease::Lessor> lessor_;
   boost::asio::steady_timer timer_;
   bool is_stopped_ = false;

@@ -1,11 +1,13 @@
 #include "rpc/lease_keeper.hpp"
 
+#include <iterator>
 #include <utility>
 
-#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/dispatch.hpp>
+#include <boost/asio/post.hpp>
 
-#include "lease/renewal.hpp"
 #include "rpc/propose.hpp"
+#include "state_machine/features.hpp"
 #include "state_machine/result.hpp"
 
 namespace kvstore {
@@ -19,13 +21,10 @@ using raftkit::Result;
 namespace {
 
 constexpr std::chrono::milliseconds kRetryAfter{50};
-
-/// There will be another leader, or another way to it.
-bool may_pass(const Error& error) {
-  return error == Errc::not_leader || error == Errc::no_leader || error == Errc::timed_out ||
-         error == Errc::peer_unreachable || error == Errc::peer_not_found ||
-         error == Errc::proposal_dropped;
-}
+constexpr std::size_t kQuestionsPerBatch = 1'000;
+constexpr std::size_t kMaxBatchesInFlight = 16;
+// For a leader of the previous release, which takes one question in a request.
+constexpr std::size_t kMaxQuestionsInFlight = 1'000;
 
 LeaseAnswer answer_of(std::int64_t seconds, std::int64_t granted) {
   LeaseAnswer answer;
@@ -38,54 +37,121 @@ LeaseAnswer no_such_lease() {
   return answer_of(-1, 0);
 }
 
-}  // namespace
+bool takes_batches(const raftkit::NodeStatus& status, raftkit::NodeId leader) {
+  const raftkit::Member* member =
+      status.membership == nullptr ? nullptr : status.membership->find(leader);
+  return member != nullptr && level_of(*member) >= Level::lease_checkpoints;
+}
 
-/// One question, until it is answered. Lives in the callbacks that it waits for.
-class LeaseKeeper::Inquiry : public std::enable_shared_from_this<Inquiry> {
- public:
-  Inquiry(LeaseKeeper& keeper, const LeaseQuestion& question, Done done)
-      : keeper_(keeper),
-        question_(question),
-        done_(std::move(done)),
-        timer_(keeper.io_),
-        deadline_(std::chrono::steady_clock::now() + keeper.patience_) {}
+/// The leader's reply to a batch, sent when it is complete or its caller is about to give up.
+struct BatchReply {
+  LeaseKeeper::Reply reply;
+  boost::asio::steady_timer timer;
+  int missing = 0;
+  LeaseAnswers answers = {};
 
-  void start() {
-    const raftkit::NodeStatus status = keeper_.replica_.status();
-    if (!status.leader) return finish(Errc::no_leader);
-    const auto self = shared_from_this();
-    if (*status.leader == status.id) {
-      return keeper_.answer_as_leader(question_,
-                                      [self](const auto& answer) { self->finish(answer); });
-    }
-    MemberRequest request;
-    *request.mutable_lease() = question_;
-    keeper_.replica_.request(
-        *status.leader, encode(request), [self](error_code code, const Bytes& reply) {
-          LeaseAnswer answer;
-          if (code) return self->finish(Error(code));
-          if (!parse(reply.span(), answer)) return self->finish(Errc::corrupt_data);
-          self->finish(answer);
-        });
+  void send() {
+    timer.cancel();
+    if (const auto once = std::exchange(reply, nullptr)) once(encode(answers));
   }
-
- private:
-  void finish(const Result<LeaseAnswer>& answer) {
-    const auto now = std::chrono::steady_clock::now();
-    if (answer || !may_pass(answer.error()) || now + kRetryAfter > deadline_) return done_(answer);
-    timer_.expires_after(kRetryAfter);
-    timer_.async_wait([self = shared_from_this()](boost::system::error_code) { self->start(); });
-  }
-
-  LeaseKeeper& keeper_;
-  const LeaseQuestion question_;
-  const Done done_;
-  boost::asio::steady_timer timer_;
-  const std::chrono::steady_clock::time_point deadline_;
 };
 
+}  // namespace
+
 void LeaseKeeper::ask(const LeaseQuestion& question, Done done) {
-  std::make_shared<Inquiry>(*this, question, std::move(done))->start();
+  unsent_.push_back(
+      {question, std::move(done), std::chrono::steady_clock::now() + options_.patience});
+  send_soon();
+}
+
+/// After the rest of what the clients have sent, so that it travels together.
+void LeaseKeeper::send_soon() {
+  if (unsent_.empty() || std::exchange(is_send_posted_, true)) return;
+  boost::asio::post(io_, [this] {
+    is_send_posted_ = false;
+    send();
+  });
+}
+
+void LeaseKeeper::send() {
+  const raftkit::NodeStatus status = replica_.status();
+  if (!status.leader) {
+    for (Inquiry& inquiry : std::exchange(unsent_, {}))
+      finish(std::move(inquiry), Errc::no_leader);
+  } else if (*status.leader == status.id) {
+    for (const Inquiry& inquiry : std::exchange(unsent_, {}))
+      answer_as_leader(inquiry.question,
+                       [this, inquiry](const auto& answer) { finish(inquiry, answer); });
+  } else if (takes_batches(status, *status.leader)) {
+    while (!unsent_.empty() && requests_in_flight_ < kMaxBatchesInFlight)
+      forward_batch(*status.leader);
+  } else {
+    while (!unsent_.empty() && requests_in_flight_ < kMaxQuestionsInFlight)
+      forward_one(*status.leader);
+  }
+}
+
+void LeaseKeeper::forward_batch(raftkit::NodeId leader) {
+  MemberRequest request;
+  std::vector<Inquiry> batch;
+  for (; !unsent_.empty() && batch.size() < kQuestionsPerBatch; unsent_.pop_front()) {
+    *request.mutable_leases()->add_questions() = unsent_.front().question;
+    batch.push_back(std::move(unsent_.front()));
+  }
+  ++requests_in_flight_;
+  auto on_reply = [this, batch = std::move(batch)](error_code code, const Bytes& reply) mutable {
+    --requests_in_flight_;
+    LeaseAnswers told;
+    // Also not_supported passes: a leader that was taken back publishes that in a moment.
+    if (code || !parse(reply.span(), told)) told.Clear();
+    int next = 0;
+    for (Inquiry& inquiry : batch) {
+      const bool is_answered = next < told.answers_size() && !told.answers(next).ask_again();
+      finish(std::move(inquiry),
+             is_answered ? Result<LeaseAnswer>(told.answers(next)) : Error(Errc::timed_out));
+      ++next;
+    }
+    send_soon();
+  };
+  replica_.request(leader, encode(request), std::move(on_reply));
+}
+
+void LeaseKeeper::forward_one(raftkit::NodeId leader) {
+  MemberRequest request;
+  *request.mutable_lease() = unsent_.front().question;
+  ++requests_in_flight_;
+  auto on_reply = [this, inquiry = std::move(unsent_.front())](error_code code,
+                                                               const Bytes& reply) {
+    --requests_in_flight_;
+    LeaseAnswer answer;
+    if (!code && !parse(reply.span(), answer)) code = Errc::malformed;
+    finish(inquiry, code ? Result<LeaseAnswer>(Error(code)) : answer);
+    send_soon();
+  };
+  unsent_.pop_front();
+  replica_.request(leader, encode(request), std::move(on_reply));
+}
+
+void LeaseKeeper::finish(Inquiry inquiry, const Result<LeaseAnswer>& answer) {
+  // A leader that does not know leases says not_supported. Every other cause may pass.
+  if (answer || answer.error() == Errc::not_supported) return inquiry.done(answer);
+  if (std::chrono::steady_clock::now() + kRetryAfter > inquiry.deadline) {
+    const Error& why = answer.error();
+    // etcd's clients know these, and try another member after them.
+    const bool is_known = why == Errc::no_leader || why == Errc::overloaded || why == Errc::stopped;
+    return inquiry.done(is_known ? why : Error(Errc::timed_out));
+  }
+  paused_.push_back(std::move(inquiry));
+  if (paused_.size() > 1) return;
+  pause_.expires_after(kRetryAfter);
+  pause_.async_wait([this](error_code cancelled) {
+    if (cancelled) return;
+    unsent_.insert(unsent_.begin(),
+                   std::make_move_iterator(paused_.begin()),
+                   std::make_move_iterator(paused_.end()));
+    paused_.clear();
+    send();
+  });
 }
 
 void LeaseKeeper::answer(const LeaseQuestion& question, const Reply& reply) {
@@ -94,16 +160,39 @@ void LeaseKeeper::answer(const LeaseQuestion& question, const Reply& reply) {
   });
 }
 
+void LeaseKeeper::answer(const LeaseQuestions& questions, const Reply& reply) {
+  // The renewal of a lease that has just expired waits for the log, which may be full. It must not
+  // take the rest of its batch along.
+  const auto batch = std::make_shared<BatchReply>(
+      BatchReply{.reply = reply,
+                 .timer = boost::asio::steady_timer(io_, options_.election_timeout * 3 / 4),
+                 .missing = questions.questions_size()});
+  batch->timer.async_wait([batch](error_code) { batch->send(); });
+  for (int i = 0; i < questions.questions_size(); ++i)
+    batch->answers.add_answers()->set_ask_again(true);
+  for (int i = 0; i < questions.questions_size(); ++i) {
+    answer_as_leader(questions.questions(i), [batch, i](const Result<LeaseAnswer>& answer) {
+      if (answer) *batch->answers.mutable_answers(i) = *answer;
+      if (--batch->missing == 0) batch->send();
+    });
+  }
+}
+
 void LeaseKeeper::answer_as_leader(const LeaseQuestion& question, Done done) {
-  const auto confirm = [this](raftkit::Term term, std::function<void(error_code)> confirmed) {
-    this->confirm(term, std::move(confirmed));
-  };
   if (question.renews()) {
-    return lease::async_renew(
-        lessor_, confirm, question.id(), [done = std::move(done)](const Result<std::int64_t>& ttl) {
-          if (!ttl) return done(ttl.error());
-          done(*ttl > 0 ? answer_of(*ttl, *ttl) : no_such_lease());
-        });
+    // The lessor may go on with a renewal on the thread that applies commands.
+    const auto confirm = [this](raftkit::Term term, std::function<void(error_code)> confirmed) {
+      boost::asio::dispatch(io_, [this, term, confirmed = std::move(confirmed)]() mutable {
+        this->confirm(term, std::move(confirmed));
+      });
+    };
+    const auto tell = [this, done = std::move(done)](const Result<std::int64_t>& ttl) {
+      boost::asio::dispatch(io_, [done, ttl] {
+        if (!ttl) return done(ttl.error());
+        done(*ttl > 0 ? answer_of(*ttl, *ttl) : no_such_lease());
+      });
+    };
+    return lease::async_renew(lessor_, confirm, options_.remove_checkpoint, question.id(), tell);
   }
   const auto term = lessor_->term();
   if (!term) return done(Errc::not_leader);
@@ -115,13 +204,20 @@ void LeaseKeeper::answer_as_leader(const LeaseQuestion& question, Done done) {
   });
 }
 
-/// As lease::Confirm. A term has one leader, and no leader leads twice in one: if this member leads
-/// in it after the round, the round was its own.
+/// As lease::Confirm, with one read for all questions that have come together. A term has one
+/// leader, and no leader leads twice in one: if this member leads in it after the round, the round
+/// was its own.
 void LeaseKeeper::confirm(raftkit::Term term, std::function<void(error_code)> done) {
-  replica_.read_index([this, term, done = std::move(done)](error_code code) {
-    const raftkit::NodeStatus status = replica_.status();
-    const bool leads = status.role == raftkit::Role::leader && status.term == term;
-    done(code || leads ? code : error_code(Errc::not_leader));
+  unconfirmed_.push_back({term, std::move(done)});
+  if (unconfirmed_.size() > 1) return;
+  boost::asio::post(io_, [this] {
+    replica_.read_index([this, round = std::exchange(unconfirmed_, {})](error_code code) {
+      const raftkit::NodeStatus status = replica_.status();
+      for (const Confirmation& each : round) {
+        const bool leads = status.role == raftkit::Role::leader && status.term == each.term;
+        each.done(code || leads ? code : error_code(Errc::not_leader));
+      }
+    });
   });
 }
 

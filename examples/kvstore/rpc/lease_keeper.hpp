@@ -1,53 +1,94 @@
-// What only the leader knows of leases, for the clients of every member.
+// Renewals and remaining times of leases. Only the leader can answer, so the other members forward
+// their clients' questions to it, in batches.
 #pragma once
 
 #include <chrono>
+#include <cstddef>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <vector>
 
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
 
 #include "raftkit/bytes.hpp"
 #include "raftkit/result.hpp"
 
 #include "lease/lessor.hpp"
+#include "lease/renewal.hpp"
 #include "proto/kvstore.pb.h"
 #include "rpc/replica.hpp"
 
 namespace kvstore {
 
-/// Thread-safe.
+/// Owner: the thread that runs `io`, alone. The replica must complete its calls on that thread.
 class LeaseKeeper {
  public:
-  /// Called once, on any thread, perhaps within the call.
+  /// Called once, on the owner's thread, perhaps within the call.
   using Done = std::function<void(const raftkit::Result<LeaseAnswer>&)>;
   using Reply = std::function<void(raftkit::Result<raftkit::Bytes>)>;
+
+  struct Options {
+    std::chrono::milliseconds patience;          ///< how long a question waits for a leader
+    std::chrono::milliseconds election_timeout;  ///< how long a member waits for another's reply
+    lease::RemoveCheckpoint remove_checkpoint;
+  };
 
   /// `io` and `replica` must outlive it, and it must outlive the last run of `io`.
   LeaseKeeper(boost::asio::io_context& io,
               Replica& replica,
               std::shared_ptr<lease::Lessor> lessor,
-              std::chrono::milliseconds patience)
-      : io_(io), replica_(replica), lessor_(std::move(lessor)), patience_(patience) {}
+              Options options)
+      : io_(io),
+        replica_(replica),
+        lessor_(std::move(lessor)),
+        options_(std::move(options)),
+        pause_(io) {}
 
-  /// Asks the leader, and those after it, until one has answered. Errors: no_leader · timed_out ·
-  /// what the leader said.
+  /// Asks the leader, and those after it, until one has answered or the patience is over. The
+  /// caller bounds how many questions wait. Errors: no_leader · timed_out · overloaded · stopped ·
+  /// not_supported.
   void ask(const LeaseQuestion& question, Done done);
   /// To be called with what another member has asked this one.
   void answer(const LeaseQuestion& question, const Reply& reply);
+  void answer(const LeaseQuestions& questions, const Reply& reply);
+
+  [[nodiscard]] const lease::Lessor& lessor() const { return *lessor_; }
 
  private:
-  class Inquiry;
+  struct Inquiry {
+    LeaseQuestion question;
+    Done done;
+    std::chrono::steady_clock::time_point deadline;
+  };
+  struct Confirmation {
+    raftkit::Term term;
+    std::function<void(raftkit::error_code)> done;
+  };
 
-  /// Errors: not_leader.
+  void send_soon();
+  void send();
+  void forward_batch(raftkit::NodeId leader);
+  void forward_one(raftkit::NodeId leader);
+  /// Tells the client, or has the question asked again after a pause.
+  void finish(Inquiry inquiry, const raftkit::Result<LeaseAnswer>& answer);
+  /// Errors: not_leader · those of a read round.
   void answer_as_leader(const LeaseQuestion& question, Done done);
   void confirm(raftkit::Term term, std::function<void(raftkit::error_code)> done);
 
   boost::asio::io_context& io_;
   Replica& replica_;
   const std::shared_ptr<lease::Lessor> lessor_;
-  const std::chrono::milliseconds patience_;
+  const Options options_;
+
+  std::deque<Inquiry> unsent_;
+  std::size_t requests_in_flight_ = 0;
+  bool is_send_posted_ = false;
+  std::vector<Inquiry> paused_;  // until pause_ expires
+  boost::asio::steady_timer pause_;
+  std::vector<Confirmation> unconfirmed_;  // until their read round begins
 };
 
 }  // namespace kvstore

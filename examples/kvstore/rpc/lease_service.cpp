@@ -36,9 +36,6 @@ constexpr std::size_t kMaxRenewals = 100'000;
 constexpr std::size_t kMaxAnswerBytes = std::size_t{16} << 20;
 
 void grant(const ServiceContext& context, const std::shared_ptr<GrantCall>& call) {
-  const raftkit::MembershipPtr members = context.replica.status().membership;
-  if (members == nullptr || !all_know_leases(*members))
-    return call->finish({StatusCode::unavailable, "etcdserver: not capable"});
   const auto ttl = lease::ttl_of_request(call->request.ttl(), context.election_timeout);
   if (!ttl) return call->finish(to_status(ttl.error()));
   with_room(context, kSpaceOfLease, call, [&context, call, ttl = *ttl] {
@@ -51,10 +48,6 @@ void grant(const ServiceContext& context, const std::shared_ptr<GrantCall>& call
 }
 
 void revoke(const ServiceContext& context, const std::shared_ptr<RevokeCall>& call) {
-  const raftkit::MembershipPtr members = context.replica.status().membership;
-  // There are none then.
-  if (members == nullptr || !all_know_leases(*members))
-    return call->finish(to_status(RequestError::lease_not_found));
   Command command;
   command.mutable_lease_revoke()->set_id(call->request.id());
   propose(context, command, call);
@@ -104,10 +97,13 @@ void tell_time_to_live(const ServiceContext& context,
   });
 }
 
-Result<void> add_leases(const mvcc::View& view, etcdserverpb::LeaseLeasesResponse& response) {
-  return mvcc::scan_leases(view, [&](const mvcc::Lease& lease) {
-    response.add_leases()->set_id(lease.id);
-    return true;
+void list_leases(const ServiceContext& context,
+                 const lease::Lessor& lessor,
+                 const std::shared_ptr<ListCall>& call) {
+  read(context, call, [&lessor](const mvcc::View&, ListCall::Response& response) -> Result<void> {
+    for (const std::int64_t id : lessor.ids_by_expiry())
+      response.add_leases()->set_id(id);
+    return {};
   });
 }
 
@@ -194,21 +190,18 @@ void add(Methods& methods, const std::string& name, const ServiceContext& contex
 
 }  // namespace
 
-void add_lease_methods(Methods& methods,
-                       const ServiceContext& context,
-                       LeaseKeeper& keeper,
-                       RequiredLeader& required_leader) {
+void add_lease_methods(Methods& methods, const ServiceContext& context, LeaseKeeper& keeper) {
   add<GrantCall>(methods, "LeaseGrant", context, [&](const auto& call) { grant(context, call); });
   add<RevokeCall>(
       methods, "LeaseRevoke", context, [&](const auto& call) { revoke(context, call); });
   add<TimeToLiveCall>(methods, "LeaseTimeToLive", context, [&](const auto& call) {
     tell_time_to_live(context, keeper, call);
   });
-  add<ListCall>(
-      methods, "LeaseLeases", context, [&](const auto& call) { read(context, call, add_leases); });
+  add<ListCall>(methods, "LeaseLeases", context, [&](const auto& call) {
+    list_leases(context, keeper.lessor(), call);
+  });
   methods.add("/etcdserverpb.Lease/LeaseKeepAlive",
               {.open = [&](Call& call) -> std::unique_ptr<StreamHandler> {
-                if (!required_leader.admit(call)) return nullptr;
                 return std::make_unique<KeepAliveHandler>(context, keeper, call);
               }});
 }

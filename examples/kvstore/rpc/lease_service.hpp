@@ -3,15 +3,11 @@
 
 #include "grpc/methods.hpp"
 #include "rpc/lease_keeper.hpp"
-#include "rpc/required_leader.hpp"
 #include "rpc/service_context.hpp"
 
 namespace kvstore {
 
 /// All must outlive the methods.
-void add_lease_methods(Methods& methods,
-                       const ServiceContext& context,
-                       LeaseKeeper& keeper,
-                       RequiredLeader& required_leader);
+void add_lease_methods(Methods& methods, const ServiceContext& context, LeaseKeeper& keeper);
 
 }  // namespace kvstore

@@ -1,6 +1,7 @@
 #include "rpc/maintenance_service.hpp"
 
 #include "rpc/alarms.hpp"
+#include "rpc/feature_level.hpp"
 #include "rpc/hash_kv.hpp"
 #include "rpc/unary_call.hpp"
 
@@ -38,6 +39,7 @@ void tell_status(const ServiceContext& context, StatusCall& call) {
   response.set_raftindex(status.commit.value);
   response.set_raftterm(status.term.value);
   response.set_raftappliedindex(status.applied.value);
+  response.set_islearner(status.membership != nullptr && status.membership->is_learner(status.id));
   if (!status.leader) response.add_errors("etcdserver: no leader");
   for (const mvcc::Alarm& alarm : alarms_of(context)) {
     const auto kind = static_cast<etcdserverpb::AlarmType>(alarm.kind);
@@ -124,6 +126,9 @@ void add_maintenance_methods(Methods& methods, const ServiceContext& context) {
   methods.add(service + "MoveLeader",
               unary<MoveLeaderRequest, MoveLeaderResponse>(
                   context, [&context](const auto& call) { move_leader(context, call); }));
+  methods.add(service + "Downgrade",
+              unary<DowngradeCall::Request, DowngradeCall::Response>(
+                  context, [&context](const auto& call) { serve_downgrade(context, call); }));
 }
 
 }  // namespace kvstore

@@ -1,6 +1,9 @@
 #include "rpc/propose.hpp"
 
+#include <algorithm>
 #include <cstdint>
+
+#include "state_machine/features.hpp"
 
 namespace kvstore {
 
@@ -8,6 +11,36 @@ raftkit::Bytes encode(const google::protobuf::MessageLite& message) {
   return raftkit::Bytes::build(message.ByteSizeLong(), [&](std::span<std::byte> memory) {
     message.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(memory.data()));
   });
+}
+
+void submit(const ServiceContext& context, Command& command, Replica::ProposeDone done) {
+  Replica& replica = context.replica;
+  const Level needed = level_needed(command);
+  const bool has_limits = command.has_delete_range() || command.has_txn();
+  if (needed == Level::first_release && !has_limits)
+    return replica.propose(encode(command), std::move(done));
+
+  // What the previous release knows needs no record in the log: its members propose it without one.
+  const raftkit::MembershipPtr members = replica.status().membership;
+  const auto unrecorded = [&](auto level_of_members) {
+    if (members == nullptr) return Level::first_release;
+    return std::min(level_of_members(*members), kPreviousReleaseLevel);
+  };
+  const Level level = std::max(Level{context.state_machine.feature_level().level},
+                               unrecorded(level_of_all_members));
+  if (has_limits) command.set_limits(number_of(level));
+  if (needed <= level) return replica.propose(encode(command), std::move(done));
+
+  // A founder is late. Once the level is in the log, it keeps that founder out if it is too old.
+  const Level possible = unrecorded(level_of_started_members);
+  if (needed > possible) return done(make_error(RequestError::not_capable).code(), {});
+  Command raise;
+  raise.mutable_feature_level()->set_level(number_of(possible));
+  replica.propose(encode(raise),
+                  [&replica, bytes = encode(command), done = std::move(done)](
+                      raftkit::error_code failed, const raftkit::ProposeResult&) {
+                    failed ? done(failed, {}) : replica.propose(bytes, done);
+                  });
 }
 
 Status failed_proposal(const Replica& replica, raftkit::error_code code) {

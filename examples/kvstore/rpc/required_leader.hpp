@@ -1,34 +1,34 @@
-// Streams of clients that want to be told when a member is cut off.
+// Streams and waiting calls of clients that want to be told when their member is cut off.
 #pragma once
 
 #include <chrono>
 #include <memory>
 #include <vector>
 
-#include "grpc/call.hpp"
-#include "rpc/replica.hpp"
+#include "grpc/methods.hpp"
+#include "rpc/service_context.hpp"
 
 namespace kvstore {
 
-/// Ends streams whose clients have sent `hasleader` once this member has known no leader for a
-/// while: they go on at another one. Owner: the calls' thread.
+/// Ends the calls whose clients have sent `hasleader` once this member has known no leader for
+/// three election timeouts, as etcd does: they go on at another member. Owner: the calls' thread.
 class RequiredLeader {
  public:
-  using Clock = std::chrono::steady_clock;
+  using Clock = LeaderAbsence::Clock;
 
-  /// `replica` must outlive it.
-  RequiredLeader(const Replica& replica, std::chrono::nanoseconds patience)
-      : replica_(replica), patience_(patience) {}
+  /// `context` must outlive it.
+  explicit RequiredLeader(const ServiceContext& context) : context_(context) {}
 
-  /// To be called when a stream begins. False: it was refused, since there is no leader.
-  [[nodiscard]] bool admit(Call& call);
+  /// From now on it watches over every method of `methods` that streams or waits, and refuses new
+  /// streams as refusal() says. It must outlive the methods' calls.
+  void guard(Methods& methods);
   /// To be called about once a second.
   void tick(Clock::time_point now);
 
  private:
-  const Replica& replica_;
-  std::chrono::nanoseconds patience_;
-  Clock::time_point last_leader_ = Clock::now();
+  void track(Call& call);
+
+  const ServiceContext& context_;
   std::vector<std::weak_ptr<Call>> calls_;
 };
 

@@ -20,4 +20,10 @@ void async_measure_room(const ServiceContext& context,
       });
 }
 
+void QuotaCheck::tick() {
+  const std::uint64_t puts = context_.state_machine.operation_counts().puts();
+  if (std::exchange(puts_, puts) == puts || context_.quota->most_bytes() == Quota::kNone) return;
+  async_measure_room(context_, 0, "the quota check", [](const Status&) {});
+}
+
 }  // namespace kvstore

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -18,6 +19,21 @@ void async_measure_room(const ServiceContext& context,
                         std::size_t bytes,
                         const std::string& client,
                         std::function<void(const Status&)> done);
+
+/// Raises NOSPACE at a member that grows beyond its quota by the writes of other members' clients.
+/// Owner: one thread at a time.
+class QuotaCheck {
+ public:
+  /// `context` must outlive it, and the readers' last read.
+  explicit QuotaCheck(const ServiceContext& context) : context_(context) {}
+
+  /// To be called about once a second. It measures the store if keys were put since the last time.
+  void tick();
+
+ private:
+  const ServiceContext& context_;
+  std::uint64_t puts_ = 0;
+};
 
 /// Calls `then` if there is room for `bytes` more, mostly at once, else refuses the call. What
 /// bytes: state_machine/space.hpp.

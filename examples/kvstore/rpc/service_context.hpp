@@ -9,7 +9,7 @@
 #include "raftkit/log_sink.hpp"
 
 #include "proto/rpc.pb.h"
-#include "rpc/corrupt_members.hpp"
+#include "rpc/leader_absence.hpp"
 #include "rpc/quota.hpp"
 #include "rpc/readers.hpp"
 #include "rpc/replica.hpp"
@@ -24,7 +24,7 @@ struct ServiceContext {
   /// Where the store is read: the thread that completes a read's round has a cluster to keep alive,
   /// and must not wait for a disk.
   Readers& readers;
-  std::string version;  ///< what Status says, e.g. "3.4.23"
+  std::string version;  ///< what Status says, e.g. "3.5.24"
   std::size_t max_txn_operations = 128;
   std::size_t max_request_bytes = 1'572'864;  ///< of what goes into the log
   std::chrono::milliseconds election_timeout{1000};
@@ -32,7 +32,7 @@ struct ServiceContext {
   std::size_t max_learners = 1;
   /// Between notifications of progress to watchers that ask for them.
   std::chrono::nanoseconds watch_progress_interval = std::chrono::minutes(10);
-  std::shared_ptr<CorruptMembers> corrupt_members = std::make_shared<CorruptMembers>();
+  std::shared_ptr<LeaderAbsence> leader_absence = std::make_shared<LeaderAbsence>();
   std::shared_ptr<Quota> quota = std::make_shared<Quota>();
   std::shared_ptr<raftkit::LogSink> log = raftkit::null_log_sink();
 

@@ -34,6 +34,14 @@ Status to_status(RequestError error) {
       return {StatusCode::out_of_range, "etcdserver: too large lease TTL"};
     case RequestError::no_space:
       return {StatusCode::resource_exhausted, "etcdserver: mvcc: database space exceeded"};
+    case RequestError::invalid_sort_option:
+      return {StatusCode::invalid_argument, "etcdserver: invalid sort option"};
+    case RequestError::not_capable:
+      return {StatusCode::unavailable, "etcdserver: not capable"};
+    case RequestError::corrupt:
+      return {StatusCode::data_loss, "etcdserver: corrupt cluster"};
+    case RequestError::void_in_term:
+      return {StatusCode::unavailable, "etcdserver: leader changed"};
   }
   return {StatusCode::unknown, "etcdserver: unknown error"};
 }

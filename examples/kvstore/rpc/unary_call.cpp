@@ -36,8 +36,14 @@ std::shared_ptr<const Encoded> encode(const google::protobuf::MessageLite& messa
 
 }  // namespace
 
-std::optional<Status> refusal(const Call& call, const Replica& replica) {
-  if (call.metadata("hasleader") != "true" || replica.status().leader) return {};
+bool requires_leader(const Call& call) {
+  return call.metadata("hasleader") == "true";
+}
+
+std::optional<Status> refusal(const Call& call, const ServiceContext& context) {
+  if (!requires_leader(call) || context.replica.status().leader ||
+      !context.leader_absence->has_lasted(context.election_timeout, LeaderAbsence::Clock::now()))
+    return {};
   return to_status(raftkit::Errc::no_leader);
 }
 

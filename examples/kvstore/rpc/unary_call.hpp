@@ -14,9 +14,13 @@
 
 namespace kvstore {
 
-/// Why a call may not be answered, whatever it asks: the client wants answers only of a member that
-/// knows a leader, and there is none. Without that a member that is cut off would give it old data.
-[[nodiscard]] std::optional<Status> refusal(const Call& call, const Replica& replica);
+/// The client wants answers only of a member that knows a leader. Without that, a member that is
+/// cut off would give it old data.
+[[nodiscard]] bool requires_leader(const Call& call);
+/// Why a call may not be answered, whatever it asks: it requires a leader, and this member has
+/// known none for an election timeout. For so long a follower of etcd believes in a leader that has
+/// died, and etcd's clients take the refusal as final.
+[[nodiscard]] std::optional<Status> refusal(const Call& call, const ServiceContext& context);
 
 /// Encodes `response` on this thread, which may be any, and finishes the call with it. What is
 /// large counts as held for the client until that has taken it.
@@ -70,7 +74,7 @@ template <class Request, class Response, class Serve>
     if (!typed->request.ParseFromArray(message.data(), static_cast<int>(message.size()))) {
       return call->finish({StatusCode::internal, "grpc: error unmarshalling request"});
     }
-    if (auto refused = refusal(*call, context.replica)) return call->finish(*std::move(refused));
+    if (auto refused = refusal(*call, context)) return call->finish(*std::move(refused));
     serve(std::move(typed));
   }};
 }

@@ -85,10 +85,9 @@ class WatchHandler final : public StreamHandler {
 
 }  // namespace
 
-void add_watch_methods(Methods& methods, watch::Hub& hub, RequiredLeader& required_leader) {
+void add_watch_methods(Methods& methods, watch::Hub& hub) {
   methods.add("/etcdserverpb.Watch/Watch",
               {.open = [&](Call& call) -> std::unique_ptr<StreamHandler> {
-                if (!required_leader.admit(call)) return nullptr;
                 return std::make_unique<WatchHandler>(hub, call);
               }});
 }

@@ -2,12 +2,11 @@
 #pragma once
 
 #include "grpc/methods.hpp"
-#include "rpc/required_leader.hpp"
 #include "watch/hub.hpp"
 
 namespace kvstore {
 
 /// Both must outlive the methods.
-void add_watch_methods(Methods& methods, watch::Hub& hub, RequiredLeader& required_leader);
+void add_watch_methods(Methods& methods, watch::Hub& hub);
 
 }  // namespace kvstore

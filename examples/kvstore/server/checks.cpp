@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "rpc/alarms.hpp"
 #include "rpc/status.hpp"
 #include "state_machine/reads.hpp"
 
@@ -41,7 +42,7 @@ Check linearizable_read(const ServiceContext& context) {
 
 Check data_corruption(const ServiceContext& context) {
   return [&context](const Verdict& done) {
-    done(context.corrupt_members->get().empty() ? "" : "alarm activated: CORRUPT");
+    done(is_named_corrupt(context) ? "alarm activated: CORRUPT" : "");
   };
 }
 

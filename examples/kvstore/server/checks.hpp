@@ -20,7 +20,7 @@ using Check = std::function<void(const Verdict&)>;
 [[nodiscard]] Check serializable_read(const ServiceContext& context);
 /// It can also catch up with the cluster.
 [[nodiscard]] Check linearizable_read(const ServiceContext& context);
-/// No member is known to hold something else than the others.
+/// The alarm CORRUPT does not name this member.
 [[nodiscard]] Check data_corruption(const ServiceContext& context);
 [[nodiscard]] Check non_learner(const ServiceContext& context);
 

@@ -2,10 +2,12 @@
 
 #include <algorithm>
 
+#include "rpc/alarms.hpp"
 #include "rpc/hash_kv.hpp"
 
 namespace kvstore {
 
+using etcdserverpb::AlarmRequest;
 using etcdserverpb::HashKVResponse;
 using raftkit::Errc;
 using raftkit::LogLevel;
@@ -14,7 +16,7 @@ using raftkit::Result;
 
 namespace {
 
-// When a compaction came in between.
+// When a compaction came in between, or after a read error, which may pass.
 constexpr std::chrono::minutes kSoon{1};
 
 mvcc::HashReport report_of(const HashKVResponse& hash) {
@@ -60,7 +62,7 @@ void CorruptionCheck::wait(std::chrono::nanoseconds delay) {
     if (status.leader != status.id) return wait(period_);
     compare([this](const Result<mvcc::Agreement>& agreement) {
       if (period_.count() == 0) return;
-      const bool is_done = agreement && agreement->undecided.empty();
+      const bool is_done = agreement && agreement->undecided.empty() && !has_met_read_error_;
       wait(is_done ? period_ : std::min<std::chrono::nanoseconds>(period_, kSoon));
     });
   });
@@ -91,7 +93,7 @@ void CorruptionCheck::compare(Done done) {
 void CorruptionCheck::take(const RoundPtr& round,
                            const Member& member,
                            const Result<HashKVResponse>& hash) {
-  if (!hash && (hash.error() == Errc::corrupt_data || hash.error() == Errc::io_error)) {
+  if (!hash && is_damage(hash.error())) {
     round->unreadable.push_back(member.id.value);
     log_->log(LogLevel::error,
               "store_unreadable",
@@ -136,24 +138,59 @@ Result<mvcc::Agreement> CorruptionCheck::judge(Round& round) {
   }
   for (const std::uint64_t id : agreement.differing)
     log_difference(round, raftkit::NodeId{id}, agreement.is_majority);
-  std::vector<std::uint64_t> alarms = agreement.differing;
-  alarms.insert(alarms.end(), round.unreadable.begin(), round.unreadable.end());
-  context_.corrupt_members->set(alarms);
+  has_met_read_error_ = !round.unreadable.empty();
+  update_alarms(round, agreement);
   if (own != round.reports.end()) return agreement;
-  const bool is_damaged = std::count(alarms.begin(), alarms.end(), self) > 0;
+  const bool is_damaged = std::count(round.unreadable.begin(), round.unreadable.end(), self) > 0;
   return is_damaged ? Errc::corrupt_data : Errc::unavailable;
+}
+
+void CorruptionCheck::update_alarms(const Round& round, const mvcc::Agreement& agreement) {
+  const raftkit::Membership& membership = *round.status.membership;
+  std::set<std::uint64_t> suspects(round.unreadable.begin(), round.unreadable.end());
+  if (agreement.is_majority)
+    suspects.insert(agreement.differing.begin(), agreement.differing.end());
+  // The alarm takes the members that it names out of service: never half of the cluster or more.
+  if (2 * suspects.size() >= membership.members.size()) suspects = {kNoMemberNamed};
+  if (!agreement.is_majority && !agreement.differing.empty()) suspects.insert(kNoMemberNamed);
+
+  std::set<std::uint64_t> sound;
+  if (agreement.is_majority) {
+    for (const mvcc::HashReport& report : round.reports)
+      sound.insert(report.member);
+    for (const auto* others : {&agreement.differing, &agreement.undecided}) {
+      for (const std::uint64_t id : *others)
+        sound.erase(id);
+    }
+  }
+  // Once the wrong members can be named, or there is none, the alarm without a name has done its
+  // job.
+  if (!suspects.contains(kNoMemberNamed) &&
+      sound.size() + suspects.size() == membership.members.size())
+    sound.insert(kNoMemberNamed);
+
+  const auto propose = [this](AlarmRequest::AlarmAction action, std::uint64_t id) {
+    propose_alarm(context_, action, {id, etcdserverpb::CORRUPT}, [] {});
+  };
+  for (const mvcc::Alarm& alarm : context_.state_machine.alarms()) {
+    if (alarm.kind != etcdserverpb::CORRUPT || suspects.erase(alarm.member) > 0) continue;
+    const bool is_removed =
+        alarm.member != kNoMemberNamed && !membership.contains(raftkit::NodeId{alarm.member});
+    if (is_removed || sound.contains(alarm.member)) propose(AlarmRequest::DEACTIVATE, alarm.member);
+  }
+  for (const std::uint64_t id : suspects)
+    propose(AlarmRequest::ACTIVATE, id);
 }
 
 void CorruptionCheck::log_difference(const Round& round, raftkit::NodeId id, bool is_majority) {
   const Member* member = round.status.membership->find(id);
-  log_->log(
-      LogLevel::error,
-      "members_differ",
-      name_of(*member) + (is_majority ? " holds other data than most members: stop it, and the "
-                                        "others go on without it"
-                                      : " holds other data than this member, and there is no "
-                                        "majority to tell which of them is right"),
-      {{"revision", std::to_string(round.revision)}});
+  log_->log(LogLevel::error,
+            "members_differ",
+            name_of(*member) + (is_majority ? " holds other data than most members, and serves no "
+                                              "clients from now on: replace it"
+                                            : " holds other data than this member, and there is no "
+                                              "majority to tell which of them is right"),
+            {{"revision", std::to_string(round.revision)}});
 }
 
 bool may_serve(const Result<mvcc::Agreement>& agreement, std::uint64_t self) {

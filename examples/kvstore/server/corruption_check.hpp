@@ -24,7 +24,8 @@ using AskMember =
                        std::int64_t revision,
                        std::function<void(const raftkit::Result<etcdserverpb::HashKVResponse>&)>)>;
 
-/// Says in the log which members hold something else than the others, and raises alarms. Owner: the
+/// Says in the log which members hold something else than the others, raises the alarm CORRUPT for
+/// them, and ends it for those that agree again. Owner: the
 /// thread that runs `io`.
 class CorruptionCheck {
  public:
@@ -54,6 +55,7 @@ class CorruptionCheck {
             const raftkit::Result<etcdserverpb::HashKVResponse>& hash);
   void miss(const raftkit::Member& member, const std::string& reason);
   [[nodiscard]] raftkit::Result<mvcc::Agreement> judge(Round& round);
+  void update_alarms(const Round& round, const mvcc::Agreement& agreement);
   void log_difference(const Round& round, raftkit::NodeId id, bool is_majority);
 
   boost::asio::io_context& io_;
@@ -63,6 +65,7 @@ class CorruptionCheck {
   boost::asio::steady_timer timer_;
   std::chrono::nanoseconds period_{0};
   std::set<raftkit::NodeId> silent_;  // who did not answer last time: that was logged
+  bool has_met_read_error_ = false;
 };
 
 /// After a comparison at the start: whether it is safe to serve what `self` holds. A comparison

@@ -18,6 +18,8 @@ class Monitoring {
   Monitoring(boost::asio::io_context& io, raftkit::Metrics& metrics, Services& services);
 
   void add_to(std::map<std::string, HttpPage>& pages);
+  /// Probes::set_serving().
+  void set_serving(bool is_serving) { probes_.set_serving(is_serving); }
 
  private:
   raftkit::Metrics& metrics_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "rpc/version.hpp"
 #include "server/client_options.hpp"
 #include "server/other_names.hpp"
 #include "server/unused_options.hpp"
@@ -156,6 +157,21 @@ void add_membership(config::OptionTable& table, ServerOptions& options) {
             config::bind(options.max_learners));
 }
 
+void add_reported_version(config::OptionTable& table, ServerOptions& options) {
+  table.add({.name = "reported-version",
+             .group = "Member",
+             .help = "The etcd version that this member reports in /version, Status and metrics, "
+                     "for clients that insist on another one. It changes no behaviour."},
+            config::bind_plain(options.reported_version));
+  table.add_check([&options](config::Run&) -> Result<void> {
+    const std::string& version = options.reported_version;
+    if (cluster_version_of(version) && std::count(version.begin(), version.end(), '.') == 2)
+      return {};
+    return Error(Errc::invalid_option,
+                 "--reported-version=" + version + ": must be three numbers, such as " + kVersion);
+  });
+}
+
 config::Program program() {
   return {.name = "kvstore",
           .version_text = std::string("kvstore Version: ") + RAFTKIT_VERSION +
@@ -187,6 +203,7 @@ std::unique_ptr<config::OptionTable> make_option_table(ServerOptions& options) {
   add_compaction(*table, options);
   add_membership(*table, options);
   add_checks_of_data(*table, options);
+  add_reported_version(*table, options);
   table->add({.name = "metrics",
               .group = "Profiling and Monitoring",
               .help = "basic or extensive, as etcd has them. /metrics shows the same with both, "

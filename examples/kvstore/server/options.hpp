@@ -14,7 +14,9 @@
 
 namespace kvstore {
 
-inline constexpr const char* kVersion = "3.4.23";  ///< of the API; etcd's clients compare it
+/// The version of etcd whose API kvstore serves. kubeadm refuses an older one, and kube-apiserver
+/// turns features off.
+inline constexpr const char* kVersion = "3.5.24";
 
 inline constexpr std::int64_t kDefaultQuotaBytes = std::int64_t{2} << 30;
 
@@ -24,6 +26,7 @@ struct ServerOptions {
   std::vector<raftkit::config::Url> advertise_client_urls;
   std::vector<raftkit::config::Url> listen_metrics_urls;
   std::string metrics = "basic";
+  std::string reported_version = kVersion;
   bool enable_grpc_gateway = true;
   std::string auto_compaction_mode = "periodic";
   std::string auto_compaction_retention = "0";

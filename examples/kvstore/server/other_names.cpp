@@ -79,6 +79,31 @@ constexpr std::array<std::string_view, 8> kOtherGates = {"CompactHashCheck",
                                                          "StopGRPCServiceOnDefrag",
                                                          "TxnModeWriteWithSharedBuffer"};
 
+/// A list to which each occurrence of the flag adds, as --feature-gates does in etcd.
+class GrowingList final : public config::OptionValue {
+ public:
+  explicit GrowingList(std::vector<std::string>& all) : all_(all) {}
+
+  [[nodiscard]] std::string_view type() const override { return parser_->type(); }
+  [[nodiscard]] config::FileType file_type() const override { return parser_->file_type(); }
+  [[nodiscard]] Result<void> set(std::string_view text) override {
+    if (auto parsed = parser_->set(text); !parsed) return parsed;
+    all_.insert(all_.end(), latest_.begin(), latest_.end());
+    latest_ = all_;  // for text()
+    return {};
+  }
+  [[nodiscard]] std::string text() const override { return parser_->text(); }
+  void reset() override {
+    all_.clear();
+    parser_->reset();
+  }
+
+ private:
+  std::vector<std::string>& all_;
+  std::vector<std::string> latest_;
+  const std::unique_ptr<config::OptionValue> parser_ = config::bind_plain(latest_);
+};
+
 Result<void> set_gate(const std::string& text, ServerOptions& options, config::Run& run) {
   const auto refused = [&](const std::string& why) {
     return Error(Errc::invalid_option, "--feature-gates: " + text + ": " + why);
@@ -101,10 +126,11 @@ Result<void> set_gate(const std::string& text, ServerOptions& options, config::R
 void add_gates(config::OptionTable& table, ServerOptions& options) {
   table.add({.name = "feature-gates",
              .group = "Experimental",
-             .help = "As Name=true, with commas between them. InitialCorruptCheck is "
+             .help = "As Name=true, with commas between them; the flag may be repeated. "
+                     "InitialCorruptCheck is "
                      "--experimental-initial-corrupt-check; the others of etcd 3.6 and 3.7 change "
                      "nothing."},
-            config::bind_plain(options.feature_gates));
+            std::make_unique<GrowingList>(options.feature_gates));
   table.add_check([&options](config::Run& run) -> Result<void> {
     for (const std::string& gate : options.feature_gates) {
       if (auto set = set_gate(gate, options, run); !set) return set;

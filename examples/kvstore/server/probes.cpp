@@ -25,7 +25,11 @@ bool contains(const std::vector<std::string>& values, const std::string& value) 
 
 /// Empty: no alarm but those in `excluded`.
 std::string raised_alarm(const ServiceContext& context, const std::vector<std::string>& excluded) {
+  const std::uint64_t self = context.replica.status().id.value;
   for (const mvcc::Alarm& alarm : alarms_of(context)) {
+    // A load balancer must not take sound members out for another's damage.
+    const bool names_another = alarm.member != self && alarm.member != kNoMemberNamed;
+    if (alarm.kind == etcdserverpb::CORRUPT && names_another) continue;
     const std::string name =
         etcdserverpb::AlarmType_Name(static_cast<etcdserverpb::AlarmType>(alarm.kind));
     if (!contains(excluded, name)) return "ALARM " + name;
@@ -71,8 +75,14 @@ void Probes::add_to(std::map<std::string, HttpPage>& pages) {
              "/readyz",
              {{"data_corruption", data_corruption(context_)},
               {"serializable_read", store},
-              {"linearizable_read", limited(linearizable_read(context_))},
+              {"linearizable_read", limited(serves_clients())},
               {"non_learner", non_learner(context_)}});
+}
+
+Check Probes::serves_clients() const {
+  return [this, read = linearizable_read(context_)](const Verdict& done) {
+    is_serving_ ? read(done) : done("this member is starting or stopping");
+  };
 }
 
 void Probes::check_health(const std::string& query, const std::function<void(HttpAnswer)>& done) {
@@ -87,7 +97,7 @@ void Probes::check_health(const std::string& query, const std::function<void(Htt
   if (!raised.empty()) return answer(raised);
   const bool is_local = contains(query_values(query, "serializable"), "true");
   if (!is_local && !context_.replica.status().leader) return answer("RAFT NO LEADER");
-  const Check read = is_local ? serializable_read(context_) : linearizable_read(context_);
+  const Check read = is_local ? serializable_read(context_) : serves_clients();
   within(kHealthLimit, io_, read)([answer](const std::string& failure) {
     answer(failure.empty() ? "" : "RANGE ERROR:" + failure);
   });

@@ -24,11 +24,15 @@ class Probes {
   Probes(boost::asio::io_context& io, const ServiceContext& context) : io_(io), context_(context) {}
 
   void add_to(std::map<std::string, HttpPage>& pages);
+  /// While false, the member is alive but not ready. At first it is false.
+  void set_serving(bool is_serving) { is_serving_ = is_serving; }
   [[nodiscard]] const Counts& health_counts() const { return health_counts_; }
 
  private:
   using NamedChecks = std::vector<std::pair<std::string, Check>>;
 
+  /// A linearizable read, as a client would get it.
+  [[nodiscard]] Check serves_clients() const;
   void check_health(const std::string& query, const std::function<void(HttpAnswer)>& done);
   /// One page for all of them, and one for each.
   void add_checks(std::map<std::string, HttpPage>& pages,
@@ -38,6 +42,7 @@ class Probes {
   boost::asio::io_context& io_;
   const ServiceContext& context_;
   Counts health_counts_;
+  std::atomic<bool> is_serving_ = false;
 };
 
 }  // namespace kvstore

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <deque>
 #include <systemd/sd-daemon.h>
 #include <thread>
 #include <vector>
@@ -14,7 +15,9 @@
 #include "gateway/json_gateway.hpp"
 #include "grpc/connections.hpp"
 #include "metrics/raft_metrics.hpp"
+#include "rpc/hash_exchange.hpp"
 #include "rpc/status.hpp"
+#include "rpc/version.hpp"
 #include "server/auto_compaction.hpp"
 #include "server/client_gate.hpp"
 #include "server/client_listener.hpp"
@@ -27,7 +30,7 @@
 #include "server/services.hpp"
 #include "server/slowness.hpp"
 #include "server/sparing_disk.hpp"
-#include "state_machine/limits.hpp"
+#include "state_machine/features.hpp"
 
 namespace kvstore {
 
@@ -44,8 +47,14 @@ constexpr std::chrono::seconds kStopTimeout{10};
 // Some 10,000 puts. A follower that is further behind is served from the disk.
 constexpr std::size_t kLogWindowBytes = std::size_t{4} << 20;
 
-const std::string kVersionJson =
-    std::string(R"({"etcdserver":")") + kVersion + R"(","etcdcluster":"3.4.0"})";
+// Connections that wait for the member to become ready; one more closes the oldest. Clients give up
+// and connect again meanwhile, and must leave file descriptors for the probes.
+constexpr std::size_t kMaxEarlyClients = 64;
+
+std::string version_json(const std::string& version) {
+  return R"({"etcdserver":")" + version + R"(","etcdcluster":")" +
+         cluster_version_of(version).value_or("") + R"("})";
+}
 
 std::shared_ptr<Quota> make_quota(const ServerOptions& options) {
   const std::int64_t bytes = options.quota_backend_bytes;
@@ -97,10 +106,12 @@ class Server {
     monitoring_->add_to(metrics_site_.pages);
     site_.pages = metrics_site_.pages;
     site_.access = HttpAccess(options_.host_whitelist, options_.origins);
-    site_.pages["/version"] =
-        constant_page({boost::beast::http::status::ok, kJsonType, kVersionJson});
+    site_.pages["/version"] = constant_page(
+        {boost::beast::http::status::ok, kJsonType, version_json(options_.reported_version)});
     site_.pages[kHashPath] = make_hash_page(services_->context());
     if (options_.enable_grpc_gateway) site_.gateway = gateway_.get();
+    for (const auto& listener : listeners_)
+      listener->start(tls_);
     subscription_ = instance_->node().subscribe(
         io_.get_executor(), [this](const raftkit::NodeStatus& status) { on_status(status); });
     signals_.async_wait([this](boost::system::error_code code, int signal) {
@@ -147,7 +158,6 @@ class Server {
     }
     if (!tls) return Error(tls.error().code(), "encryption for clients: " + tls.error().message());
     tls_ = *std::move(tls);
-    http_client_.encrypt_with(tls_);
     return {};
   }
 
@@ -168,16 +178,16 @@ class Server {
     launch.member = options_.member;
     launch.attributes[std::string(raftkit::kClientUrlsAttribute)] =
         raftkit::config::to_string(options_.advertise_client_urls);
-    launch.attributes[kLimitsAttribute] = std::to_string(kNewestLimits);
-    launch.version_json = kVersionJson;
+    launch.attributes[kLevelAttribute] = std::to_string(number_of(kNewestLevel));
+    launch.version_json = version_json(options_.reported_version);
     launch.max_command_bytes =
         std::max<std::size_t>(1, options_.max_request_bytes);  // none is that short
     launch.tune = [](raftkit::NodeOptions& node) { node.log_window_bytes = kLogWindowBytes; };
     launch.log_sink = log_;
     launch.disk = disk_.get();
     // Asked on the thread that runs io_, which does not before there are services.
-    launch.answer = [this](raftkit::NodeId, const raftkit::Bytes& request, const auto& reply) {
-      services_->answer(request, reply);
+    launch.answer = [this](raftkit::NodeId from, const raftkit::Bytes& request, const auto& reply) {
+      services_->answer(from, request, reply);
     };
     launch.metrics =
         log_slow_batches(make_raft_metrics(metrics_), options_.warning_apply_duration, log_);
@@ -216,7 +226,7 @@ class Server {
   }
 
   void add_services() {
-    ServiceContext context{*replica_, *state_machine_, *readers_, kVersion};
+    ServiceContext context{*replica_, *state_machine_, *readers_, options_.reported_version};
     context.max_txn_operations = options_.max_txn_ops;
     context.max_request_bytes = options_.max_request_bytes;
     context.strict_reconfig_check = options_.strict_reconfig_check;
@@ -231,15 +241,19 @@ class Server {
     log_slow_calls(services_->methods(), options_.warning_request_duration, log_);
     clients_ = std::make_unique<http2::Connections>(io_, services_->methods());
     gateway_ = std::make_unique<JsonGateway>(io_.get_executor(), services_->methods(), *readers_);
-    check_ = std::make_unique<CorruptionCheck>(
-        io_, services_->context(), make_member_asker(http_client_), log_);
+    const auto ask = [this](const raftkit::Member& member, std::int64_t revision, HashKvDone done) {
+      async_ask_hash(io_, *replica_, member.id, revision, std::move(done));
+    };
+    check_ = std::make_unique<CorruptionCheck>(io_, services_->context(), ask, log_);
     compaction_ = std::make_unique<AutoCompaction>(io_, services_->context(), log_);
   }
 
-  /// Clients wait for the first comparison; other members must not, who may all be starting.
+  /// Until the member is ready it does not answer the HTTP/2 preface, so that clients which know
+  /// several members use the others.
   void serve_grpc(raftkit::Stream stream) {
-    if (!is_serving_) return early_clients_.push_back(std::move(stream));
-    clients_->serve(std::move(stream));
+    if (is_serving_) return clients_->serve(std::move(stream));
+    if (early_clients_.size() == kMaxEarlyClients) early_clients_.pop_front();
+    early_clients_.push_back(std::move(stream));
   }
 
   void on_status(const raftkit::NodeStatus& status) {
@@ -252,9 +266,7 @@ class Server {
       exit_status_ = is_removed ? raftkit::kRemovedExitStatus : 1;
       return stop(0);
     }
-    if (!status.published || std::exchange(is_ready_, true)) return;
-    for (const auto& listener : listeners_)
-      listener->start(tls_);
+    if (is_stopping_ || !status.published || std::exchange(is_ready_, true)) return;
     if (!options_.initial_corrupt_check) return serve();
     check_->compare([this](const Result<mvcc::Agreement>& agreement) {
       if (is_stopping_) return;
@@ -267,16 +279,18 @@ class Server {
 
   void serve() {
     is_serving_ = true;
+    monitoring_->set_serving(true);
     gateway_->open();
     for (raftkit::Stream& stream : early_clients_)
       clients_->serve(std::move(stream));
     early_clients_.clear();
     check_->start(options_.corrupt_check_time);
     compaction_->start(options_.retention);
+    // Test containers wait for a line that ends with etcd's words, so the URLs are not a field.
     log_->log(LogLevel::info,
               "ready",
-              "serving clients",
-              {{"urls", raftkit::config::to_string(options_.listen_client_urls)}});
+              "serving clients at " + raftkit::config::to_string(options_.listen_client_urls) +
+                  ": ready to serve client requests");
     sd_notify(0, "READY=1");
   }
 
@@ -295,6 +309,7 @@ class Server {
     }
     for (const auto& listener : listeners_)
       listener->stop();
+    monitoring_->set_serving(false);
     check_->stop();
     compaction_->stop();
     services_->stop();
@@ -360,10 +375,9 @@ class Server {
   std::unique_ptr<Monitoring> monitoring_;
   std::unique_ptr<http2::Connections> clients_;
   std::unique_ptr<JsonGateway> gateway_;
-  HttpClient http_client_{io_};
   std::unique_ptr<CorruptionCheck> check_;
   std::unique_ptr<AutoCompaction> compaction_;
-  std::vector<raftkit::Stream> early_clients_;
+  std::deque<raftkit::Stream> early_clients_;
   raftkit::Subscription subscription_;
 
   bool is_ready_ = false;

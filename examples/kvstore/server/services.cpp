@@ -1,7 +1,9 @@
 #include "server/services.hpp"
 
+#include <functional>
 #include <utility>
 
+#include "rpc/auth_service.hpp"
 #include "rpc/cluster_service.hpp"
 #include "rpc/election_service.hpp"
 #include "rpc/health_service.hpp"
@@ -9,6 +11,7 @@
 #include "rpc/lease_service.hpp"
 #include "rpc/lock_service.hpp"
 #include "rpc/maintenance_service.hpp"
+#include "rpc/propose.hpp"
 #include "rpc/roll_call.hpp"
 #include "rpc/watch_service.hpp"
 #include "state_machine/result.hpp"
@@ -18,8 +21,6 @@ namespace kvstore {
 namespace {
 
 constexpr std::chrono::seconds kTick{1};
-// So long after the last leader, streams that need one end, as with etcd.
-constexpr int kElectionsWithoutLeader = 3;
 // How long a client waits for a leader, beside two election timeouts, as with etcd.
 constexpr std::chrono::seconds kPatience{5};
 // Of a message beside the largest request, as with etcd.
@@ -48,40 +49,72 @@ Services::Services(boost::asio::io_context& io,
                    std::shared_ptr<lease::Lessor> lessor)
     : context_(std::move(context)),
       hub_(context_.state_machine, hub_options(context_)),
-      required_leader_(context_.replica, kElectionsWithoutLeader * context_.election_timeout),
+      required_leader_(context_),
+      quarantine_(context_),
+      level_raiser_(context_),
+      quota_check_(context_),
+      hash_responder_(io, context_),
       lessor_(std::move(lessor)),
-      lease_keeper_(io, context_.replica, lessor_, kPatience + 2 * context_.election_timeout),
-      lease_expiry_(io, context_.replica, lessor_),
+      checkpointer_(io, context_, lessor_),
+      lease_keeper_(
+          io,
+          context_.replica,
+          lessor_,
+          {.patience = kPatience + 2 * context_.election_timeout,
+           .election_timeout = context_.election_timeout,
+           .remove_checkpoint = std::bind_front(&LeaseCheckpointer::remove, &checkpointer_)}),
+      lease_expiry_(io, context_, lessor_),
       timer_(io) {
   methods_.set_max_message_bytes(context_.max_request_bytes + kMessageOverhead);
   add_kv_methods(methods_, context_);
-  add_watch_methods(methods_, hub_, required_leader_);
-  add_lease_methods(methods_, context_, lease_keeper_, required_leader_);
+  add_watch_methods(methods_, hub_);
+  add_lease_methods(methods_, context_, lease_keeper_);
   add_cluster_methods(methods_, context_);
   add_maintenance_methods(methods_, context_);
   add_lock_methods(methods_, context_);
   add_election_methods(methods_, context_);
+  add_auth_methods(methods_, context_);
   add_health_methods(methods_);
+  required_leader_.guard(methods_);
+  quarantine_.guard(methods_);
   tick();
+}
+
+void Services::on_status(const raftkit::NodeStatus& status) {
+  context_.leader_absence->set(status.leader.has_value(), LeaderAbsence::Clock::now());
+  lease_expiry_.on_status(status);
+  if (is_stopped_) return;
+  checkpointer_.on_status(status);
+  // The others try at their next tick, if the leader runs a release that records no level.
+  if (status.role == raftkit::Role::leader) level_raiser_.check();
 }
 
 void Services::tick() {
   timer_.expires_after(kTick);
   timer_.async_wait([this](boost::system::error_code cancelled) {
-    if (cancelled) return;
+    if (cancelled || is_stopped_) return;
     const auto now = std::chrono::steady_clock::now();
     hub_.tick(now);
     required_leader_.tick(now);
+    quarantine_.tick();
+    level_raiser_.check();
+    quota_check_.tick();
     tick();
   });
 }
 
-void Services::answer(const raftkit::Bytes& request, const LeaseKeeper::Reply& reply) {
+void Services::answer(raftkit::NodeId from,
+                      const raftkit::Bytes& request,
+                      const LeaseKeeper::Reply& reply) {
   MemberRequest asked;
   if (!parse(request.span(), asked)) return reply(raftkit::Errc::not_supported);
   switch (asked.request_case()) {
     case MemberRequest::kLease:
       return lease_keeper_.answer(asked.lease(), reply);
+    case MemberRequest::kLeases:
+      return lease_keeper_.answer(asked.leases(), reply);
+    case MemberRequest::kHash:
+      return reply(encode(hash_responder_.answer(from, asked.hash())));
     case MemberRequest::kProgress:
       return reply(answer_roll_call(context_.replica));
     case MemberRequest::REQUEST_NOT_SET:  // of a later version
@@ -90,7 +123,9 @@ void Services::answer(const raftkit::Bytes& request, const LeaseKeeper::Reply& r
 }
 
 void Services::stop() {
+  is_stopped_ = true;
   timer_.cancel();
+  checkpointer_.stop();
   lease_expiry_.stop();
 }
 

@@ -4,9 +4,14 @@
 #include <memory>
 
 #include "grpc/methods.hpp"
+#include "rpc/feature_level.hpp"
+#include "rpc/hash_exchange.hpp"
+#include "rpc/lease_checkpointer.hpp"
 #include "rpc/lease_expiry.hpp"
 #include "rpc/lease_keeper.hpp"
+#include "rpc/quarantine.hpp"
 #include "rpc/required_leader.hpp"
+#include "rpc/room.hpp"
 #include "rpc/service_context.hpp"
 #include "server/asio.hpp"
 #include "watch/hub.hpp"
@@ -25,12 +30,12 @@ class Services {
   [[nodiscard]] const Methods& methods() const { return methods_; }
   [[nodiscard]] Methods& methods() { return methods_; }
 
-  /// To be called for each change of who leads.
-  void on_status(const raftkit::NodeStatus& status) { lease_expiry_.on_status(status); }
+  /// To be called for each change of leader or membership.
+  void on_status(const raftkit::NodeStatus& status);
   /// To be called when the lessor has a lease that expires earlier than all others.
   void on_earlier_expiry() { lease_expiry_.check(); }
   /// To be called with what another member has asked this one.
-  void answer(const raftkit::Bytes& request, const LeaseKeeper::Reply& reply);
+  void answer(raftkit::NodeId from, const raftkit::Bytes& request, const LeaseKeeper::Reply& reply);
 
   [[nodiscard]] watch::HubCounters watch_counts() const { return hub_.counters(); }
   [[nodiscard]] lease::LeaseCounts lease_counts() const { return lessor_->counts(); }
@@ -43,11 +48,17 @@ class Services {
   ServiceContext context_;
   watch::Hub hub_;
   RequiredLeader required_leader_;
+  Quarantine quarantine_;
+  LevelRaiser level_raiser_;
+  QuotaCheck quota_check_;
+  HashResponder hash_responder_;
   std::shared_ptr<lease::Lessor> lessor_;
+  LeaseCheckpointer checkpointer_;
   LeaseKeeper lease_keeper_;
   LeaseExpiry lease_expiry_;
   Methods methods_;
   boost::asio::steady_timer timer_;
+  bool is_stopped_ = false;
 };
 
 }  // namespace kvstore

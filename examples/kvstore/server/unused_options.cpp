@@ -41,8 +41,7 @@ constexpr std::string_view kDeprecated = "Deprecated";
 
 constexpr std::string_view kBatches = "the store is written after 1 MiB or 100 ms";
 constexpr std::string_view kSizedSteps = "a compaction goes in steps of about 1 MiB";
-constexpr std::string_view kWholeTtl =
-    "leases begin anew, with their whole time to live, when another member leads";
+constexpr std::string_view kCheckpoints = "lease checkpoints are always on, and always stored";
 constexpr std::string_view kNoUsers =
     "there are no users here, and who reaches a client address may do everything";
 constexpr std::string_view kListMembers =
@@ -56,7 +55,7 @@ constexpr std::string_view kSilentPeers =
     "a connection between members is closed when nothing has come for 5 seconds";
 constexpr std::string_view kComparison =
     "--corrupt-check-time has the members compared, at any revision";
-constexpr std::string_view kNoDowngrade = "there is no downgrade to look for";
+constexpr std::string_view kNoDowngrade = "a downgrade lasts until the operator cancels it";
 constexpr std::string_view kFreesSpace = "a compaction gives space back by itself";
 constexpr std::string_view kServesOn = "a defragmentation keeps no member from serving";
 constexpr std::string_view kNoMlock = "the operating system decides what stays in memory";
@@ -181,13 +180,16 @@ constexpr std::array kUnused = {
            Type::boolean,
            "false",
            kNoTraces},
-    Unused{
-        "experimental-enable-lease-checkpoint", kExperimental, Type::boolean, "false", kWholeTtl},
+    Unused{"experimental-enable-lease-checkpoint",
+           kExperimental,
+           Type::boolean,
+           "false",
+           kCheckpoints},
     Unused{"experimental-enable-lease-checkpoint-persist",
            kExperimental,
            Type::boolean,
            "false",
-           kWholeTtl},
+           kCheckpoints},
     Unused{"experimental-enable-v2v3", kExperimental, Type::text, "", kNoV2},
     Unused{"experimental-memory-mlock", kExperimental, Type::boolean, "false", kNoMlock},
     Unused{"experimental-set-member-localaddr", kExperimental, Type::boolean, "false", kOwnAddress},

@@ -1,9 +1,11 @@
 #include "state_machine/applier.hpp"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "state_machine/changes.hpp"
+#include "state_machine/features.hpp"
 #include "state_machine/request_error.hpp"
 #include "state_machine/result.hpp"
 #include "state_machine/space.hpp"
@@ -43,6 +45,21 @@ std::uint64_t index_before(const raftkit::EntryId& entry) {
   return entry.index.value - 1;
 }
 
+bool is_understood(const Command& command) {
+  const FeatureLevelChange& change = command.feature_level();
+  return std::max({level_needed(command), Level{command.limits()}, Level{change.level()}}) <=
+             kNewestLevel &&
+         FeatureLevelChange::Action_IsValid(change.action());
+}
+
+/// The other members carry the command out, so this one would differ from them if it went on.
+raftkit::Error too_old_for(const raftkit::EntryId& entry) {
+  return {raftkit::Errc::not_supported,
+          "log entry " + std::to_string(entry.index.value) +
+              " needs a newer kvstore than this one, which knows feature level " +
+              std::to_string(number_of(kNewestLevel)) + ": upgrade this member"};
+}
+
 }  // namespace
 
 Result<Bytes> Applier::apply(const raftkit::Command& entry) {
@@ -53,6 +70,7 @@ Result<Bytes> Applier::apply(const raftkit::Command& entry) {
   if (auto done = carry_out_deletions(kMaxDeletions, before); !done) return done.error();
   Command command;
   if (!parse(entry.payload.span(), command)) return encode_refusal(RequestError::malformed_command);
+  if (!is_understood(command)) return too_old_for(entry.id);
   auto result = dispatch(command, entry.id);
   const bool is_refused = result && is_refusal(*result);
   is_refused ? writer_.rollback() : writer_.end_revision();
@@ -61,15 +79,14 @@ Result<Bytes> Applier::apply(const raftkit::Command& entry) {
 
 Result<Bytes> Applier::dispatch(const Command& command, const raftkit::EntryId& entry) {
   if (is_out_of_space(writer_.position(), command)) return encode_refusal(RequestError::no_space);
+  const Limits limits = limits_of(Level{command.limits()});
   switch (command.command_case()) {
     case Command::kPut:
       return to_client(counted(put(command.put())));
     case Command::kDeleteRange:
-      return to_client(
-          counted(kvstore::erase(writer_, command.delete_range(), limits_of(command.limits()))));
+      return to_client(counted(kvstore::erase(writer_, command.delete_range(), limits)));
     case Command::kTxn:
-      return to_client(
-          counted(transact(command.txn(), limits_of(command.limits()), index_before(entry))));
+      return to_client(counted(transact(command.txn(), limits, index_before(entry))));
     case Command::kCompaction:
       return to_client(compact(command.compaction()));
     case Command::kAlarm:
@@ -78,12 +95,14 @@ Result<Bytes> Applier::dispatch(const Command& command, const raftkit::EntryId& 
       return to_client(leases_.grant(command.lease_grant()));
     case Command::kLeaseRevoke:
       return to_client(revoke(command.lease_revoke(), entry));
-    case Command::kLeaseCheckpoint:
-      return to_client(leases_.checkpoint(command.lease_checkpoint()));
+    case Command::kLeaseCheckpoints:
+      return to_client(leases_.checkpoint(command.lease_checkpoints(), entry.term));
+    case Command::kFeatureLevel:
+      return to_client(change_level(command.feature_level(), index_before(entry)));
     case Command::COMMAND_NOT_SET:
       break;
   }
-  return encode_refusal(RequestError::malformed_command);
+  return too_old_for(entry);
 }
 
 Result<etcdserverpb::PutResponse> Applier::put(const etcdserverpb::PutRequest& request) {
@@ -129,6 +148,29 @@ etcdserverpb::AlarmResponse Applier::change_alarms(const etcdserverpb::AlarmRequ
   mvcc::Alarms alarms = writer_.position().alarms;
   auto response = kvstore::change_alarms(alarms, request);
   writer_.set_alarms(std::move(alarms));
+  return response;
+}
+
+Result<EmptyResponse> Applier::change_level(const FeatureLevelChange& change,
+                                            std::uint64_t before) {
+  mvcc::FeatureLevel features = writer_.position().feature_level;
+  if (change.action() == FeatureLevelChange::RAISE) {
+    features.level = std::max(features.level, change.level());
+    if (features.level > features.ceiling) features.ceiling = 0;
+  } else if (change.action() == FeatureLevelChange::HOLD) {
+    features = {.level = std::min(features.level, change.level()), .ceiling = change.level()};
+    // A leader of the previous release would trust checkpoints that its renewals have outdated.
+    if (Level{features.level} < Level::lease_checkpoints) {
+      if (auto written = commit(before); !written) return written.error();
+      if (auto removed = leases_.remove_checkpoints(*store_.view()); !removed)
+        return removed.error();
+    }
+  } else {
+    features.ceiling = 0;
+  }
+  writer_.set_feature_level(features);
+  EmptyResponse response;
+  response.mutable_header()->set_revision(writer_.revision());
   return response;
 }
 

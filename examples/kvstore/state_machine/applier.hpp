@@ -24,7 +24,8 @@ class Applier {
       : store_(store), counts_(counts), turn_(store.take_turn()), writer_(store.begin()) {}
 
   /// Every command is one revision at most; one that is refused changes nothing. Returns what goes
-  /// to the client. Errors: io_error · corrupt_data: the state is not usable any more.
+  /// to the client. Errors: io_error · corrupt_data: the state is not usable any more ·
+  /// not_supported: only a newer program can apply the command.
   [[nodiscard]] raftkit::Result<raftkit::Bytes> apply(const raftkit::Command& entry);
   /// Writes and publishes. Errors: as apply().
   [[nodiscard]] raftkit::Result<void> commit(std::uint64_t applied);
@@ -48,6 +49,8 @@ class Applier {
       const LeaseRevoke& request, const raftkit::EntryId& entry);
   [[nodiscard]] etcdserverpb::AlarmResponse change_alarms(
       const etcdserverpb::AlarmRequest& request);
+  [[nodiscard]] raftkit::Result<EmptyResponse> change_level(const FeatureLevelChange& change,
+                                                            std::uint64_t before);
 
   /// The same, and counts what was done.
   template <class Response>

@@ -3,6 +3,7 @@
 #include <stdexcept>
 
 #include "state_machine/applier.hpp"
+#include "state_machine/features.hpp"
 #include "state_machine/snapshot_stream.hpp"
 
 namespace kvstore {
@@ -13,7 +14,9 @@ using raftkit::Index;
 using raftkit::Result;
 
 Result<std::unique_ptr<KvStateMachine>> KvStateMachine::open(const mvcc::StoreOptions& options) {
-  auto store = mvcc::Store::open(options);
+  mvcc::StoreOptions guarded = options;
+  guarded.newest_level = number_of(kNewestLevel);
+  auto store = mvcc::Store::open(guarded);
   if (!store) return std::move(store).error();
   return std::unique_ptr<KvStateMachine>(new KvStateMachine(*std::move(store)));
 }

@@ -30,6 +30,8 @@ class KvStateMachine final : public raftkit::StateMachine {
   /// What was applied last; later changes do not disturb it.
   [[nodiscard]] std::shared_ptr<const mvcc::View> view() const { return store_->view(); }
   [[nodiscard]] std::int64_t revision() const { return store_->revision(); }
+  [[nodiscard]] mvcc::FeatureLevel feature_level() const { return store_->feature_level(); }
+  [[nodiscard]] mvcc::Alarms alarms() const { return store_->alarms(); }
   [[nodiscard]] mvcc::RecentKeys& recent() const { return store_->recent(); }
   /// `observer` is told of each change: mvcc::Store::observe().
   void observe(mvcc::Observer* observer) { store_->observe(observer); }
@@ -58,7 +60,8 @@ class KvStateMachine final : public raftkit::StateMachine {
   /// Callers that wait for async_compacted() or async_hash() are told `stopped`.
   void stop_waiting() { store_->stop_waiting(); }
 
-  /// Throws std::runtime_error when the store fails: the node stops.
+  /// Throws std::runtime_error when the store fails, or at a command or feature level that this
+  /// program does not know: the node stops.
   void apply(std::span<const raftkit::Command> commands,
              raftkit::EntryId last,
              std::span<raftkit::Bytes> results) override;

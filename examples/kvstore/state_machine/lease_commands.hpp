@@ -25,14 +25,19 @@ class LeaseCommands {
   /// lease_not_found · io_error · corrupt_data.
   [[nodiscard]] raftkit::Result<etcdserverpb::LeaseRevokeResponse> revoke(
       const LeaseRevoke& request, raftkit::Term term);
-  /// What is known of leases that have ended meanwhile is left out. Answers with a header alone.
-  /// Errors: io_error · corrupt_data.
-  [[nodiscard]] raftkit::Result<etcdserverpb::LeaseRevokeResponse> checkpoint(
-      const etcdserverpb::LeaseCheckpointRequest& request);
+  /// `term` is the log entry's. Leases that have ended meanwhile are left out. Errors: RequestError
+  /// void_in_term, not_capable · io_error · corrupt_data.
+  [[nodiscard]] raftkit::Result<EmptyResponse> checkpoint(const LeaseCheckpoints& request,
+                                                          raftkit::Term term);
+  /// Of all leases. `view` must show all that the writer has changed. Errors: io_error ·
+  /// corrupt_data.
+  [[nodiscard]] raftkit::Result<void> remove_checkpoints(const mvcc::View& view);
 
   [[nodiscard]] const std::vector<LeaseChange>& changes() const { return changes_; }
 
  private:
+  void set_remaining(const mvcc::Lease& lease, std::int64_t remaining);
+
   mvcc::Writer& writer_;
   std::vector<LeaseChange> changes_;
 };

@@ -2,10 +2,9 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <limits>
 
-#include "raftkit/membership.hpp"
+#include "state_machine/features.hpp"
 
 namespace kvstore {
 
@@ -23,25 +22,10 @@ inline constexpr std::size_t kNoLimit = std::numeric_limits<std::size_t>::max();
 /// Also of what is only read. Protobuf cannot encode more than 2 GiB.
 inline constexpr std::size_t kMaxResponseBytes = std::size_t{1} << 30;
 
-/// By Command.limits, a number that is never given another meaning. Versions that know no such
-/// numbers apply those of 0.
-inline constexpr std::uint32_t kNewestLimits = 3;
-/// As 1. Versions that know it understand the commands for leases; others would refuse them, each
-/// for itself.
-inline constexpr std::uint32_t kLimitsWithLeases = 2;
-/// As 1. Versions that know it understand commands for alarms, and what alarms forbid.
-inline constexpr std::uint32_t kLimitsWithAlarms = 3;
-[[nodiscard]] constexpr Limits limits_of(std::uint32_t number) {
-  if (number == 0) return {kMaxResponseBytes, kMaxResponseBytes, 0, kNoLimit};
+/// The limits of a command that was proposed at `level`: Command.limits.
+[[nodiscard]] constexpr Limits limits_of(Level level) {
+  if (level < Level::limits) return {kMaxResponseBytes, kMaxResponseBytes, 0, kNoLimit};
   return {kNoLimit, std::size_t{128} << 20, 128, std::size_t{256} << 20};
 }
-
-/// The newest limits that every member applies; each publishes what it knows.
-inline constexpr const char* kLimitsAttribute = "kvstore_limits";
-[[nodiscard]] std::uint32_t limits_known_to_all(const raftkit::Membership& members);
-/// While false, no command for leases may be proposed.
-[[nodiscard]] bool all_know_leases(const raftkit::Membership& members);
-/// While false, no command for alarms may be proposed.
-[[nodiscard]] bool all_know_alarms(const raftkit::Membership& members);
 
 }  // namespace kvstore

@@ -183,7 +183,7 @@ RangeResponse answer_point_read(const RangeRequest& request,
                                 std::int64_t revision) {
   RangeResponse response;
   response.mutable_header()->set_revision(revision);
-  const Limits& limits = limits_of(0);
+  const Limits& limits = limits_of(Level::first_release);
   Collector collector(request, response, limits);
   if (found) collector.add(found->view());
   collector.finish();
@@ -204,7 +204,7 @@ Result<Branches> choose_branches(const Reader& reader, const TxnRequest& request
 }
 
 Result<RangeResponse> evaluate(const mvcc::View& view, const RangeRequest& request) {
-  return range(ViewReader(view), request, limits_of(0));
+  return range(ViewReader(view), request, limits_of(Level::first_release));
 }
 
 Result<TxnResponse> evaluate(const mvcc::View& view, const TxnRequest& request) {
@@ -217,7 +217,7 @@ Result<TxnResponse> evaluate(const mvcc::View& view, const TxnRequest& request) 
   for (const RequestOp& operation : branches->front() ? request.success() : request.failure()) {
     if (auto allowed = check_revision(reader, operation.request_range()); !allowed)
       return allowed.error();
-    auto answer = range(reader, operation.request_range(), limits_of(0));
+    auto answer = range(reader, operation.request_range(), limits_of(Level::first_release));
     if (!answer) return std::move(answer).error();
     response.add_responses()->mutable_response_range()->Swap(&*answer);
   }

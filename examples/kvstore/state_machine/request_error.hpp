@@ -19,11 +19,15 @@ enum class RequestError : std::uint8_t {
   lease_not_found = 7,
   compacted = 8,
   future_revision = 9,
-  malformed_command = 10,  ///< a log entry that this version does not understand
+  malformed_command = 10,  ///< a log entry that no version can carry out
   response_too_large = 11,
   lease_exists = 12,
   lease_ttl_too_large = 13,
   no_space = 14,
+  not_capable = 15,   ///< the cluster's feature level is too low
+  corrupt = 16,       ///< the alarm CORRUPT names this member
+  void_in_term = 17,  ///< the command held only in the term of the leader that proposed it
+  invalid_sort_option = 18,
 };
 
 [[nodiscard]] raftkit::Error make_error(RequestError error);

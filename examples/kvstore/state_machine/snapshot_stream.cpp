@@ -85,10 +85,7 @@ class Source final : public raftkit::SnapshotSource {
   bool carry_out_deletion(std::string_view key, std::string_view value) {
     if (key == mvcc::kDeletionsKey) return true;
     if (key == mvcc::kFormatKey) {
-      std::uint64_t format = mvcc::kFormat;
-      if (view_->position().lease_count > 0) format = mvcc::kFormatWithLeases;
-      if (!view_->position().alarms.empty()) format = mvcc::kFormatWithAlarms;
-      append(key, mvcc::encode_number(format));
+      append(key, mvcc::encode_number(view_->position().format_without_deletions()));
       return true;
     }
     if (key[0] == mvcc::kAttachedTable) {

@@ -119,6 +119,9 @@ std::optional<RequestError> check_structure(const TxnRequest& request, std::size
 
 std::optional<RequestError> validate(const etcdserverpb::RangeRequest& request) {
   if (request.key().empty()) return RequestError::key_not_provided;
+  if (!etcdserverpb::RangeRequest::SortOrder_IsValid(request.sort_order()) ||
+      !etcdserverpb::RangeRequest::SortTarget_IsValid(request.sort_target()))
+    return RequestError::invalid_sort_option;
   return std::nullopt;
 }
 

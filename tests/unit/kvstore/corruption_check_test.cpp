@@ -7,7 +7,9 @@
 #include <catch2/catch.hpp>
 
 #include "machine.hpp"
-#include "rpc/hash_kv.hpp"
+#include "rpc/alarms.hpp"
+#include "rpc/hash_exchange.hpp"
+#include "rpc/propose.hpp"
 #include "server/hash_page.hpp"
 #include "support/log_lines.hpp"
 
@@ -19,20 +21,27 @@ using raftkit::Errc;
 using raftkit::NodeId;
 using raftkit::Result;
 
-/// A member that always has caught up.
+/// A member that always has caught up, and whose cluster the test plays.
 class Caught final : public Replica {
  public:
   Caught(NodeId id, raftkit::MembershipPtr membership) {
-    status_.id = id;
-    status_.leader = NodeId{1};
-    status_.membership = std::move(membership);
+    now.id = id;
+    now.leader = NodeId{1};
+    now.membership = std::move(membership);
   }
-  void propose(raftkit::Bytes, ProposeDone) override {}
+  void propose(raftkit::Bytes command, ProposeDone done) override {
+    on_propose(command);
+    done({}, {});
+  }
   void read_index(ReadDone done) override { done({}); }
-  [[nodiscard]] raftkit::NodeStatus status() const override { return status_; }
+  void request(NodeId to, raftkit::Bytes request, RequestDone done) override {
+    on_request(to, request, done);
+  }
+  [[nodiscard]] raftkit::NodeStatus status() const override { return now; }
 
- private:
-  raftkit::NodeStatus status_;
+  raftkit::NodeStatus now;
+  std::function<void(const raftkit::Bytes&)> on_propose;
+  std::function<void(NodeId, const raftkit::Bytes&, const RequestDone&)> on_request;
 };
 
 /// Members 1 to 3, named a to c; 1 leads and compares.
@@ -45,10 +54,18 @@ class Cluster {
       raftkit::Member member;
       member.id = NodeId{id};
       member.name = std::string(1, "?abc"[id]);
+      member.attributes[kLevelAttribute] = std::to_string(number_of(kNewestLevel));
       membership->members.push_back(member);
     }
     for (std::uint64_t id = 1; id <= 3; ++id)
-      members_.emplace_back(NodeId{id}, membership);
+      members_.emplace_back(io_, NodeId{id}, membership);
+    members_[0].replica.on_propose = [this](const raftkit::Bytes& bytes) {
+      Command command;
+      REQUIRE(parse(bytes.span(), command));
+      for (Member& member : members_)
+        member.machine.apply({command});
+    };
+    members_[0].replica.on_request = [this](const auto&... arguments) { answer(arguments...); };
   }
 
   [[nodiscard]] Machine& machine(std::uint64_t id) { return members_[id - 1].machine; }
@@ -75,21 +92,42 @@ class Cluster {
     return outcome;
   }
   [[nodiscard]] const raftkit::test::Lines& log() const { return *log_; }
-  [[nodiscard]] std::vector<std::uint64_t> alarms() { return context(1).corrupt_members->get(); }
+  /// The members that CORRUPT names, as a follower has them from the log.
+  [[nodiscard]] std::vector<std::uint64_t> alarms() {
+    std::vector<std::uint64_t> named;
+    for (const mvcc::Alarm& alarm : (*machine(2)).alarms())
+      named.push_back(alarm.member);
+    return named;
+  }
+  void remove_last_member() {
+    auto membership = std::make_shared<raftkit::Membership>(*members_[0].replica.now.membership);
+    membership->voters.pop_back();
+    membership->members.pop_back();
+    for (Member& member : members_)
+      member.replica.now.membership = membership;
+  }
 
  private:
   struct Member {
-    Member(NodeId id, const raftkit::MembershipPtr& membership) : replica(id, membership) {}
+    Member(boost::asio::io_context& io, NodeId id, const raftkit::MembershipPtr& membership)
+        : replica(id, membership), responder(io, context) {}
     Machine machine;
     Caught replica;
     ServiceContext context{replica, *machine, *kReaders, "3.4.23"};
+    HashResponder responder;
     static inline const auto kReaders = std::make_shared<Readers>(Readers::Limits{});
   };
 
-  void ask(const raftkit::Member& member, std::int64_t revision, const HashKvDone& done) {
-    const auto broken = broken_.find(member.id.value);
-    if (broken != broken_.end()) return done(broken->second);
-    async_hash_kv(context(member.id.value), revision, mvcc::Hasher::Pace::full, done);
+  void answer(NodeId to, const raftkit::Bytes& request, const Replica::RequestDone& done) {
+    const auto broken = broken_.find(to.value);
+    MemberRequest asked;
+    REQUIRE(parse(request.span(), asked));
+    if (broken == broken_.end())
+      return done({}, encode(members_[to.value - 1].responder.answer(NodeId{1}, asked.hash())));
+    if (broken->second != Errc::corrupt_data) return done(broken->second.code(), {});
+    HashAnswer answer;
+    answer.set_unreadable(broken->second.message());
+    done({}, encode(answer));
   }
 
   boost::asio::io_context io_;
@@ -97,12 +135,17 @@ class Cluster {
   std::map<std::uint64_t, raftkit::Error> broken_;
   std::shared_ptr<raftkit::test::Lines> log_ = std::make_shared<raftkit::test::Lines>();
   CorruptionCheck check_{
-      io_, context(1), [this](const auto&... arguments) { ask(arguments...); }, log_};
+      io_,
+      context(1),
+      [this](const raftkit::Member& member, std::int64_t revision, HashKvDone done) {
+        async_ask_hash(io_, members_[0].replica, member.id, revision, std::move(done));
+      },
+      log_};
 };
 
 const std::string kDiffers =
-    "members_differ: c (3) holds other data than most members: stop it, and the others go on "
-    "without it";
+    "members_differ: c (3) holds other data than most members, and serves no clients from now on: "
+    "replace it";
 
 /// Members 1 and 3 differ, and 2 does not say which of them is right.
 void check_differing_without_majority(Cluster& cluster) {
@@ -144,6 +187,20 @@ TEST_CASE("A member that holds something else is named in the log and in an alar
   CHECK_FALSE(may_serve(agreement, 3));
   CHECK(cluster.alarms() == std::vector<std::uint64_t>{3});
   CHECK(cluster.log().contain(kDiffers));
+  CHECK(is_named_corrupt(cluster.context(3)));
+  CHECK_FALSE(is_named_corrupt(cluster.context(1)));
+
+  SECTION("which stays while that member cannot be asked") {
+    cluster.break_member(3, Errc::peer_unreachable);
+    REQUIRE(cluster.compare());
+    CHECK(cluster.alarms() == std::vector<std::uint64_t>{3});
+  }
+  SECTION("which ends with that member's removal") {
+    cluster.remove_last_member();
+    CHECK(alarms_of(cluster.context(2)).empty());
+    REQUIRE(cluster.compare());
+    CHECK(cluster.alarms().empty());
+  }
 }
 
 TEST_CASE("A member that cannot be asked is mentioned once, and the others are compared",
@@ -151,13 +208,30 @@ TEST_CASE("A member that cannot be asked is mentioned once, and the others are c
   Cluster cluster;
   cluster.put_everywhere("a", "1");
   must(cluster.machine(3).put("a", "2"));
-  cluster.break_member(2, {Errc::not_supported, "it answers 404: 404 page not found"});
+  cluster.break_member(2, Errc::not_supported);
 
   for (int round = 0; round < 2; ++round)
     check_differing_without_majority(cluster);
   CHECK(cluster.log().contain(
       "member_not_compared: it is not known whether b (2) holds the same as the others"));
   CHECK(cluster.log().size() == 2);
+  CHECK(cluster.alarms() == std::vector{kNoMemberNamed});
+
+  cluster.heal();
+  REQUIRE(cluster.compare());
+  CHECK(cluster.alarms() == std::vector<std::uint64_t>{3});
+}
+
+TEST_CASE("The alarm never takes a majority out of service", "[kvstore][corruption_check]") {
+  Cluster cluster;
+  for (const std::uint64_t id : {2U, 3U})
+    cluster.break_member(id, {Errc::corrupt_data, "too many open files"});
+  REQUIRE(cluster.compare());
+  CHECK(cluster.alarms() == std::vector{kNoMemberNamed});
+
+  cluster.heal();
+  REQUIRE(cluster.compare());
+  CHECK(cluster.alarms().empty());
 }
 
 TEST_CASE("A member that cannot read its store raises an alarm", "[kvstore][corruption_check]") {
@@ -177,7 +251,7 @@ TEST_CASE("A member that cannot read its store raises an alarm", "[kvstore][corr
   CHECK(cluster.alarms().empty());
 }
 
-TEST_CASE("Members answer each other on a page", "[kvstore][corruption_check]") {
+TEST_CASE("A leader of the previous release is answered on a page", "[kvstore][corruption_check]") {
   Cluster cluster;
   cluster.put_everywhere("a", "1");
   const HttpPage page = make_hash_page(cluster.context(2));

@@ -85,7 +85,7 @@ void check_page_of_two(const Machine& machine, std::int64_t revision, std::int64
   RangeRequest request = everything(revision);
   request.set_limit(2);
 
-  const auto page = range(reader, request, limits_of(0)).value();
+  const auto page = range(reader, request, limits_of(Level::first_release)).value();
 
   CHECK(page.kvs_size() == 2);
   CHECK(page.more());

@@ -262,7 +262,7 @@ TEST_CASE("Deleting very much holds little in memory, whatever it is", "[kvstore
   writer.end_revision();
   REQUIRE(store->commit(writer, 1));
 
-  const auto response = erase(writer, delete_of(kNoEnd, kNoEnd), limits_of(kNewestLimits)).value();
+  const auto response = erase(writer, delete_of(kNoEnd, kNoEnd), limits_of(kNewestLevel)).value();
   writer.end_revision();
 
   CHECK(response.deleted() == key_count);
@@ -280,9 +280,9 @@ TEST_CASE("What a deletion shows has a limit, and what it deletes only under the
   put(writer, "a", "12345");
   put(writer, "b", "12345");
   DeleteRangeRequest request = delete_of("a", "c");
-  Limits limits = limits_of(kNewestLimits);
+  Limits limits = limits_of(kNewestLevel);
   CHECK(limits.deleted_bytes == kNoLimit);
-  CHECK(limits_of(0).deleted_bytes == std::size_t{1} << 30);
+  CHECK(limits_of(Level::first_release).deleted_bytes == std::size_t{1} << 30);
 
   limits.deleted_bytes = 11;
   CHECK(refusal(erase(writer, request, limits)) == RequestError::response_too_large);
@@ -295,16 +295,6 @@ TEST_CASE("What a deletion shows has a limit, and what it deletes only under the
   ++limits.response_bytes;
 
   CHECK(erase(writer, request, limits)->prev_kvs_size() == 2);
-}
-
-TEST_CASE("Limits are used when all members know them", "[kvstore][delete]") {
-  raftkit::Membership members;
-  members.members.resize(2);
-  CHECK(limits_known_to_all(members) == 0);
-  members.members[0].attributes[kLimitsAttribute] = "1";
-  CHECK(limits_known_to_all(members) == 0);
-  members.members[1].attributes[kLimitsAttribute] = "7";
-  CHECK(limits_known_to_all(members) == 1);
 }
 
 }  // namespace kvstore::test

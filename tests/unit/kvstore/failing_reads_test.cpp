@@ -31,6 +31,7 @@ std::string nth_key(int number) {
 DiskImage filled_image() {
   FaultyMachine machine;
   must(machine.open());
+  machine.apply(command_of(level_change(FeatureLevelChange::RAISE, number_of(kNewestLevel))));
   machine.apply(command_of(grant_of(1)));
   machine.apply(command_of(grant_of(2)));
   for (int number = 0; number < 2 * kKeyCount; ++number) {
@@ -113,7 +114,8 @@ std::vector<Command> changes() {
       command_of(grant_of(3)),
       command_of(grant_of(1)),  // it is there
       command_of(revoke_of(1)),
-      command_of(checkpoint_of(2, 5)),
+      command_of(checkpoint_of(2, 60)),
+      command_of(level_change(FeatureLevelChange::HOLD, number_of(kPreviousReleaseLevel))),
       command_of(compaction_at(20)),
   };
 }

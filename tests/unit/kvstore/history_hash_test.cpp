@@ -215,7 +215,6 @@ TEST_CASE("Whatever can be read makes a difference to the hash", "[kvstore][hash
       {command_of(grant_of(8)), command_of(put_of("a", "1"))},
       {command_of(grant_of(7, 30)), command_of(put_of("a", "1"))},
       {command_of(grant_of(7)), command_of(put_of("a", "1", 7))},
-      {command_of(grant_of(7)), command_of(checkpoint_of(7, 3)), command_of(put_of("a", "1"))},
   };
   std::set<std::uint32_t> hashes;
   for (const auto& history : histories) {

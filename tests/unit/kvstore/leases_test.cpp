@@ -218,7 +218,7 @@ TEST_CASE("A snapshot carries leases, their keys and what is left of them", "[kv
   Machine from;
   must(from.grant(7));
   must(from.put(put_of("k", "1", 7)));
-  must(from.apply_one<LeaseRevokeResponse>(checkpoint_of(7, 12)));
+  from.set_checkpoint(7, 12);
   Machine to;
   must(to.grant(8));
 
@@ -245,17 +245,6 @@ TEST_CASE("A snapshot that is taken while a lease's keys go shows them gone", "[
   CHECK(shown(*to.read(everything())) == Keys{"kept=1"});
   CHECK(hash_of(to) == hash_of(from));
   CHECK(records_of(*to.view())['a'] == 0);
-}
-
-TEST_CASE("Commands for leases wait until every member understands them", "[kvstore][lease]") {
-  raftkit::Membership members;
-  members.members.resize(2);
-  members.members[0].attributes[kLimitsAttribute] = std::to_string(kNewestLimits);
-  CHECK_FALSE(all_know_leases(members));
-  members.members[1].attributes[kLimitsAttribute] = "1";
-  CHECK_FALSE(all_know_leases(members));
-  members.members[1].attributes[kLimitsAttribute] = "2";
-  CHECK(all_know_leases(members));
 }
 
 }  // namespace kvstore::test::leases_test

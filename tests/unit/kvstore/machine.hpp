@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <future>
+#include <limits>
 #include <map>
 #include <memory>
 #include <optional>
@@ -56,9 +57,14 @@ namespace kvstore::test {
   *command.mutable_lease_revoke() = request;
   return command;
 }
-[[nodiscard]] inline Command command_of(const LeaseCheckpointRequest& request) {
+[[nodiscard]] inline Command command_of(const LeaseCheckpoints& request) {
   Command command;
-  *command.mutable_lease_checkpoint() = request;
+  *command.mutable_lease_checkpoints() = request;
+  return command;
+}
+[[nodiscard]] inline Command command_of(const FeatureLevelChange& request) {
+  Command command;
+  *command.mutable_feature_level() = request;
   return command;
 }
 
@@ -163,6 +169,12 @@ class Machine {
   }
   raftkit::Result<LeaseRevokeResponse> revoke(std::int64_t id, std::uint64_t expired_in_term = 0) {
     return apply_one<LeaseRevokeResponse>(revoke_of(id, expired_in_term));
+  }
+  /// With all that it takes, in term 1; 0 removes it.
+  void set_checkpoint(std::int64_t id, std::int64_t seconds) {
+    apply({command_of(level_change(FeatureLevelChange::RAISE, number_of(kNewestLevel))),
+           command_of(checkpoint_of(id, std::numeric_limits<std::int64_t>::max())),
+           command_of(checkpoint_of(id, seconds))});
   }
   template <class Request>
   [[nodiscard]] auto read(const Request& request) const {

@@ -289,12 +289,28 @@ Model::Answer<LeaseRevokeResponse> Model::apply(const LeaseRevoke& request) {
   return response;
 }
 
-Model::Answer<LeaseRevokeResponse> Model::apply(const LeaseCheckpointRequest& request) {
+Model::Answer<EmptyResponse> Model::apply(const LeaseCheckpoints& request) {
+  if (!takes_checkpoints_) return RequestError::not_capable;
   for (const auto& checkpoint : request.checkpoints()) {
-    const auto lease = leases_.find(checkpoint.id());
-    if (lease != leases_.end()) lease->second.remaining = checkpoint.remaining_ttl();
+    const auto found = leases_.find(checkpoint.id());
+    if (found == leases_.end()) continue;
+    mvcc::Lease& lease = found->second;
+    if (lease.remaining != 0) {
+      lease.remaining = std::min(lease.remaining, checkpoint.remaining_ttl());
+    } else if (checkpoint.remaining_ttl() >= lease.ttl) {
+      lease.remaining = lease.ttl;
+    }
   }
-  LeaseRevokeResponse response;
+  EmptyResponse response;
+  response.mutable_header()->set_revision(revision_);
+  return response;
+}
+
+Model::Answer<EmptyResponse> Model::apply(const FeatureLevelChange& request) {
+  takes_checkpoints_ = request.action() == FeatureLevelChange::RAISE;
+  for (auto& [id, lease] : leases_)
+    lease.remaining = takes_checkpoints_ ? lease.remaining : 0;
+  EmptyResponse response;
   response.mutable_header()->set_revision(revision_);
   return response;
 }

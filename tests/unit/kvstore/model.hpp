@@ -36,7 +36,9 @@ class Model {
   Answer<CompactionResponse> apply(const CompactionRequest& request);
   Answer<LeaseGrantResponse> apply(const LeaseGrantRequest& request);
   Answer<LeaseRevokeResponse> apply(const LeaseRevoke& request);
-  Answer<LeaseRevokeResponse> apply(const LeaseCheckpointRequest& request);
+  Answer<EmptyResponse> apply(const LeaseCheckpoints& request);
+  /// Raises to the newest level, or lowers below it.
+  Answer<EmptyResponse> apply(const FeatureLevelChange& request);
   [[nodiscard]] Answer<RangeResponse> read(const RangeRequest& request) const;
 
  private:
@@ -49,6 +51,7 @@ class Model {
   std::vector<std::int64_t> endings_;  // the revisions that superseded a version
   std::vector<std::int64_t> changes_;  // the revision of each change
   Leases leases_;
+  bool takes_checkpoints_ = false;
 };
 
 }  // namespace kvstore::test

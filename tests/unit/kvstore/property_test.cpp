@@ -33,6 +33,7 @@ enum class Action : std::uint8_t {
   grant,
   revoke,
   checkpoint,
+  change_level,
   compact,
   compact_physically,
   end_batch,
@@ -59,7 +60,8 @@ rc::Gen<std::vector<Step>> scripts() {
                                                {6, Action::transact},
                                                {5, Action::grant},
                                                {3, Action::revoke},
-                                               {1, Action::checkpoint},
+                                               {3, Action::checkpoint},
+                                               {2, Action::change_level},
                                                {2, Action::compact},
                                                {1, Action::compact_physically},
                                                {8, Action::end_batch},
@@ -105,6 +107,10 @@ class Run {
         return add(random.revoke());
       case Action::checkpoint:
         return add(random.checkpoint());
+      case Action::change_level:
+        return add(seed % 4 != 0
+                       ? level_change(FeatureLevelChange::RAISE, number_of(kNewestLevel))
+                       : level_change(FeatureLevelChange::HOLD, number_of(kPreviousReleaseLevel)));
       case Action::compact:
         return add(compaction_at(static_cast<std::int64_t>(
             random.below(static_cast<std::uint64_t>(model_.revision()) + 2))));

@@ -172,17 +172,15 @@ TEST_CASE("A batch without commands still counts as applied", "[kvstore]") {
   CHECK(machine.applied() == 5);
 }
 
-TEST_CASE("A command that nobody understands is refused and changes nothing", "[kvstore]") {
+TEST_CASE("A command that no version can read is refused and changes nothing", "[kvstore]") {
   Machine machine;
   RangeResponse response;
-  for (const std::string& payload : {std::string("\xff\xff"), std::string()}) {
-    std::vector<raftkit::Command> commands = {
-        {{raftkit::Term{1}, raftkit::Index{1}}, raftkit::Bytes::copy_of(payload)}};
-    std::vector<raftkit::Bytes> results(1);
-    (*machine).apply(commands, commands[0].id, results);
-    const auto decoded = decode_result(results[0], response);
-    CHECK(request_error(decoded.error()) == RequestError::malformed_command);
-  }
+  std::vector<raftkit::Command> commands = {
+      {{raftkit::Term{1}, raftkit::Index{1}}, raftkit::Bytes::copy_of("\xff\xff")}};
+  std::vector<raftkit::Bytes> results(1);
+  (*machine).apply(commands, commands[0].id, results);
+  const auto decoded = decode_result(results[0], response);
+  CHECK(request_error(decoded.error()) == RequestError::malformed_command);
   CHECK(machine.view()->revision() == 1);
 }
 

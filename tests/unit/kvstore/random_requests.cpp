@@ -59,8 +59,8 @@ LeaseRevoke RandomRequests::revoke() {
   return revoke_of(lease(), below(3));
 }
 
-LeaseCheckpointRequest RandomRequests::checkpoint() {
-  return checkpoint_of(lease(), static_cast<std::int64_t>(below(3)));
+LeaseCheckpoints RandomRequests::checkpoint() {
+  return checkpoint_of(lease(), chance(2) ? 1000 : static_cast<std::int64_t>(below(3)));
 }
 
 RangeRequest RandomRequests::range(std::int64_t revision) {

@@ -16,7 +16,7 @@ class RandomRequests {
   [[nodiscard]] LeaseGrantRequest grant();
   /// One in a few is out of date.
   [[nodiscard]] LeaseRevoke revoke();
-  [[nodiscard]] LeaseCheckpointRequest checkpoint();
+  [[nodiscard]] LeaseCheckpoints checkpoint();
   /// `revision` is the newest: most requests ask for one near or before it.
   [[nodiscard]] RangeRequest range(std::int64_t revision);
   /// May break the rules of transactions. `depth` levels of nested ones at most.

@@ -177,7 +177,7 @@ TEST_CASE("What a range shows has a limit, in which each key counts with its val
   for (const std::string key : {"a", "b", "c"})
     must(machine.put(key, "1234567890"));
   const ViewReader reader(*machine.view());
-  Limits limits = limits_of(kNewestLimits);
+  Limits limits = limits_of(kNewestLevel);
   limits.response_key_bytes = 5;
   RangeRequest request = everything();
 

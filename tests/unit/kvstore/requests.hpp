@@ -15,7 +15,6 @@ using etcdserverpb::CompactionResponse;
 using etcdserverpb::Compare;
 using etcdserverpb::DeleteRangeRequest;
 using etcdserverpb::DeleteRangeResponse;
-using etcdserverpb::LeaseCheckpointRequest;
 using etcdserverpb::LeaseGrantRequest;
 using etcdserverpb::LeaseGrantResponse;
 using etcdserverpb::LeaseRevokeResponse;
@@ -83,8 +82,17 @@ inline const std::string kNoEnd = std::string(1, '\0');
   request.set_expired_in_term(expired_in_term);
   return request;
 }
-[[nodiscard]] inline LeaseCheckpointRequest checkpoint_of(std::int64_t id, std::int64_t remaining) {
-  LeaseCheckpointRequest request;
+[[nodiscard]] inline FeatureLevelChange level_change(FeatureLevelChange::Action action,
+                                                     std::uint32_t level) {
+  FeatureLevelChange change;
+  change.set_action(action);
+  change.set_level(level);
+  return change;
+}
+/// By the leader of term 1.
+[[nodiscard]] inline LeaseCheckpoints checkpoint_of(std::int64_t id, std::int64_t remaining) {
+  LeaseCheckpoints request;
+  request.set_term(1);
   request.add_checkpoints()->set_id(id);
   request.mutable_checkpoints(0)->set_remaining_ttl(remaining);
   return request;

@@ -92,7 +92,7 @@ TEST_CASE("Observers hear nothing of what was refused", "[kvstore][mvcc]") {
 TEST_CASE("What a transaction replaces is limited, and counted for each one alone",
           "[kvstore][txn]") {
   Opened opened;
-  Limits limits = limits_of(kNewestLimits);
+  Limits limits = limits_of(kNewestLevel);
   const TxnRequest both = Txn().then(put_of("a", "1234567890")).then(put_of("b", "1234567890"));
   const TxnRequest one = Txn().then(put_of("a", "1234567890"));
   Writer writer = opened.store->begin();
@@ -113,7 +113,7 @@ TEST_CASE("What a transaction replaces is limited, and counted for each one alon
 
 TEST_CASE("What a transaction answers is limited, all of it together", "[kvstore][txn]") {
   Opened opened;
-  Limits limits = limits_of(kNewestLimits);
+  Limits limits = limits_of(kNewestLevel);
   limits.response_bytes = 300;  // of which each key takes 128 and its own
   Writer writer = opened.store->begin();
   const auto why = [&](const TxnRequest& request) {

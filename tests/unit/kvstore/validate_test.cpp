@@ -177,4 +177,13 @@ TEST_CASE("All lists of a transaction and of those within it have a limit togeth
   CHECK(validate(request, 128) == RequestError::too_many_operations);
 }
 
+TEST_CASE("A range is not sorted by what etcd does not define", "[kvstore][validate]") {
+  RangeRequest by_order = range_of("a", "b");
+  by_order.set_sort_order(static_cast<RangeRequest::SortOrder>(3));
+  CHECK(validate(by_order) == RequestError::invalid_sort_option);
+  RangeRequest by_target = range_of("a", "b");
+  by_target.set_sort_target(static_cast<RangeRequest::SortTarget>(5));
+  CHECK(validate(by_target) == RequestError::invalid_sort_option);
+}
+
 }  // namespace kvstore::test::validate_test

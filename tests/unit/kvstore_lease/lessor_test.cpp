@@ -113,7 +113,7 @@ TEST_CASE("With a new leader all leases begin anew, and last an election timeout
   Member member({.election_timeout = 1500ms});
   must(member.machine().grant(7, 10));
   must(member.machine().grant(8, 20));
-  must(member.machine().apply_one<LeaseRevokeResponse>(checkpoint_of(8, 3)));
+  member.machine().set_checkpoint(8, 3);
   member.advance(100s);
   CHECK(member.lessor().take_expired().ids.empty());
   CHECK(renew(member.lessor(), 7)->value().error() == Errc::not_leader);
@@ -121,7 +121,9 @@ TEST_CASE("With a new leader all leases begin anew, and last an election timeout
 
   member.lessor().lead(Term{2});
   CHECK(seconds_left(member.lessor(), 7) == 11);
-  CHECK(seconds_left(member.lessor(), 8) == 4);  // of which a checkpoint knew
+  CHECK(seconds_left(member.lessor(), 8) == 21);
+  member.lessor().resume_checkpoints(Term{2});
+  CHECK(seconds_left(member.lessor(), 8) == 3);  // of which a checkpoint knew
   member.advance(2s);
   member.lessor().lead(Term{2});  // is known
 
@@ -220,16 +222,46 @@ TEST_CASE("A checkpoint does not renew a lease, and goes with it", "[lease]") {
   must(member.machine().grant(8, 20));
   member.advance(5s);
   for (const std::int64_t id : {7, 8})
-    must(member.machine().apply_one<LeaseRevokeResponse>(checkpoint_of(id, 9)));
+    member.machine().set_checkpoint(id, 9);
   CHECK(seconds_left(member.lessor(), 7) == 15);
   CHECK(member.lessor().counts().granted == 2);
 
-  must(member.machine().apply_one<LeaseRevokeResponse>(checkpoint_of(7, 0)));
+  member.machine().set_checkpoint(7, 0);
   must(member.machine().revoke(8));
   member.lessor().lead(Term{2});
+  member.lessor().resume_checkpoints(Term{2});
 
   CHECK(seconds_left(member.lessor(), 7) == 21);
   CHECK_FALSE(member.lessor().remaining(8).value().has_value());
+}
+
+TEST_CASE("A checkpoint does not shorten a lease that the new leader has renewed", "[lease]") {
+  Member member;
+  must(member.machine().grant(7, 20));
+  member.machine().set_checkpoint(7, 2);
+  member.lessor().lead(Term{2});
+  CHECK(renew(member.lessor(), 7)->value().value() == 20);
+  member.lessor().resume_checkpoints(Term{2});
+  CHECK(seconds_left(member.lessor(), 7) == 21);
+}
+
+TEST_CASE("Checkpoints are due for the unrenewed leases that end first", "[lease]") {
+  using Due = std::vector<lease::Checkpoint>;
+  Member member;
+  must(member.machine().grant(7, 3000));
+  must(member.machine().grant(8, 2000));
+  must(member.machine().grant(9, 1000));
+  member.machine().set_checkpoint(8, 1500);
+  member.lessor().lead(Term{1});
+  member.advance(1500ms);
+  CHECK(member.lessor().due_checkpoints(9).empty());
+  member.lessor().resume_checkpoints(Term{1});
+  (void)renew(member.lessor(), 9);
+
+  CHECK(member.lessor().due_checkpoints(9) == Due{{8, 1499}, {7, 3000}});
+  CHECK(member.lessor().due_checkpoints(1) == Due{{8, 1499}});
+  member.advance(lease::kCheckpointInterval);
+  CHECK(member.lessor().due_checkpoints(1) == Due{{9, 1000}});
 }
 
 TEST_CASE("A lease that has expired may be granted again", "[lease]") {
@@ -251,7 +283,7 @@ TEST_CASE("Who waits for the end of a lease hears when a snapshot takes its plac
   Member member;
   member.lessor().lead(Term{1});
   must(member.machine().grant(7, 10));
-  must(member.machine().apply_one<LeaseRevokeResponse>(checkpoint_of(7, 5)));
+  member.machine().set_checkpoint(7, 5);
   member.advance(10s);
   CHECK(member.lessor().take_expired().ids == Ids{7});
   const Told told = renew(member.lessor(), 7);

@@ -1,6 +1,7 @@
 // Leaders come and go, members lag behind and start again: no lease ends before its time.
 #include <algorithm>
 #include <array>
+#include <deque>
 #include <map>
 #include <optional>
 #include <tuple>
@@ -27,11 +28,14 @@ enum class Event : std::uint8_t {
   notice,    // a member what its role is
   catch_up,  // a member with some of the log
   grant,
-  renew,      // at a member that may lead
-  end_round,  // of a renewal
-  expire,     // a member looks what has
-  deliver,    // a proposal of a member reaches the log, or does not
-  restart,    // a member
+  renew,       // at a member that may lead
+  end_round,   // of a renewal
+  expire,      // a member looks what has
+  deliver,     // a proposal of a member reaches the log, or does not
+  restart,     // a member
+  resume,      // a member that may lead begins the round after which it uses checkpoints
+  checkpoint,  // a member proposes those that are due
+  append,      // the oldest command of a member about checkpoints reaches the log, or does not
 };
 using Step = std::tuple<Event, std::uint32_t>;
 
@@ -50,8 +54,11 @@ rc::Gen<std::vector<Step>> scripts() {
                                                       {10, Event::end_round},
                                                       {10, Event::expire},
                                                       {10, Event::deliver},
-                                                      {1, Event::restart}});
-  constexpr double longer = 5;
+                                                      {1, Event::restart},
+                                                      {6, Event::resume},
+                                                      {12, Event::checkpoint},
+                                                      {14, Event::append}});
+  constexpr double longer = 7;
   return rc::gen::scale(longer,
                         rc::gen::container<std::vector<Step>>(
                             rc::gen::tuple(event, rc::gen::arbitrary<std::uint32_t>())));
@@ -80,6 +87,11 @@ struct Proposal {
   std::size_t member = 0;
   Term term;  // in which it expired
   std::int64_t id = 0;
+};
+
+struct CheckpointProposal {
+  LeaseCheckpoints command;
+  std::function<void(raftkit::error_code)> done;
 };
 
 class Cluster {
@@ -111,6 +123,12 @@ class Cluster {
         return deliver(choice);
       case Event::restart:
         return restart(member);
+      case Event::resume:
+        return resume(member);
+      case Event::checkpoint:
+        return checkpoint(member);
+      case Event::append:
+        return append_checkpoints(member);
     }
   }
 
@@ -163,18 +181,23 @@ class Cluster {
     const auto asked = now_;
     const bool was_granted = promises_.contains(id);
     const auto confirm = [this, member](Term term, auto done) {
-      const bool is_confirmed = leader_ == member && term == term_;
-      rounds_.push_back({member, is_confirmed, log_.size(), std::move(done)});
+      begin_round(member, term, std::move(done));
     };
-    lease::async_renew(members_[member].shared_lessor(), confirm, id, [=, this](const auto& told) {
-      if (!told) return;
-      // It may be granted while a client is told that it does not exist.
-      if (*told == 0) {
-        RC_ASSERT((!was_granted || promises_.at(id).ended));
-      } else {
-        extend(promises_.at(id), asked, *told);
-      }
-    });
+    const auto remove = [this, member](Term term, std::int64_t lease, auto done) {
+      LeaseCheckpoints command = checkpoint_of(lease, 0);
+      command.set_term(term.value);
+      checkpoints_[member].push_back({command, std::move(done)});
+    };
+    lease::async_renew(
+        members_[member].shared_lessor(), confirm, remove, id, [=, this](const auto& told) {
+          if (!told) return;
+          // It may be granted while a client is told that it does not exist.
+          if (*told == 0) {
+            RC_ASSERT((!was_granted || promises_.at(id).ended));
+          } else {
+            extend(promises_.at(id), asked, *told);
+          }
+        });
   }
   static void extend(Promise& promise, Clock::time_point asked, std::int64_t ttl) {
     RC_ASSERT(ttl == promise.ttl);
@@ -184,6 +207,41 @@ class Cluster {
 
   static void check(const Promise& promise) {
     RC_ASSERT((!promise.ended || *promise.ended >= promise.until));
+  }
+
+  void begin_round(std::size_t member, Term term, std::function<void(raftkit::error_code)> done) {
+    const bool is_confirmed = leader_ == member && term == term_;
+    rounds_.push_back({member, is_confirmed, log_.size(), std::move(done)});
+  }
+
+  void resume(std::size_t member) {
+    const auto term = members_[member].lessor().term();
+    if (!term) return;
+    begin_round(member, *term, [this, member, term](raftkit::error_code failed) {
+      if (!failed) members_[member].lessor().resume_checkpoints(*term);
+    });
+  }
+
+  /// As LeaseCheckpointer: only when the member's earlier commands are settled.
+  void checkpoint(std::size_t member) {
+    const Lessor& lessor = members_[member].lessor();
+    if (!lessor.term() || !checkpoints_[member].empty()) return;
+    LeaseCheckpoints command;
+    command.set_term(lessor.term()->value);
+    for (const lease::Checkpoint& due : lessor.due_checkpoints(3))
+      *command.add_checkpoints() = checkpoint_of(due.id, due.seconds).checkpoints(0);
+    if (command.checkpoints_size() > 0) checkpoints_[member].push_back({command, [](auto) {}});
+  }
+
+  /// A member that does not lead any more forwards it to the one that does.
+  void append_checkpoints(std::size_t member) {
+    if (checkpoints_[member].empty()) return;
+    const CheckpointProposal proposal = std::move(checkpoints_[member].front());
+    checkpoints_[member].pop_front();
+    if (leader_) log_.push_back({term_, command_of(proposal.command)});
+    const bool counts = leader_ && proposal.command.term() == term_.value;
+    if (counts) catch_up(member, log_.size());
+    proposal.done(counts ? raftkit::error_code() : Errc::not_leader);
   }
 
   void end_round(std::size_t choice) {
@@ -224,6 +282,7 @@ class Cluster {
     if (leader_ == member) leader_.reset();
     std::erase_if(rounds_, [&](const Round& round) { return round.member == member; });
     std::erase_if(proposals_, [&](const Proposal& each) { return each.member == member; });
+    checkpoints_[member].clear();
     members_[member].restart();
   }
 
@@ -232,10 +291,13 @@ class Cluster {
   Clock::time_point now_{1000s};
   std::optional<std::size_t> leader_;
   Term term_{1};
-  std::vector<Entry> log_;  // all of it is committed
+  // All of it is committed.
+  std::vector<Entry> log_ = {
+      {Term{1}, command_of(level_change(FeatureLevelChange::RAISE, number_of(kNewestLevel)))}};
   std::map<std::int64_t, Promise> promises_;
   std::vector<Round> rounds_;
   std::vector<Proposal> proposals_;
+  std::array<std::deque<CheckpointProposal>, kMembers> checkpoints_;
 };
 
 }  // namespace

@@ -12,7 +12,7 @@ using raftkit::Errc;
 using raftkit::Result;
 using raftkit::Term;
 
-/// A renewal whose read rounds wait for the test.
+/// A renewal whose read rounds, and removal of a checkpoint, wait for the test.
 class Renewing {
  public:
   Renewing(Member& member, std::int64_t id) {
@@ -22,6 +22,7 @@ class Renewing {
           terms.push_back(term);
           round_ = std::move(done);
         },
+        [this](Term, std::int64_t, auto done) { round_ = std::move(done); },
         id,
         [this](const auto& outcome) { told.emplace(outcome); });
   }
@@ -98,6 +99,27 @@ TEST_CASE("A lease that expired during the round is not said to be renewed", "[l
   renewing.confirm();
 
   CHECK(renewing.told->value() == 0);
+}
+
+TEST_CASE("A checkpoint that the round has brought is removed before the client is told",
+          "[lease]") {
+  Member member;
+  member.lessor().lead(Term{1});
+  must(member.machine().grant(7, 10));
+
+  Renewing renewing(member, 7);
+  member.machine().set_checkpoint(7, 2);
+  renewing.confirm();
+  CHECK_FALSE(renewing.told.has_value());
+
+  SECTION("it is") {
+    renewing.confirm();
+    CHECK(renewing.told->value() == 10);
+  }
+  SECTION("it is not") {
+    renewing.confirm(Errc::commit_unknown);
+    CHECK(renewing.told->error() == Errc::commit_unknown);
+  }
 }
 
 TEST_CASE("A member that follows renews nothing", "[lease]") {

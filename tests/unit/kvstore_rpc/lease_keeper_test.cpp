@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 
 #include "../kvstore/machine.hpp"
+#include "state_machine/features.hpp"
 
 namespace kvstore::test {
 
@@ -43,10 +44,17 @@ class TestReplica final : public Replica {
 class LeaseMember {
  public:
   LeaseMember(boost::asio::io_context& io, NodeId id)
-      : replica(id), keeper(io, replica, lessor_, kPatience) {
+      : replica(id), keeper(io, replica, lessor_, {kPatience, kPatience, nullptr}) {
     must(machine_.grant(7, 10));
   }
 
+  /// The leader finds lease `id` expired, and its log takes nothing.
+  void begin_to_end(std::int64_t id) {
+    must(machine_.grant(id, 1));
+    now_ += std::chrono::seconds(1);
+    REQUIRE(lessor_->take_expired().ids == std::vector{id});
+  }
+  void resign() { lessor_->follow(); }
   void lead(Term term) {
     lessor_->lead(term);
     replica.now.leader = replica.now.id;
@@ -58,7 +66,9 @@ class LeaseMember {
   static constexpr std::chrono::milliseconds kPatience{200};
 
   Machine machine_;
-  std::shared_ptr<lease::Lessor> lessor_ = lease::Lessor::open(*machine_, {}).value();
+  lease::Clock::time_point now_;
+  std::shared_ptr<lease::Lessor> lessor_ =
+      lease::Lessor::open(*machine_, {.now = [this] { return now_; }}).value();
 
  public:
   TestReplica replica;
@@ -67,29 +77,41 @@ class LeaseMember {
 
 /// A follower that a client asks, and the leader that it knows.
 struct Pair {
-  Pair() {
+  explicit Pair(const char* level_of_leader) {
+    auto members = std::make_shared<raftkit::Membership>();
+    members->members.push_back({kLeader, "", {}, {}, {{kLevelAttribute, level_of_leader}}});
+    follower.replica.now.membership = members;
     leader.lead(Term{3});
     follower.replica.now.leader = kLeader;
     follower.replica.answer = [this](const Bytes& request, const Replica::RequestDone& done) {
       MemberRequest asked;
       REQUIRE(parse(request.span(), asked));
-      leader.keeper.answer(asked.lease(), [done](const raftkit::Result<Bytes>& reply) {
+      most_in_flight = std::max(most_in_flight, ++in_flight);
+      const auto tell = [this, done](const raftkit::Result<Bytes>& reply) {
+        --in_flight;
         reply ? done({}, *reply) : done(reply.error().code(), {});
-      });
+      };
+      asked.has_leases() ? leader.keeper.answer(asked.leases(), tell)
+                         : leader.keeper.answer(asked.lease(), tell);
     };
   }
 
-  raftkit::Result<LeaseAnswer> ask(std::int64_t id) {
+  void renew(std::int64_t id, LeaseKeeper::Done done) {
     LeaseQuestion question;
     question.set_id(id);
     question.set_renews(true);
+    follower.keeper.ask(question, std::move(done));
+  }
+  raftkit::Result<LeaseAnswer> ask(std::int64_t id) {
     std::optional<raftkit::Result<LeaseAnswer>> told;
-    follower.keeper.ask(question, [&](const auto& answer) { told.emplace(answer); });
+    renew(id, [&](const auto& answer) { told.emplace(answer); });
     io.restart();
     io.run();
     return told.value();
   }
 
+  int in_flight = 0;
+  int most_in_flight = 0;
   boost::asio::io_context io{1};
   LeaseMember follower{io, kFollower};
   LeaseMember leader{io, kLeader};
@@ -98,14 +120,14 @@ struct Pair {
 }  // namespace
 
 TEST_CASE("A follower has the leader answer", "[kvstore][lease]") {
-  Pair members;
+  Pair members(GENERATE("3", "4"));
   CHECK(members.ask(7)->ttl() == 10);
   CHECK(members.ask(8)->ttl() == -1);
   CHECK(members.follower.replica.asked == std::vector{kLeader, kLeader});
 }
 
 TEST_CASE("A leader that cannot be reached at first is asked again", "[kvstore][lease]") {
-  Pair members;
+  Pair members(GENERATE("3", "4"));
   const auto answer = members.follower.replica.answer;
   members.follower.replica.answer = [&](const Bytes& request, const Replica::RequestDone& done) {
     const bool is_first = members.follower.replica.asked.size() == 1;
@@ -116,13 +138,13 @@ TEST_CASE("A leader that cannot be reached at first is asked again", "[kvstore][
 }
 
 TEST_CASE("A member does not wait for a leader for ever", "[kvstore][lease]") {
-  Pair members;
+  Pair members(GENERATE("3", "4"));
   members.follower.replica.now.leader.reset();
   CHECK(members.ask(7).error() == Errc::no_leader);
 }
 
 TEST_CASE("A leader that does not know such questions is asked once", "[kvstore][lease]") {
-  Pair members;
+  Pair members("0");
   members.follower.replica.answer = [](const Bytes&, const Replica::RequestDone& done) {
     done(Errc::not_supported, {});
   };
@@ -131,9 +153,36 @@ TEST_CASE("A leader that does not know such questions is asked once", "[kvstore]
 }
 
 TEST_CASE("A leader that was replaced while it answered promises nothing", "[kvstore][lease]") {
-  Pair members;
+  Pair members(GENERATE("3", "4"));
   members.leader.replica.during_read = [&] { members.leader.replica.now.term = Term{4}; };
-  CHECK(members.ask(7).error() == Errc::not_leader);
+  CHECK(members.ask(7).error() == Errc::timed_out);
+}
+
+TEST_CASE("A burst of renewals waits at the follower, and none is refused", "[kvstore][lease]") {
+  const bool is_older = GENERATE(false, true);
+  Pair members(is_older ? "3" : "4");
+  int rounds = 0;
+  members.leader.replica.during_read = [&] { ++rounds; };
+  int renewed = 0;
+  for (int i = 0; i < 20'000; ++i)
+    members.renew(7, [&](const auto& answer) { renewed += answer && answer->ttl() == 10 ? 1 : 0; });
+
+  members.io.run();
+
+  CHECK(renewed == 20'000);
+  CHECK(members.most_in_flight == (is_older ? 1'000 : 16));
+  CHECK(rounds <= 20);
+  if (!is_older) CHECK(members.follower.replica.asked.size() < 100);
+}
+
+TEST_CASE("A renewal that waits for the log does not hold up its batch", "[kvstore][lease]") {
+  Pair members("4");
+  members.leader.begin_to_end(8);
+  bool is_told = false;
+  members.renew(8, [&](const auto& answer) { is_told = answer.has_value(); });
+  CHECK(members.ask(7)->ttl() == 10);
+  CHECK_FALSE(is_told);
+  members.leader.resign();
 }
 
 }  // namespace kvstore::test

@@ -101,6 +101,15 @@ TEST_CASE("What cannot be granted is refused in etcd's words", "[kvstore][lease]
   CHECK(all.leases(1).id() == chosen.id());
 }
 
+TEST_CASE("Leases are listed in the order in which they end", "[kvstore][lease]") {
+  LoneServer server;
+  for (const std::int64_t ttl : {50, 20, 80})
+    (void)server.wait_for(grant(server, 100 - ttl, ttl));
+  CHECK(text_of(server.wait_for(server.ask<LeaseLeasesResponse>(
+            kLease + "LeaseLeases", etcdserverpb::LeaseLeasesRequest()))) ==
+        "leases { ID: 80 } leases { ID: 50 } leases { ID: 20 }");
+}
+
 TEST_CASE("One stream renews any leases, and tells which are gone", "[kvstore][lease]") {
   LoneServer server;
   server.provide_lease(7);

@@ -16,13 +16,17 @@
 #include <boost/asio/post.hpp>
 
 #include "../kvstore/machine.hpp"
+#include "rpc/auth_service.hpp"
 #include "rpc/cluster_service.hpp"
 #include "rpc/election_service.hpp"
 #include "rpc/kv_service.hpp"
+#include "rpc/lease_checkpointer.hpp"
 #include "rpc/lease_expiry.hpp"
 #include "rpc/lease_service.hpp"
 #include "rpc/lock_service.hpp"
 #include "rpc/maintenance_service.hpp"
+#include "rpc/quarantine.hpp"
+#include "rpc/required_leader.hpp"
 #include "rpc/watch_service.hpp"
 
 namespace kvstore::test {
@@ -33,7 +37,9 @@ class Asked final : public Call {
  public:
   explicit Asked(Executor executor) : Call(std::move(executor), "a client") {}
 
-  [[nodiscard]] std::string_view metadata(std::string_view /*name*/) const override { return {}; }
+  [[nodiscard]] std::string_view metadata(std::string_view name) const override {
+    return requires_leader && name == "hasleader" ? "true" : "";
+  }
   void send(const google::protobuf::MessageLite& message) override {
     responses.emplace_back().CheckTypeAndMergeFrom(message);
   }
@@ -48,6 +54,7 @@ class Asked final : public Call {
     set_over();
   }
 
+  bool requires_leader = false;
   std::vector<Response> responses;
   std::optional<Status> status;  // as soon as it has ended
   std::unique_ptr<StreamHandler> handler;
@@ -57,24 +64,41 @@ class Asked final : public Call {
 class LoneServer : private Replica {
  public:
   LoneServer() {
-    lessor_->lead(kTerm);
+    now.id = raftkit::NodeId{1};
+    now.leader = now.id;
+    now.role = raftkit::Role::leader;
+    now.published = true;
+    now.membership = std::make_shared<const raftkit::Membership>();
+    elect_again();
     add_kv_methods(methods_, context_);
-    add_watch_methods(methods_, hub_, required_leader_);
-    add_lease_methods(methods_, context_, lease_keeper_, required_leader_);
+    add_watch_methods(methods_, hub_);
+    add_lease_methods(methods_, context_, lease_keeper_);
     add_cluster_methods(methods_, context_);
     add_maintenance_methods(methods_, context_);
     add_lock_methods(methods_, context_);
     add_election_methods(methods_, context_);
+    add_auth_methods(methods_, context_);
+    required_leader.guard(methods_);
+    quarantine.guard(methods_);
+  }
+
+  /// It leads in the next term.
+  void elect_again() {
+    ++now.term.value;
+    machine.set_term(now.term.value);
+    lessor_->lead(now.term);
+    checkpointer.on_status(now);
   }
 
   template <class Response, class Request>
   std::shared_ptr<Asked<Response>> ask(const std::string& path, const Request& request) {
     auto asked = std::make_shared<Asked<Response>>(io_.get_executor());
+    asked->requires_leader = requires_leader;
     const Method& method = *methods_.find(path);
     const std::string message = request.SerializeAsString();
     if (method.open) {
       asked->handler = method.open(*asked);
-      asked->handler->receive(message);
+      if (asked->handler != nullptr) asked->handler->receive(message);
     } else {
       method.answer(asked, message);
     }
@@ -120,6 +144,9 @@ class LoneServer : private Replica {
   [[nodiscard]] const ServiceContext& context() const { return context_; }
 
   Machine machine;
+  raftkit::NodeStatus now;
+  bool requires_leader = false;            ///< the clients from now on
+  std::vector<raftkit::NodeId> transfers;  ///< to which members it has offered leadership
   /// How the cluster ends each round of reads, and each proposal, from now on.
   raftkit::error_code read_failure;
   raftkit::error_code write_failure;
@@ -139,17 +166,13 @@ class LoneServer : private Replica {
   void read_index(ReadDone done) override { done(read_failure); }
   void change_membership(raftkit::MembershipChange /*change*/, ChangeDone done) override {
     ++failed_writes;
-    done(write_failure, membership_);
+    done(write_failure, now.membership);
   }
-  [[nodiscard]] raftkit::NodeStatus status() const override {
-    raftkit::NodeStatus status;
-    status.id = raftkit::NodeId{1};
-    status.leader = status.id;
-    status.role = raftkit::Role::leader;
-    status.term = kTerm;
-    status.membership = membership_;
-    return status;
+  void transfer_leadership(raftkit::NodeId target, TransferDone done) override {
+    transfers.push_back(target);
+    done({});
   }
+  [[nodiscard]] raftkit::NodeStatus status() const override { return now; }
 
   watch::HubOptions hub_options() {
     watch::HubOptions options;
@@ -164,23 +187,30 @@ class LoneServer : private Replica {
     return options;
   }
 
-  // Of entries that the machine applies, too.
-  static constexpr raftkit::Term kTerm{1};
-
-  const raftkit::MembershipPtr membership_ = std::make_shared<const raftkit::Membership>();
   boost::asio::io_context io_{1};
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_{
       io_.get_executor()};
   std::shared_ptr<Readers> readers_ = std::make_shared<Readers>(Readers::Limits{});
   ServiceContext context_{*this, *machine, *readers_, "3.4.23"};
   watch::Hub hub_{*machine, hub_options()};
-  RequiredLeader required_leader_{*this, std::chrono::hours(1)};
   // Far ahead, so that no timer of lease_expiry_ ends: advance() does its work.
   lease::Clock::time_point now_ = lease::Clock::now() + std::chrono::hours(1000);
   std::shared_ptr<lease::Lessor> lessor_ = lease::Lessor::open(*machine, lessor_options()).value();
-  LeaseKeeper lease_keeper_{io_, *this, lessor_, std::chrono::milliseconds(100)};
-  LeaseExpiry lease_expiry_{io_, *this, lessor_};
+  LeaseKeeper lease_keeper_{io_,
+                            *this,
+                            lessor_,
+                            {.patience = std::chrono::milliseconds(100),
+                             .election_timeout = std::chrono::hours(1),
+                             .remove_checkpoint = [this](auto... arguments) {
+                               checkpointer.remove(std::move(arguments)...);
+                             }}};
+  LeaseExpiry lease_expiry_{io_, context_, lessor_};
   Methods methods_;
+
+ public:
+  RequiredLeader required_leader{context_};
+  Quarantine quarantine{context_};
+  LeaseCheckpointer checkpointer{io_, context_, lessor_};
 };
 
 }  // namespace kvstore::test

@@ -73,7 +73,7 @@ TEST_CASE("No alarm is raised that some member would not understand", "[kvstore]
   Machine machine;
   Member member(*machine);
   raftkit::Membership membership;
-  membership.members.push_back({raftkit::NodeId{1}, "old", {}, {}, {}});
+  membership.members.push_back({raftkit::NodeId{1}, "old", {}, raftkit::StoreId{1}, {}});
   member.replica.set([&](raftkit::NodeStatus& status) {
     status.membership = std::make_shared<const raftkit::Membership>(membership);
   });

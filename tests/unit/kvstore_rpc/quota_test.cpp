@@ -3,7 +3,9 @@
 
 #include <catch2/catch.hpp>
 
+#include "lone_server.hpp"
 #include "member.hpp"
+#include "rpc/room.hpp"
 
 namespace kvstore::test {
 
@@ -60,6 +62,21 @@ TEST_CASE("The first write without room raises an alarm, and is refused", "[kvst
 
   // Now that it is raised, nothing more is asked of the cluster.
   CHECK(member.txn(Txn().then(put_of("k", "v"))).get().status.error_message() == kExceeded);
+}
+
+TEST_CASE("A member that the clients of others fill raises the alarm", "[kvstore][quota]") {
+  LoneServer server;
+  ServiceContext context = server.context();
+  context.quota = std::make_shared<Quota>(1);
+  QuotaCheck check(context);
+  must(server.machine.put("k", "v"));
+
+  check.tick();
+
+  server.run_until([&] { return !(*server.machine).alarms().empty(); });
+  context.readers.stop();
+  context.readers.join();
+  CHECK((*server.machine).alarms() == mvcc::Alarms{{1, etcdserverpb::NOSPACE}});
 }
 
 TEST_CASE("A full store can be emptied", "[kvstore][quota]") {

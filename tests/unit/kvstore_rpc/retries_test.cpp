@@ -114,7 +114,7 @@ TEST_CASE("Deletions and transactions are proposed with the limits that all memb
   Machine machine;
   Member member(*machine);
   const auto members = std::make_shared<raftkit::Membership>();
-  members->members.emplace_back().attributes[kLimitsAttribute] = "1";
+  members->members.emplace_back().attributes[kLevelAttribute] = "1";
   member.replica.set([&](raftkit::NodeStatus& status) { status.membership = members; });
   const auto limits_for = [&](const auto& reply) {
     const auto proposal = member.replica.next_proposal();

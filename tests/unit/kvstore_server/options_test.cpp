@@ -130,6 +130,24 @@ TEST_CASE("Of the feature gates one opens something", "[kvstore][options]") {
              Contains("write LeaseCheckpoint=true or =false"));
 }
 
+TEST_CASE("Feature gates that are given in several flags add up", "[kvstore][options]") {
+  Server server;
+  REQUIRE(server
+              .refusal_of({"--feature-gates=InitialCorruptCheck=true",
+                           "--feature-gates=CompactHashCheck=true"})
+              .empty());
+  CHECK(server.options.initial_corrupt_check);
+  CHECK(server.warnings().size() == 1);
+}
+
+TEST_CASE("The reported version is three numbers", "[kvstore][options]") {
+  Server server;
+  CHECK(server.refusal_of({"--reported-version=3.6.11"}).empty());
+  CHECK(server.options.reported_version == "3.6.11");
+  CHECK(server.refusal_of({"--reported-version=3.6"}) ==
+        "--reported-version=3.6: must be three numbers, such as 3.5.24");
+}
+
 TEST_CASE("A client URL that is given twice is listened on once", "[kvstore][options]") {
   Server server;
   REQUIRE(server

@@ -18,7 +18,17 @@ struct ProbedMember : QuietMember {
   Probes probes{io, context};
   std::map<std::string, HttpPage> pages;
 
-  ProbedMember() { probes.add_to(pages); }
+  ProbedMember() {
+    probes.add_to(pages);
+    probes.set_serving(true);
+  }
+  void raise_corrupt(std::uint64_t id) {
+    Command command;
+    command.mutable_alarm()->set_action(etcdserverpb::AlarmRequest::ACTIVATE);
+    command.mutable_alarm()->set_alarm(etcdserverpb::CORRUPT);
+    command.mutable_alarm()->set_memberid(id);
+    machine.apply({command});
+  }
   ProbedMember(const ProbedMember&) = delete;
   ProbedMember& operator=(const ProbedMember&) = delete;
   ProbedMember(ProbedMember&&) = delete;
@@ -71,10 +81,35 @@ TEST_CASE("An alarm makes /health false, unless it is excluded", "[kvstore][prob
   member.replica.status_now.log_full = true;
   CHECK(member.ask("/health") == R"(503 {"health":"false","reason":"ALARM NOSPACE"})");
   CHECK(member.ask("/health", "exclude=NOSPACE") == kGood);
-  member.context.corrupt_members->set({7});
+  member.raise_corrupt(0);
   CHECK(member.ask("/health", "exclude=NOSPACE") ==
         R"(503 {"health":"false","reason":"ALARM CORRUPT"})");
   CHECK(member.ask("/health", "exclude=NOSPACE&exclude=CORRUPT") == kGood);
+}
+
+TEST_CASE("CORRUPT fails the probes of the member that it names, and of no other",
+          "[kvstore][probes]") {
+  ProbedMember member;
+  auto members = std::make_shared<raftkit::Membership>();
+  members->voters = {raftkit::NodeId{7}, raftkit::NodeId{0xab}};
+  member.replica.status_now.membership = members;
+  member.raise_corrupt(7);
+  CHECK(member.ask("/health") == kGood);
+  CHECK(member.ask("/readyz") == "200 ok\n");
+
+  member.raise_corrupt(0xab);
+  CHECK(member.ask("/health") == R"(503 {"health":"false","reason":"ALARM CORRUPT"})");
+  CHECK(member.ask("/readyz/data_corruption") ==
+        "503 [-]data_corruption failed: alarm activated: CORRUPT\n");
+}
+
+TEST_CASE("A member that starts or stops is alive and not ready", "[kvstore][probes]") {
+  ProbedMember member;
+  member.probes.set_serving(false);
+  CHECK(member.ask("/livez") == "200 ok\n");
+  CHECK(member.ask("/health", "serializable=true") == kGood);
+  CHECK_THAT(member.ask("/health"), Catch::StartsWith("503"));
+  CHECK_THAT(member.ask("/readyz"), Catch::Contains("this member is starting or stopping"));
 }
 
 TEST_CASE("/readyz says which check has failed", "[kvstore][probes]") {

@@ -1,0 +1,31 @@
+// For how long this member has known no leader.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+
+namespace kvstore {
+
+/// Tells an election, which clients need not notice, from a member that is cut off. Thread-safe.
+class LeaderAbsence {
+ public:
+  using Clock = std::chrono::steady_clock;
+
+  /// To be called for each change of leader.
+  void set(bool has_leader, Clock::time_point now) {
+    if (has_leader) {
+      since_ = Clock::time_point::max();
+    } else if (since_.load() == Clock::time_point::max()) {
+      since_ = now;
+    }
+  }
+  /// Also true of a member that has known no leader since its start.
+  [[nodiscard]] bool has_lasted(Clock::duration time, Clock::time_point now) const {
+    return since_.load() <= now - time;
+  }
+
+ private:
+  std::atomic<Clock::time_point> since_ = Clock::time_point::min();
+};
+
+}  // namespace kvstore

@@ -1,0 +1,76 @@
+#include "rpc/quarantine.hpp"
+
+#include <utility>
+
+#include "rpc/alarms.hpp"
+
+namespace kvstore {
+
+namespace {
+
+/// Operators need these to find the member, remove it, and disarm the alarm.
+bool is_for_operators(std::string_view path) {
+  return path.starts_with("/etcdserverpb.Maintenance/") ||
+         path.starts_with("/etcdserverpb.Cluster/") || path.starts_with("/etcdserverpb.Auth/") ||
+         path.starts_with("/grpc.health.");
+}
+
+}  // namespace
+
+void Quarantine::guard(Methods& methods) {
+  methods.for_each([this](const std::string& path, Method& method) {
+    if (is_for_operators(path)) return;
+    if (method.open) {
+      method.open = [this, open = method.open](Call& call) -> std::unique_ptr<StreamHandler> {
+        if (!admit(call)) return nullptr;
+        streams_.push_back(call.weak_from_this());
+        return open(call);
+      };
+    } else {
+      method.answer = [this, serve = method.answer](std::shared_ptr<Call> call,
+                                                    std::string_view message) {
+        if (admit(*call)) serve(std::move(call), message);
+      };
+    }
+  });
+}
+
+bool Quarantine::admit(Call& call) const {
+  if (!is_named_corrupt(context_)) return true;
+  call.finish(to_status(RequestError::corrupt));
+  return false;
+}
+
+void Quarantine::tick() {
+  std::erase_if(streams_, [](const std::weak_ptr<Call>& call) { return call.expired(); });
+  const bool is_named = is_named_corrupt(context_);
+  if (std::exchange(is_logged_, is_named) != is_named) {
+    context_.log->log(is_named ? raftkit::LogLevel::error : raftkit::LogLevel::info,
+                      is_named ? "quarantined" : "quarantine_ended",
+                      is_named ? "the alarm CORRUPT names this member, so it serves no data: "
+                                 "remove it from the cluster, and add it again without its data"
+                               : "the alarm CORRUPT has ended, and this member serves data again");
+  }
+  if (!is_named) return;
+  for (const auto& each : std::exchange(streams_, {})) {
+    if (const auto call = each.lock()) call->finish(to_status(RequestError::corrupt));
+  }
+  hand_over_leadership();
+}
+
+/// A leader ends leases by its own data, and sends that data to others as snapshots.
+void Quarantine::hand_over_leadership() {
+  const raftkit::NodeStatus status = context_.replica.status();
+  if (status.role != raftkit::Role::leader) return;
+  const mvcc::Alarms alarms = context_.state_machine.alarms();
+  std::vector<raftkit::NodeId> sound = status.membership->voters;
+  std::erase_if(sound, [&](raftkit::NodeId voter) {
+    return alarms.contains({voter.value, etcdserverpb::CORRUPT});
+  });
+  if (sound.empty()) return;
+  // In turns, since one of them may be down.
+  context_.replica.transfer_leadership(sound[transfers_tried_++ % sound.size()],
+                                       [](raftkit::error_code) {});
+}
+
+}  // namespace kvstore

@@ -1,0 +1,14 @@
+// Version numbers of etcd, as kvstore reports them and as clients name them.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace kvstore {
+
+/// "3.5.0" for "3.5" and "3.5.24": etcd's cluster version has no patch number. Empty if `version`
+/// is not two or three numbers with dots between them.
+[[nodiscard]] std::optional<std::string> cluster_version_of(std::string_view version);
+
+}  // namespace kvstore

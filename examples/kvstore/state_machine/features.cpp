@@ -1,0 +1,57 @@
+#include "state_machine/features.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <string>
+
+namespace kvstore {
+
+Level level_needed(const Command& command) {
+  // No default: a new command does not compile until it has a level.
+  switch (command.command_case()) {
+    case Command::kPut:
+    case Command::kDeleteRange:
+    case Command::kTxn:
+    case Command::kCompaction:
+    // Released programs skip this one, and it changes nothing that they store.
+    case Command::kFeatureLevel:
+      return Level::first_release;
+    case Command::kLeaseGrant:
+    case Command::kLeaseRevoke:
+      return Level::leases;
+    case Command::kAlarm:
+      return Level::alarms;
+    case Command::kLeaseCheckpoints:
+      return Level::lease_checkpoints;
+    case Command::COMMAND_NOT_SET:
+      break;
+  }
+  return Level{number_of(kNewestLevel) + 1};
+}
+
+Level level_of(const raftkit::Member& member) {
+  std::uint32_t number = 0;
+  const auto attribute = member.attributes.find(kLevelAttribute);
+  if (attribute != member.attributes.end()) {
+    const std::string& text = attribute->second;
+    std::from_chars(text.data(), text.data() + text.size(), number);
+  }
+  return Level{number};
+}
+
+Level level_of_all_members(const raftkit::Membership& members) {
+  Level lowest = kNewestLevel;
+  for (const raftkit::Member& member : members.members)
+    lowest = std::min(lowest, level_of(member));
+  return lowest;
+}
+
+Level level_of_started_members(const raftkit::Membership& members) {
+  Level lowest = kNewestLevel;
+  for (const raftkit::Member& member : members.members) {
+    if (member.store != raftkit::StoreId{}) lowest = std::min(lowest, level_of(member));
+  }
+  return lowest;
+}
+
+}  // namespace kvstore

@@ -1,0 +1,45 @@
+// Feature levels: which commands a cluster may use. docs/decisions/0014-feature-level.md has the
+// rules and their reasons.
+#pragma once
+
+#include <cstdint>
+
+#include "raftkit/membership.hpp"
+
+#include "proto/kvstore.pb.h"
+
+namespace kvstore {
+
+/// Each level includes those below it. The numbers are stored and published: never reuse one.
+enum class Level : std::uint32_t {
+  first_release = 0,
+  limits = 1,  ///< the limits of state_machine/limits.hpp
+  leases = 2,
+  alarms = 3,
+  lease_checkpoints = 4,
+};
+
+/// What this program understands.
+inline constexpr Level kNewestLevel = Level::lease_checkpoints;
+/// What the previous release understands: a rollback lowers the cluster to it.
+inline constexpr Level kPreviousReleaseLevel = Level::alarms;
+
+/// The member attribute in which each program publishes its kNewestLevel.
+inline constexpr const char* kLevelAttribute = "kvstore_limits";
+
+[[nodiscard]] constexpr std::uint32_t number_of(Level level) {
+  return static_cast<std::uint32_t>(level);
+}
+
+/// The level that the cluster must have before `command` may be proposed.
+[[nodiscard]] Level level_needed(const Command& command);
+
+/// The lowest level that a member has published, and at most kNewestLevel. A member that has never
+/// started counts as Level::first_release.
+[[nodiscard]] Level level_of_all_members(const raftkit::Membership& members);
+/// The same, without the members that have never started.
+[[nodiscard]] Level level_of_started_members(const raftkit::Membership& members);
+/// What one member has published.
+[[nodiscard]] Level level_of(const raftkit::Member& member);
+
+}  // namespace kvstore
