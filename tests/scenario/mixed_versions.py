@@ -1,129 +1,43 @@
 #!/usr/bin/env python3
-"""A cluster gets a newer version, member by member, while clients write.
+"""A cluster gets a newer version, member by member, and goes back by the runbook, under writes, leases and a watch.
 
 Whenever both versions are there, members of each lead, die, and need a snapshot from the other; thousands of
 keys are deleted at once, and history is compacted. All members must hold the same after each step, now and at an
-older revision, and in the end all that clients were told is written. No member may end by itself.
+older revision, and in the end all that clients were told is written. No member may end by itself. The older program
+is kept out of the upgraded cluster, with a data directory and without one.
 
-The older program is built from its commit, which takes minutes the first time; or say where it is.
+The older program is built from its commit, which takes minutes the first time; or say where it is. With the first
+release there are no leases, no watch and no way back.
 
-Exit status: 0 all holds, 1 not, 77 etcdctl is not installed.
+Exit status: 0 all holds, 1 not, 77 etcdctl is not installed, or this clone lacks the commit.
 """
 import argparse
-import base64
 import json
 import os
-import random
 import shutil
 import signal
 import subprocess
 import sys
-import threading
 import time
 
+import pages
 from catch_up import status
 from hardship import hashes
-from members import NAMES, START_SECONDS, STOP_SECONDS, Cluster, etcdctl, wait_until
+from members import NAMES, START_SECONDS, STOP_SECONDS, Cluster, environment, etcdctl, wait_until
 from refusals import NOT_INSTALLED, Failed
+from traffic import ABANDONED, Services, Watcher, Writers, encoded
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-FIRST_RELEASE = "249cfec"
+PREVIOUS_RELEASE = "a66942f"
+RUNBOOK = pages.blocks("docs/upgrade.md")
 KEYS = 3000  # of each prefix
 PUTS_PER_WRITE = 120
-WRITERS = 3
-WRITTEN = "written/"
-PAUSE_SECONDS = 0.02
-SHARED_KEYS = 20
 SMALL_LOG = ["--snapshot-count=100", "--snapshot-catchup-entries=10"]
-# The older version does not know these.
-NEWER_ONLY = ["--experimental-initial-corrupt-check", "--experimental-corrupt-check-time=2s"]
+# The first release does not know these.
+COMPARISONS = ["--experimental-initial-corrupt-check", "--experimental-corrupt-check-time=2s"]
 # Well beyond what the log keeps with these flags.
 ENTRIES_AWAY = 300
 TRIES = 20
-
-
-def encoded(text):
-    """As etcdctl's JSON has it."""
-    return base64.b64encode(text.encode()).decode()
-
-
-def build_program(commit):
-    """kvstore as it was then, from a folder that is kept. Returns its path."""
-    folder = f"{ROOT}/build/older/{commit}"
-    program = f"{folder}/build/release/bin/kvstore"
-    if not os.path.exists(program):
-        print(f"building kvstore of {commit} in {folder}", flush=True)
-        os.makedirs(folder, exist_ok=True)
-        archive = subprocess.run(["git", "-C", ROOT, "archive", commit], stdout=subprocess.PIPE, check=True).stdout
-        subprocess.run(["tar", "-x"], input=archive, cwd=folder, check=True)
-        for step in (["--preset", "release", "-DRAFTKIT_BUILD_EXAMPLES=ON"],
-                     ["--build", "--preset", "release", "--target", "kvstore"]):
-            subprocess.run(["cmake", *step], cwd=folder, stdout=subprocess.DEVNULL, check=True)
-    return program
-
-
-def random_transaction(choose):
-    """What each version must do alike, and refuse alike: some of these put a key twice, or one that is not there."""
-    def key():
-        return f"shared/{choose.randrange(SHARED_KEYS):02}"
-
-    def condition():
-        return choose.choice([f'version("{key()}") > "{choose.randrange(4)}"', f'create("{key()}") = "0"',
-                              f'value("{key()}") < "{choose.randrange(10)}"', f'mod("{key()}") > "{choose.randrange(2000)}"'])
-
-    def operation():
-        return choose.choice([f"put {key()} {choose.randrange(10)}", f"put --ignore-lease {key()} {choose.randrange(10)}",
-                              f"put --ignore-value {key()}", f"del {key()}", f"del {key()} {key()}", f"get {key()} {key()}"])
-
-    parts = [[make() for _ in range(choose.randrange(4))] for make in (condition, operation, operation)]
-    return "\n\n".join("\n".join(part) for part in parts) + "\n\n"
-
-
-class Writers:
-    """Threads that write until the context ends: some one key after another, each again until that is
-    acknowledged; one of them random transactions."""
-
-    def __init__(self, cluster):
-        self.cluster = cluster
-        self.acknowledged = {}
-        self.refused = 0
-        self.transactions = 0
-        self.is_over = threading.Event()
-        self.threads = [threading.Thread(target=self._write, args=(number,)) for number in range(WRITERS)]
-        self.threads.append(threading.Thread(target=self._transact))
-
-    def __enter__(self):
-        for thread in self.threads:
-            thread.start()
-        return self
-
-    def __exit__(self, *_):
-        self.is_over.set()
-        for thread in self.threads:
-            thread.join()
-
-    def _write(self, writer):
-        member = writer
-        number = 0
-        while not self.is_over.wait(PAUSE_SECONDS):
-            key, value = f"{WRITTEN}{writer}/{number:06}", f"{writer}.{number}"
-            if self._ask(member % len(NAMES), ["put", key, value]):
-                self.acknowledged[key] = value
-                number += 1
-            else:
-                self.refused += 1
-                member += 1
-
-    def _transact(self):
-        choose = random.Random(1)
-        while not self.is_over.wait(PAUSE_SECONDS):
-            self.transactions += self._ask(choose.randrange(len(NAMES)), ["txn"], random_transaction(choose))
-
-    def _ask(self, member, arguments, stdin=""):
-        try:
-            return etcdctl(arguments, self.cluster.client(member), stdin.encode()).returncode == 0
-        except subprocess.TimeoutExpired:
-            return False
+IDLE_TTL = 3000
 
 
 class Upgrade:
@@ -131,24 +45,47 @@ class Upgrade:
 
     def __init__(self, cluster, older, newer):
         self.cluster = cluster
+        self.older = older
         self.newer = newer
+        help_text = subprocess.run([older, "--help"], capture_output=True, check=False)
+        self.is_first_release = b"--max-learners" not in help_text.stdout + help_text.stderr
+        self.watcher = None
         self.programs = [older] * len(NAMES)
         self.fills = 0
 
     def start(self, member):
         self.cluster.program = self.programs[member]
-        self.cluster.flags = SMALL_LOG + (NEWER_ONLY if self.programs[member] == self.newer else [])
+        compares = self.programs[member] == self.newer or not self.is_first_release
+        self.cluster.flags = SMALL_LOG + (COMPARISONS if compares else [])
         self.cluster.start_member(member)
 
-    def replace(self, member):
-        """As operators do it: stop, exchange the program, start."""
+    def stop(self, member):
         process = self.cluster.processes[member]
         process.send_signal(signal.SIGTERM)
         if process.wait(STOP_SECONDS) not in (0, -signal.SIGTERM):
             raise Failed(f"{NAMES[member]} stops with {process.returncode}")
-        self.programs[member] = self.newer
+
+    def replace(self, member, program):
+        """As operators do it: stop, exchange the program, start."""
+        self.stop(member)
+        self.programs[member] = program
         self.start(member)
         self.cluster.wait_until_healthy(member)
+        self.compare(f"{NAMES[member]} runs the {'newer' if program == self.newer else 'older'} program")
+
+    def carry_out(self, runbook):
+        endpoints = ",".join(self.cluster.client_url(member) for member in range(len(NAMES)))
+        subprocess.run(["bash", "-ec", RUNBOOK[runbook]], env=dict(environment(), ETCDCTL_ENDPOINTS=endpoints),
+                       capture_output=True, timeout=START_SECONDS, check=True)
+
+    def wait_for_level(self, level):
+        for member, name in enumerate(NAMES):
+            command = ["curl", "--silent", f"{self.cluster.client_url(member)}/metrics"]
+            wait_until(f"{name} is at feature level {level}", lambda c=command: f"\nkvstore_feature_level {level}\n" in
+                       subprocess.run(c, capture_output=True, text=True, check=False).stdout)
+
+    def seconds_left(self, lease):
+        return json.loads(self.ask(0, "lease", "timetolive", lease, "-w", "json"))["ttl"]
 
     def ask(self, member, *arguments, stdin=""):
         """Again while it is refused, as clients do while leaders change."""
@@ -229,64 +166,164 @@ class Upgrade:
         for prefix in "abc":
             self.fill(prefix)
         full = self.compare("keys written")
-        if etcdctl(["lease", "grant", "600"], self.cluster.client(newer)).returncode == 0:
+        if self.is_first_release and etcdctl(["lease", "grant", "600"], self.cluster.client(newer)).returncode == 0:
             raise Failed(f"{NAMES[newer]} grants a lease, which older members do not know")
         self.delete(newer, "a", KEYS)
         self.delete(older, "b", KEYS, "--prev-kv")
         deleted = self.compare("prefixes deleted", full)
         self.fill("a")
+        if self.watcher is not None:
+            wait_until(f"the watcher has seen revision {deleted}", lambda: self.watcher.revision >= deleted)
         self.ask(older, "compaction", str(deleted))
         self.compare("compacted", deleted)
         self.send_snapshot(newer, older)
         self.send_snapshot(older, newer)
 
-
-def run(upgrade):
-    cluster = upgrade.cluster
-    for member in range(len(NAMES)):
-        upgrade.start(member)
-    cluster.wait_until_healthy()
-    with Writers(cluster) as writers:
+    def go_forward(self):
         for member in range(len(NAMES)):
-            upgrade.replace(member)
-            upgrade.compare(f"{NAMES[member]} replaced")
+            self.replace(member, self.newer)
             if member + 1 < len(NAMES):
-                upgrade.live_mixed()
-    lease = upgrade.ask(0, "lease", "grant", "600").split()[1]
-    upgrade.ask(1, "put", "leased", "now", f"--lease={lease}")
-    for member in range(len(NAMES)):  # those that do not lead ask the leader beside the log
-        upgrade.ask(member, "lease", "keep-alive", "--once", lease)
-    upgrade.compare("all replaced")
+                self.live_mixed()
+        self.wait_for_level(4)
 
-    held = {entry["key"]: entry["value"] for entry in upgrade.contents(0, 0)}
-    missing = [key for key, value in writers.acknowledged.items() if held.get(encoded(key)) != encoded(value)]
-    print(f"{len(writers.acknowledged)} writes acknowledged, {writers.refused} tries not, {len(missing)} lost; "
-          f"{writers.transactions} transactions")
-    if missing or not writers.acknowledged or not writers.transactions:
-        raise Failed(f"lost: {missing[:5]}")
+    def keep_older_out(self):
+        cluster = self.cluster
+        self.stop(0)
+        self.programs[0] = self.older
+        self.start(0)
+        if cluster.processes[0].wait(START_SECONDS) != 1 or "its format is 5" not in cluster.log(0):
+            raise Failed("the older program does not refuse a store of the newer level")
+        self.programs[0] = self.newer
+        self.start(0)
+        cluster.wait_until_healthy()
+
+        joiner = len(NAMES)
+        cluster.names.append("delta")
+        cluster.processes.append(None)
+        added = self.ask(1, "member", "add", "delta", "--learner", f"--peer-urls={cluster.peer(joiner)}").split()[1]
+        cluster.program = self.older
+        cluster.start_member(joiner, initial_cluster_state="existing")
+        wait_until("the older program is told why it cannot join", lambda: "runs an older kvstore" in cluster.log(joiner))
+        if "ready: serving" in cluster.log(joiner):
+            raise Failed("the older program has joined a cluster of the newer level")
+        cluster.kill(joiner)
+        cluster.names.pop()
+        cluster.processes.pop()
+        self.ask(1, "member", "remove", added)
+
+    def checkpoint(self):
+        """A lease that no client renews, with a checkpoint. Returns its ID."""
+        lease = self.ask(0, "lease", "grant", str(IDLE_TTL)).split()[1]
+        for turn in range(TRIES):
+            self.lead(turn % 2)
+            if self.seconds_left(lease) < IDLE_TTL - 3:
+                return lease
+            time.sleep(2)
+        raise Failed("each new leader gives a lease its whole TTL")
+
+    def go_back(self):
+        lease = self.checkpoint()
+        self.carry_out("prepare a rollback")
+        for member in range(len(NAMES)):
+            self.replace(member, self.older)
+            if member == 0:
+                self.send_snapshot(1, 0)
+        before = time.monotonic()
+        self.lead(1 if self.leader() == 0 else 0)
+        if self.seconds_left(lease) < IDLE_TTL - 1 - (time.monotonic() - before):
+            raise Failed("the older program has met a checkpoint, which its renewals would not remove")
+
+
+def check_hashes(cluster):
     wait_until(f"all members have one hash: {hashes(cluster)}", lambda: len(set(hashes(cluster))) == 1)
     for member, name in enumerate(NAMES):
         if "members_differ" in cluster.log(member):
             raise Failed(f"{name} says that members differ")
 
 
+def check_writes(upgrade, writers):
+    """Returns all keys with their values, encoded."""
+    held = {entry["key"]: entry.get("value", "") for entry in upgrade.contents(0, upgrade.compare("in the end"))}
+    missing = [key for key, value in writers.acknowledged.items() if held.get(encoded(key)) != encoded(value)]
+    print(f"{len(writers.acknowledged)} writes acknowledged, {writers.refused} tries not, {len(missing)} lost; "
+          f"{writers.transactions} transactions")
+    if missing or not writers.acknowledged or not writers.transactions:
+        raise Failed(f"lost: {missing[:5]}")
+    return held
+
+
+def from_first_release(upgrade):
+    with Writers(upgrade.cluster) as writers:
+        upgrade.go_forward()
+        upgrade.keep_older_out()
+    lease = upgrade.ask(0, "lease", "grant", "600").split()[1]
+    upgrade.ask(1, "put", "leased", "now", f"--lease={lease}")
+    for member in range(len(NAMES)):  # those that do not lead ask the leader beside the log
+        upgrade.ask(member, "lease", "keep-alive", "--once", lease)
+    check_writes(upgrade, writers)
+    check_hashes(upgrade.cluster)
+
+
+def there_and_back(upgrade):
+    cluster = upgrade.cluster
+    with Watcher(cluster) as upgrade.watcher:
+        with Writers(cluster) as writers, Services(cluster) as services:
+            wait_until("a service has registered", services.is_holding.is_set)
+            upgrade.go_forward()
+            upgrade.keep_older_out()
+            upgrade.go_back()
+            if not upgrade.ask(0, "get", "held"):
+                raise Failed("the key of a service that renews its lease is gone")
+        if services.has_lost_its_lease or not services.abandoned:
+            raise Failed(f"etcd's client has given its lease up, or none was granted ({services.abandoned} others)")
+        wait_until("the keys of dead services are gone", lambda: not upgrade.ask(0, "get", "--prefix", ABANDONED))
+        upgrade.ask(0, "del", "held")
+        held = check_writes(upgrade, writers)
+        watcher, newest = upgrade.watcher, upgrade.revision(0)
+        wait_until("the watcher has seen all", lambda: watcher.faults or watcher.revision >= newest)
+    if watcher.faults or watcher.keys != held:
+        raise Failed(f"the watcher's events do not add up to what the members hold: {watcher.faults[:3]}")
+    print(f"{services.abandoned} leases have expired, and the watcher has seen {newest - 1} revisions in order")
+    check_hashes(cluster)
+
+    for member in range(len(NAMES)):
+        upgrade.replace(member, upgrade.newer)
+    upgrade.wait_for_level(3)
+    upgrade.carry_out("end the hold")
+    upgrade.wait_for_level(4)
+    check_hashes(cluster)
+
+
+def run(upgrade):
+    for member in range(len(NAMES)):
+        upgrade.start(member)
+    upgrade.cluster.wait_until_healthy()
+    (from_first_release if upgrade.is_first_release else there_and_back)(upgrade)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--kvstore", required=True, help="the newer program")
-    parser.add_argument("--older", default=FIRST_RELEASE, help="a program, or a commit to build it from (default: %(default)s)")
+    parser.add_argument("--older", default=PREVIOUS_RELEASE, help="a program, or a commit to build it from (default: %(default)s)")
     parser.add_argument("--directory", default="mixed_versions.data", help="for data and logs; removed first, and after success")
-    parser.add_argument("--port", type=int, default=24300, help="the first of six on 127.0.0.1")
+    parser.add_argument("--port", type=int, default=24300, help="the first of eight on 127.0.0.1")
     options = parser.parse_args()
     if shutil.which("etcdctl") is None:
         print("SKIPPED: etcdctl is not installed (Debian package etcd-client)")
         return NOT_INSTALLED
 
     newer = os.path.abspath(options.kvstore)
-    older = os.path.abspath(options.older) if os.path.isfile(options.older) else build_program(options.older)
+    older = os.path.abspath(options.older)
+    if not os.path.isfile(older):
+        built = subprocess.run([pages.ROOT / "tests/scenario/released.sh", options.older], stdout=subprocess.PIPE, text=True,
+                               check=False)
+        if built.returncode != 0:
+            return built.returncode
+        older = built.stdout.strip()
     cluster = Cluster(newer, os.path.abspath(options.directory), options.port)
     try:
         run(Upgrade(cluster, older, newer))
-    except (Failed, RuntimeError) as failure:
+    except (Failed, RuntimeError, subprocess.SubprocessError) as failure:
         print(f"FAILED: {failure}")
         cluster.show_logs()
         return 1
