@@ -45,7 +45,8 @@ kvstore_layer(state_machine
           state_machine/validate.cpp
   LIBRARIES kvstore_mvcc kvstore_proto)
 kvstore_layer(grpc
-  SOURCES grpc/connection.cpp grpc/connections.cpp grpc/http2_call.cpp grpc/message_reader.cpp grpc/send_queue.cpp grpc/session.cpp
+  SOURCES grpc/connection.cpp grpc/connections.cpp grpc/exchange.cpp grpc/http2_call.cpp grpc/message_reader.cpp
+          grpc/plain_request.cpp grpc/request_budget.cpp grpc/request_head.cpp grpc/send_queue.cpp grpc/session.cpp
   LIBRARIES raftkit::raftkit PkgConfig::NGHTTP2 ZLIB::ZLIB protobuf::libprotobuf)
 kvstore_layer(lease
   SOURCES lease/deadlines.cpp lease/lessor.cpp lease/renewal.cpp lease/request.cpp

@@ -52,6 +52,8 @@ class Call : public std::enable_shared_from_this<Call> {
   /// An encoded message, which stays where it is until the client has it: `owner` keeps it there.
   virtual void send(std::string_view message, std::shared_ptr<const void> owner) = 0;
   virtual void finish(Status status) = 0;
+  /// Ends the call, also after finish(), and frees what the client has not taken.
+  virtual void abort() {}
   /// What the client has not taken.
   [[nodiscard]] virtual std::size_t waiting_bytes() const = 0;
 

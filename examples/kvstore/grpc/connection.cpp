@@ -1,5 +1,9 @@
 #include "grpc/connection.hpp"
 
+#include <algorithm>
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
+
 #include <boost/asio/post.hpp>
 #include <boost/asio/write.hpp>
 
@@ -10,6 +14,9 @@ namespace {
 using boost::system::error_code;
 
 constexpr std::chrono::seconds kLinger{5};
+// How long a stopping server waits for a client to confirm its GOAWAY. Calls that arrive later are
+// not served, and gRPC clients repeat them elsewhere.
+constexpr std::chrono::milliseconds kDrainGrace{100};
 constexpr std::size_t kBatchBytes = std::size_t{64} << 10;
 // Most connections are idle, or have little to say at a time.
 constexpr std::size_t kSmallBuffer = std::size_t{4} << 10;
@@ -19,19 +26,29 @@ constexpr std::size_t kSmallBuffer = std::size_t{4} << 10;
 Connection::Connection(raftkit::Stream stream,
                        const Methods& methods,
                        Call::Executor executor,
-                       std::string client)
+                       std::string client,
+                       SessionOptions options)
     : stream_(std::move(stream)),
       executor_(executor),
       rules_(methods.connection_rules()),
+      now_(options.now),
       in_(kSmallBuffer),
-      session_(std::in_place, methods, executor, std::move(client), [this] { flush_soon(); }) {}
+      last_read_(now_()) {
+  session_.emplace(
+      methods, executor, std::move(client), [this] { flush_soon(); }, std::move(options));
+}
 
 void Connection::start() {
   flush_soon();
   read();
 }
 
+void Connection::release_calls() {
+  if (session_) session_->release_calls();
+}
+
 void Connection::drain(const Status& why) {
+  draining_since_ = now_();
   if (session_) session_->drain(why);
 }
 
@@ -40,15 +57,46 @@ void Connection::close() {
   stream_.close();
 }
 
-void Connection::tick(Session::Clock::time_point now) {
-  const auto silence = now - last_heard_;
-  const bool asks = rules_.ping_interval.count() > 0;
-  const bool is_lost = asks && silence - rules_.ping_interval >= rules_.ping_timeout;
-  if (is_lost || (is_ending_ && silence >= kLinger)) return close();
+void Connection::tick() {
+  const auto now = now_();
+  if (ending_since_ && now - std::max(*ending_since_, last_read_) >= kLinger) return close();
   if (!is_writing_ && out_.capacity() > kSmallBuffer) out_ = std::vector<std::uint8_t>();
-  if (!session_) return;
-  session_->tick(now);
-  if (asks && silence >= rules_.ping_interval && !std::exchange(is_pinged_, true)) session_->ping();
+  if (session_) session_->tick();
+  if (session_) keep_alive(now);
+  if (draining_since_) go_on_draining(now);
+}
+
+/// The timeout counts from the ping, so a server that was held up itself drops no client unasked.
+/// Only differences are compared: an operator's durations may be too long to add to a time.
+void Connection::keep_alive(Clock::time_point now) {
+  if (rules_.ping_interval.count() <= 0 || rules_.ping_timeout.count() <= 0) return;
+  if (session_->is_silent()) return;
+  if (pinged_at_) {
+    if (now - *pinged_at_ >= rules_.ping_timeout) close();
+  } else if (now - last_read_ >= rules_.ping_interval) {
+    pinged_at_ = now;
+    session_->ping();
+  }
+}
+
+void Connection::go_on_draining(Clock::time_point now) {
+  if (now - *draining_since_ < kDrainGrace) return;
+  if (session_) {
+    session_->refuse_new_calls();
+    flush();
+  }
+  if (!is_delivering_answers()) close();
+}
+
+/// The end of a stream that the client does not read is not worth waiting for; an answer is.
+bool Connection::is_delivering_answers() {
+  if (session_ && session_->owes_answers()) return true;
+  if (!has_answered_while_draining_) return false;
+  // What the client sends to a closed socket resets it, which drops the unacknowledged bytes.
+  int unacknowledged = 0;
+  return is_writing_ ||
+         (::ioctl(stream_.lowest_layer().native_handle(), SIOCOUTQ, &unacknowledged) == 0 &&
+          unacknowledged > 0);
 }
 
 void Connection::read() {
@@ -60,8 +108,9 @@ void Connection::read() {
 
 void Connection::on_read(error_code failed, std::size_t count) {
   if (failed) return close();
-  hear();
-  if (is_ending_) return read();  // until the client has seen the end
+  last_read_ = now_();
+  pinged_at_.reset();
+  if (ending_since_) return read();  // until the client has seen the end
   if (!session_) return;
   is_flushing_soon_ = true;  // what is answered at once goes out together
   const bool is_http2 = session_->receive({in_.data(), count});
@@ -73,17 +122,14 @@ void Connection::on_read(error_code failed, std::size_t count) {
     in_ = std::vector<std::uint8_t>(kSmallBuffer);
   }
   flush();
-  if (session_ || is_ending_) read();
-}
-
-void Connection::hear() {
-  last_heard_ = Session::Clock::now();
-  is_pinged_ = false;
+  if (session_ || ending_since_) read();
 }
 
 void Connection::flush_soon() {
   if (std::exchange(is_flushing_soon_, true)) return;
-  boost::asio::post(executor_, [self = shared_from_this()] {
+  boost::asio::post(executor_, [weak = weak_from_this()] {
+    const auto self = weak.lock();  // the calls of a connection that is destroyed ask, too
+    if (self == nullptr) return;
     self->is_flushing_soon_ = false;
     self->flush();
   });
@@ -91,6 +137,7 @@ void Connection::flush_soon() {
 
 void Connection::flush() {
   if (is_writing_ || !session_) return;
+  if (draining_since_ && session_->owes_answers()) has_answered_while_draining_ = true;
   out_.clear();
   session_->produce(out_, kBatchBytes);
   if (out_.empty()) {
@@ -107,14 +154,13 @@ void Connection::flush() {
 void Connection::on_written(error_code failed) {
   is_writing_ = false;
   if (failed) return close();
-  hear();
   flush();
 }
 
 /// Closing now, with something unread, would take the last words back.
 void Connection::end() {
   session_.reset();
-  is_ending_ = true;
+  ending_since_ = now_();
   stream_.end();
 }
 

@@ -11,22 +11,38 @@ constexpr std::chrono::milliseconds kDrainTick{10};
 
 }  // namespace
 
-void Connections::serve(raftkit::Stream stream) {
-  auto connection = std::make_shared<Connection>(
-      std::move(stream), methods_, io_.get_executor(), std::to_string(++last_number_));
+Connections::~Connections() {
+  for (const auto& each : connections_) {
+    if (const auto connection = each.lock()) connection->close();
+  }
+}
+
+void Connections::serve(raftkit::Stream stream, SessionOptions options) {
+  auto connection = std::make_shared<Connection>(std::move(stream),
+                                                 methods_,
+                                                 io_.get_executor(),
+                                                 std::to_string(++last_number_),
+                                                 std::move(options));
   connection->start();
-  if (done_) connection->drain(why_);
+  if (draining_) connection->drain(*draining_);
   add(connection);
+}
+
+void Connections::release_calls() {
+  for (const auto& each : connections_) {
+    if (const auto connection = each.lock()) connection->release_calls();
+  }
 }
 
 void Connections::drain(const Status& why,
                         std::chrono::nanoseconds limit,
                         std::function<void()> done) {
-  why_ = why;
-  end_ = std::chrono::steady_clock::now() + limit;
+  draining_ = why;
+  draining_since_ = Clock::now();
+  drain_limit_ = limit;
   done_ = std::move(done);
   for (const auto& each : connections_) {
-    if (const auto connection = each.lock()) connection->drain(why_);
+    if (const auto connection = each.lock()) connection->drain(why);
   }
   timer_.cancel();
   is_waiting_ = false;
@@ -41,7 +57,7 @@ void Connections::add(const std::shared_ptr<Connection>& connection) {
 /// One timer for all, and none while there is no client.
 void Connections::wait() {
   if (std::exchange(is_waiting_, true)) return;
-  timer_.expires_after(done_ ? kDrainTick : kTick);
+  timer_.expires_after(draining_ ? kDrainTick : kTick);
   timer_.async_wait([this](boost::system::error_code cancelled) {
     if (cancelled) return;
     is_waiting_ = false;
@@ -50,11 +66,11 @@ void Connections::wait() {
 }
 
 void Connections::tick() {
-  const auto now = std::chrono::steady_clock::now();
+  const bool is_late = draining_ && Clock::now() - draining_since_ >= drain_limit_;
   std::erase_if(connections_, [&](const std::weak_ptr<Connection>& each) {
     const auto connection = each.lock();
     if (connection == nullptr) return true;
-    now < end_ ? connection->tick(now) : connection->close();
+    is_late ? connection->close() : connection->tick();
     return false;
   });
   if (!connections_.empty()) return wait();

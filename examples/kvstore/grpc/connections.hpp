@@ -1,10 +1,11 @@
-// All clients that speak gRPC.
+// All client connections that speak HTTP/2.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <utility>  // Boost 1.74 needs it before Asio on g++ 12
 #include <vector>
 
@@ -21,11 +22,18 @@ class Connections {
   /// Both must outlive the last run of `io`.
   Connections(boost::asio::io_context& io, const Methods& methods)
       : io_(io), methods_(methods), timer_(io) {}
+  Connections(const Connections&) = delete;
+  Connections& operator=(const Connections&) = delete;
+  Connections(Connections&&) = delete;
+  Connections& operator=(Connections&&) = delete;
+  ~Connections();  // ends all calls, while the services that they use are still there
 
   /// The client has not been read from.
-  void serve(raftkit::Stream stream);
-  /// Session::drain() for each. Calls `done` when all connections are closed, which those are that
-  /// are left after `limit`.
+  void serve(raftkit::Stream stream, SessionOptions options = {});
+  /// Session::release_calls() for each.
+  void release_calls();
+  /// Connection::drain() for each, also for those that come later. Calls `done` when all are
+  /// closed: as soon as no call is under way, and after `limit` at the latest.
   void drain(const Status& why, std::chrono::nanoseconds limit, std::function<void()> done);
 
  private:
@@ -39,8 +47,9 @@ class Connections {
   bool is_waiting_ = false;
   std::vector<std::weak_ptr<Connection>> connections_;
   std::uint64_t last_number_ = 0;
-  std::chrono::steady_clock::time_point end_ = std::chrono::steady_clock::time_point::max();
-  Status why_;
+  std::optional<Status> draining_;
+  Clock::time_point draining_since_;
+  std::chrono::nanoseconds drain_limit_{};
   std::function<void()> done_;
 };
 

@@ -32,6 +32,11 @@ void MessageReader::check_length() {
                   std::to_string(max_bytes_) + ")"};
 }
 
+std::size_t MessageReader::next_size() const {
+  if (size() < kPrefixBytes) return 0;
+  return kPrefixBytes + length_in(std::string_view(buffer_).substr(taken_));
+}
+
 std::optional<std::string_view> MessageReader::next() {
   if (size() == 0) clear();  // it may be long until more comes
   check_length();
@@ -63,6 +68,7 @@ std::optional<std::string_view> MessageReader::inflate(std::string_view compress
     result = ::inflate(&stream, Z_NO_FLUSH);
   }
   const std::size_t size = stream.total_out;
+  inflated_bytes_ += size;
   ::inflateEnd(&stream);
   if (size > max_bytes_) {
     failure_ = {StatusCode::resource_exhausted,

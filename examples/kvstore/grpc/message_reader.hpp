@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "grpc/status.hpp"
 
@@ -26,10 +27,14 @@ class MessageReader {
   /// The next message that is there as a whole, valid until another one is asked for or bytes are
   /// added.
   [[nodiscard]] std::optional<std::string_view> next();
+  /// The size of the next message with its prefix; 0 until the prefix has arrived.
+  [[nodiscard]] std::size_t next_size() const;
   /// Why there will not be another one; ok if there may.
   [[nodiscard]] const Status& failure() const { return failure_; }
   /// Bytes that belong to no message that next() has given.
   [[nodiscard]] std::size_t size() const { return buffer_.size() - taken_; }
+  /// How much was decompressed since the last call, also in vain.
+  [[nodiscard]] std::size_t take_inflated_bytes() { return std::exchange(inflated_bytes_, 0); }
   /// Frees the memory of all that was added.
   void clear() {
     std::string().swap(buffer_);  // an assignment would keep the memory
@@ -46,6 +51,7 @@ class MessageReader {
   std::string buffer_;
   std::size_t taken_ = 0;
   std::string inflated_;
+  std::size_t inflated_bytes_ = 0;
   Status failure_;
 };
 

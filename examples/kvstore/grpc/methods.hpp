@@ -27,12 +27,18 @@ class StreamHandler {
   StreamHandler& operator=(StreamHandler&&) = delete;
   virtual ~StreamHandler() = default;
 
+  /// While the client leaves so many bytes of a call's answers unread, its messages wait.
+  static constexpr std::size_t kPauseBytes = std::size_t{64} << 10;
+
   /// `message` is valid during the call of this function.
   virtual void receive(std::string_view message) = 0;
   /// The client sends no more.
   virtual void receive_end() = 0;
   /// What was sent is on its way, or nearly so: there is room for more.
   virtual void on_room() {}
+  /// False: the client's messages wait, and flow control makes the client wait. The question is
+  /// asked again when something that the handler sent has gone out.
+  [[nodiscard]] virtual bool has_room() const { return true; }
 };
 
 struct Method {
@@ -47,14 +53,24 @@ struct Method {
 
 /// How a server treats the connections of its clients.
 struct ConnectionRules {
-  std::uint32_t max_calls = 1'000;  ///< of one client at a time; others wait at the client
+  /// Of one connection at a time, beside its waiting calls; others wait at the client.
+  std::uint32_t max_calls = 1'000;
   /// Clients that ask more often for a sign of life are sent away, as by etcd; 0 or less: none is.
   std::chrono::nanoseconds min_client_ping_interval = std::chrono::seconds(5);
   /// A client that has been silent for so long is asked for a sign of life; 0 or less: none is.
   std::chrono::nanoseconds ping_interval = std::chrono::seconds(15);
-  /// And so long after that its connection is closed.
+  /// And so long after that its connection is closed; 0 or less: no client is asked.
   std::chrono::nanoseconds ping_timeout = std::chrono::seconds(15);
+  /// Streams, and calls of methods that wait, on one connection. A further one is refused.
+  std::uint32_t max_waiting_calls = 100'000;
 };
+
+/// How a call beyond ConnectionRules::max_waiting_calls ends.
+[[nodiscard]] inline Status too_many_waiting_calls(const ConnectionRules& rules) {
+  return {StatusCode::resource_exhausted,
+          "kvstore: this connection has " + std::to_string(rules.max_waiting_calls) +
+              " streams and waiting calls already; open another connection"};
+}
 
 /// By path, as in "/etcdserverpb.KV/Range".
 class Methods {

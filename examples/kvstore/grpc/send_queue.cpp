@@ -37,6 +37,12 @@ void SendQueue::add(std::string_view message, std::shared_ptr<const void> owner)
   if (!message.empty()) pieces_.push_back({{}, message, std::move(owner)});
 }
 
+void SendQueue::add_plain(std::string bytes, std::shared_ptr<const void> held) {
+  if (bytes.empty()) return;
+  size_ += bytes.size();
+  pieces_.push_back({std::move(bytes), {}, std::move(held)});
+}
+
 std::size_t SendQueue::take(std::span<std::uint8_t> buffer) {
   std::size_t filled = 0;
   while (first_ < pieces_.size() && filled < buffer.size()) {

@@ -19,6 +19,8 @@ class SendQueue {
   void add(const google::protobuf::MessageLite& message);
   /// `owner` keeps `message` in place until it was taken.
   void add(std::string_view message, std::shared_ptr<const void> owner);
+  /// Adds bytes without a prefix, and keeps `held` until they were taken.
+  void add_plain(std::string bytes, std::shared_ptr<const void> held);
 
   [[nodiscard]] std::size_t size() const { return size_; }
   /// Fills `buffer` from the front; returns how many bytes that were.
@@ -30,7 +32,7 @@ class SendQueue {
     std::string_view shared = {};
     std::shared_ptr<const void> owner = nullptr;
 
-    [[nodiscard]] std::string_view bytes() const { return owner ? shared : own; }
+    [[nodiscard]] std::string_view bytes() const { return own.empty() ? shared : own; }
   };
 
   std::vector<Piece> pieces_;

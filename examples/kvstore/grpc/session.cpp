@@ -1,6 +1,7 @@
 #include "grpc/session.hpp"
 
-#include <array>
+#include <algorithm>
+#include <limits>
 #include <string_view>
 #include <utility>
 
@@ -8,8 +9,8 @@ namespace kvstore::http2 {
 
 namespace {
 
-// So much of a request may come without waiting for the server to say that it has taken some.
-constexpr std::int32_t kCallWindow = 1 << 20;
+// The connection's window opens as bytes arrive. Only those of the streams are held back, so a
+// request that has to wait never blocks another one.
 constexpr std::int32_t kConnectionWindow = 1 << 24;
 
 constexpr int kMaxPingStrikes = 2;
@@ -31,6 +32,8 @@ const nghttp2_option* options() {
     // Else a call is refused if its host is written as a URL, which etcdctl does: "endpoint status
     // --cluster". What HTTP says of fields does not matter here: none is passed on.
     nghttp2_option_set_no_http_messaging(options, 1);
+    // Exchange::open_window() decides how much a client may send.
+    nghttp2_option_set_no_auto_window_update(options, 1);
     return options;
   }();
   return made;
@@ -49,27 +52,26 @@ std::string_view text(const std::uint8_t* bytes, std::size_t size) {
 
 struct Session::Callbacks {
   static Session& self(void* user) { return *static_cast<Session*>(user); }
-  static Http2Call* call(nghttp2_session* session, std::int32_t id) {
-    return static_cast<Http2Call*>(nghttp2_session_get_stream_user_data(session, id));
+  static Exchange* exchange(nghttp2_session* session, std::int32_t id) {
+    return static_cast<Exchange*>(nghttp2_session_get_stream_user_data(session, id));
   }
 
-  static int on_begin(nghttp2_session* /*session*/, const nghttp2_frame* frame, void* user) {
-    if (frame->headers.cat == NGHTTP2_HCAT_REQUEST) self(user).open(frame->hd.stream_id);
+  static int on_begin(nghttp2_session* /*session*/, const nghttp2_frame* /*frame*/, void* user) {
+    self(user).head_.clear();
     return 0;
   }
 
   // NOLINTNEXTLINE(readability-function-size): nghttp2's signature
-  static int on_header(nghttp2_session* session,
+  static int on_header(nghttp2_session* /*session*/,
                        const nghttp2_frame* frame,
                        const std::uint8_t* name,
                        std::size_t name_size,
                        const std::uint8_t* value,
                        std::size_t value_size,
                        std::uint8_t /*flags*/,
-                       void* /*user*/) {
-    if (frame->headers.cat != NGHTTP2_HCAT_REQUEST) return 0;  // a client's trailers
-    if (Http2Call* found = call(session, frame->hd.stream_id))
-      found->receive_header(text(name, name_size), text(value, value_size));
+                       void* user) {
+    if (frame->headers.cat == NGHTTP2_HCAT_REQUEST)  // and not a client's trailers
+      self(user).head_.add(text(name, name_size), text(value, value_size));
     return 0;
   }
 
@@ -80,18 +82,21 @@ struct Session::Callbacks {
                      const std::uint8_t* bytes,
                      std::size_t size,
                      void* /*user*/) {
-    if (Http2Call* found = call(session, id)) found->receive(text(bytes, size));
+    nghttp2_session_consume_connection(session, size);
+    if (Exchange* found = exchange(session, id)) found->receive(text(bytes, size));
     return 0;
   }
 
   static int on_frame(nghttp2_session* session, const nghttp2_frame* frame, void* user) {
     if (frame->hd.type == NGHTTP2_PING)
       self(user).on_ping((frame->hd.flags & NGHTTP2_FLAG_ACK) != 0);
-    Http2Call* found = call(session, frame->hd.stream_id);
-    if (found == nullptr) return 0;
+    if (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA) return 0;
     if (frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST)
-      found->receive_headers_end();
+      self(user).open(frame->hd.stream_id);
+    Exchange* found = exchange(session, frame->hd.stream_id);
+    if (found == nullptr) return 0;
     if (is_last(*frame)) found->receive_end();
+    found->advance();
     return 0;
   }
 
@@ -100,16 +105,18 @@ struct Session::Callbacks {
       self(user).ping_strikes_ = 0;
     // A call may be over before the client has sent everything: it need not.
     const std::int32_t id = frame->hd.stream_id;
-    if (is_last(*frame) && nghttp2_session_get_stream_remote_close(session, id) == 0)
+    if (!is_last(*frame) || nghttp2_session_get_stream_remote_close(session, id) != 0) return 0;
+    if (const Exchange* found = exchange(session, id);
+        found != nullptr && found->cuts_request_short())
       nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, id, NGHTTP2_NO_ERROR);
     return 0;
   }
 
-  static int on_close(nghttp2_session* session,
+  static int on_close(nghttp2_session* /*session*/,
                       std::int32_t id,
                       std::uint32_t /*error*/,
                       void* user) {
-    if (Http2Call* found = call(session, id)) self(user).close(*found);
+    self(user).close(id);
     return 0;
   }
 
@@ -132,23 +139,21 @@ struct Session::Callbacks {
 Session::Session(const Methods& methods,
                  Call::Executor executor,
                  std::string client,
-                 std::function<void()> on_output)
-    : wire_{methods,
+                 std::function<void()> on_output,
+                 SessionOptions served)
+    : options_(std::move(served)),
+      wire_{methods,
             std::move(executor),
             std::make_shared<const std::string>(std::move(client)),
             std::move(on_output)} {
   nghttp2_session_server_new2(&wire_.session, Callbacks::all(), this, options());
-  const std::array settings = {
-      nghttp2_settings_entry{NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS,
-                             methods.connection_rules().max_calls},
-      nghttp2_settings_entry{NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kCallWindow}};
-  nghttp2_submit_settings(wire_.session, NGHTTP2_FLAG_NONE, settings.data(), settings.size());
+  announce_streams();
   nghttp2_session_set_local_window_size(wire_.session, NGHTTP2_FLAG_NONE, 0, kConnectionWindow);
 }
 
 Session::~Session() {
-  while (!calls_.empty())
-    close(*calls_.begin()->second);
+  while (!exchanges_.empty())
+    close(exchanges_.begin()->first);
   nghttp2_session_del(wire_.session);
 }
 
@@ -158,19 +163,44 @@ bool Session::receive(std::span<const std::uint8_t> bytes) {
 }
 
 void Session::produce(std::vector<std::uint8_t>& out, std::size_t limit) {
+  if (is_silent()) return;
+  wire_.inflated_bytes = 0;
+  for (const std::int32_t id : std::exchange(wire_.yielded, {}))
+    exchanges_.at(id)->advance();
+  make_room_for_waiting_calls();
+  while (const auto admitted = wire_.budget.admit_next())
+    exchanges_.at(*admitted)->advance();
   const std::uint8_t* bytes = nullptr;
   while (out.size() < limit) {
     const ssize_t count = nghttp2_session_mem_send(wire_.session, &bytes);
     if (count <= 0) break;
     out.insert(out.end(), bytes, bytes + count);
   }
-  for (const auto& each : std::exchange(wire_.with_room, {})) {
-    if (const auto call = each.lock()) call->on_room();
+  for (const std::int32_t id : std::exchange(wire_.with_room, {})) {
+    if (const auto found = exchanges_.find(id); found != exchanges_.end()) found->second->on_room();
   }
   if (wire_.unread_bytes > 0) return;
-  for (const auto& each : std::exchange(wire_.parked, {})) {
-    if (const auto call = each.lock()) call->resume();
-  }
+  for (const std::int32_t id : std::exchange(wire_.parked, {}))
+    exchanges_.at(id)->advance();
+}
+
+/// The limit rises in steps, so that most connections never need a second SETTINGS frame. It never
+/// falls: nghttp2 ends a connection whose client opens a stream just as a lower limit takes effect.
+void Session::make_room_for_waiting_calls() {
+  const std::size_t step = std::max(1U, wire_.methods.connection_rules().max_calls / 4);
+  if (wire_.waiting_calls < extra_streams_ + step) return;
+  extra_streams_ = wire_.waiting_calls;
+  announce_streams();
+}
+
+// NOLINTNEXTLINE(readability-make-member-function-const): as receive()
+void Session::announce_streams() {
+  const std::uint64_t streams =
+      std::min<std::uint64_t>(wire_.methods.connection_rules().max_calls + extra_streams_,
+                              std::numeric_limits<std::uint32_t>::max());
+  const nghttp2_settings_entry setting{NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS,
+                                       static_cast<std::uint32_t>(streams)};
+  nghttp2_submit_settings(wire_.session, NGHTTP2_FLAG_NONE, &setting, 1);
 }
 
 bool Session::is_over() const {
@@ -178,12 +208,29 @@ bool Session::is_over() const {
                          nghttp2_session_want_write(wire_.session) == 0);
 }
 
+void Session::release_calls() {
+  if (!std::exchange(options_.holds_calls, false)) return;
+  for (const auto& [id, call] : std::exchange(held_, {})) {
+    call->start();
+    call->advance();
+  }
+  wire_.on_output();
+}
+
 void Session::drain(const Status& why) {
-  if (std::exchange(is_draining_, true)) return;
-  for (const auto& [id, call] : calls_)
-    call->end_if_endless(why);
+  if (draining_) return;
+  draining_ = why;
+  for (const auto& [id, exchange] : exchanges_)
+    exchange->drain(why);
   nghttp2_submit_shutdown_notice(wire_.session);
   ping();  // the answer comes after all that the client sent before it knew
+}
+
+void Session::refuse_new_calls() {
+  if (std::exchange(refuses_new_calls_, true)) return;
+  const std::int32_t last = nghttp2_session_get_last_proc_stream_id(wire_.session);
+  nghttp2_submit_goaway(wire_.session, NGHTTP2_FLAG_NONE, last, NGHTTP2_NO_ERROR, nullptr, 0);
+  wire_.on_output();
 }
 
 // NOLINTNEXTLINE(readability-make-member-function-const): as receive()
@@ -193,40 +240,54 @@ void Session::ping() {
 }
 
 void Session::on_ping(bool is_answer) {
-  const std::int32_t last = nghttp2_session_get_last_proc_stream_id(wire_.session);
   if (is_answer) {
-    if (is_draining_)
-      nghttp2_submit_goaway(wire_.session, NGHTTP2_FLAG_NONE, last, NGHTTP2_NO_ERROR, nullptr, 0);
+    if (draining_) refuse_new_calls();
     return;
   }
-  const auto now = Clock::now();
-  const bool is_too_soon = now - std::exchange(last_ping_, now) <
-                           wire_.methods.connection_rules().min_client_ping_interval;
+  const auto now = options_.now();
+  const auto before = std::exchange(last_ping_, now);
+  const bool is_too_soon =
+      before && now - *before < wire_.methods.connection_rules().min_client_ping_interval;
   if (!is_too_soon || ++ping_strikes_ <= kMaxPingStrikes) return;
   is_refused_ = true;
   nghttp2_submit_goaway(wire_.session,
                         NGHTTP2_FLAG_NONE,
-                        last,
+                        nghttp2_session_get_last_proc_stream_id(wire_.session),
                         NGHTTP2_ENHANCE_YOUR_CALM,
                         reinterpret_cast<const std::uint8_t*>(kTooManyPings.data()),
                         kTooManyPings.size());
 }
 
-void Session::tick(Clock::time_point now) {
-  for (const auto& [id, call] : calls_)
-    call->tick(now);
+void Session::tick() {
+  const auto now = options_.now();
+  for (const auto& [id, exchange] : exchanges_)
+    exchange->tick(now);
 }
 
 void Session::open(std::int32_t id) {
-  auto call = std::make_shared<Http2Call>(wire_, id);
-  nghttp2_session_set_stream_user_data(wire_.session, id, call.get());
-  calls_.emplace(id, std::move(call));
+  const bool is_plain = options_.plain.serve && !(options_.offers_grpc && head_.is_grpc);
+  has_plain_request_ |= is_plain;
+  std::shared_ptr<Exchange> exchange =
+      is_plain ? std::make_shared<PlainRequest>(wire_, id, std::exchange(head_, {}), options_.plain)
+               : open_call(id);
+  if (draining_) exchange->drain(*draining_);
+  nghttp2_session_set_stream_user_data(wire_.session, id, exchange.get());
+  exchanges_.emplace(id, std::move(exchange));
 }
 
-void Session::close(Http2Call& call) {
-  const auto held = std::static_pointer_cast<Http2Call>(call.shared_from_this());
-  calls_.erase(held->id());
-  held->close();
+std::shared_ptr<Exchange> Session::open_call(std::int32_t id) {
+  auto call = std::make_shared<Http2Call>(wire_, id, head_, options_.now());
+  if (options_.holds_calls) {
+    held_.emplace(id, call.get());
+  } else {
+    call->start();
+  }
+  return call;
+}
+
+void Session::close(std::int32_t id) {
+  held_.erase(id);
+  if (const auto closed = exchanges_.extract(id)) closed.mapped()->close();
 }
 
 }  // namespace kvstore::http2

@@ -1,31 +1,43 @@
-// gRPC's server side of one HTTP/2 connection, without the connection: bytes in, bytes out.
+// The server side of one HTTP/2 connection, without the connection: bytes in, bytes out.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <nghttp2/nghttp2.h>
+#include <optional>
 #include <span>
 #include <string>
 #include <unordered_map>
 #include <vector>
 
 #include "grpc/http2_call.hpp"
+#include "grpc/plain_request.hpp"
 
 namespace kvstore::http2 {
+
+struct SessionOptions {
+  /// False: `plain` gets gRPC's requests, too.
+  bool offers_grpc = true;
+  PlainService plain = {};
+  /// gRPC calls wait for Session::release_calls(), while plain requests are served.
+  bool holds_calls = false;
+  /// The only source of time for the session and its connection.
+  std::function<Clock::time_point()> now = [] { return Clock::now(); };
+};
 
 /// Owner: the thread of `executor`.
 class Session {
  public:
-  using Clock = Http2Call::Clock;
-
   /// `methods` must outlive it. `client` names the connection. `on_output` is called when there is
   /// something to produce().
   Session(const Methods& methods,
           Call::Executor executor,
           std::string client,
-          std::function<void()> on_output);
+          std::function<void()> on_output,
+          SessionOptions served = {});
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
   Session(Session&&) = delete;
@@ -39,28 +51,49 @@ class Session {
   /// Once everything was produced, the connection has no more use.
   [[nodiscard]] bool is_over() const;
 
-  /// Answers what is under way, ends those that might go on for ever with `why`, and takes nothing
-  /// more; the client's next calls go elsewhere.
+  /// Starts the calls that SessionOptions::holds_calls has kept waiting, and all later ones.
+  void release_calls();
+  /// While it holds calls, a session sends nothing unless a plain request needs an answer. A gRPC
+  /// client uses a connection only after the server's SETTINGS, so it prefers its other endpoints.
+  [[nodiscard]] bool is_silent() const {
+    return options_.holds_calls && options_.offers_grpc && !has_plain_request_ && !draining_;
+  }
+
+  /// Tells the client to send its next calls elsewhere, and ends waiting calls with `why`. Other
+  /// calls are answered, also those that the client sent before it knew.
   void drain(const Status& why);
+  /// After drain(): does not wait any longer for the client to confirm that it knows.
+  void refuse_new_calls();
   /// Asks for a sign of life.
   void ping();
   /// To be called about once a second: ends calls whose deadline has passed.
-  void tick(Clock::time_point now);
+  void tick();
 
-  [[nodiscard]] std::size_t call_count() const { return calls_.size(); }
+  [[nodiscard]] std::size_t call_count() const { return exchanges_.size(); }
+  /// Whether a request that is not a waiting call has not got its whole answer yet.
+  [[nodiscard]] bool owes_answers() const { return exchanges_.size() > wire_.waiting_calls; }
 
  private:
   struct Callbacks;
 
   void open(std::int32_t id);
-  void close(Http2Call& call);
+  [[nodiscard]] std::shared_ptr<Exchange> open_call(std::int32_t id);
+  void close(std::int32_t id);
+  void make_room_for_waiting_calls();
+  void announce_streams();
   void on_ping(bool is_answer);
 
+  SessionOptions options_;
   Wire wire_;
-  std::unordered_map<std::int32_t, std::shared_ptr<Http2Call>> calls_;
-  Clock::time_point last_ping_{};
+  RequestHead head_;  // HTTP/2 sends one header block at a time
+  std::unordered_map<std::int32_t, std::shared_ptr<Exchange>> exchanges_;
+  std::map<std::int32_t, Http2Call*> held_;  // those of exchanges_ that wait for release_calls()
+  std::size_t extra_streams_ = 0;            // announced for waiting calls
+  std::optional<Clock::time_point> last_ping_;
   int ping_strikes_ = 0;
-  bool is_draining_ = false;
+  std::optional<Status> draining_;
+  bool has_plain_request_ = false;
+  bool refuses_new_calls_ = false;
   bool is_refused_ = false;
 };
 

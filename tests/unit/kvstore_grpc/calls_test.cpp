@@ -168,6 +168,21 @@ TEST_CASE("Metadata may be far longer than the 8 KiB that gRPC allows", "[kvstor
   CHECK(client.answer(id).bytes == echoed("abc"));
 }
 
+TEST_CASE("Each header field counts 32 bytes beside its name and value", "[kvstore][grpc]") {
+  const Methods methods = echoing();
+  Client client(methods);
+  const auto with_empty_fields = [&](int count) {
+    Client::Fields fields;
+    for (int name = 1000; name < 1000 + count; ++name)
+      fields.emplace_back(std::to_string(name), "");
+    const auto id = client.call("/test/Token", framed(""), fields);
+    client.run();
+    return client.answer(id).status();
+  };
+  CHECK(with_empty_fields(1800) == "0");
+  CHECK(with_empty_fields(1830) == "8");
+}
+
 TEST_CASE("Compressed messages are read, and bombs are not", "[kvstore][grpc]") {
   const Methods methods = echoing();
   Client client(methods);
@@ -180,6 +195,24 @@ TEST_CASE("Compressed messages are read, and bombs are not", "[kvstore][grpc]") 
   CHECK(client.answer(good).bytes == echoed("hello"));
   CHECK(client.answer(bomb).status() == "8");
   CHECK(client.answer(broken).status() == "13");
+}
+
+TEST_CASE("Requests that decompress to much are served one in each turn of the loop",
+          "[kvstore][grpc]") {
+  Methods methods;
+  int served = 0;
+  methods.add("/test/Count", {.answer = [&](const std::shared_ptr<Call>& call, std::string_view) {
+                ++served;
+                call->finish({});
+              }});
+  Client client(methods);
+  const std::string message = framed(zipped(std::string(100'000, 'x')), true);
+  for (int i = 0; i < 10; ++i)
+    client.call("/test/Count", message, {{"grpc-encoding", "gzip"}});
+  client.send_all();
+  CHECK(served == 1);
+  client.run();
+  CHECK(served == 10);
 }
 
 TEST_CASE("A stream answers each message as it comes, and ends when the client does",

@@ -19,6 +19,12 @@ nghttp2_nv field(const std::pair<std::string, std::string>& from) {
           NGHTTP2_NV_FLAG_NONE};
 }
 
+http2::SessionOptions with_clock(http2::SessionOptions options,
+                                 const http2::Clock::time_point& now) {
+  options.now = [&now] { return now; };
+  return options;
+}
+
 }  // namespace
 
 std::string framed(std::string_view message, bool is_compressed) {
@@ -98,19 +104,25 @@ struct Client::Callbacks {
   }
 };
 
-Client::Client(const Methods& methods) : server(methods, io.get_executor(), "1", [] {}) {
+Client::Client(const Methods& methods, http2::SessionOptions options)
+    : server(
+          methods,
+          io.get_executor(),
+          "1",
+          [this] { has_output = true; },
+          with_clock(std::move(options), now)) {
   nghttp2_session_callbacks* callbacks = nullptr;
   nghttp2_session_callbacks_new(&callbacks);
   nghttp2_session_callbacks_set_on_header_callback(callbacks, Callbacks::on_header);
   nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, Callbacks::on_data);
   nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, Callbacks::on_frame);
   nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, Callbacks::on_close);
-  nghttp2_option* options = nullptr;
-  nghttp2_option_new(&options);
-  nghttp2_option_set_no_auto_window_update(options, 1);
-  nghttp2_option_set_max_send_header_block_length(options, kWindow);
-  nghttp2_session_client_new2(&session_, callbacks, this, options);
-  nghttp2_option_del(options);
+  nghttp2_option* option = nullptr;
+  nghttp2_option_new(&option);
+  nghttp2_option_set_no_auto_window_update(option, 1);
+  nghttp2_option_set_max_send_header_block_length(option, kWindow);
+  nghttp2_session_client_new2(&session_, callbacks, this, option);
+  nghttp2_option_del(option);
   nghttp2_session_callbacks_del(callbacks);
   nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, 0, kWindow);
   set_window(kWindow);
@@ -135,8 +147,11 @@ std::int32_t Client::call(std::string_view path,
                                             {"content-type", "application/grpc"},
                                             {"te", "trailers"}};
   for (const auto& [name, value] : fields)
-    all[name] = value;
-  const std::vector<std::pair<std::string, std::string>> kept(all.begin(), all.end());
+    all.erase(name);
+  Fields kept(all.begin(), all.end());
+  kept.insert(kept.end(), fields.begin(), fields.end());
+  std::stable_partition(
+      kept.begin(), kept.end(), [](const auto& pair) { return pair.first.starts_with(':'); });
   std::vector<nghttp2_nv> sent;
   std::transform(kept.begin(), kept.end(), std::back_inserter(sent), field);
   auto body = std::make_unique<Body>(Body{bytes, is_last});
@@ -172,6 +187,12 @@ void Client::take(std::int32_t id, std::size_t bytes) {
   nghttp2_session_consume(session_, id, bytes);
 }
 
+void Client::send_all() {
+  const std::uint8_t* bytes = nullptr;
+  for (ssize_t sent = 0; (sent = nghttp2_session_mem_send(session_, &bytes)) > 0;)
+    is_refused |= !server.receive({bytes, static_cast<std::size_t>(sent)});
+}
+
 void Client::run() {
   bool moves = true;
   while (moves) {
@@ -181,9 +202,11 @@ void Client::run() {
     io.restart();
     const std::size_t ran = io.poll();
     std::vector<std::uint8_t> out;
+    has_output = false;
     server.produce(out, 1);
     nghttp2_session_mem_recv(session_, out.data(), out.size());
-    moves = sent > 0 || ran > 0 || !out.empty();
+    received_bytes += out.size();
+    moves = sent > 0 || ran > 0 || !out.empty() || has_output;
   }
 }
 

@@ -31,7 +31,8 @@ class Client {
     [[nodiscard]] std::string text() const;
   };
 
-  explicit Client(const Methods& methods);
+  /// The session takes its time from `now`.
+  explicit Client(const Methods& methods, http2::SessionOptions options = {});
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
   Client(Client&&) = delete;
@@ -53,13 +54,20 @@ class Client {
   /// Takes what has come on a stream, so that as much again may come.
   void take(std::int32_t id, std::size_t bytes);
 
+  /// Gives the server all that can be sent, as in one read, and takes nothing from it.
+  void send_all();
   /// Carries everything to and fro, and runs what was posted, until nothing moves any more.
   void run();
 
   [[nodiscard]] const Answer& answer(std::int32_t id) { return answers_[id]; }
   [[nodiscard]] const std::string& goaway() const { return goaway_; }
+  /// What flow control has not let the client send on a stream yet.
+  [[nodiscard]] std::size_t unsent(std::int32_t id) const { return bodies_.at(id)->bytes.size(); }
 
   boost::asio::io_context io;
+  http2::Clock::time_point now;
+  std::size_t received_bytes = 0;  // of all frames
+  bool has_output = false;         // the server has asked to produce
   http2::Session server;
   bool is_refused = false;  // the server takes nothing more
 

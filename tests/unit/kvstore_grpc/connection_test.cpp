@@ -113,13 +113,65 @@ TEST_CASE("A call whose deadline has passed ends", "[kvstore][grpc]") {
   Client client(kept.methods);
   const auto id = client.call("/test/Keep", framed(""), {{"grpc-timeout", "100m"}});
   client.run();
-  const auto now = http2::Session::Clock::now();
-  client.server.tick(now);
+  client.now += std::chrono::milliseconds(99);
+  client.server.tick();
   CHECK_FALSE(kept.calls.front()->is_over());
-  client.server.tick(now + std::chrono::seconds(1));
+  client.now += std::chrono::milliseconds(1);
+  client.server.tick();
   client.run();
   CHECK(kept.calls.front()->is_over());
   CHECK(client.answer(id).status() == "4");
+}
+
+TEST_CASE("A timeout of centuries, or a malformed one, does not end a call", "[kvstore][grpc]") {
+  const std::string timeout = GENERATE("2562048H", "99999999H", "99999999M", "-1S", "1", "S", "");
+  Kept kept;
+  Client client(kept.methods);
+  client.call("/test/Keep", framed(""), {{"grpc-timeout", timeout}});
+  client.run();
+  client.now += std::chrono::hours(24);
+  client.server.tick();
+  CHECK_FALSE(kept.calls.front()->is_over());
+}
+
+TEST_CASE("An aborted call frees its answer and is reset", "[kvstore][grpc]") {
+  Kept kept;
+  Client client(kept.methods);
+  client.set_window(1000);
+  client.run();
+  const auto id = client.call("/test/Large", framed(""));
+  client.run();
+
+  kept.calls.front()->abort();
+  CHECK(kept.large.use_count() == 1);
+  client.run();
+  CHECK(client.answer(id).error == NGHTTP2_ENHANCE_YOUR_CALM);
+  CHECK(client.answer(id).status().empty());
+}
+
+TEST_CASE("Held calls wait in silence until the member serves", "[kvstore][grpc]") {
+  Kept kept;
+  Client client(kept.methods, {.holds_calls = true});
+  client.call("/test/Keep", framed(""));
+  client.run();
+  CHECK(client.received_bytes == 0);
+  CHECK(kept.calls.empty());
+
+  client.server.release_calls();
+  client.run();
+  CHECK(client.received_bytes > 0);
+  CHECK(kept.calls.size() == 1);
+}
+
+TEST_CASE("A stream that crosses the GOAWAY ends at once", "[kvstore][grpc]") {
+  Flooding flooding;
+  Client client(flooding.methods);
+  client.run();
+  client.server.drain({StatusCode::unavailable, "stopping"});
+  const auto stream = client.call("/test/Flood", "", false);
+  client.run();
+  CHECK(client.answer(stream).text() == "stopping");
+  CHECK(client.server.is_over());
 }
 
 TEST_CASE("A stream is asked for more only as the client takes it", "[kvstore][grpc]") {

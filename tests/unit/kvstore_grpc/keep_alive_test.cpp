@@ -18,6 +18,7 @@ using std::chrono::seconds;
 
 constexpr char kPing = 6;  // type of a frame
 constexpr char kData = 0;
+constexpr char kGoAway = 7;
 
 /// A client that says nothing unless it is told to.
 class SilentClient {
@@ -26,8 +27,10 @@ class SilentClient {
     methods_.set_connection_rules(rules);
     tcp::acceptor acceptor(io_, tcp::endpoint(boost::asio::ip::address_v4::loopback(), 0));
     socket_.connect(acceptor.local_endpoint());
-    connection_ =
-        std::make_shared<Connection>(acceptor.accept(), methods_, io_.get_executor(), "1");
+    connection_ = std::make_shared<Connection>(
+        acceptor.accept(), methods_, io_.get_executor(), "1", SessionOptions{.now = [this] {
+          return now_;
+        }});
     connection_->start();
     const std::string greeting =
         std::string("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n") + std::string("\0\0\0\4\0\0\0\0\0", 9);
@@ -37,11 +40,14 @@ class SilentClient {
 
   /// Calls a method that answers with `answer`.
   void ask_for(const std::shared_ptr<const std::string>& answer) {
+    call({.answer = [answer](const std::shared_ptr<Call>& made, std::string_view) {
+      made->send(*answer, answer);
+      made->finish({});
+    }});
+  }
+  void call(Method method) {
     using std::string_literals::operator""s;
-    methods_.add("/s/m", {.answer = [answer](const std::shared_ptr<Call>& call, std::string_view) {
-                   call->send(*answer, answer);
-                   call->finish({});
-                 }});
+    methods_.add("/s/m", std::move(method));
     // POST, http, path, authority and content-type, as HPACK writes them.
     const std::string fields = "\203\206\4\4/s/m\1\1h\17\20\20application/grpc";
     const std::string headers =
@@ -49,8 +55,16 @@ class SilentClient {
     const std::string empty_message = "\0\0\5\0\1\0\0\0\1\0\0\0\0\0"s;
     boost::asio::write(socket_, boost::asio::buffer(headers + empty_message));
   }
+  void answer_ping() {
+    boost::asio::write(socket_,
+                       boost::asio::buffer(std::string("\0\0\10\6\1", 5) + std::string(12, '\0')));
+  }
 
-  void pass(seconds time) { connection_->tick(Session::Clock::now() + time); }
+  void pass(std::chrono::nanoseconds time) {
+    now_ += time;
+    connection_->tick();
+  }
+  void drain() { connection_->drain({StatusCode::unavailable, "stopping"}); }
 
   /// Of those that have come since the last call.
   std::string types_of_frames() {
@@ -73,6 +87,7 @@ class SilentClient {
     std::array<char, 100> any{};
     boost::system::error_code code;
     (void)socket_.read_some(boost::asio::buffer(any), code);
+    socket_.non_blocking(false);
     return code && code != boost::asio::error::would_block;
   }
 
@@ -80,6 +95,7 @@ class SilentClient {
   boost::asio::io_context io_;
   tcp::socket socket_;
   Methods methods_;
+  Clock::time_point now_;
   std::shared_ptr<Connection> connection_;
 };
 
@@ -98,13 +114,67 @@ TEST_CASE("A silent connection frees the buffer of its last answer", "[kvstore][
 
 TEST_CASE("A silent client is pinged, and left when nothing comes back", "[kvstore][grpc]") {
   SilentClient client({.ping_interval = seconds(100), .ping_timeout = seconds(20)});
-  client.pass(seconds(90));
+  client.pass(seconds(99));
   CHECK(client.types_of_frames().empty());
-  client.pass(seconds(110));
+  client.pass(seconds(1));
   CHECK(client.types_of_frames() == std::string(1, kPing));
-  client.pass(seconds(110));
+  client.pass(seconds(19));
   CHECK_FALSE(client.is_closed());
-  client.pass(seconds(130));
+  client.pass(seconds(1));
+  CHECK(client.is_closed());
+}
+
+TEST_CASE("A client that answers pings is kept, however late the server asks", "[kvstore][grpc]") {
+  SilentClient client({.ping_interval = seconds(100), .ping_timeout = seconds(20)});
+  for (int round = 0; round < 3; ++round) {
+    client.pass(seconds(1000));
+    REQUIRE(client.types_of_frames() == std::string(1, kPing));
+    client.answer_ping();
+    REQUIRE(client.types_of_frames().empty());
+  }
+  CHECK_FALSE(client.is_closed());
+}
+
+TEST_CASE("The longest ping timeout does not overflow", "[kvstore][grpc]") {
+  SilentClient client({.ping_timeout = std::chrono::nanoseconds::max()});
+  client.pass(seconds(100));
+  CHECK(client.types_of_frames() == std::string(1, kPing));
+  client.pass(std::chrono::hours(24));
+  CHECK_FALSE(client.is_closed());
+}
+
+TEST_CASE("A stopping server does not wait for an idle client that answers nothing",
+          "[kvstore][grpc]") {
+  SilentClient client({});
+  client.drain();
+  CHECK(client.types_of_frames().find(kGoAway) != std::string::npos);
+  client.pass(std::chrono::milliseconds(100));
+  CHECK(client.types_of_frames() == std::string(1, kGoAway));
+  CHECK(client.is_closed());
+}
+
+TEST_CASE("A stopping server waits for a silent client's answer, but not for its waiting call",
+          "[kvstore][grpc]") {
+  const bool waits = GENERATE(false, true);
+  SilentClient client({});
+  std::shared_ptr<Call> kept;
+  // More than the client's window, so that the end of a waiting call cannot be sent.
+  const auto output = std::make_shared<const std::string>(waits ? 100'000 : 10, 'x');
+  client.call(
+      {.answer = [&](std::shared_ptr<Call> call, std::string_view) { kept = std::move(call); },
+       .waits = waits});
+  (void)client.types_of_frames();
+  kept->send(*output, output);
+  client.drain();
+  (void)client.types_of_frames();
+
+  client.pass(seconds(1));
+  (void)client.types_of_frames();
+  CHECK(client.is_closed() == waits);
+  CHECK(kept->is_over() == waits);
+
+  kept->finish({});
+  CHECK(client.types_of_frames().empty() == waits);
   CHECK(client.is_closed());
 }
 

@@ -1,0 +1,149 @@
+// One HTTP/2 stream, a request and its response: what gRPC calls and plain HTTP requests share.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <nghttp2/nghttp2.h>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "grpc/methods.hpp"
+#include "grpc/request_budget.hpp"
+#include "grpc/request_head.hpp"
+#include "grpc/send_queue.hpp"
+
+namespace kvstore::http2 {
+
+using Clock = std::chrono::steady_clock;
+
+/// HTTP/2's initial window. A client may send so much of each request without a reservation.
+inline constexpr std::size_t kStreamWindowBytes = 65'535;
+/// The budget for the larger requests of one connection, from their arrival to their answer.
+inline constexpr std::size_t kRequestBudgetBytes = std::size_t{32} << 20;
+
+/// The state that the streams of one connection share. Owner: the connection's thread.
+struct Wire {
+  const Methods& methods;
+  Call::Executor executor;
+  std::shared_ptr<const std::string> client;  ///< names the connection
+  std::function<void()> on_output;            ///< some stream has something to send
+
+  nghttp2_session* session = nullptr;
+  RequestBudget budget{kRequestBudgetBytes};
+  /// Header fields, and request bytes within the streams' initial windows.
+  std::size_t unreserved_bytes = 0;
+  /// Answers that the client has not taken. Waiting calls limit their own output instead.
+  std::size_t unread_bytes = 0;
+  /// Streams that may stay open for ever: watches, keep-alives, locks, campaigns.
+  std::size_t waiting_calls = 0;
+  /// Streams whose requests are not served before the client has taken its answers.
+  std::set<std::int32_t> parked = {};
+  /// What was decompressed in this turn of the loop, and the streams that wait for the next turn.
+  std::size_t inflated_bytes = 0;
+  std::set<std::int32_t> yielded = {};
+  /// Streams that have sent nearly all of their output.
+  std::vector<std::int32_t> with_room = {};
+};
+
+/// Refers to both texts; nghttp2 copies them when the field is submitted.
+[[nodiscard]] nghttp2_nv header_field(std::string_view name, std::string_view value);
+
+/// Does the flow control of the request and sends the response. A Session drives it. Owner: the
+/// connection's thread.
+class Exchange {
+ public:
+  Exchange(Wire& wire, std::int32_t id, const RequestHead& head);
+  Exchange(const Exchange&) = delete;
+  Exchange& operator=(const Exchange&) = delete;
+  Exchange(Exchange&&) = delete;
+  Exchange& operator=(Exchange&&) = delete;
+  virtual ~Exchange() = default;
+
+  /// Stores a piece of the request for advance().
+  virtual void receive(std::string_view bytes) = 0;
+  void receive_end() { has_request_ended_ = true; }
+  /// Serves what can be served now, and opens the window as far as the budget allows.
+  virtual void advance() = 0;
+  /// The client has taken nearly all output.
+  virtual void on_room() = 0;
+  /// Gives up when the client's deadline has passed.
+  virtual void tick(Clock::time_point /*now*/) {}
+  /// The server stops: a waiting call ends with `why`.
+  virtual void drain(const Status& /*why*/) {}
+  /// The stream is closed: the wire is not used any more.
+  void close();
+
+  /// Whether the stream is reset when the response ends before the request.
+  [[nodiscard]] virtual bool cuts_request_short() const { return true; }
+  /// Whether this is a call that may stay open for ever.
+  [[nodiscard]] bool is_waiting() const { return is_waiting_; }
+
+ protected:
+  /// Null once the stream is closed.
+  [[nodiscard]] Wire* wire() const { return wire_; }
+  [[nodiscard]] bool has_request_ended() const { return has_request_ended_; }
+  [[nodiscard]] bool has_responded() const { return has_responded_; }
+  [[nodiscard]] std::size_t unsent_bytes() const { return out_.size(); }
+
+  /// Makes this a waiting call, before any output. False: the connection has too many of them.
+  [[nodiscard]] bool start_waiting();
+  /// True: the client has too many unread answers, and advance() is called when it has taken them.
+  [[nodiscard]] bool park();
+  /// True: the connection has had its share of this turn of the loop, and advance() is called in
+  /// the next. A few kilobytes of compressed requests can take seconds to parse, and the thread
+  /// also runs the node.
+  [[nodiscard]] bool yield();
+
+  /// Lets the client send as much as may be stored. `stored_bytes` of the request are in memory,
+  /// and begin with a message of `message_bytes` (0 if unknown). False: the connection holds too
+  /// much, and the request must be refused.
+  [[nodiscard]] bool open_window(std::size_t stored_bytes, std::size_t message_bytes);
+  /// The message that open_window() was told of takes no memory any more.
+  void release_reservation();
+
+  enum class Body { none, follows };
+  void respond(std::span<const nghttp2_nv> fields, Body body);
+  /// Calls `add` with the output queue, and returns how many bytes it added.
+  template <class Add>
+  std::size_t add_output(Add add) {
+    const std::size_t before = out_.size();
+    add(out_);
+    count_unread(before);
+    wake();
+    return out_.size() - before;
+  }
+  /// The response ends after what was added, with `trailers` if there are any.
+  void end_output(std::vector<Field> trailers);
+  /// Breaks the response off and frees it. gRPC clients report this as RESOURCE_EXHAUSTED.
+  void reset();
+
+ private:
+  virtual void on_close() = 0;
+
+  void wake();
+  [[nodiscard]] ssize_t fill(std::span<std::uint8_t> frame, std::uint32_t& flags);
+  void submit_trailers();
+  void count_unread(std::size_t before);
+  [[nodiscard]] bool count_unreserved(std::size_t bytes);
+
+  Wire* wire_;
+  std::int32_t id_;
+  std::size_t head_bytes_;
+  std::size_t unreserved_bytes_ = 0;  // this stream's part of the wire's
+  SendQueue out_;
+  std::vector<Field> trailers_;
+  bool has_request_ended_ = false;
+  bool is_in_budget_ = false;  // it holds a reservation, or waits for one
+  bool is_waiting_ = false;
+  bool has_responded_ = false;
+  bool is_deferred_ = false;  // nghttp2 waits until there is something to send
+  bool has_output_ended_ = false;
+};
+
+}  // namespace kvstore::http2

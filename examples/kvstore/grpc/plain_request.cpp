@@ -1,0 +1,85 @@
+#include "grpc/plain_request.hpp"
+
+#include <array>
+
+namespace kvstore::http2 {
+
+PlainRequest::PlainRequest(Wire& wire,
+                           std::int32_t id,
+                           RequestHead head,
+                           const PlainService& service)
+    : Exchange(wire, id, head), service_(service), head_(std::move(head)) {
+  if (head_.is_too_large()) refuse("431");
+}
+
+void PlainRequest::receive(std::string_view bytes) {
+  if (is_taken_) return;
+  if (body_.size() + bytes.size() > service_.max_body_bytes) return refuse("413");
+  body_.append(bytes);
+}
+
+void PlainRequest::advance() {
+  if (!is_taken_ && has_request_ended() && !park()) {
+    is_taken_ = true;
+    service_.serve(shared_from_this());
+    forget_request();
+  }
+  // A client need not announce the length, so a body that grows large reserves the most it may be.
+  const bool is_large = body_.size() > kStreamWindowBytes / 2;
+  if (!open_window(body_.size(), is_large ? service_.max_body_bytes : 0) && !is_taken_)
+    refuse("429");
+}
+
+void PlainRequest::refuse(std::string_view status) {
+  is_taken_ = true;
+  forget_request();
+  respond(std::array{header_field(":status", status)}, Body::none);
+}
+
+void PlainRequest::forget_request() {
+  std::string().swap(body_);  // an assignment would keep the memory
+  head_.clear();
+}
+
+bool PlainRequest::wait() {
+  return wire() != nullptr && start_waiting();
+}
+
+void PlainRequest::begin(unsigned status, const std::vector<Field>& fields) {
+  if (wire() == nullptr) return;
+  const std::string number = std::to_string(status);
+  std::vector<nghttp2_nv> all = {header_field(":status", number)};
+  for (const Field& field : fields)
+    all.push_back(header_field(field.name, field.value));
+  respond(all, Body::follows);
+}
+
+void PlainRequest::write(std::string bytes, std::shared_ptr<const void> held) {
+  if (wire() == nullptr) return;
+  add_output([&](SendQueue& out) { out.add_plain(std::move(bytes), std::move(held)); });
+}
+
+void PlainRequest::end() {
+  if (wire() == nullptr) return;
+  release_reservation();
+  end_output({});
+}
+
+void PlainRequest::abort() {
+  if (wire() != nullptr) reset();
+}
+
+void PlainRequest::release_request() {
+  if (wire() != nullptr) release_reservation();
+}
+
+void PlainRequest::on_room() {
+  if (listener_.on_room) listener_.on_room();
+}
+
+void PlainRequest::on_close() {
+  const Listener listener = std::exchange(listener_, {});
+  if (listener.on_close) listener.on_close();
+}
+
+}  // namespace kvstore::http2
