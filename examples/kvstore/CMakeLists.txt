@@ -56,7 +56,8 @@ kvstore_layer(watch
           watch/publishing.cpp watch/receiving.cpp watch/registry.cpp watch/roster.cpp watch/subscription.cpp
   LIBRARIES kvstore_state_machine)
 kvstore_layer(server
-  SOURCES gateway/json.cpp gateway/json_call.cpp gateway/json_error.cpp gateway/json_gateway.cpp gateway/paths.cpp
+  SOURCES gateway/base64.cpp gateway/json.cpp gateway/json_call.cpp gateway/json_error.cpp gateway/json_gateway.cpp
+          gateway/json_reader.cpp gateway/json_scanner.cpp gateway/paths.cpp
           metrics/call_metrics.cpp metrics/member_metrics.cpp metrics/metrics_page.cpp
           metrics/process_metrics.cpp metrics/raft_metrics.cpp
           rpc/alarms.cpp rpc/cluster_service.cpp rpc/contest.cpp rpc/election_service.cpp rpc/hash_kv.cpp
@@ -71,7 +72,7 @@ kvstore_layer(server
           server/server.cpp server/services.cpp server/server_main.cpp server/slowness.cpp server/sparing_disk.cpp
           server/timed_stream.cpp server/unused_options.cpp
   LIBRARIES kvstore_lease kvstore_watch kvstore_grpc PkgConfig::SYSTEMD)
-set_target_properties(kvstore_server PROPERTIES UNITY_BUILD_BATCH_SIZE 33)  # server/ is the second batch
+set_target_properties(kvstore_server PROPERTIES UNITY_BUILD_BATCH_SIZE 36)  # server/ is the second batch
 raftkit_private_names(rpc/election_service.cpp transact)
 raftkit_private_names(server/probes.cpp contains)
 raftkit_private_names(server/services.cpp kPatience)

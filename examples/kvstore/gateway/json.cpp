@@ -1,15 +1,13 @@
 #include "gateway/json.hpp"
 
 #include <memory>
-#include <optional>
 #include <utility>
 
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
-#include <google/protobuf/reflection.h>
-#include <google/protobuf/struct.pb.h>
 #include <google/protobuf/util/json_util.h>
 #include <google/protobuf/util/type_resolver_util.h>
-#include <google/protobuf/wrappers.pb.h>
+
+#include "gateway/json_scanner.hpp"
 
 namespace kvstore::json {
 
@@ -30,60 +28,6 @@ pb::util::TypeResolver& types() {
 
 std::string url_of(const pb::Descriptor& type) {
   return kTypes + "/" + type.full_name();
-}
-
-enum class Fields { known, any };
-
-pb::util::Status parse(std::string_view object,
-                       const pb::Descriptor& type,
-                       Fields allowed,
-                       std::string& message) {
-  pb::util::JsonParseOptions options;
-  options.ignore_unknown_fields = allowed == Fields::any;
-  pb::io::ArrayInputStream in(object.data(), static_cast<int>(object.size()));
-  message.clear();
-  pb::io::StringOutputStream out(&message);
-  return pb::util::JsonToBinaryStream(&types(), url_of(type), &in, &out, options);
-}
-
-const pb::FieldDescriptor* find_field(const pb::Descriptor& type, const std::string& name) {
-  for (int i = 0; i < type.field_count(); ++i) {
-    const pb::FieldDescriptor* field = type.field(i);
-    if (field->name() == name || field->json_name() == name) return field;
-  }
-  return nullptr;
-}
-
-using Complaint = std::optional<std::string>;
-
-Complaint unknown_value(const pb::Struct& object, const pb::Descriptor& type);
-
-Complaint unknown_value(const pb::Value& value, const pb::FieldDescriptor& field) {
-  for (const pb::Value& each : value.list_value().values()) {
-    if (auto complaint = unknown_value(each, field)) return complaint;
-  }
-  if (value.has_struct_value() && field.message_type() != nullptr)
-    return unknown_value(value.struct_value(), *field.message_type());
-  if (!value.has_string_value() || field.enum_type() == nullptr) return std::nullopt;
-  if (field.enum_type()->FindValueByName(value.string_value()) != nullptr) return std::nullopt;
-  return "unknown value " + quoted(value.string_value()) + " for enum " +
-         field.enum_type()->full_name();
-}
-
-Complaint unknown_value(const pb::Struct& object, const pb::Descriptor& type) {
-  // Not fields(): under ThreadSanitizer protobuf's headers lay a map out unlike its library does.
-  const auto entries = pb::Struct::GetReflection()->GetRepeatedFieldRef<pb::Message>(
-      object, pb::Struct::descriptor()->field(0));
-  for (const pb::Message& entry : entries) {
-    const pb::Reflection& parts = *entry.GetReflection();
-    const pb::FieldDescriptor* field =
-        find_field(type, parts.GetString(entry, entry.GetDescriptor()->map_key()));
-    if (field == nullptr) continue;
-    const auto& value =
-        static_cast<const pb::Value&>(parts.GetMessage(entry, entry.GetDescriptor()->map_value()));
-    if (auto complaint = unknown_value(value, *field)) return complaint;
-  }
-  return std::nullopt;
 }
 
 }  // namespace
@@ -112,20 +56,6 @@ std::string_view take_object(std::string_view& text) {
   return object;
 }
 
-Result<std::string> to_message(std::string_view object, const pb::Descriptor& type) {
-  std::string message;
-  if (parse(object, type, Fields::known, message).ok()) return message;
-  const auto parsed = parse(object, type, Fields::any, message);
-  if (!parsed.ok()) return Error(Errc::invalid_argument, std::string(parsed.message()));
-  // Protobuf ignores unknown values together with unknown fields. But the first value must not
-  // stand in for a misspelt one: a transaction would compare something else.
-  pb::Struct all;
-  (void)pb::util::JsonStringToMessage(pb::StringPiece(object.data(), object.size()), &all);
-  if (auto complaint = unknown_value(all, type))
-    return Error(Errc::invalid_argument, *std::move(complaint));
-  return message;
-}
-
 Result<std::string> from_message(std::string_view message, const pb::Descriptor& type) {
   pb::util::JsonPrintOptions options;
   options.preserve_proto_field_names = true;
@@ -138,11 +68,19 @@ Result<std::string> from_message(std::string_view message, const pb::Descriptor&
 }
 
 std::string quoted(const std::string& text) {
-  pb::StringValue value;
-  value.set_value(text);
-  std::string made;
-  (void)pb::util::MessageToJsonString(value, &made);
-  return made;
+  constexpr std::string_view digits = "0123456789abcdef";
+  std::string made = "\"";
+  for (const char character : valid_utf8(text)) {
+    const auto byte = static_cast<unsigned char>(character);
+    if (character == '"' || character == '\\') {
+      made += {'\\', character};
+    } else if (byte < ' ') {
+      made += {'\\', 'u', '0', '0', digits[byte >> 4], digits[byte & 15]};
+    } else {
+      made += character;
+    }
+  }
+  return made + '"';
 }
 
 }  // namespace kvstore::json

@@ -10,11 +10,16 @@
 
 namespace kvstore::json {
 
+/// How deep objects and arrays may be nested in a request. It admits transactions of 30 levels, the
+/// deepest whose answers protobuf can print.
+inline constexpr int kMaxDepth = 96;
+
 /// Takes the next object from the front of `text`, in which any number may follow each other. What
 /// is no object, or not a complete one, is taken as a whole. Empty: there is nothing left.
 [[nodiscard]] std::string_view take_object(std::string_view& text);
 
 /// The encoded message that `object` describes. Fields that `type` does not have are ignored.
+/// The time is proportional to the length of `object`, and the first error ends the reading.
 /// Errors: invalid_argument, with a sentence for the client.
 [[nodiscard]] raftkit::Result<std::string> to_message(std::string_view object,
                                                       const google::protobuf::Descriptor& type);
@@ -24,7 +29,7 @@ namespace kvstore::json {
 [[nodiscard]] raftkit::Result<std::string> from_message(std::string_view message,
                                                         const google::protobuf::Descriptor& type);
 
-/// With quotation marks.
+/// As a JSON string. Bytes that are not UTF-8 become U+FFFD.
 [[nodiscard]] std::string quoted(const std::string& text);
 
 }  // namespace kvstore::json

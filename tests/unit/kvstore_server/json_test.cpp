@@ -20,6 +20,12 @@ std::string write(const google::protobuf::Message& message) {
   return json::from_message(message.SerializeAsString(), *message.GetDescriptor()).value();
 }
 
+template <class Message>
+std::string complaint_about(const std::string& object) {
+  const auto message = json::to_message(object, *Message::descriptor());
+  return message ? "" : message.error().message();
+}
+
 }  // namespace
 
 TEST_CASE("Fields are called as in etcd's protocol, and nothing is left out", "[kvstore][json]") {
@@ -52,6 +58,100 @@ TEST_CASE("A misspelt value is refused, also beside unknown fields", "[kvstore][
   const std::string object = GENERATE(R"({"compare":[{"target":"MODD"}]})",
                                       R"({"other":1,"compare":[{"target":"MODD"}]})");
   CHECK_FALSE(json::to_message(object, *etcdserverpb::TxnRequest::descriptor()));
+}
+
+TEST_CASE("Bytes are understood in each form that Go accepts", "[kvstore][json]") {
+  const std::string value = GENERATE(R"("+/9hYg==")",
+                                     R"("-_9hYg")",
+                                     R"("+/9h\r\nYg=\n=\n")",
+                                     R"("+/9hYh==")",
+                                     R"("\u002B\/9hYg\u003d\u003d")",
+                                     "[251, 255, 97, 98]");
+  CHECK(read<etcdserverpb::PutRequest>(R"({"key":)" + value + "}").key() == "\373\377ab");
+}
+
+TEST_CASE("Text that is not base64 is refused", "[kvstore][json]") {
+  const std::string value = GENERATE(R"("Y")",
+                                     R"("YQ=")",
+                                     R"("YQ==YQ==")",
+                                     R"("YWJj=")",
+                                     R"("Y Q==")",
+                                     "\"Gr\xfc\xdf\"",
+                                     "5",
+                                     "[256]",
+                                     "{}");
+  CHECK_FALSE(complaint_about<etcdserverpb::PutRequest>(R"({"key":)" + value + "}").empty());
+}
+
+TEST_CASE("An integer is exact, or refused", "[kvstore][json]") {
+  using etcdserverpb::RangeRequest;
+  const auto limit = [](const std::string& text) { return R"({"limit":)" + text + "}"; };
+  CHECK(read<RangeRequest>(limit("9223372036854775807")).limit() == INT64_MAX);
+  CHECK(read<RangeRequest>(limit(R"("-9223372036854775808")")).limit() == INT64_MIN);
+  CHECK(read<RangeRequest>(limit("1.5e3")).limit() == 1500);
+  CHECK(read<RangeRequest>(limit("null")).limit() == 0);
+  for (const char* wrong :
+       {"9223372036854775808", "-9223372036854775809", "1e19", "1.5", "true", R"("")", "[1]"})
+    CHECK_FALSE(complaint_about<RangeRequest>(limit(wrong)).empty());
+  CHECK_FALSE(complaint_about<etcdserverpb::MemberRemoveRequest>(R"({"ID":-1})").empty());
+}
+
+TEST_CASE("Strings become valid UTF-8, in requests and in errors", "[kvstore][json]") {
+  const auto request =
+      read<etcdserverpb::MemberAddRequest>(R"({"peerURLs":["\u00e4\ud83d\ude00\ud83d\t", ")"
+                                           "\xc3\xa4\xfc\xc0\x80"
+                                           R"("]})");
+  CHECK(request.peerurls(0) == "\u00e4\U0001F600\uFFFD\t");
+  CHECK(request.peerurls(1) == "\u00e4\uFFFD\uFFFD\uFFFD");
+  CHECK(json::quoted("\"\\\n\xfc") == R"("\"\\\u000a)"
+                                      "\uFFFD\"");
+}
+
+TEST_CASE("A request that is cut off anywhere, or malformed, is refused", "[kvstore][json]") {
+  using etcdserverpb::TxnRequest;
+  const std::string whole =
+      R"({"x":[1,{"y":"\u00e4\n"},true],"success":[{"request_put":{"key":"YQ=="}}]})";
+  CHECK(complaint_about<TxnRequest>(whole).empty());
+  for (std::size_t size = 0; size < whole.size(); ++size)
+    CHECK_FALSE(complaint_about<TxnRequest>(whole.substr(0, size)).empty());
+  for (const char* wrong : {R"({"x":1 "y":2})",
+                            R"({"x":word})",
+                            R"({"x":"\q"})",
+                            "{,}",
+                            "{}}",
+                            R"({"success":[{"request_put":{},"request_range":{}}]})"})
+    CHECK_FALSE(complaint_about<TxnRequest>(wrong).empty());
+}
+
+TEST_CASE("Arrays count towards the depth of a request", "[kvstore][json]") {
+  const auto with_arrays = [](std::size_t count) {
+    return complaint_about<etcdserverpb::RangeRequest>(R"({"note":)" + std::string(count, '[') +
+                                                       std::string(count, ']') + "}");
+  };
+  CHECK(with_arrays(json::kMaxDepth - 1).empty());
+  CHECK_THAT(with_arrays(json::kMaxDepth), Catch::Contains("more than 96 deep"));
+  CHECK_THAT(with_arrays(1'000'000), Catch::Contains("more than 96 deep"));
+}
+
+TEST_CASE("The deepest transaction that is accepted can be answered", "[kvstore][json]") {
+  const bool has_arrays = GENERATE(true, false);
+  const auto around = [&](const std::string& operation) {
+    return R"({"success":)" + (has_arrays ? "[" + operation + "]" : operation) + "}";
+  };
+  std::string request = around(R"({"request_range":{"key":"YQ=="}})");
+  etcdserverpb::TxnResponse response;
+  etcdserverpb::TxnResponse* innermost = &response;
+  for (int level = 0; level < 30; ++level) {
+    request = around(R"({"request_txn":)" + request + "}");
+    innermost = innermost->add_responses()->mutable_response_txn();
+  }
+  innermost->add_responses()->mutable_response_range()->add_kvs()->set_key("a");
+
+  CHECK(read<etcdserverpb::TxnRequest>(request).success_size() == 1);
+  CHECK_THAT(write(response), Catch::Contains("YQ=="));
+  CHECK_THAT(
+      complaint_about<etcdserverpb::TxnRequest>(around(R"({"request_txn":)" + request + "}")),
+      Catch::Contains("deep"));
 }
 
 TEST_CASE("Objects may follow each other", "[kvstore][json]") {
