@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """Runs the sessions of tests/clients/gateway with curl, each against a new member, and compares the answers as JSON.
 
+kvstore is asked each session over HTTP/1.1 and over HTTP/2.
+
 A session is a file of requests, each with the answer that etcd 3.4.23 gives:
 
   > METHOD PATH BODY        BODY may be missing
@@ -41,13 +43,13 @@ class Request:
         self.method, self.path, *self.body = self.title.split(" ", 2)
         self.expected = []
 
-    def ask(self, place):
+    def ask(self, place, protocol):
         """Returns the lines of the answer: head and body."""
         body = [option for text in self.body for option in ("--data-raw", text)]
         wanted = sum(not line.startswith("<:") for line in self.expected)
         lines = []
         with tempfile.NamedTemporaryFile("r", encoding="utf-8") as head:
-            with subprocess.Popen(["curl", "--silent", "--no-buffer", "--dump-header", head.name, "--globoff",
+            with subprocess.Popen(["curl", protocol, "--silent", "--no-buffer", "--dump-header", head.name, "--globoff",
                                    "--max-time", str(REQUEST_SECONDS), "--request", self.method, *body,
                                    f"http://{place}{self.path}"],
                                   stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, env=environment()) as curl:
@@ -129,7 +131,7 @@ def differences(request, head, body):
             yield f"expected {answer}\n      found    {found}"
 
 
-def hold(server, options, path):
+def hold(server, options, path, protocol):
     """Prints what differs in one session; returns how many requests were answered otherwise, and how many were made."""
     name = os.path.basename(path).removesuffix(".txt")
     cluster = Cluster(os.path.abspath(server), os.path.abspath(f"{options.directory}/{name}"), options.port)
@@ -141,10 +143,10 @@ def hold(server, options, path):
             if request.is_later and os.path.basename(server) == "etcd":
                 continue
             asked += 1
-            found = list(differences(request, *request.ask(cluster.client(0))))
+            found = list(differences(request, *request.ask(cluster.client(0), protocol)))
             if found:
                 failures += 1
-                print(f"{name}: {request.title}", *found, sep="\n   ")
+                print(f"{name} {protocol}: {request.title}", *found, sep="\n   ")
     finally:
         cluster.stop()
     return failures, asked
@@ -162,7 +164,10 @@ def main():
     if None in (server, shutil.which("curl"), shutil.which("etcdctl")):
         print(f"SKIPPED: needs {options.server}, curl and etcdctl")
         return NOT_INSTALLED
-    results = [hold(server, options, f"{SESSIONS}/{name}.txt") for name in options.session or names]
+    # Without TLS, etcd takes all of HTTP/2 for gRPC.
+    protocols = ["--http1.1"] + ([] if os.path.basename(server) == "etcd" else ["--http2-prior-knowledge"])
+    results = [hold(server, options, f"{SESSIONS}/{name}.txt", protocol)
+               for name in options.session or names for protocol in protocols]
     failures, asked = (sum(column) for column in zip(*results))
     print(f"{asked} requests, {failures} answered otherwise")
     if failures:

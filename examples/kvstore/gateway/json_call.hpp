@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -42,6 +43,8 @@ class JsonOutput {
   virtual void end(const Status& status) = 0;
   /// What the client has not taken.
   [[nodiscard]] virtual std::size_t waiting_bytes() const = 0;
+  /// For Readers::hold(): drops what the client has not taken, on any thread, also after end().
+  [[nodiscard]] virtual std::function<void()> dropper() const { return {}; }
 };
 
 /// Turns the answers into JSON: small ones at once, large ones on `workers`.

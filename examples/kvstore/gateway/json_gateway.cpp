@@ -19,8 +19,9 @@ namespace {
 
 /// What is handed on to the methods begins with it.
 constexpr std::string_view kMetadataPrefix = "grpc-metadata-";
-/// A stream that has less than that to send is asked for more.
-constexpr std::size_t kRoomBytes = std::size_t{16} << 10;
+/// How long a stopping server waits for clients to take the last lines of their streams.
+constexpr std::chrono::milliseconds kLastLineGrace{100};
+constexpr std::chrono::milliseconds kReplyPollInterval{5};
 
 Metadata metadata_of(const http::fields& fields) {
   Metadata metadata;
@@ -46,6 +47,7 @@ class WholeAnswer final : public JsonOutput {
         {http::status::ok, kJsonType, std::move(message_.text), {}, std::move(message_.held)});
   }
   [[nodiscard]] std::size_t waiting_bytes() const override { return message_.text.size(); }
+  [[nodiscard]] std::function<void()> dropper() const override { return reply_->closer(); }
 
  private:
   std::shared_ptr<HttpReply> reply_;
@@ -77,6 +79,10 @@ class Lines final : public JsonOutput {
     if (!status.is_ok()) reply->write(json_error_line(status), nullptr);
     reply->end();
   }
+  [[nodiscard]] std::function<void()> dropper() const override {
+    const auto reply = reply_.lock();
+    return reply == nullptr ? nullptr : reply->closer();
+  }
   [[nodiscard]] std::size_t waiting_bytes() const override {
     const auto reply = reply_.lock();
     return reply == nullptr ? 0 : reply->waiting_bytes();
@@ -93,68 +99,25 @@ class Lines final : public JsonOutput {
 
 /// What `body` says, as the method takes it. As with etcd, no object is an empty one, and what
 /// follows the only message is ignored.
-Result<std::vector<std::string>> messages_in(std::string_view body,
-                                             const google::protobuf::MethodDescriptor& method) {
-  std::vector<std::string> messages;
+Result<MessageList> messages_in(std::string_view body,
+                                const google::protobuf::MethodDescriptor& method) {
+  MessageList messages;
   do {
     const std::string_view object = json::take_object(body);
     if (object.empty()) break;
-    auto message = json::to_message(object, *method.input_type());
+    const auto message = json::to_message(object, *method.input_type());
     if (!message) return message.error();
-    messages.push_back(*std::move(message));
+    messages.add(*message);
   } while (method.client_streaming());
-  if (messages.empty() && !method.client_streaming()) messages.emplace_back();
+  if (messages.size() == 0 && !method.client_streaming()) messages.add({});
   return messages;
 }
 
+Status invalid_request(const raftkit::Error& error) {
+  return {StatusCode::invalid_argument, error.message()};
+}
+
 }  // namespace
-
-/// A call that may take for ever: one with many messages, or one whose only answer waits.
-class JsonGateway::Stream final : public HttpSource {
- public:
-  Stream(JsonGateway& gateway, std::shared_ptr<JsonCall> call)
-      : gateway_(&gateway), call_(std::move(call)) {
-    gateway_->streams_.insert(this);
-  }
-  Stream(const Stream&) = delete;
-  Stream& operator=(const Stream&) = delete;
-  Stream(Stream&&) = delete;
-  Stream& operator=(Stream&&) = delete;
-  ~Stream() override {
-    if (gateway_ != nullptr) gateway_->streams_.erase(this);
-    end();
-  }
-
-  void start(const Method& method, const std::vector<std::string>& messages) {
-    handler_ = method.open(*call_);
-    for (const std::string& message : messages) {
-      if (call_->is_finished()) return;
-      call_->count_received(message.size());
-      handler_->receive(message);
-    }
-    if (!call_->is_finished()) handler_->receive_end();
-  }
-  void on_room() override {
-    if (handler_ != nullptr && !call_->is_finished() && call_->waiting_bytes() <= kRoomBytes)
-      handler_->on_room();
-  }
-  void finish(const Status& why) { call_->finish(why); }
-  /// The gateway ends before it.
-  void abandon() {
-    gateway_ = nullptr;
-    end();
-  }
-
- private:
-  void end() {
-    handler_.reset();
-    call_->close();
-  }
-
-  JsonGateway* gateway_;
-  std::shared_ptr<JsonCall> call_;
-  std::unique_ptr<StreamHandler> handler_;
-};
 
 JsonGateway::JsonGateway(Call::Executor executor, const Methods& methods, Readers& readers)
     : executor_(std::move(executor)), methods_(methods), readers_(readers) {}
@@ -162,7 +125,7 @@ JsonGateway::JsonGateway(Call::Executor executor, const Methods& methods, Reader
 JsonGateway::~JsonGateway() {
   workers_.stop();
   workers_.join();
-  for (Stream* stream : std::exchange(streams_, {}))
+  for (JsonStream* stream : std::exchange(streams_, {}))
     stream->abandon();
 }
 
@@ -172,7 +135,7 @@ std::variant<JsonGateway::Target, HttpAnswer> JsonGateway::find(const std::strin
   if (name.empty()) return HttpAnswer{http::status::not_found, kTextType, "Not Found\n"};
   if (verb != http::verb::post)
     return HttpAnswer{http::status::method_not_allowed, kTextType, "Method Not Allowed\n", "POST"};
-  if (!is_open_)
+  if (!is_open_ || draining_)
     return json_error({StatusCode::unavailable, "kvstore: this member does not serve clients now"});
   const Method* method = methods_.find(name);
   std::string full_name = name.substr(1);
@@ -184,57 +147,165 @@ std::variant<JsonGateway::Target, HttpAnswer> JsonGateway::find(const std::strin
       {StatusCode::unimplemented, "kvstore: " + name + " is not offered by this version"});
 }
 
+std::optional<HttpAnswer> JsonGateway::refusal(const std::string& path) const {
+  auto found = find(path, http::verb::post);
+  if (auto* refused = std::get_if<HttpAnswer>(&found)) return std::move(*refused);
+  return std::nullopt;
+}
+
+std::size_t JsonGateway::max_request_bytes() const {
+  constexpr std::size_t largest_message = std::size_t{1} << 30;
+  constexpr std::size_t for_names = std::size_t{64} << 10;
+  return std::min(methods_.max_message_bytes(), largest_message) / 3 * 4 + for_names;  // base64
+}
+
 void JsonGateway::serve(const std::string& path,
                         Request request,
                         std::string client,
                         const std::shared_ptr<HttpReply>& reply) {
   auto found = find(path, request.method());
-  if (auto* refusal = std::get_if<HttpAnswer>(&found)) return reply->answer(std::move(*refusal));
-  const auto target = std::get<Target>(found);
+  if (auto* refused = std::get_if<HttpAnswer>(&found)) return reply->answer(std::move(*refused));
   JsonCall::Caller caller{std::move(client), metadata_of(request)};
-  const std::size_t size = request.body().size();
-  const auto read = [target, body = std::move(request.body())] {
-    return messages_in(body, *target.descriptor);
+  serve_body(std::get<Target>(found), std::move(request.body()), std::move(caller), reply);
+}
+
+void JsonGateway::serve_messages(const std::string& path,
+                                 const Request& upgrade,
+                                 std::string client,
+                                 const std::shared_ptr<DuplexReply>& reply) {
+  auto found = find(path, http::verb::post);
+  if (auto* refused = std::get_if<HttpAnswer>(&found)) return reply->answer(std::move(*refused));
+  const auto target = std::get<Target>(found);
+  const JsonCall::Caller caller{std::move(client), metadata_of(upgrade)};
+  if (!target.descriptor->client_streaming()) {
+    return reply->read([this, target, caller, weak = std::weak_ptr(reply)](std::string body) {
+      const auto reading = weak.lock();
+      if (reading == nullptr) return;
+      reading->ignore_rest();
+      if (draining_) return reading->answer(json_error(*draining_));
+      serve_body(target, std::move(body), caller, reading);
+    });
+  }
+  reply->keep(streaming_);
+  const auto stream = make_stream(make_call(target, caller, reply), *reply);
+  if (stream == nullptr) return;
+  stream->open(*target.method);
+  read_messages(target, stream, reply);
+}
+
+/// Asks for the next message only when the method has taken the last one.
+void JsonGateway::read_messages(const Target& target,
+                                const std::weak_ptr<JsonStream>& stream,
+                                const std::weak_ptr<DuplexReply>& reply) {
+  const auto deliver = [this, target, stream, reply](Messages messages) {
+    const auto open = stream.lock();
+    if (open == nullptr) return;
+    if (!messages) return open->finish(invalid_request(messages.error()));
+    open->deliver(*std::move(messages), [this, target, stream, reply](JsonStream&) {
+      read_messages(target, stream, reply);
+    });
   };
-  const auto go_on = [this, target, reply](const Result<std::vector<std::string>>& messages,
-                                           const JsonCall::Caller& from) {
-    if (messages) return start(target, *messages, from, reply);
-    reply->answer(json_error({StatusCode::invalid_argument, messages.error().message()}));
-  };
-  if (size <= JsonCall::kSmall) return go_on(read(), caller);
-  boost::asio::post(workers_, [this, read, go_on, caller] {
-    boost::asio::post(executor_, [go_on, caller, messages = read()] { go_on(messages, caller); });
-  });
+  if (const auto open = reply.lock())
+    open->read(
+        [this, target, deliver](std::string text) { parse(target, std::move(text), deliver); });
+}
+
+void JsonGateway::parse(const Target& target,
+                        std::string text,
+                        std::function<void(Messages)> then) {
+  // With size() here, g++ 12 warns that the move below overruns the buffer of a short string.
+  if (text.capacity() <= JsonCall::kSmall) return then(messages_in(text, *target.descriptor));
+  boost::asio::post(
+      workers_, [this, target, text = std::move(text), then = std::move(then)]() mutable {
+        boost::asio::post(
+            executor_,
+            [then = std::move(then), messages = messages_in(text, *target.descriptor)]() mutable {
+              then(std::move(messages));
+            });
+      });
+}
+
+void JsonGateway::serve_body(const Target& target,
+                             std::string body,
+                             JsonCall::Caller caller,
+                             const std::shared_ptr<HttpReply>& reply) {
+  reply->keep(target.is_endless() ? streaming_ : answering_);
+  parse(target,
+        std::move(body),
+        [this, target, caller = std::move(caller), reply](Messages messages) {
+          if (!messages) return reply->answer(json_error(invalid_request(messages.error())));
+          start(target, *std::move(messages), caller, reply);
+        });
 }
 
 void JsonGateway::start(const Target& target,
-                        const std::vector<std::string>& messages,
+                        MessageList messages,
                         const JsonCall::Caller& caller,
                         const std::shared_ptr<HttpReply>& reply) {
-  const auto make_call = [&](std::unique_ptr<JsonOutput> output) {
-    auto call = std::make_shared<JsonCall>(executor_,
-                                           caller,
-                                           *target.descriptor->output_type(),
-                                           JsonCall::Work{workers_, readers_},
-                                           std::move(output));
-    call->observe(target.method->observer.get());
-    return call;
-  };
+  auto call = make_call(target, caller, reply);
   if (target.method->answer) {
-    auto call = make_call(std::make_unique<WholeAnswer>(reply));
-    call->count_received(messages.front().size());
-    if (target.method->waits) reply->attach(std::make_shared<Stream>(*this, call));
-    return target.method->answer(std::move(call), messages.front());
+    if (target.method->waits && make_stream(call, *reply) == nullptr) return;
+    call->count_received(messages.at(0).size());
+    target.method->answer(std::move(call), messages.at(0));
+    if (target.method->waits) reply->release_request();
+    return;
   }
-  const auto stream = std::make_shared<Stream>(*this, make_call(std::make_unique<Lines>(reply)));
-  reply->attach(stream);
-  stream->start(*target.method, messages);
+  const auto stream = make_stream(call, *reply);
+  if (stream == nullptr) return;
+  stream->open(*target.method);
+  stream->deliver(std::move(messages), [weak = std::weak_ptr(reply)](JsonStream& served) {
+    if (const auto open = weak.lock()) open->release_request();
+    served.end_requests();
+  });
 }
 
-void JsonGateway::drain(const Status& why) {
-  is_open_ = false;
-  for (Stream* stream : streams_)
+std::shared_ptr<JsonCall> JsonGateway::make_call(const Target& target,
+                                                 const JsonCall::Caller& caller,
+                                                 const std::shared_ptr<HttpReply>& reply) {
+  std::unique_ptr<JsonOutput> output;
+  if (target.method->answer) {
+    output = std::make_unique<WholeAnswer>(reply);
+  } else {
+    output = std::make_unique<Lines>(reply);
+  }
+  auto call = std::make_shared<JsonCall>(executor_,
+                                         caller,
+                                         *target.descriptor->output_type(),
+                                         JsonCall::Work{workers_, readers_},
+                                         std::move(output));
+  call->observe(target.method->observer.get());
+  return call;
+}
+
+std::shared_ptr<JsonStream> JsonGateway::make_stream(const std::shared_ptr<JsonCall>& call,
+                                                     HttpReply& reply) {
+  auto stream = std::make_shared<JsonStream>(streams_, call);
+  if (!draining_ && reply.attach(stream)) return stream;
+  call->finish(draining_.value_or(too_many_waiting_calls(methods_.connection_rules())));
+  return nullptr;
+}
+
+void JsonGateway::drain(const Status& why,
+                        std::chrono::nanoseconds limit,
+                        std::function<void()> done) {
+  draining_ = why;
+  for (JsonStream* stream : streams_)
     stream->finish(why);
+  if (done) await_replies(Clock::now(), limit, std::move(done));
+}
+
+void JsonGateway::await_replies(Clock::time_point since,
+                                std::chrono::nanoseconds limit,
+                                std::function<void()> done) {
+  const auto waited = Clock::now() - since;
+  const bool is_busy =
+      answering_.use_count() > 1 || (streaming_.use_count() > 1 && waited < kLastLineGrace);
+  if (!is_busy || waited >= limit) return boost::asio::post(executor_, std::move(done));
+  timer_.expires_after(kReplyPollInterval);
+  timer_.async_wait(
+      [this, since, limit, done = std::move(done)](boost::system::error_code cancelled) mutable {
+        if (!cancelled) await_replies(since, limit, std::move(done));
+      });
 }
 
 }  // namespace kvstore

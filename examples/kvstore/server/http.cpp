@@ -11,9 +11,11 @@
 
 #include "gateway/json_gateway.hpp"
 #include "gateway/paths.hpp"
-#include "server/http_reply.hpp"
+#include "server/http1_reply.hpp"
+#include "server/http_routes.hpp"
 #include "server/http_target.hpp"
 #include "server/timed_stream.hpp"
+#include "server/websocket.hpp"
 
 namespace kvstore {
 
@@ -25,25 +27,32 @@ using boost::system::error_code;
 
 constexpr std::chrono::seconds kIdle{60};
 constexpr std::chrono::seconds kLinger{5};
-constexpr std::size_t kMaxHeader = 64 * 1024;
-// For the gateway: what the largest request takes as JSON.
-constexpr std::size_t kMaxBody = (std::size_t{2} << 20) + kMaxHeader;
 constexpr std::size_t kDrainBytes = 64 * 1024;
 constexpr std::string_view kContinue = "100-continue";
 
-std::string_view text_of(beast::string_view text) {
-  return {text.data(), text.size()};
+/// No other connection has the same name at the same time.
+std::string name_of_connection(raftkit::Stream& stream) {
+  error_code gone;
+  std::ostringstream name;
+  name << "http/" << stream.lowest_layer().remote_endpoint(gone);
+  // The clients of a Unix domain socket have no addresses that would tell them apart.
+  name << '/' << stream.lowest_layer().native_handle();
+  return name.str();
 }
 
-std::string unknown_host(std::string_view host) {
-  return "This server is not known as '" + std::string(host) +
-         "'. If it should be, add that name to its --host-whitelist.\n";
+/// Counts the fields as for HTTP/2: many short ones take far more memory than their bytes.
+bool has_too_many_fields(const http::fields& fields) {
+  std::size_t bytes = 0;
+  for (const auto& field : fields)
+    bytes += http2::field_bytes(text_of(field.name_string()), text_of(field.value()));
+  return bytes > http2::kMaxHeadBytes;
 }
 
 /// Why a request cannot be read, for its sender; none if there is no request, or its sender has
 /// gone.
 std::optional<http::status> refusal(error_code code) {
-  if (code == http::error::header_limit) return http::status::request_header_fields_too_large;
+  if (code == http::error::header_limit || code == http::error::buffer_overflow)
+    return http::status::request_header_fields_too_large;
   if (code == http::error::body_limit) return http::status::payload_too_large;
   if (code == http::error::end_of_stream || code == http::error::partial_message) return {};
   const bool is_malformed = code.category() == make_error_code(http::error::bad_method).category();
@@ -54,16 +63,20 @@ std::optional<http::status> refusal(error_code code) {
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
   Connection(raftkit::Stream stream, const HttpSite& site)
-      : stream_(std::make_shared<TimedStream>(std::move(stream))), site_(site) {}
+      : stream_(std::make_shared<TimedStream>(std::move(stream))),
+        site_(site),
+        peer_{name_of_connection(stream_->stream()), stream_->stream().is_encrypted()} {}
 
   void read() {
     parser_.emplace();
-    parser_->header_limit(kMaxHeader);
-    parser_->body_limit(kMaxBody);
+    parser_->header_limit(http2::kMaxHeadBytes);
+    parser_->body_limit(max_body_bytes(site_));
     stream_->expires_after(kIdle);
     http::async_read_header(
         *stream_, buffer_, *parser_, [self = shared_from_this()](error_code code, std::size_t) {
           if (code) return self->fail(code);
+          if (has_too_many_fields(self->parser_->get()))
+            return self->fail(http::error::header_limit);
           const std::string_view expected = text_of(self->parser_->get()[http::field::expect]);
           expected == kContinue ? self->invite() : self->read_body();
         });
@@ -93,60 +106,52 @@ class Connection : public std::enable_shared_from_this<Connection> {
     const auto path = path_of(text_of(request.target()));
     if (!path || (request.version() == 11 && request.count(http::field::host) != 1))
       return refuse(http::status::bad_request);
+    if (site_.gateway != nullptr && is_gateway_path(*path) && is_websocket_upgrade(request))
+      return upgrade(*path);
     const auto reply = make_reply(request.keep_alive());
-    if (const std::string_view host = text_of(request[http::field::host]);
-        !stream_->stream().is_encrypted() && !site_.access.admits(host))
-      return reply->answer({http::status::misdirected_request, kTextType, unknown_host(host)});
-    // What browsers ask before they ask, and load balancers to see whether a server is there.
-    if (request.method() == http::verb::options)
-      return reply->answer({http::status::ok, kTextType, ""});
-    if (site_.gateway != nullptr && is_gateway_path(*path))
-      return site_.gateway->serve(*path, parser_->release(), client(), reply);
-    show(*path, reply);
+    route(site_, *path, parser_->release(), peer_, reply);
   }
 
-  void show(const std::string& path, const std::shared_ptr<HttpReply>& reply) {
+  /// Hands the connection over to a WebSocket.
+  void upgrade(const std::string& path) {
     const auto& request = parser_->get();
-    const auto page = site_.pages.find(path);
-    if (page == site_.pages.end())
-      return reply->answer({http::status::not_found, kTextType, "404 page not found\n"});
-    if (request.method() != http::verb::get && request.method() != http::verb::head) {
-      return reply->answer(
-          {http::status::method_not_allowed, kTextType, "Method Not Allowed\n", "GET"});
+    auto refused = host_refusal(site_, request, peer_);
+    // Browsers apply no CORS rules to a WebSocket, so the server has to.
+    if (!refused && !site_.access.admits_page(text_of(request[http::field::origin]),
+                                              text_of(request[http::field::host]))) {
+      refused = HttpAnswer{
+          http::status::forbidden,
+          kTextType,
+          "Pages of '" + std::string(request[http::field::origin]) +
+              "' may not use this server. If they should, add that URL to its --cors.\n"};
     }
-    const std::string target(request.target());
-    const std::size_t query = target.find('?');
-    page->second(query == std::string::npos ? "" : target.substr(query + 1),
-                 [reply](HttpAnswer answer) { reply->answer(std::move(answer)); });
+    if (!refused) refused = site_.gateway->refusal(path);
+    if (refused) return make_reply(false)->answer(*std::move(refused));
+    accept_websocket(stream_,
+                     request,
+                     max_body_bytes(site_),
+                     [self = shared_from_this(), path](const std::shared_ptr<DuplexReply>& reply) {
+                       self->site_.gateway->serve_messages(
+                           path, self->parser_->get(), self->peer_.name, reply);
+                     });
   }
 
   void fail(error_code code) {
     if (const auto status = refusal(code)) refuse(*status);
   }
   /// What follows on this connection cannot be trusted to be a request.
-  void refuse(http::status status) {
-    make_reply(false)->answer(
-        {status, kTextType, std::string(http::obsolete_reason(status)) + "\n"});
-  }
+  void refuse(http::status status) { make_reply(false)->answer(plain_answer(status)); }
 
   std::shared_ptr<HttpReply> make_reply(bool keeps_alive) {
     const auto& request = parser_->get();
-    return std::make_shared<HttpReply>(
+    return std::make_shared<Http1Reply>(
         stream_,
-        HttpReply::Form{
+        Http1Reply::Form{
             .is_http10 = request.version() == 10,
             .is_head = request.method() == http::verb::head,
             .allowed_origin = site_.access.allowed_origin(text_of(request[http::field::origin])),
             .keeps_alive = keeps_alive},
         [self = shared_from_this()](bool may_go_on) { may_go_on ? self->read() : self->end(); });
-  }
-
-  /// No other connection has the same name at the same time.
-  [[nodiscard]] std::string client() const {
-    error_code gone;
-    std::ostringstream name;
-    name << "http/" << stream_->stream().lowest_layer().remote_endpoint(gone);
-    return name.str();
   }
 
   void end() {
@@ -165,7 +170,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   std::shared_ptr<TimedStream> stream_;
   const HttpSite& site_;
-  beast::flat_buffer buffer_;
+  const HttpPeer peer_;
+  // The limit also bounds the lines around chunks, and trailers, which the parser does not.
+  beast::flat_buffer buffer_{http2::kMaxHeadBytes};
   std::optional<http::request_parser<http::string_body>> parser_;
 };
 

@@ -40,7 +40,7 @@ struct HttpSite {
 };
 
 /// Answers on one connection until it closes or says nothing for a while: GET and HEAD of the
-/// site's pages; POST to the gateway; OPTIONS of anything, which load balancers and browsers ask;
+/// site's pages; POST or a WebSocket to the gateway; OPTIONS of anything, which browsers ask;
 /// everything else is 404, as in etcd. A host that `site.access` does not admit gets 421. `site`
 /// must outlive the connection.
 void serve_http(raftkit::Stream stream, const HttpSite& site);

@@ -41,4 +41,9 @@ std::string HttpAccess::allowed_origin(std::string_view origin) const {
   return contains(origins_, with_port(origin)) ? std::string(origin) : std::string();
 }
 
+bool HttpAccess::admits_page(std::string_view origin, std::string_view host) const {
+  return origin.empty() || origin.ends_with("://" + std::string(host)) ||
+         !allowed_origin(origin).empty();
+}
+
 }  // namespace kvstore

@@ -1,4 +1,4 @@
-// Which hosts and which pages of other sites may be named by clients of HTTP/1.1.
+// Which hosts and which pages of other sites may be named in HTTP requests.
 #pragma once
 
 #include <string>
@@ -22,6 +22,9 @@ class HttpAccess {
   /// What a browser is told: the pages of which site may read the answer. Empty: none but the
   /// server's own.
   [[nodiscard]] std::string allowed_origin(std::string_view origin) const;
+  /// Whether a page of `origin` may open a WebSocket to this server, which it names `host`.
+  /// Programs other than browsers send no origin, or the server's own.
+  [[nodiscard]] bool admits_page(std::string_view origin, std::string_view host) const;
 
  private:
   std::vector<std::string> hosts_;

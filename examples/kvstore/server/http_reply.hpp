@@ -1,18 +1,20 @@
-// The answer to one request of HTTP/1.1.
+// The answer to one HTTP request, whether it travels over HTTP/1.1, HTTP/2 or a WebSocket.
 #pragma once
 
 #include <cstddef>
-#include <deque>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
-#include <string_view>
+#include <utility>
+
+#include <boost/beast/http/message.hpp>
+#include <boost/beast/http/string_body.hpp>
 
 #include "server/http.hpp"
-#include "server/timed_stream.hpp"
 
 namespace kvstore {
+
+using HttpRequest = boost::beast::http::request<boost::beast::http::string_body>;
 
 /// Writes an answer that goes on for long. It is destroyed when that is complete or the client
 /// gone, but never inside a call to the reply.
@@ -29,60 +31,48 @@ class HttpSource {
   virtual void on_room() = 0;
 };
 
-/// Gives a client as long for each piece as it gives an idle one. Keeps itself alive while
-/// something is under way. Owner: the thread of the connection, unless said otherwise.
-class HttpReply : public std::enable_shared_from_this<HttpReply> {
+/// Keeps itself alive while something is under way. Owner: the thread of the connection, unless
+/// said otherwise.
+class HttpReply {
  public:
-  /// What the request says about it.
-  struct Form {
-    bool is_http10 = false;
-    bool is_head = false;              ///< nothing but the head is wanted
-    std::string allowed_origin = "*";  ///< HttpAccess::allowed_origin()
-    bool keeps_alive = true;           ///< another request may follow
-  };
-
-  /// `done` is called when the client has been sent everything, with whether another request may
-  /// follow; not if the client has gone.
-  HttpReply(std::shared_ptr<TimedStream> stream, Form form, std::function<void(bool)> done);
+  HttpReply() = default;
+  HttpReply(const HttpReply&) = delete;
+  HttpReply& operator=(const HttpReply&) = delete;
+  HttpReply(HttpReply&&) = delete;
+  HttpReply& operator=(HttpReply&&) = delete;
+  virtual ~HttpReply() = default;
 
   /// All at once. Threads: any.
-  void answer(HttpAnswer answer);
+  virtual void answer(HttpAnswer answer) = 0;
 
-  /// Or piece by piece. While there is a source, it is noticed that the client goes.
-  void attach(std::shared_ptr<HttpSource> source);
-  void begin(const std::string& type);
+  /// Or piece by piece. While there is a source, it is noticed that the client goes. False: the
+  /// connection takes no further source, and the caller must answer() with a refusal.
+  [[nodiscard]] virtual bool attach(std::shared_ptr<HttpSource> source) = 0;
+  virtual void begin(const std::string& type) = 0;
   /// `held` is kept until the client has the piece.
-  void write(std::string piece, std::shared_ptr<const void> held);
-  void end();
+  virtual void write(std::string piece, std::shared_ptr<const void> held) = 0;
+  virtual void end() = 0;
   /// What the client has not taken.
-  [[nodiscard]] std::size_t waiting_bytes() const { return waiting_bytes_; }
+  [[nodiscard]] virtual std::size_t waiting_bytes() const = 0;
+  /// The source has no more use for the request, so the connection may receive other large ones.
+  virtual void release_request() {}
+  /// A function for any thread that breaks the reply off, unless it is over by then.
+  [[nodiscard]] virtual std::function<void()> closer() = 0;
+
+  /// Holds `token` until the reply is over.
+  void keep(std::shared_ptr<const void> token) { token_ = std::move(token); }
 
  private:
-  struct Piece {
-    std::string bytes;
-    std::shared_ptr<const void> held;
-  };
+  std::shared_ptr<const void> token_;
+};
 
-  [[nodiscard]] std::string head(const HttpAnswer& answer, std::optional<std::size_t> length) const;
-  void put(std::string bytes, std::shared_ptr<const void> held = nullptr);
-  void flush_soon();
-  void flush();
-  void on_written(boost::system::error_code failed, std::size_t count);
-  void watch();
-  void finish();
-  void close();
-
-  std::shared_ptr<TimedStream> stream_;
-  Form form_;
-  std::function<void(bool)> done_;
-  std::shared_ptr<HttpSource> source_;
-  std::deque<Piece> pieces_;
-  std::size_t taken_ = 0;  // of the first piece
-  std::size_t waiting_bytes_ = 0;
-  bool is_flushing_soon_ = false;
-  bool is_writing_ = false;
-  bool is_complete_ = false;  // there will be no more pieces
-  bool is_over_ = false;
+/// A reply during which the client can send messages. Each piece and each answer is one message.
+class DuplexReply : public HttpReply {
+ public:
+  /// Calls `then` with the next message, never inside this call, and not if the client goes.
+  virtual void read(std::function<void(std::string)> then) = 0;
+  /// Discards all further messages.
+  virtual void ignore_rest() = 0;
 };
 
 }  // namespace kvstore

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <deque>
 #include <systemd/sd-daemon.h>
 #include <thread>
 #include <vector>
@@ -25,6 +24,7 @@
 #include "server/descriptors.hpp"
 #include "server/hash_page.hpp"
 #include "server/http.hpp"
+#include "server/http2_site.hpp"
 #include "server/monitoring.hpp"
 #include "server/process_end.hpp"
 #include "server/services.hpp"
@@ -46,10 +46,6 @@ constexpr std::chrono::seconds kStopTimeout{10};
 
 // Some 10,000 puts. A follower that is further behind is served from the disk.
 constexpr std::size_t kLogWindowBytes = std::size_t{4} << 20;
-
-// Connections that wait for the member to become ready; one more closes the oldest. Clients give up
-// and connect again meanwhile, and must leave file descriptors for the probes.
-constexpr std::size_t kMaxEarlyClients = 64;
 
 std::string version_json(const std::string& version) {
   return R"({"etcdserver":")" + version + R"(","etcdcluster":")" +
@@ -78,22 +74,22 @@ class Server {
   }
 
  private:
+  enum class Grpc { offered, not_offered };
+
   Result<void> start(const ReplicaFactory& make_replica) {
-    const auto grpc = [this](raftkit::Stream stream) { serve_grpc(std::move(stream)); };
-    const auto no_grpc = [](const raftkit::Stream&) {};
     const bool is_apart = !options_.listen_client_http_urls.empty();
     if (auto listening = listen("listen-client-urls",
                                 options_.listen_client_urls,
                                 is_apart ? empty_site_ : site_,
-                                grpc);
+                                Grpc::offered);
         !listening)
       return listening;
-    if (auto listening =
-            listen("listen-client-http-urls", options_.listen_client_http_urls, site_, no_grpc);
+    if (auto listening = listen(
+            "listen-client-http-urls", options_.listen_client_http_urls, site_, Grpc::not_offered);
         !listening)
       return listening;
-    if (auto listening =
-            listen("listen-metrics-urls", options_.listen_metrics_urls, metrics_site_, no_grpc);
+    if (auto listening = listen(
+            "listen-metrics-urls", options_.listen_metrics_urls, metrics_site_, Grpc::not_offered);
         !listening)
       return listening;
     if (auto open = open_tls(options_.client_tls.options); !open) return open;
@@ -123,7 +119,10 @@ class Server {
   Result<void> listen(const std::string& option,
                       const std::vector<raftkit::config::Url>& urls,
                       const HttpSite& site,
-                      const std::function<void(raftkit::Stream)>& grpc) {
+                      Grpc offer) {
+    const auto grpc = [this, &site, offer](raftkit::Stream stream) {
+      serve_http2(std::move(stream), site, offer);
+    };
     for (const raftkit::config::Url& url : urls) {
       auto listener = std::make_shared<ClientListener>(
           io_,
@@ -248,12 +247,12 @@ class Server {
     compaction_ = std::make_unique<AutoCompaction>(io_, services_->context(), log_);
   }
 
-  /// Until the member is ready it does not answer the HTTP/2 preface, so that clients which know
-  /// several members use the others.
-  void serve_grpc(raftkit::Stream stream) {
-    if (is_serving_) return clients_->serve(std::move(stream));
-    if (early_clients_.size() == kMaxEarlyClients) early_clients_.pop_front();
-    early_clients_.push_back(std::move(stream));
+  /// Until the member is ready it answers probes, and gRPC clients wait or use other members.
+  void serve_http2(raftkit::Stream stream, const HttpSite& site, Grpc offer) {
+    http2::SessionOptions options{.offers_grpc = offer == Grpc::offered,
+                                  .plain = http2_site(site, stream),
+                                  .holds_calls = !is_serving_};
+    clients_->serve(std::move(stream), std::move(options));
   }
 
   void on_status(const raftkit::NodeStatus& status) {
@@ -281,9 +280,7 @@ class Server {
     is_serving_ = true;
     monitoring_->set_serving(true);
     gateway_->open();
-    for (raftkit::Stream& stream : early_clients_)
-      clients_->serve(std::move(stream));
-    early_clients_.clear();
+    clients_->release_calls();
     check_->start(options_.corrupt_check_time);
     compaction_->start(options_.retention);
     // Test containers wait for a line that ends with etcd's words, so the URLs are not a field.
@@ -377,7 +374,6 @@ class Server {
   std::unique_ptr<JsonGateway> gateway_;
   std::unique_ptr<CorruptionCheck> check_;
   std::unique_ptr<AutoCompaction> compaction_;
-  std::deque<raftkit::Stream> early_clients_;
   raftkit::Subscription subscription_;
 
   bool is_ready_ = false;

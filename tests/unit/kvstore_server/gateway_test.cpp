@@ -64,6 +64,7 @@ class Echo final : public StreamHandler {
     int ended_requests = 0;
     int rooms = 0;
     int ends = 0;
+    int requests = 0;
   };
 
   Echo(Call& call, Log& log) : call_(call), log_(log) {}
@@ -79,6 +80,7 @@ class Echo final : public StreamHandler {
   void receive(std::string_view message) override {
     etcdserverpb::WatchRequest request;
     REQUIRE(request.ParseFromArray(message.data(), static_cast<int>(message.size())));
+    ++log_.requests;
     const auto& create = request.create_request();
     if (create.watch_id() < 0) return call_.finish({StatusCode::unavailable, "no leader"});
     etcdserverpb::WatchResponse response;
@@ -97,6 +99,39 @@ class Echo final : public StreamHandler {
 Method echo(Echo::Log& log) {
   return {.open = [&log](Call& call) { return std::make_unique<Echo>(call, log); }};
 }
+
+std::string upgrade_to(const std::string& path, const std::string& head = "") {
+  return "GET " + path + " HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n" +
+         "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n" + head +
+         "\r\n";
+}
+
+/// A text message of less than 126 bytes, as a WebSocket server sends it.
+std::string from_server(const std::string& text) {
+  return std::string{'\x81', static_cast<char>(text.size())} + text;
+}
+/// The same from a client, whose mask is zero.
+std::string from_client(const std::string& text) {
+  return std::string{'\x81', static_cast<char>(0x80 | text.size()), 0, 0, 0, 0} + text;
+}
+const std::string kNormalClose = "\x88\x02\x03\xe8";
+
+/// A client that has been through the WebSocket handshake.
+struct SocketClient : HttpClientConnection {
+  boost::asio::io_context& io;
+
+  SocketClient(Gateway& server, const std::string& path)
+      : HttpClientConnection(server.io, server.site), io(server.io) {
+    send(upgrade_to(path));
+    read();
+    await("\r\n\r\n");
+    REQUIRE_THAT(answer, StartsWith("HTTP/1.1 101 "));
+  }
+  void await(const std::string& bytes) {
+    while (answer.find(bytes) == std::string::npos)
+      REQUIRE(io.run_one() == 1);
+  }
+};
 
 }  // namespace
 
@@ -233,6 +268,122 @@ TEST_CASE("A stream is asked for more once the client has taken a large answer",
   CHECK(log.rooms > 0);
   client.close();
   server.io.run();
+}
+
+TEST_CASE("A body with many requests reaches its method a few at a time", "[kvstore][gateway]") {
+  Echo::Log log;
+  Gateway server;
+  server.methods.add("/etcdserverpb.Watch/Watch", echo(log));
+  std::string body;
+  for (int i = 0; i < 2000; ++i)
+    body += "{}";
+  HttpClientConnection client(server.io, server.site);
+  client.send(post("/v3/watch", body));
+  client.read();
+  while (log.ended_requests == 0) {
+    const int before = log.requests;
+    server.io.run_one();
+    REQUIRE(log.requests - before <= 256);
+  }
+  CHECK(log.requests == 2000);
+}
+
+TEST_CASE("A stopping gateway is done when the calls under way have their answers",
+          "[kvstore][gateway]") {
+  Gateway server;
+  std::shared_ptr<Call> kept;
+  server.methods.add(
+      "/etcdserverpb.KV/Put",
+      {.answer = [&](std::shared_ptr<Call> call, std::string_view) { kept = std::move(call); }});
+  const HttpClientConnection idle(server.io, server.site);
+  HttpClientConnection client(server.io, server.site);
+  client.send(post("/v3/kv/put", "{}"));
+  client.read();
+  while (kept == nullptr)
+    server.io.run_one();
+
+  const bool is_answered = GENERATE(true, false);
+  bool is_done = false;
+  server.gateway.drain({StatusCode::unavailable, "stopped"},
+                       is_answered ? std::chrono::nanoseconds::max() : std::chrono::nanoseconds(1),
+                       [&] { is_done = true; });
+  if (is_answered) {
+    server.io.poll();
+    CHECK_FALSE(is_done);
+    kept->finish({});
+  }
+  while (!is_done)
+    server.io.run_one();
+  server.io.poll();
+  CHECK(client.answer.starts_with("HTTP/1.1 200 OK") == is_answered);
+}
+
+TEST_CASE("Over a WebSocket a stream takes requests for as long as it is open",
+          "[kvstore][gateway]") {
+  Echo::Log log;
+  Gateway server;
+  server.methods.add("/etcdserverpb.Watch/Watch", echo(log));
+  SocketClient client(server, "/v3/watch");
+  for (const std::string id : {"1", "2"}) {
+    client.send(from_client(R"({"create_request":{"watch_id":)" + id + "}}"));
+    client.await(from_server(R"({"result":{"watch_id":")" + id + R"("}})"));
+  }
+  CHECK(log.ended_requests == 0);
+
+  SECTION("until the client goes") {
+    client.close();
+    server.io.run();
+    CHECK(log.ends == 1);
+  }
+  SECTION("until the server stops") {
+    server.gateway.drain({StatusCode::unavailable, "stopped"});
+    client.await(kNormalClose);
+    CHECK_THAT(client.answer, Catch::Contains(R"("message":"stopped")"));
+  }
+  SECTION("until a request cannot be read") {
+    client.send(from_client("{"));
+    client.await(kNormalClose);
+    CHECK_THAT(client.answer, Catch::Contains(R"("grpc_code":3)"));
+  }
+  SECTION("until a message is too long") {
+    client.send(std::string("\x81\xff\0\0\0\0\1\0\0\0\0\0\0\0", 14));
+    server.io.run();
+    CHECK_THAT(client.answer, EndsWith("\x88\x02\x03\xf1"));
+    CHECK(log.ends == 1);
+  }
+}
+
+TEST_CASE("Over a WebSocket a call gets its answer and then the end", "[kvstore][gateway]") {
+  Gateway server;
+  server.methods.add("/etcdserverpb.KV/Range", {.answer = answer_range});
+  SocketClient client(server, "/v3/kv/range");
+  client.send(from_client(R"({"key":"Zm9v"})"));
+  client.await(kNormalClose);
+  CHECK_THAT(body_of(client.answer),
+             StartsWith(from_server(R"({"kvs":[{"key":"Zm9v"}]})") + kNormalClose));
+}
+
+TEST_CASE("A WebSocket is subject to the rules for hosts and for pages", "[kvstore][gateway]") {
+  const auto [host, path, head, status] =
+      GENERATE(table<std::string, std::string, std::string, std::string>({
+          {"a", "/v3/watch", "", "101"},
+          {"a", "/v3/watch", "Origin: http://a\r\n", "101"},
+          {"a", "/v3/watch", "Origin: http://listed\r\n", "101"},
+          {"a", "/v3/watch", "Origin: http://other.a\r\n", "403"},
+          {"b", "/v3/watch", "", "421"},
+          {"a", "/v3/nothing", "", "404"},
+          {"a", "/v3/kv/put", "", "501"},
+      }));
+  Echo::Log log;
+  Gateway server;
+  server.methods.add("/etcdserverpb.Watch/Watch", echo(log));
+  server.site.access =
+      HttpAccess({host}, raftkit::config::parse_url_list("http://listed:80").value());
+  HttpClientConnection client(server.io, server.site);
+  client.send_last(upgrade_to(path, head));
+  client.read();
+  server.io.run();
+  CHECK_THAT(client.answer, StartsWith("HTTP/1.1 " + status));
 }
 
 }  // namespace kvstore::test

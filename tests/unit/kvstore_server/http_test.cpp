@@ -59,6 +59,23 @@ TEST_CASE("A request that cannot be served is told why", "[kvstore][server][http
   CHECK(begins(answer_to(request), "HTTP/1.1 " + status));
 }
 
+TEST_CASE("Header fields count as over HTTP/2, and trailers are bounded",
+          "[kvstore][server][http]") {
+  const auto with_empty_fields = [](int count) {
+    std::string request = "GET /health HTTP/1.1\r\nHost: a\r\n";
+    for (int i = 0; i < count; ++i)
+      request += "x:\r\n";
+    return answer_to(request + "\r\n");
+  };
+  const std::string too_large = "HTTP/1.1 431 Request Header Fields Too Large";
+  CHECK(begins(with_empty_fields(1980), "HTTP/1.1 200 OK"));
+  CHECK(begins(with_empty_fields(1990), too_large));
+  CHECK(begins(
+      answer_to("POST /health HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n0\r\nx: " +
+                std::string(100'000, 'x') + "\r\n\r\n"),
+      too_large));
+}
+
 TEST_CASE("One connection takes many requests", "[kvstore][server][http]") {
   const std::string get = "GET /version HTTP/1.1\r\nHost: a\r\n\r\n";
   CHECK(answer_to(get + get) == answer_to(get) + answer_to(get));

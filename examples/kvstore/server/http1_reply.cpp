@@ -1,4 +1,4 @@
-#include "server/http_reply.hpp"
+#include "server/http1_reply.hpp"
 
 #include <array>
 #include <charconv>
@@ -10,6 +10,8 @@
 #include <boost/beast/http/empty_body.hpp>
 #include <boost/beast/http/message.hpp>
 #include <boost/beast/http/write.hpp>
+
+#include "server/http_routes.hpp"
 
 namespace kvstore {
 
@@ -34,10 +36,12 @@ std::string chunk_head(std::size_t size) {
 
 }  // namespace
 
-HttpReply::HttpReply(std::shared_ptr<TimedStream> stream, Form form, std::function<void(bool)> done)
+Http1Reply::Http1Reply(std::shared_ptr<TimedStream> stream,
+                       Form form,
+                       std::function<void(bool)> done)
     : stream_(std::move(stream)), form_(std::move(form)), done_(std::move(done)) {}
 
-void HttpReply::answer(HttpAnswer answer) {
+void Http1Reply::answer(HttpAnswer answer) {
   boost::asio::post(stream_->get_executor(),
                     [self = shared_from_this(), answer = std::move(answer)]() mutable {
                       self->put(self->head(answer, answer.body.size()));
@@ -48,19 +52,20 @@ void HttpReply::answer(HttpAnswer answer) {
                     });
 }
 
-void HttpReply::attach(std::shared_ptr<HttpSource> source) {
+bool Http1Reply::attach(std::shared_ptr<HttpSource> source) {
   source_ = std::move(source);
   stream_->expires_never();
   watch();
+  return true;
 }
 
-void HttpReply::begin(const std::string& type) {
+void Http1Reply::begin(const std::string& type) {
   if (form_.is_http10) form_.keeps_alive = false;  // only that tells where the answer ends
   put(head({http::status::ok, type, {}}, std::nullopt));
   flush_soon();
 }
 
-void HttpReply::write(std::string piece, std::shared_ptr<const void> held) {
+void Http1Reply::write(std::string piece, std::shared_ptr<const void> held) {
   if (piece.empty()) return;
   if (!form_.is_http10) put(chunk_head(piece.size()));
   put(std::move(piece), std::move(held));
@@ -68,21 +73,24 @@ void HttpReply::write(std::string piece, std::shared_ptr<const void> held) {
   flush_soon();
 }
 
-void HttpReply::end() {
+void Http1Reply::end() {
   if (!form_.is_http10) put(std::string(kLastChunk));
   is_complete_ = true;
   flush_soon();
 }
 
-std::string HttpReply::head(const HttpAnswer& answer, std::optional<std::size_t> length) const {
+std::function<void()> Http1Reply::closer() {
+  return [weak = weak_from_this(), executor = stream_->get_executor()] {
+    boost::asio::post(executor, [weak] {
+      if (const auto self = weak.lock()) self->close();
+    });
+  };
+}
+
+std::string Http1Reply::head(const HttpAnswer& answer, std::optional<std::size_t> length) const {
   http::response<http::empty_body> response(answer.status, form_.is_http10 ? 10 : 11);
-  response.set(http::field::content_type, answer.type);
-  if (!form_.allowed_origin.empty()) {
-    response.set(http::field::access_control_allow_origin, form_.allowed_origin);
-    response.set(http::field::access_control_allow_methods, "POST, GET, OPTIONS, PUT, DELETE");
-    response.set(http::field::access_control_allow_headers, "accept, content-type, authorization");
-  }
-  if (!answer.allowed.empty()) response.set(http::field::allow, answer.allowed);
+  for (const http2::Field& field : fields_of(answer, form_.allowed_origin))
+    response.set(field.name, field.value);
   response.keep_alive(form_.keeps_alive);
   if (length) {
     response.content_length(*length);
@@ -94,14 +102,14 @@ std::string HttpReply::head(const HttpAnswer& answer, std::optional<std::size_t>
   return text.str();
 }
 
-void HttpReply::put(std::string bytes, std::shared_ptr<const void> held) {
+void Http1Reply::put(std::string bytes, std::shared_ptr<const void> held) {
   if (bytes.empty() || is_over_) return;
   waiting_bytes_ += bytes.size();
   pieces_.push_back({std::move(bytes), std::move(held)});
 }
 
 /// After what else is written in this turn of the loop, so that it goes out together.
-void HttpReply::flush_soon() {
+void Http1Reply::flush_soon() {
   if (std::exchange(is_flushing_soon_, true)) return;
   boost::asio::post(stream_->get_executor(), [self = shared_from_this()] {
     self->is_flushing_soon_ = false;
@@ -109,7 +117,7 @@ void HttpReply::flush_soon() {
   });
 }
 
-void HttpReply::flush() {
+void Http1Reply::flush() {
   if (is_writing_ || is_over_) return;
   if (pieces_.empty()) {
     if (is_complete_) finish();
@@ -132,7 +140,7 @@ void HttpReply::flush() {
       });
 }
 
-void HttpReply::on_written(error_code failed, std::size_t count) {
+void Http1Reply::on_written(error_code failed, std::size_t count) {
   is_writing_ = false;
   if (failed) return close();
   waiting_bytes_ -= count;
@@ -148,7 +156,7 @@ void HttpReply::on_written(error_code failed, std::size_t count) {
 
 /// Waits for the end of what the client sends. As with etcd, a client that ends only its own side
 /// of the connection has gone, too.
-void HttpReply::watch() {
+void Http1Reply::watch() {
   stream_->stream().watch([self = shared_from_this()] {
     // If it is the next request, that has to wait, and only a write shows whether the client is
     // there.
@@ -156,7 +164,7 @@ void HttpReply::watch() {
   });
 }
 
-void HttpReply::finish() {
+void Http1Reply::finish() {
   is_over_ = true;
   if (source_ != nullptr) {
     stream_->stream().unwatch();
@@ -165,7 +173,7 @@ void HttpReply::finish() {
   std::exchange(done_, nullptr)(form_.keeps_alive);
 }
 
-void HttpReply::close() {
+void Http1Reply::close() {
   if (std::exchange(is_over_, true)) return;
   stream_->close();
   source_.reset();

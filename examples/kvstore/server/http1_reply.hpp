@@ -1,0 +1,68 @@
+// The answer to one request of HTTP/1.1.
+#pragma once
+
+#include <cstddef>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "server/http_reply.hpp"
+#include "server/timed_stream.hpp"
+
+namespace kvstore {
+
+/// Gives a client as long for each piece as it gives an idle one. Owner: as HttpReply.
+class Http1Reply final : public HttpReply, public std::enable_shared_from_this<Http1Reply> {
+ public:
+  /// What the request says about it.
+  struct Form {
+    bool is_http10 = false;
+    bool is_head = false;              ///< nothing but the head is wanted
+    std::string allowed_origin = "*";  ///< HttpAccess::allowed_origin()
+    bool keeps_alive = true;           ///< another request may follow
+  };
+
+  /// `done` is called when the client has been sent everything, with whether another request may
+  /// follow; not if the client has gone.
+  Http1Reply(std::shared_ptr<TimedStream> stream, Form form, std::function<void(bool)> done);
+
+  void answer(HttpAnswer answer) override;
+  [[nodiscard]] bool attach(std::shared_ptr<HttpSource> source) override;
+  void begin(const std::string& type) override;
+  void write(std::string piece, std::shared_ptr<const void> held) override;
+  void end() override;
+  [[nodiscard]] std::size_t waiting_bytes() const override { return waiting_bytes_; }
+  [[nodiscard]] std::function<void()> closer() override;
+
+ private:
+  struct Piece {
+    std::string bytes;
+    std::shared_ptr<const void> held;
+  };
+
+  [[nodiscard]] std::string head(const HttpAnswer& answer, std::optional<std::size_t> length) const;
+  void put(std::string bytes, std::shared_ptr<const void> held = nullptr);
+  void flush_soon();
+  void flush();
+  void on_written(boost::system::error_code failed, std::size_t count);
+  void watch();
+  void finish();
+  void close();
+
+  std::shared_ptr<TimedStream> stream_;
+  Form form_;
+  std::function<void(bool)> done_;
+  std::shared_ptr<HttpSource> source_;
+  std::deque<Piece> pieces_;
+  std::size_t taken_ = 0;  // of the first piece
+  std::size_t waiting_bytes_ = 0;
+  bool is_flushing_soon_ = false;
+  bool is_writing_ = false;
+  bool is_complete_ = false;  // there will be no more pieces
+  bool is_over_ = false;
+};
+
+}  // namespace kvstore

@@ -1,0 +1,46 @@
+// The routing of HTTP requests to a site's pages and gateway, for all versions of HTTP.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "grpc/request_head.hpp"
+#include "server/http_reply.hpp"
+
+namespace kvstore {
+
+/// The connection that a request came on.
+struct HttpPeer {
+  std::string name;  ///< no other connection has it at the same time
+  bool is_encrypted = false;
+};
+
+[[nodiscard]] inline std::string_view text_of(boost::beast::string_view text) {
+  return {text.data(), text.size()};
+}
+
+/// The longest request body that `site` takes.
+[[nodiscard]] std::size_t max_body_bytes(const HttpSite& site);
+/// An answer that only names its status.
+[[nodiscard]] HttpAnswer plain_answer(boost::beast::http::status status);
+/// The header fields of `answer`, except for its length. `allowed_origin` comes from HttpAccess.
+[[nodiscard]] std::vector<http2::Field> fields_of(const HttpAnswer& answer,
+                                                  const std::string& allowed_origin);
+
+/// The answer to a request for a host that `site` does not admit. With TLS any host is admitted:
+/// the client has checked the certificate.
+[[nodiscard]] std::optional<HttpAnswer> host_refusal(const HttpSite& site,
+                                                     const HttpRequest& request,
+                                                     const HttpPeer& peer);
+/// Answers `request` as serve_http() describes. `path` is its decoded path.
+void route(const HttpSite& site,
+           const std::string& path,
+           HttpRequest request,
+           const HttpPeer& peer,
+           const std::shared_ptr<HttpReply>& reply);
+
+}  // namespace kvstore

@@ -1,0 +1,22 @@
+// WebSocket connections, over which the gateway's streams run in both directions.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+
+#include "server/http_reply.hpp"
+#include "server/timed_stream.hpp"
+
+namespace kvstore {
+
+[[nodiscard]] bool is_websocket_upgrade(const HttpRequest& request);
+
+/// Answers the upgrade `request`, and calls `serve` if the handshake succeeds. The end of the reply
+/// closes the connection, and so does a client's message of more than `max_message_bytes`.
+void accept_websocket(std::shared_ptr<TimedStream> stream,
+                      const HttpRequest& request,
+                      std::size_t max_message_bytes,
+                      std::function<void(const std::shared_ptr<DuplexReply>&)> serve);
+
+}  // namespace kvstore
