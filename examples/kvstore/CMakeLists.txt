@@ -68,7 +68,7 @@ kvstore_layer(server
           server/auto_compaction.cpp server/checks.cpp server/client_gate.cpp server/client_listener.cpp server/client_options.cpp
           server/compaction_plan.cpp server/corruption_check.cpp
           server/descriptors.cpp server/hash_page.cpp server/http.cpp server/http_access.cpp server/http_routes.cpp
-          server/http1_reply.cpp server/http2_site.cpp server/websocket.cpp
+          server/http1_reply.cpp server/http2_site.cpp server/websocket.cpp server/protobuf_log.cpp
           server/http_target.cpp server/monitoring.cpp server/options.cpp server/other_names.cpp server/probes.cpp server/process_end.cpp
           server/server.cpp server/services.cpp server/server_main.cpp server/slowness.cpp server/sparing_disk.cpp
           server/timed_stream.cpp server/unused_options.cpp

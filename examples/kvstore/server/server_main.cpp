@@ -1,5 +1,6 @@
 #include "raftkit/program.hpp"
 
+#include "server/protobuf_log.hpp"
 #include "server/server.hpp"
 
 namespace kvstore {
@@ -9,6 +10,7 @@ int server_main(int argc, char** argv, const ReplicaFactory& make_replica) {
   const auto table = make_option_table(options);
   const auto start = raftkit::start_program(*table, options.member, argc, argv);
   if (start.exit_status) return *start.exit_status;
+  const ProtobufLog protobuf_log(start.log);
   return run_server(options, start.log, make_replica);
 }
 

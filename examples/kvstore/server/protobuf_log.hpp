@@ -1,0 +1,29 @@
+// A redirection of the protobuf library's messages into the server's log.
+#pragma once
+
+#include <memory>
+
+#include <google/protobuf/stubs/logging.h>
+
+#include "raftkit/log_sink.hpp"
+
+namespace kvstore {
+
+/// Without it protobuf writes raw lines to standard error, for example for each request with
+/// invalid UTF-8. Clients can cause these at will and get an error anyway, so they are logged at
+/// level debug; only a fatal one is an error. A process has at most one at a time, which must
+/// outlive all other threads that use protobuf. Immutable.
+class ProtobufLog {
+ public:
+  explicit ProtobufLog(std::shared_ptr<raftkit::LogSink> log);
+  ProtobufLog(const ProtobufLog&) = delete;
+  ProtobufLog& operator=(const ProtobufLog&) = delete;
+  ProtobufLog(ProtobufLog&&) = delete;
+  ProtobufLog& operator=(ProtobufLog&&) = delete;
+  ~ProtobufLog();  // restores the previous handler
+
+ private:
+  google::protobuf::LogHandler* previous_ = nullptr;
+};
+
+}  // namespace kvstore
