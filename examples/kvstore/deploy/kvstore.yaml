@@ -66,8 +66,8 @@
 # 512 KiB more. With 0 nothing can be written. Must be at most 33554432.
 #max-request-bytes: 1572864
 
-# Most calls that one client may have under way at a time; more wait at the client. 0 for any
-# number.
+# Most calls that one connection may have under way at a time, beside its watches and other waiting
+# calls; more wait at the client. 0 for any number.
 #max-concurrent-streams: 1000
 
 # Clients that ping more often than so are disconnected; 0 for none. In nanoseconds.

@@ -1,5 +1,7 @@
 #include "server/client_options.hpp"
 
+#include <algorithm>
+#include <chrono>
 #include <limits>
 
 namespace kvstore {
@@ -10,6 +12,8 @@ using raftkit::Result;
 namespace {
 
 constexpr std::string_view kAll = "*";
+// As good as never, and short enough to be added to a time without overflow.
+constexpr std::chrono::nanoseconds kLongestInterval = std::chrono::hours(24 * 365 * 100);
 
 /// "*", or URLs between commas.
 class Origins final : public config::OptionValue {
@@ -49,11 +53,12 @@ class InOneText final : public config::OptionValue {
 };
 
 void add_connection_options(config::OptionTable& table, ConnectionRules& rules) {
-  table.add({.name = "max-concurrent-streams",
-             .group = "Member",
-             .help = "Most calls that one client may have under way at a time; more wait at the "
-                     "client. 0 for any number."},
-            config::bind(rules.max_calls));
+  table.add(
+      {.name = "max-concurrent-streams",
+       .group = "Member",
+       .help = "Most calls that one connection may have under way at a time, beside its watches "
+               "and other waiting calls; more wait at the client. 0 for any number."},
+      config::bind(rules.max_calls));
   table.add({.name = "grpc-keepalive-min-time",
              .group = "Member",
              .help = "Clients that ping more often than so are disconnected; 0 for none."},
@@ -113,8 +118,9 @@ void add_client_options(config::OptionTable& table, ServerOptions& options) {
                      "happens, in whole seconds; 0 for ten minutes."},
             config::bind(options.watch_progress_interval));
   table.add_check([&options](config::Run&) -> Result<void> {
-    if (options.watch_progress_interval.count() == 0)
+    if (options.watch_progress_interval.count() <= 0)  // as with etcd
       options.watch_progress_interval = std::chrono::minutes(10);
+    options.watch_progress_interval = std::min(options.watch_progress_interval, kLongestInterval);
     return {};
   });
 }

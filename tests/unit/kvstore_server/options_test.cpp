@@ -165,6 +165,16 @@ TEST_CASE("Numbers that mean no limit are none", "[kvstore][options]") {
   CHECK(server.options.watch_progress_interval == std::chrono::minutes(10));
 }
 
+TEST_CASE("No progress interval can overflow or lie in the past", "[kvstore][options]") {
+  const auto interval_of = [](const std::string& text) {
+    Server server;
+    REQUIRE(server.refusal_of({"--watch-progress-notify-interval=" + text}).empty());
+    return server.options.watch_progress_interval;
+  };
+  CHECK(interval_of("2562047h") == std::chrono::hours(24 * 365 * 100));
+  CHECK(interval_of("-1s") == std::chrono::minutes(10));
+}
+
 TEST_CASE("One port for peers and for clients is refused, under whatever name",
           "[kvstore][options]") {
   CHECK_THAT(Server().refusal_of({"--listen-peer-urls=http://127.0.0.1:1",
