@@ -23,8 +23,16 @@ namespace {
 constexpr std::size_t kChangesPerBatch = 1000;
 // Between two steps: so ten thousand changes a second go under any load.
 constexpr std::chrono::milliseconds kLongestPause{100};
+// Watchers that are always behind must not keep the disk space for ever.
+constexpr std::chrono::seconds kLongestPostponement{40};
 
 }  // namespace
+
+Compactor::Compactor(std::shared_ptr<Database> database, Options options)
+    : database_(std::move(database)),
+      options_(std::move(options)),
+      // A deletion that fails here is tried again, and reported, in the round after the merge.
+      reclaimer_(*database_, [this] { (void)repeat(options_.carry_out_deletions); }) {}
 
 void Compactor::stop() {
   {
@@ -96,15 +104,16 @@ void Compactor::run() {
   }
 }
 
+Result<void> Compactor::repeat(const std::function<Result<bool>()>& take_step) {
+  Result<bool> more = true;
+  while (!is_stopping_ && more && *more) {
+    reclaimer_.wait_while_busy(is_stopping_, kLongestPause);
+    more = take_step();
+  }
+  return more ? Result<void>() : more.error();
+}
+
 Result<void> Compactor::work(std::int64_t revision) {
-  const auto repeat = [this](const auto& take_step) -> Result<void> {
-    Result<bool> more = true;
-    while (!is_stopping_ && more && *more) {
-      reclaimer_.wait_while_busy(is_stopping_, kLongestPause);
-      more = take_step();
-    }
-    return more ? Result<void>() : more.error();
-  };
   // First: what they ended may be old enough to go.
   if (auto carried_out = repeat(options_.carry_out_deletions); !carried_out) return carried_out;
   if (auto removed = repeat([&] { return step(revision); }); !removed) return removed;
@@ -138,15 +147,18 @@ void Compactor::reach(std::int64_t revision) {
 }
 
 void Compactor::merge_tables(std::int64_t revision) {
-  const bool is_worth_it = std::exchange(has_removed_, false) && reclaimer_.take(revision);
+  if (std::exchange(has_removed_, false) && reclaimer_.take(revision)) is_merge_due_ = true;
   std::size_t asked = 0;  // callers who come later have it done again
   {
     const std::lock_guard lock(mutex_);
     asked = defragmenting_.size();
   }
-  if (!is_worth_it && asked == 0) return;
+  if (!is_merge_due_ && asked == 0) return;
+  // This waits for the commit of the compaction to end, in which watchers postpone merges.
   options_.renew_view();
-  if (asked == 0) return reclaimer_.merge_tables(is_stopping_);
+  if (maybe_postpone_merge()) return;
+  is_merge_due_ = false;
+  if (asked == 0) return reclaimer_.merge_tables(is_stopping_, options_.rewrite);
   reclaimer_.merge_all_tables(is_stopping_, options_.rewrite);
   if (is_stopping_) return;
   const Result<void> outcome = database_->drain();
@@ -160,6 +172,21 @@ void Compactor::merge_tables(std::int64_t revision) {
   }
   for (const Done& each : done)
     each(outcome);
+}
+
+bool Compactor::maybe_postpone_merge() {
+  const auto now = std::chrono::steady_clock::now();
+  const auto since = postponed_since_.value_or(now);
+  if (!database_->are_merges_postponed() || now - since >= kLongestPostponement) {
+    postponed_since_.reset();
+    return false;
+  }
+  postponed_since_ = since;
+  merge_timer_.expires_after(kLongestPause);
+  merge_timer_.async_wait([this](boost::system::error_code replaced) {
+    if (!replaced) start(0);
+  });
+  return true;
 }
 
 bool Compactor::finish() {

@@ -9,10 +9,12 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include <boost/asio/steady_timer.hpp>
 #include <boost/asio/thread_pool.hpp>
 
 #include "raftkit/log_sink.hpp"
@@ -39,8 +41,7 @@ class Compactor {
     std::chrono::milliseconds retry_after;
   };
 
-  Compactor(std::shared_ptr<Database> database, Options options)
-      : database_(std::move(database)), options_(std::move(options)), reclaimer_(*database_) {}
+  Compactor(std::shared_ptr<Database> database, Options options);
   Compactor(const Compactor&) = delete;
   Compactor& operator=(const Compactor&) = delete;
   ~Compactor() { stop(); }
@@ -68,11 +69,16 @@ class Compactor {
  private:
   void run();
   [[nodiscard]] raftkit::Result<void> work(std::int64_t revision);
+  /// Calls `take_step` for as long as it returns true.
+  [[nodiscard]] raftkit::Result<void> repeat(
+      const std::function<raftkit::Result<bool>()>& take_step);
   /// One batch; returns whether there may be more.
   [[nodiscard]] raftkit::Result<bool> step(std::int64_t revision);
   [[nodiscard]] raftkit::Result<bool> forget_lease_sums(std::int64_t revision);
   void reach(std::int64_t revision);
   void merge_tables(std::int64_t revision);
+  /// Returns whether the merge has to wait; then the thread looks again soon.
+  [[nodiscard]] bool maybe_postpone_merge();
   /// Returns whether there is more to do.
   bool finish();
   void pause_after(const raftkit::Error& failure);
@@ -87,6 +93,8 @@ class Compactor {
   std::string next_;
   std::int64_t goal_ = 0;
   bool has_removed_ = false;
+  bool is_merge_due_ = false;
+  std::optional<std::chrono::steady_clock::time_point> postponed_since_;
   std::atomic<bool> is_stopping_ = false;
   std::mutex mutex_;  // guards everything down to defragmenting_
   std::condition_variable stopping_;
@@ -98,6 +106,7 @@ class Compactor {
   std::multimap<std::int64_t, Done> waiting_;
   std::vector<Done> defragmenting_;
   boost::asio::thread_pool pool_{1};
+  boost::asio::steady_timer merge_timer_{pool_};  // the pool's
 };
 
 }  // namespace kvstore::mvcc

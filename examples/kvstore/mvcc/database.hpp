@@ -61,6 +61,10 @@ class Database {
   [[nodiscard]] std::uint64_t staged_bytes() const { return db_->bytes(); }
   /// Drops what was removed or overwritten between the two keys. Not for db(): see syncs_.
   void merge_tables(std::string_view begin, std::string_view end);
+  /// To be kept with a view that outlives a compaction for a short time. A merge cannot drop what
+  /// such a view shows, so the Compactor merges later.
+  [[nodiscard]] std::shared_ptr<const void> postpone_merges() const { return postponements_; }
+  [[nodiscard]] bool are_merges_postponed() const { return postponements_.use_count() > 1; }
   /// Bytes in tables and of what waits to be written into some, roughly.
   [[nodiscard]] std::uint64_t used_bytes();
 
@@ -74,6 +78,7 @@ class Database {
 
   std::string directory_;
   std::function<void()> then_;
+  const std::shared_ptr<const void> postponements_ = std::make_shared<char>();
   std::unique_ptr<leveldb::Env> env_;
   std::unique_ptr<const leveldb::FilterPolicy> filter_;
   std::unique_ptr<leveldb::Cache> cache_;

@@ -3,15 +3,16 @@
 #include <algorithm>
 #include <chrono>
 #include <thread>
+#include <utility>
 
 namespace kvstore::mvcc {
 
 namespace {
 
-// Ended versions are counted in portions of this size, and less than a few of them is not worth the
-// work.
-constexpr std::uint64_t kPortionBytes = std::uint64_t{1} << 20;
-constexpr std::uint64_t kLeastBytes = 4 * kPortionBytes;
+// Ended versions are counted in portions, each about this fraction of all that are counted.
+constexpr std::uint64_t kPortions = 64;
+// Less is not worth the syncs that a merge takes.
+constexpr std::uint64_t kLeastBytes = std::uint64_t{64} << 10;
 // At least this part of the tables has to be of no use: what is rewritten for it is bounded so.
 constexpr std::uint64_t kLeastPart = 4;
 // Merged in about a second. Meanwhile LevelDB merges nothing else, and with a dozen new tables
@@ -31,16 +32,20 @@ constexpr std::size_t kLongestMiddle = 256;
 }  // namespace
 
 // What had ended before the store was opened is not known: perhaps everything.
-Reclaimer::Reclaimer(Database& database) : database_(database) {
+Reclaimer::Reclaimer(Database& database, std::function<void()> before_piece)
+    : database_(database), before_piece_(std::move(before_piece)) {
   add(0, database.used_bytes());
 }
 
 void Reclaimer::add(std::int64_t revision, std::uint64_t bytes) {
   const std::lock_guard lock(mutex_);
   if (bytes == 0) return;
-  if (ended_.empty() || ended_.back().bytes >= kPortionBytes) ended_.emplace_back();
-  ended_.back().revision = std::max(ended_.back().revision, revision);
+  const bool is_apart = ended_.empty() || revision < ended_.back().revision ||
+                        ended_.back().bytes > ended_bytes_ / kPortions;
+  if (is_apart) ended_.emplace_back();
+  ended_.back().revision = revision;
   ended_.back().bytes += bytes;
+  ended_bytes_ += bytes;
 }
 
 bool Reclaimer::take(std::int64_t revision) {
@@ -52,10 +57,13 @@ bool Reclaimer::take(std::int64_t revision) {
     bytes += each->bytes;
   if (bytes < std::max(kLeastBytes, database_.used_bytes() / kLeastPart)) return false;
   ended_.erase(kept, ended_.end());
+  ended_bytes_ -= bytes;
   return true;
 }
 
-void Reclaimer::merge_tables(const std::atomic<bool>& is_stopping) {
+void Reclaimer::merge_tables(const std::atomic<bool>& is_stopping, const Rewrite& rewrite) {
+  // Much of a small store is in LevelDB's write buffer, or in a table that has none above it.
+  if (database_.used_bytes() <= kPieceBytes) return merge_all_tables(is_stopping, rewrite);
   merge_pieces(is_stopping, kPieceBytes, [this](std::string_view begin, std::string_view end) {
     database_.merge_tables(begin, end);
   });
@@ -86,6 +94,7 @@ void Reclaimer::merge_pieces(const std::atomic<bool>& is_stopping,
     if (middle != begin) {
       ends.push_back(middle);
     } else {
+      before_piece_();
       wait_while_busy(is_stopping, kLongestWait);
       if (bytes > 0) merge(begin, end);
       begin = end;

@@ -18,20 +18,21 @@ namespace kvstore::mvcc {
 /// that is, roughly, and has the tables merged when it is worth the work. Thread-safe.
 class Reclaimer {
  public:
-  explicit Reclaimer(Database& database);
+  /// `before_piece` is called before each piece of a merge, for work that must not wait for all.
+  Reclaimer(Database& database, std::function<void()> before_piece);
 
   /// `bytes` of versions that ended at `revision`: they can go when that is compacted.
   void add(std::int64_t revision, std::uint64_t bytes);
   /// Whether a good part of the tables can go after a compaction at `revision`; then that is taken
   /// off the account.
   [[nodiscard]] bool take(std::int64_t revision);
+  /// Writes what stands at a key once more, or its absence.
+  using Rewrite = std::function<void(std::string_view)>;
   /// Merges all tables, a piece at a time, so that LevelDB's other work goes on in between. Ends
   /// early when `is_stopping`.
-  void merge_tables(const std::atomic<bool>& is_stopping);
+  void merge_tables(const std::atomic<bool>& is_stopping, const Rewrite& rewrite);
   /// The same, and leaves nothing behind that was removed while an old view kept it. LevelDB merges
-  /// a table only with one above it: so there has to be one. `rewrite` writes what stands at a key
-  /// once more, or its absence.
-  using Rewrite = std::function<void(std::string_view)>;
+  /// a table only with one above it: so there has to be one, which `rewrite` makes.
   void merge_all_tables(const std::atomic<bool>& is_stopping, const Rewrite& rewrite);
   /// Until LevelDB has caught up with what is written; else clients' writes would have to wait. But
   /// not for longer than `at_most`: under a load that never ends history has to go, too.
@@ -49,8 +50,10 @@ class Reclaimer {
   };
 
   Database& database_;
-  std::mutex mutex_;  // guards ended_
+  const std::function<void()> before_piece_;
+  std::mutex mutex_;  // guards ended_ and ended_bytes_
   std::vector<Ended> ended_;
+  std::uint64_t ended_bytes_ = 0;  // their sum
 };
 
 /// A text about halfway between the two; `begin` if there is none.

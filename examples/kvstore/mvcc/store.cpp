@@ -246,6 +246,10 @@ Result<bool> Store::take_step() {
   if (auto done = has_deletions ? writer.carry_out_deletion() : writer.count_more(); !done) {
     return done.error();
   }
+  if (has_deletions) {  // these versions ended with the deletion, not now
+    compactor_->add_superseded(now->position().deletions.front().revision,
+                               writer.take_superseded_bytes());
+  }
   if (auto written = commit(writer, now->position().applied); !written) return written.error();
   return true;
 }

@@ -276,6 +276,22 @@ Result<void> Writer::carry_out_deletion() {
   return {};
 }
 
+Result<bool> Writer::carry_out_deletion_at(std::string_view key) {
+  if (pending_.contains(key)) return false;
+  const auto stored = database_->get(current_key(key), nullptr);
+  if (!stored) return stored.error();
+  if (!*stored) return false;
+  const auto version = decode_version(**stored);
+  if (!version) return database_->corruption("a key's record is damaged");
+  const KeyValueView found = {key, version->info, version->value};
+  if (!is_ended(found)) return false;
+  superseded_bytes_ += kRecordBytes + key.size() + found.value.size();
+  append_ended(found, batch_);
+  batch_.Delete(current_key(key));
+  detach(found, batch_);
+  return true;
+}
+
 Result<void> Writer::count_more() {
   if (census_->is_complete()) return {};
   const std::string begin = census_->last();

@@ -93,6 +93,9 @@ class Writer {
   /// One step of moving what erase() of a range left, if it left something. Only before the first
   /// change after a commit. Errors: as get().
   [[nodiscard]] raftkit::Result<void> carry_out_deletion();
+  /// Moves only the version at `key`, if a deletion has left one there, and returns whether it did.
+  /// Only between revisions; commit() before `key` is used again. Errors: as get().
+  [[nodiscard]] raftkit::Result<bool> carry_out_deletion_at(std::string_view key);
   /// One step of counting the keys of a store that has no complete census. Errors: as get().
   [[nodiscard]] raftkit::Result<void> count_more();
 

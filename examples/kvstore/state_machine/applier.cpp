@@ -30,7 +30,7 @@ Result<Bytes> to_client(const Result<Response>& outcome) {
 // A batch of commands may change more than should be held in memory.
 constexpr std::size_t kMaxHeldBytes = std::size_t{16} << 20;
 // Each key that is read is looked for in all of them.
-constexpr std::size_t kMaxDeletions = 16;
+constexpr std::size_t kManyDeletions = 16;
 
 bool is_nested(const etcdserverpb::TxnRequest& request) {
   const auto is_transaction = [](const etcdserverpb::RequestOp& operation) {
@@ -64,10 +64,12 @@ raftkit::Error too_old_for(const raftkit::EntryId& entry) {
 
 Result<Bytes> Applier::apply(const raftkit::Command& entry) {
   const std::uint64_t before = index_before(entry.id);
-  if (writer_.held_bytes() > kMaxHeldBytes) {
+  // Watchers that are behind go on from the view of a compaction's commit. A later put in the same
+  // commit would drop the compacted version that a deletion has left at its key.
+  if (std::exchange(has_just_compacted_, false) || writer_.held_bytes() > kMaxHeldBytes) {
     if (auto written = commit(before); !written) return written.error();
   }
-  if (auto done = carry_out_deletions(kMaxDeletions, before); !done) return done.error();
+  if (auto done = maybe_help_with_deletions(before); !done) return done.error();
   Command command;
   if (!parse(entry.payload.span(), command)) return encode_refusal(RequestError::malformed_command);
   if (!is_understood(command)) return too_old_for(entry.id);
@@ -116,7 +118,7 @@ Result<etcdserverpb::TxnResponse> Applier::transact(const etcdserverpb::TxnReque
   // Nested ones may put thousands of keys. What these replace has a limit; what a deletion has left
   // in their place has none.
   if (is_nested(request)) {
-    if (auto done = carry_out_deletions(0, before); !done) return done.error();
+    if (auto done = carry_out_deletions_under(request, before); !done) return done.error();
   }
   // History is read from what is written: the batch up to here has to be.
   if (reads_history(request)) {
@@ -130,6 +132,7 @@ Result<etcdserverpb::CompactionResponse> Applier::compact(
   if (request.revision() <= writer_.compacted()) return make_error(RequestError::compacted);
   if (request.revision() > writer_.revision()) return make_error(RequestError::future_revision);
   writer_.compact(request.revision());
+  has_just_compacted_ = true;
   etcdserverpb::CompactionResponse response;
   response.mutable_header()->set_revision(writer_.revision());
   return response;
@@ -174,14 +177,26 @@ Result<EmptyResponse> Applier::change_level(const FeatureLevelChange& change,
   return response;
 }
 
-Result<void> Applier::carry_out_deletions(std::size_t most_left, std::uint64_t before) {
-  if (writer_.position().deletions.size() <= most_left) return {};
+Result<void> Applier::maybe_help_with_deletions(std::uint64_t before) {
+  if (writer_.position().deletions.size() <= kManyDeletions) return {};
+  if (std::exchange(has_helped_, true)) return {};
   if (auto written = commit(before); !written) return written;
-  while (writer_.position().deletions.size() > most_left) {
-    if (auto done = writer_.carry_out_deletion(); !done) return done;
+  if (auto done = writer_.carry_out_deletion(); !done) return done;
+  return commit(before);
+}
+
+Result<void> Applier::carry_out_deletions_under(const etcdserverpb::TxnRequest& request,
+                                                std::uint64_t before) {
+  if (writer_.position().deletions.empty()) return {};
+  bool has_moved = false;
+  for (const std::string_view key : keys_of_puts(request)) {
+    const auto moved = writer_.carry_out_deletion_at(key);
+    if (!moved) return moved.error();
+    has_moved = has_moved || *moved;
+    if (writer_.held_bytes() <= kMaxHeldBytes) continue;
     if (auto written = commit(before); !written) return written;
   }
-  return {};
+  return has_moved ? commit(before) : Result<void>();
 }
 
 Result<void> Applier::commit(std::uint64_t applied) {

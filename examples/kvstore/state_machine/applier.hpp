@@ -33,9 +33,11 @@ class Applier {
   [[nodiscard]] const std::vector<LeaseChange>& lease_changes() const { return leases_.changes(); }
 
  private:
-  /// Until no more than `most_left` of them wait for it.
-  [[nodiscard]] raftkit::Result<void> carry_out_deletions(std::size_t most_left,
-                                                          std::uint64_t before);
+  /// While many deletions wait, each batch takes one step of carrying them out.
+  [[nodiscard]] raftkit::Result<void> maybe_help_with_deletions(std::uint64_t before);
+  /// Moves what deletions have left at the keys that `request` may put.
+  [[nodiscard]] raftkit::Result<void> carry_out_deletions_under(
+      const etcdserverpb::TxnRequest& request, std::uint64_t before);
   /// `entry` is the log's that holds `command`.
   [[nodiscard]] raftkit::Result<raftkit::Bytes> dispatch(const Command& command,
                                                          const raftkit::EntryId& entry);
@@ -64,6 +66,8 @@ class Applier {
   mvcc::Turns::Turn turn_;
   mvcc::Writer writer_;
   LeaseCommands leases_{writer_};
+  bool has_helped_ = false;
+  bool has_just_compacted_ = false;
 };
 
 }  // namespace kvstore

@@ -133,6 +133,17 @@ bool reads_history(const TxnRequest& request) {
          std::any_of(request.failure().begin(), request.failure().end(), is_history);
 }
 
+std::set<std::string_view> keys_of_puts(const TxnRequest& request) {
+  std::set<std::string_view> keys;
+  for (const auto* branch : {&request.success(), &request.failure()}) {
+    for (const RequestOp& operation : *branch) {
+      if (operation.has_request_put()) keys.insert(operation.request_put().key());
+      if (operation.has_request_txn()) keys.merge(keys_of_puts(operation.request_txn()));
+    }
+  }
+  return keys;
+}
+
 Result<TxnResponse> transact(mvcc::Writer& writer,
                              const mvcc::View& before,
                              const TxnRequest& request,

@@ -57,7 +57,7 @@ TEST_CASE("Defragmenting gives back what an old view kept when it was removed",
 
 TEST_CASE("Defragmenting gives back what is too little to be merged by itself",
           "[kvstore][defragment]") {
-  constexpr std::uint64_t keys = 50;
+  constexpr std::uint64_t keys = 4;
   Machine machine = filled_with(keys);
   delete_and_compact(machine);
   CHECK((*machine).sizes().in_use_bytes > keys * kValueBytes / 2);
