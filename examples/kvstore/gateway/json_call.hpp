@@ -112,6 +112,7 @@ class JsonCall final : public Call {
   const google::protobuf::Descriptor& response_;
   const Work work_;
   std::unique_ptr<JsonOutput> output_;  // null once it was told the end
+  const std::function<void()> drop_ = output_->dropper();
   ObservedCall observed_;
   std::deque<Encoded> queue_;
   std::size_t waiting_bytes_ = 0;  // of the queue, and of what is being converted

@@ -22,18 +22,23 @@ using CompactCall = UnaryCall<etcdserverpb::CompactionRequest, etcdserverpb::Com
 
 namespace {
 
+// A range of this size does not wait for room: it takes no more memory than a single key may.
+constexpr std::size_t kSmallRangeBytes = std::size_t{1} << 20;
+
 raftkit::Result<etcdserverpb::RangeResponse> read_store(const KvStateMachine& state,
-                                                        const etcdserverpb::RangeRequest& request) {
+                                                        const etcdserverpb::RangeRequest& request,
+                                                        std::size_t max_bytes) {
   const auto view = state.view();
-  if (!is_point_read(request)) return evaluate(*view, request);
+  if (!is_point_read(request)) return evaluate(*view, request, max_bytes);
   const auto found = view->get(request.key(), view->revision());
   if (!found) return found.error();
   if (*found) state.recent().remember((*found)->view(), view->revision());
   return answer_point_read(request, *found, view->revision());
 }
 raftkit::Result<etcdserverpb::TxnResponse> read_store(const KvStateMachine& state,
-                                                      const etcdserverpb::TxnRequest& request) {
-  return evaluate(*state.view(), request);
+                                                      const etcdserverpb::TxnRequest& request,
+                                                      std::size_t max_bytes) {
+  return evaluate(*state.view(), request, max_bytes);
 }
 
 /// False: the store has to be read, which this thread must not do.
@@ -51,18 +56,32 @@ bool answer_from_memory(KvStateMachine&, TxnCall&) {
   return false;
 }
 
-/// Answers a request that changes nothing from the state as it is now.
+/// Answers a request that changes nothing from the state as it is now. Returns false, and leaves
+/// the call open, if the answer exceeds a `max_bytes` that is below the limit of all answers.
 template <class Call>
-void answer_now(const ServiceContext& context, Call& call) {
-  try {
-    auto answer = read_store(context.state_machine, call.request);
-    if (!answer) return call.finish(to_status(answer.error()));
-    context.state_machine.operation_counts().add(*answer);
-    call.response.Swap(&*answer);
-  } catch (const std::bad_alloc&) {
-    return call.finish(to_status(RequestError::response_too_large));
+bool answer_now(const ServiceContext& context, Call& call, std::size_t max_bytes) {
+  // It may have waited for so long that its client has given up.
+  if (call.is_over()) {
+    call.finish({StatusCode::cancelled});
+    return true;
   }
-  call.finish();
+  Status status;
+  try {
+    auto answer = read_store(context.state_machine, call.request, max_bytes);
+    if (answer) {
+      context.state_machine.operation_counts().add(*answer);
+      call.response.Swap(&*answer);
+    } else if (max_bytes < kMaxResponseBytes &&
+               request_error(answer.error()) == RequestError::response_too_large) {
+      return false;
+    } else {
+      status = to_status(answer.error());
+    }
+  } catch (const std::bad_alloc&) {
+    status = to_status(RequestError::response_too_large);
+  }
+  status.is_ok() ? call.finish() : call.finish(std::move(status));
+  return true;
 }
 
 enum class Consistency { linearizable, serializable };
@@ -81,12 +100,17 @@ void read(const ServiceContext& context, Consistency consistency, std::shared_pt
     if (unable) return call->finish(to_status(Error(unable)));
     if (answer_from_memory(context.state_machine, *call)) return;
     const auto kind = kind_of(call->request);
-    context.readers.async_read(kind, call->client(), [&context, call](error_code refused) {
-      if (refused) return call->finish(to_status(Error(refused)));
-      // It may have waited for so long that its client has given up.
-      if (call->is_over()) return call->finish({StatusCode::cancelled});
-      answer_now(context, *call);
-    });
+    Call* const kept = call.get();  // by the read, for as long as the hooks are called
+    context.readers.async_read(
+        kind,
+        call->client(),
+        [&context, call](error_code refused) {
+          if (refused) return call->finish(to_status(Error(refused)));
+          (void)answer_now(context, *call, kMaxResponseBytes);
+        },
+        {.is_given_up = [kept] { return kept->is_over(); },
+         .answer_if_small = [&context,
+                             kept] { return answer_now(context, *kept, kSmallRangeBytes); }});
   };
   if (consistency == Consistency::serializable) return answer({});
   context.replica.read_index(answer);

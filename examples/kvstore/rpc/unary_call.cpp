@@ -24,12 +24,19 @@ struct Encoded {
 
 std::shared_ptr<const Encoded> encode(const google::protobuf::MessageLite& message,
                                       std::size_t size,
-                                      const std::string& client,
+                                      const std::shared_ptr<Call>& call,
                                       Readers& readers) {
   auto encoded = std::make_shared<Encoded>();
   encoded->bytes = std::make_unique_for_overwrite<std::uint8_t[]>(size);
   encoded->size = size;
-  if (size > kSmall) encoded->held = readers.hold(client, size);
+  if (size > kSmall) {
+    encoded->held = readers.hold(
+        call->client(), size, [weak = std::weak_ptr(call), executor = call->executor()] {
+          boost::asio::dispatch(executor, [weak] {
+            if (const auto late = weak.lock()) late->abort();
+          });
+        });
+  }
   message.SerializeWithCachedSizesToArray(encoded->bytes.get());
   return encoded;
 }
@@ -57,7 +64,7 @@ void answer(const std::shared_ptr<Call>& call,
   }
   try {
     boost::asio::dispatch(call->executor(),
-                          [call, encoded = encode(response, size, call->client(), readers)] {
+                          [call, encoded = encode(response, size, call, readers)] {
                             call->send(encoded->text(), encoded);
                             call->finish({});
                           });

@@ -16,7 +16,7 @@ using raftkit::error_code;
 namespace {
 
 void read_store(const ServiceContext& context, const Verdict& done) {
-  context.readers.async_read(Readers::Kind::key, "probe", [&context, done](error_code refused) {
+  context.readers.async_read_for_server(Readers::Kind::key, [&context, done](error_code refused) {
     if (refused) return done(to_status(Error(refused)).text);
     etcdserverpb::RangeRequest request;
     request.set_key("health");  // whether or not it exists: as etcdctl does

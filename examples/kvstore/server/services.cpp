@@ -32,10 +32,10 @@ watch::HubOptions hub_options(const ServiceContext& context) {
     context.complete(header, context.replica.status());
   };
   options.run = [&context](std::function<void()> read) {
-    context.readers.async_read(
-        Readers::Kind::range, "", [read = std::move(read)](raftkit::error_code stopped) {
-          if (!stopped) read();
-        });
+    context.readers.async_read_for_server(Readers::Kind::history,
+                                          [read = std::move(read)](raftkit::error_code stopped) {
+                                            if (!stopped) read();
+                                          });
   };
   options.max_message_bytes = context.max_request_bytes + kMessageOverhead;
   options.progress_interval = context.watch_progress_interval;
@@ -95,6 +95,7 @@ void Services::tick() {
     if (cancelled || is_stopped_) return;
     const auto now = std::chrono::steady_clock::now();
     hub_.tick(now);
+    context_.readers.tick(now);
     required_leader_.tick(now);
     quarantine_.tick();
     level_raiser_.check();

@@ -203,12 +203,20 @@ Result<Branches> choose_branches(const Reader& reader, const TxnRequest& request
   return branches;
 }
 
-Result<RangeResponse> evaluate(const mvcc::View& view, const RangeRequest& request) {
-  return range(ViewReader(view), request, limits_of(Level::first_release));
+Result<RangeResponse> evaluate(const mvcc::View& view,
+                               const RangeRequest& request,
+                               std::size_t max_bytes) {
+  Limits limits = limits_of(Level::first_release);
+  limits.response_bytes = max_bytes;
+  return range(ViewReader(view), request, limits);
 }
 
-Result<TxnResponse> evaluate(const mvcc::View& view, const TxnRequest& request) {
+Result<TxnResponse> evaluate(const mvcc::View& view,
+                             const TxnRequest& request,
+                             std::size_t max_bytes) {
   const ViewReader reader(view);
+  Limits limits = limits_of(Level::first_release);
+  limits.response_bytes = max_bytes;
   const auto branches = choose_branches(reader, request);
   if (!branches) return branches.error();
   TxnResponse response;
@@ -217,8 +225,10 @@ Result<TxnResponse> evaluate(const mvcc::View& view, const TxnRequest& request) 
   for (const RequestOp& operation : branches->front() ? request.success() : request.failure()) {
     if (auto allowed = check_revision(reader, operation.request_range()); !allowed)
       return allowed.error();
-    auto answer = range(reader, operation.request_range(), limits_of(Level::first_release));
+    auto answer = range(reader, operation.request_range(), limits);
     if (!answer) return std::move(answer).error();
+    for (const mvccpb::KeyValue& each : answer->kvs())
+      limits.response_bytes -= each.key().size() + each.value().size();
     response.add_responses()->mutable_response_range()->Swap(&*answer);
   }
   return response;

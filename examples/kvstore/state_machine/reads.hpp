@@ -14,12 +14,16 @@
 namespace kvstore {
 
 /// Errors: RequestError compacted, future_revision, response_too_large · io_error · corrupt_data.
-/// The header holds the revision and nothing else.
+/// The header holds the revision and nothing else. `max_bytes` limits the keys and values.
 [[nodiscard]] raftkit::Result<etcdserverpb::RangeResponse> evaluate(
-    const mvcc::View& view, const etcdserverpb::RangeRequest& request);
+    const mvcc::View& view,
+    const etcdserverpb::RangeRequest& request,
+    std::size_t max_bytes = kMaxResponseBytes);
 /// The same for a transaction that is_read_only().
 [[nodiscard]] raftkit::Result<etcdserverpb::TxnResponse> evaluate(
-    const mvcc::View& view, const etcdserverpb::TxnRequest& request);
+    const mvcc::View& view,
+    const etcdserverpb::TxnRequest& request,
+    std::size_t max_bytes = kMaxResponseBytes);
 
 /// Whether it asks what one key is now.
 [[nodiscard]] bool is_point_read(const etcdserverpb::RangeRequest& request);

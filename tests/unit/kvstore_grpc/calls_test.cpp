@@ -94,6 +94,31 @@ TEST_CASE("A call gets its answer and then its status", "[kvstore][grpc]") {
   CHECK(client.answer(bad).text() == "not here: 100 %25 sch%C3%B6n");
 }
 
+TEST_CASE("An aborted call frees its answer at once, and the connection goes on",
+          "[kvstore][grpc]") {
+  Methods methods = echoing();
+  const auto answer = std::make_shared<const std::string>(std::size_t{20} << 20, 'x');
+  std::shared_ptr<Call> late;
+  methods.add("/test/Large", {.answer = [&](const std::shared_ptr<Call>& call, std::string_view) {
+                late = call;
+                call->send(*answer, answer);
+                call->finish({});
+              }});
+  Client client(methods);
+  client.set_window(1000);
+  const auto large = client.call("/test/Large", framed(""));
+  client.run();
+  REQUIRE(answer.use_count() == 2);
+
+  late->abort();
+
+  CHECK(answer.use_count() == 1);
+  const auto next = client.call("/test/Echo", framed("a"));
+  client.run();
+  CHECK(client.answer(large).error == NGHTTP2_ENHANCE_YOUR_CALM);
+  CHECK(client.answer(next).bytes == echoed("a"));
+}
+
 TEST_CASE("What cannot be served is refused, and says why", "[kvstore][grpc]") {
   const Methods methods = echoing();
   Client client(methods);

@@ -29,9 +29,17 @@ std::shared_ptr<Readers> make_readers() {
 /// Says when it ran, and with what.
 class Read {
  public:
-  Read(Readers& readers, Kind kind, const std::string& client) {
+  Read(Readers& readers, Kind kind, const std::string& client, Readers::Hooks hooks = {}) {
     readers.async_read(
-        kind, client, [promise = promise_](error_code code) { promise->set_value(code); });
+        kind,
+        client,
+        [promise = promise_](error_code code) { promise->set_value(code); },
+        std::move(hooks));
+  }
+  /// Of the server itself.
+  Read(Readers& readers, Kind kind) {
+    readers.async_read_for_server(
+        kind, [promise = promise_](error_code code) { promise->set_value(code); });
   }
   [[nodiscard]] error_code outcome() { return future_.get(); }
   /// Or does so soon.
@@ -56,12 +64,29 @@ class Unread final : public Call {
     owner_ = std::move(owner);
   }
   void finish(Status /*status*/) override {}
+  void abort() override { owner_.reset(); }
+  [[nodiscard]] bool has_answer() const { return owner_ != nullptr; }
   [[nodiscard]] std::size_t waiting_bytes() const override { return message_.size(); }
 
  private:
   std::string_view message_;
   std::shared_ptr<const void> owner_;
 };
+
+void tick_at(Readers& readers, int seconds) {
+  readers.tick(std::chrono::steady_clock::time_point(std::chrono::seconds(seconds)));
+}
+
+/// Returns when the one thread for ranges has looked at all that were queued.
+void wait_for_ranges(Readers& readers) {
+  std::promise<void> seen;
+  readers.async_read(
+      Kind::range, "marker", [](error_code) {}, {.is_given_up = {}, .answer_if_small = [&] {
+                                                   seen.set_value();
+                                                   return true;
+                                                 }});
+  seen.get_future().get();
+}
 
 }  // namespace
 
@@ -148,6 +173,93 @@ TEST_CASE("An encoded answer counts for its client until it is gone", "[kvstore]
 
   call.reset();
   CHECK_FALSE(of_slow.outcome());
+}
+
+TEST_CASE("The server's own reads are neither refused nor held up by the limits for clients",
+          "[kvstore][rpc]") {
+  const auto readers = make_readers();
+  const auto held = readers->hold("", kLimit);
+  std::vector<Read> waiting;
+  for (const char* client : {"a", "b", "c"})
+    waiting.emplace_back(*readers, Kind::range, client);
+  REQUIRE(Read(*readers, Kind::key, "other").outcome() == Errc::overloaded);
+
+  const Kind kind = GENERATE(Kind::key, Kind::range, Kind::history);
+  CHECK_FALSE(Read(*readers, kind).outcome());
+
+  readers->stop();
+  CHECK(Read(*readers, kind).outcome() == Errc::stopped);
+}
+
+TEST_CASE("Reads that clients have given up leave every queue at the next tick", "[kvstore][rpc]") {
+  const auto readers = make_readers();
+  auto held = readers->hold("slow", kLimit);
+  const Readers::Hooks given_up = {.is_given_up = [] { return true; }, .answer_if_small = {}};
+  Read parked(*readers, Kind::range, "slow", given_up);
+  Read without_room(*readers, Kind::range, "other", given_up);
+  wait_for_ranges(*readers);
+  Read wanted(
+      *readers, Kind::range, "other", {.is_given_up = [] { return false; }, .answer_if_small = {}});
+
+  tick_at(*readers, 0);
+
+  CHECK(parked.outcome() == Errc::timed_out);
+  CHECK(without_room.outcome() == Errc::timed_out);
+  CHECK_FALSE(Read(*readers, Kind::key, "other").outcome());
+  held.reset();
+  CHECK_FALSE(wanted.outcome());
+}
+
+TEST_CASE("Answers past their deadline are dropped, as many as a waiting range needs",
+          "[kvstore][rpc]") {
+  const auto readers = make_readers();
+  std::vector<std::string> dropped;
+  std::vector<std::unique_ptr<Readers::Held>> held;
+  tick_at(*readers, 0);
+  for (const char* client : {"a", "b", "c"})
+    held.push_back(
+        readers->hold(client, kLimit / 2, [&, client] { dropped.emplace_back(client); }));
+  Read large(
+      *readers, Kind::range, "other", {.is_given_up = {}, .answer_if_small = [] { return false; }});
+  wait_for_ranges(*readers);
+
+  tick_at(*readers, 4);
+  CHECK(dropped.empty());
+  tick_at(*readers, 5);
+  CHECK(dropped == std::vector<std::string>{"a", "b"});
+  CHECK_FALSE(large.outcome());
+
+  held.clear();  // what was dropped is not taken off the budget a second time
+  CHECK_FALSE(Read(*readers, Kind::range, "other").outcome());
+}
+
+TEST_CASE("A call is ended for its answer only if that is late for its size, and a range waits",
+          "[kvstore][rpc]") {
+  const auto readers = std::make_shared<Readers>(
+      Readers::Limits{.threads = 1, .held_bytes = kLimit, .bytes_per_second = 10'000});
+  etcdserverpb::RangeResponse answer;
+  answer.add_kvs()->set_value(std::string(100'000, 'x'));
+  boost::asio::io_context io;
+  const auto call = std::make_shared<Unread>(io.get_executor(), "slow");
+  const auto has_answer_at = [&](int seconds) {
+    wait_for_ranges(*readers);
+    tick_at(*readers, seconds);
+    io.restart();
+    io.run();
+    return call->has_answer();
+  };
+  kvstore::answer(call, answer, *readers);
+  REQUIRE(has_answer_at(0));
+
+  SECTION("no range waits") {
+    CHECK(has_answer_at(1000));
+  }
+  SECTION("a range waits") {
+    Read range(*readers, Kind::range, "other");
+    CHECK(has_answer_at(14));
+    CHECK_FALSE(has_answer_at(15));
+    CHECK_FALSE(range.outcome());
+  }
 }
 
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)  // they have their own malloc

@@ -1,4 +1,6 @@
 // The methods of gRPC, called with JSON over HTTP/1.1.
+#include <atomic>
+
 #include <catch2/catch.hpp>
 
 #include "gateway/json_gateway.hpp"
@@ -175,6 +177,46 @@ TEST_CASE("Large messages pass in both directions", "[kvstore][gateway]") {
   const std::string answer =
       server.ask(post("/v3/kv/range", R"({"key":")" + key + R"("})", kClose));
   CHECK(body_of(answer) == R"({"kvs":[{"key":")" + key + R"("}]})");
+}
+
+TEST_CASE("A connection is closed if its answer is past the deadline while a range waits",
+          "[kvstore][gateway]") {
+  boost::asio::io_context io;
+  Methods methods;
+  methods.add("/etcdserverpb.KV/Range",
+              {.answer = [](const std::shared_ptr<Call>& call, std::string_view) {
+                etcdserverpb::RangeResponse response;
+                response.add_kvs()->set_value(std::string(std::size_t{9} << 20, 'v'));
+                call->send(response);
+                call->finish({});
+              }});
+  const auto readers = std::make_shared<Readers>(Readers::Limits{.held_bytes = 1});
+  JsonGateway gateway(io.get_executor(), methods, *readers);
+  gateway.open();
+  const HttpSite site{{}, &gateway};
+  HttpClientConnection client(io, site);
+  client.send(post("/v3/kv/range", "{}", kClose));
+
+  // Ranges keep coming and time passes, until one of them has had to wait and is served.
+  std::atomic<bool> has_waited = false;
+  std::atomic<bool> is_served = false;
+  for (std::chrono::steady_clock::time_point now; !is_served; now += std::chrono::seconds(1)) {
+    readers->async_read(
+        Readers::Kind::range,
+        "other",
+        [&](raftkit::error_code) { is_served = has_waited.load(); },
+        {.is_given_up = {}, .answer_if_small = [&] { return has_waited.exchange(true); }});
+    io.restart();
+    io.run_for(std::chrono::milliseconds(1));
+    readers->tick(now);
+  }
+  readers->stop();
+  readers->join();
+  client.read();
+  io.restart();
+  io.run();
+
+  CHECK(client.answer.size() < std::size_t{12} << 20);
 }
 
 TEST_CASE("A stream has an answer on each line, in order, and an error last",
