@@ -32,7 +32,7 @@ function(kvstore_layer name)
 endfunction()
 
 kvstore_layer(mvcc
-  SOURCES mvcc/agreement.cpp mvcc/alarms.cpp mvcc/census.cpp mvcc/compactor.cpp mvcc/cursors.cpp mvcc/database.cpp mvcc/deletions.cpp
+  SOURCES mvcc/agreement.cpp mvcc/alarms.cpp mvcc/census.cpp mvcc/change_cursor.cpp mvcc/compactor.cpp mvcc/cursors.cpp mvcc/database.cpp mvcc/deletions.cpp
           mvcc/hasher.cpp mvcc/history_hash.cpp mvcc/lease_records.cpp mvcc/leases.cpp mvcc/reclaimer.cpp mvcc/records.cpp
           mvcc/recent_keys.cpp mvcc/stage.cpp mvcc/staged_db.cpp mvcc/staged_snapshot.cpp mvcc/store.cpp
           mvcc/verified_db.cpp mvcc/view.cpp mvcc/writer.cpp mvcc/writer_leases.cpp
@@ -53,7 +53,7 @@ kvstore_layer(lease
   LIBRARIES kvstore_state_machine)
 kvstore_layer(watch
   SOURCES watch/catching_up.cpp watch/composer.cpp watch/hub.cpp watch/outbox.cpp watch/piece.cpp watch/progress.cpp
-          watch/publishing.cpp watch/receiving.cpp watch/registry.cpp watch/roster.cpp watch/subscription.cpp
+          watch/publishing.cpp watch/receiving.cpp watch/registry.cpp watch/retaining.cpp watch/roster.cpp watch/subscription.cpp
   LIBRARIES kvstore_state_machine)
 kvstore_layer(server
   SOURCES gateway/base64.cpp gateway/json.cpp gateway/json_call.cpp gateway/json_error.cpp gateway/json_gateway.cpp

@@ -82,9 +82,13 @@
 # Offer the methods of gRPC as JSON, too, under /v3/ on the client addresses.
 #enable-grpc-gateway: true
 
-# How often watchers that ask for it are told how far they are while nothing happens, in whole
-# seconds; 0 for ten minutes. In nanoseconds.
+# How often watchers that ask for it are told how far they are while nothing happens, 100ms at the
+# shortest; 0 for ten minutes. In nanoseconds.
 #watch-progress-notify-interval: 600000000000
+
+# Memory for the watchers of all clients, each counted as 512 bytes and both ends of its range. One
+# stream may take three quarters. 0 for no limit.
+#max-watcher-bytes: 134217728
 
 # --- Clustering
 

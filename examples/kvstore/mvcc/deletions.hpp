@@ -18,7 +18,7 @@ struct Deletion {
   std::int64_t revision = 0;
   std::uint32_t next_change = 0;   ///< number, within `revision`, of the next change to be recorded
   std::string begin;               ///< what stood before it has been moved
-  std::optional<std::string> end;  ///< as in KeyRange
+  std::optional<std::string> end;  ///< as in KeyRange; not stored for a lease
   std::int64_t lease = 0;          ///< not 0: only the keys in the range that hang on it
 
   [[nodiscard]] KeyRange range() const {
@@ -28,6 +28,22 @@ struct Deletion {
 
 /// In the order of their revisions.
 using Deletions = std::vector<Deletion>;
+
+// The changes of a large deletion get their numbers in the order in which their versions are moved,
+// which differs between members: a put moves its key ahead of the others. Readers sort these
+// changes, and only these, by key. They recognise them by unused numbers on both sides: after a gap
+// an odd number begins a large deletion, and an even one begins other operations.
+
+/// `next` is the first unused number of the revision.
+[[nodiscard]] constexpr std::uint32_t first_of_large_deletion(std::uint32_t next) {
+  return (next + 1) | 1U;
+}
+[[nodiscard]] constexpr std::uint32_t first_after_large_deletion(std::uint32_t next) {
+  return (next + 2) & ~1U;
+}
+[[nodiscard]] constexpr bool begins_large_deletion(std::uint32_t number_after_gap) {
+  return number_after_gap % 2 == 1;
+}
 
 /// Which one ended the version `stored`, whose value does not matter; null: it is present.
 [[nodiscard]] const Deletion* find_deletion(const Deletions& deletions, const KeyValueView& stored);

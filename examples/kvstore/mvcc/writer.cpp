@@ -109,6 +109,7 @@ Result<void> Writer::erase(const KeyRange& range) {
        ++at) {
     if (at->second) changed.push_back(*at->second);
   }
+  const std::uint32_t sub_before = std::exchange(sub_, first_of_large_deletion(sub_));
   for (const KeyValue& each : changed)
     erase(each);
 
@@ -127,14 +128,17 @@ Result<void> Writer::erase(const KeyRange& range) {
     census_->add(begin, -tally);
   }
   std::move(ended.begin(), ended.end(), std::back_inserter(undo_tallies_));
-  if (all.keys == 0) return {};
+  if (all.keys == 0) {
+    sub_ = changed.empty() ? sub_before : first_after_large_deletion(sub_);
+    return {};
+  }
   if (!undo_deletions_) undo_deletions_ = position_.deletions;
   position_.deletions.push_back(
       {next_revision(),
        sub_,
        std::string(range.begin),
        range.end ? std::optional<std::string>(*range.end) : std::nullopt});
-  sub_ += static_cast<std::uint32_t>(all.keys);
+  sub_ = first_after_large_deletion(sub_ + static_cast<std::uint32_t>(all.keys));
   return {};
 }
 

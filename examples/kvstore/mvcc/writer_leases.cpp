@@ -61,8 +61,14 @@ Result<void> Writer::end_lease(const Lease& lease) {
 
 /// Ends them in no more time than counting them takes: they are moved to the history by and by.
 Result<void> Writer::erase_attached(std::int64_t lease) {
+  sub_ = first_of_large_deletion(sub_);
   const std::uint32_t first_change = sub_;
+  // Watchers outside the first and the last key do not have to look at the deletion.
+  std::string first_key;
+  std::string last_key;
   auto scanned = scan_attached(lease, [&](const Attached& attached) {
+    if (sub_ == first_change) first_key = attached.key;
+    last_key = attached.key;
     const std::string& stretch = census_->add(attached.key, {-1, -attached.bytes});
     if (undo_tallies_.empty() || undo_tallies_.back().first != stretch)
       undo_tallies_.emplace_back(stretch, Tally{});
@@ -74,9 +80,10 @@ Result<void> Writer::erase_attached(std::int64_t lease) {
   if (!undo_deletions_) undo_deletions_ = position_.deletions;
   position_.deletions.push_back({.revision = next_revision(),
                                  .next_change = first_change,
-                                 .begin = "",
-                                 .end = std::nullopt,
+                                 .begin = std::move(first_key),
+                                 .end = last_key + '\0',
                                  .lease = lease});
+  sub_ = first_after_large_deletion(sub_);
   return {};
 }
 

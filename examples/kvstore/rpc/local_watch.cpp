@@ -1,4 +1,5 @@
 #include "rpc/local_client.hpp"
+#include "rpc/watch_service.hpp"
 
 namespace kvstore {
 
@@ -9,7 +10,7 @@ using etcdserverpb::WatchResponse;
 class LocalWatch::Stream final : public Call {
  public:
   Stream(Executor executor, OnEvent on_event)
-      : Call(std::move(executor), "the server itself"), on_event_(std::move(on_event)) {}
+      : Call(std::move(executor), kServerAsClient), on_event_(std::move(on_event)) {}
 
   [[nodiscard]] std::string_view metadata(std::string_view /*name*/) const override { return {}; }
   void send(const google::protobuf::MessageLite& message) override {

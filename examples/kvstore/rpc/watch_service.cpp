@@ -1,7 +1,6 @@
 #include "rpc/watch_service.hpp"
 
 #include <cstddef>
-#include <list>
 #include <memory>
 #include <string>
 #include <utility>
@@ -16,7 +15,9 @@ namespace {
 
 // The rest waits in the hub, which knows when a client is too slow.
 constexpr std::size_t kMaxWaitingBytes = std::size_t{64} << 10;
-constexpr std::size_t kMaxWaitingRequests = 10'000;
+// Of answers to a client that goes on sending requests and does not read. There is room for the
+// answers to all the watchers that one stream may have by default.
+constexpr std::size_t kMaxUnreadAnswerBytes = std::size_t{16} << 20;
 
 /// Moves messages from the hub to the client, as it takes them.
 class Pump : public std::enable_shared_from_this<Pump> {
@@ -24,11 +25,13 @@ class Pump : public std::enable_shared_from_this<Pump> {
   explicit Pump(Call& call) : call_(call) {}
 
   void start(watch::Hub& hub) {
-    stream_ = hub.open([weak = weak_from_this(), executor = call_.executor()] {
+    const auto on_ready = [weak = weak_from_this(), executor = call_.executor()] {
       boost::asio::post(executor, [weak] {
         if (const auto pump = weak.lock()) pump->run();
       });
-    });
+    };
+    const bool is_own = call_.client() == kServerAsClient;
+    stream_ = hub.open(on_ready, is_own ? watch::Owner::server : watch::Owner::client);
     run();
   }
   void stop() { stream_->close(); }
@@ -37,20 +40,17 @@ class Pump : public std::enable_shared_from_this<Pump> {
     WatchRequest request;
     if (!request.ParseFromArray(message.data(), static_cast<int>(message.size())))
       return call_.finish({StatusCode::internal, "grpc: error unmarshalling request"});
-    if (requests_.size() >= kMaxWaitingRequests) {
+    if (const std::size_t unread = stream_->answer_bytes(); unread >= kMaxUnreadAnswerBytes) {
+      stop();
       return call_.finish({StatusCode::resource_exhausted,
-                           "kvstore: " + std::to_string(requests_.size()) +
-                               " requests of this stream wait for the client to read"});
+                           "kvstore: " + std::to_string(unread) +
+                               " bytes of answers on this stream wait for the client to read"});
     }
-    requests_.push_back(std::move(request));
+    stream_->receive(request);
     run();
   }
 
   void run() {
-    while (!requests_.empty() && stream_->has_room()) {
-      stream_->receive(requests_.front());
-      requests_.pop_front();
-    }
     while (call_.waiting_bytes() < kMaxWaitingBytes) {
       const auto message = stream_->take();
       if (!message) return;
@@ -61,7 +61,6 @@ class Pump : public std::enable_shared_from_this<Pump> {
  private:
   Call& call_;
   std::shared_ptr<watch::Stream> stream_;
-  std::list<WatchRequest> requests_;  // of a client that does not read; empty it takes no memory
 };
 
 class WatchHandler final : public StreamHandler {

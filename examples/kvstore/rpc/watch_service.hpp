@@ -6,6 +6,9 @@
 
 namespace kvstore {
 
+/// Call::client() of the server's own watchers, which the limits for clients do not apply to.
+inline constexpr const char* kServerAsClient = "the server itself";
+
 /// Both must outlive the methods.
 void add_watch_methods(Methods& methods, watch::Hub& hub);
 

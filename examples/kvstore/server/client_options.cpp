@@ -115,9 +115,16 @@ void add_client_options(config::OptionTable& table, ServerOptions& options) {
   table.add({.name = "watch-progress-notify-interval",
              .group = "Member",
              .help = "How often watchers that ask for it are told how far they are while nothing "
-                     "happens, in whole seconds; 0 for ten minutes."},
+                     "happens, 100ms at the shortest; 0 for ten minutes."},
             config::bind(options.watch_progress_interval));
+  table.add({.name = "max-watcher-bytes",
+             .group = "Member",
+             .help = "Memory for the watchers of all clients, each counted as 512 bytes and both "
+                     "ends of its range. One stream may take three quarters. 0 for no limit."},
+            config::bind(options.max_watcher_bytes));
   table.add_check([&options](config::Run&) -> Result<void> {
+    if (options.max_watcher_bytes == 0)
+      options.max_watcher_bytes = std::numeric_limits<std::uint64_t>::max();
     if (options.watch_progress_interval.count() <= 0)  // as with etcd
       options.watch_progress_interval = std::chrono::minutes(10);
     options.watch_progress_interval = std::min(options.watch_progress_interval, kLongestInterval);

@@ -44,6 +44,7 @@ struct ServerOptions {
   std::vector<raftkit::config::Url> origins;  ///< empty: all
   std::vector<std::string> host_whitelist = {"*"};
   std::chrono::nanoseconds watch_progress_interval = std::chrono::minutes(10);
+  std::uint64_t max_watcher_bytes = std::uint64_t{128} << 20;
   std::chrono::nanoseconds warning_apply_duration = std::chrono::milliseconds(100);
   std::chrono::nanoseconds warning_request_duration = std::chrono::milliseconds(300);
   // What other_names.hpp makes of these stands above, or in `member`.

@@ -231,6 +231,7 @@ class Server {
     context.strict_reconfig_check = options_.strict_reconfig_check;
     context.max_learners = options_.max_learners;
     context.watch_progress_interval = options_.watch_progress_interval;
+    context.max_watcher_bytes = options_.max_watcher_bytes;
     context.log = log_;
     context.quota = make_quota(options_);
     context.election_timeout = election_timeout();

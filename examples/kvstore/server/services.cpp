@@ -1,5 +1,6 @@
 #include "server/services.hpp"
 
+#include <algorithm>
 #include <functional>
 #include <utility>
 
@@ -39,6 +40,7 @@ watch::HubOptions hub_options(const ServiceContext& context) {
   };
   options.max_message_bytes = context.max_request_bytes + kMessageOverhead;
   options.progress_interval = context.watch_progress_interval;
+  options.max_watcher_bytes = context.max_watcher_bytes;
   return options;
 }
 
@@ -90,7 +92,7 @@ void Services::on_status(const raftkit::NodeStatus& status) {
 }
 
 void Services::tick() {
-  timer_.expires_after(kTick);
+  timer_.expires_after(std::min<std::chrono::nanoseconds>(kTick, hub_.tick_interval()));
   timer_.async_wait([this](boost::system::error_code cancelled) {
     if (cancelled || is_stopped_) return;
     const auto now = std::chrono::steady_clock::now();

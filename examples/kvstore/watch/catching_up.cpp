@@ -1,5 +1,6 @@
 // What watchers are told of the past.
 #include <algorithm>
+#include <new>
 
 #include "watch/registry.hpp"
 
@@ -11,11 +12,23 @@ namespace {
 
 constexpr std::size_t kMaxTogether = 1000;
 
+/// Returns whether the piece could be read.
+bool read_piece(const History& history, std::vector<Seeker>& seekers, Composer& composer) {
+  try {
+    Piece piece(history, seekers);
+    if (!piece.read()) return false;
+    piece.compose(composer);
+    return true;
+  } catch (const std::bad_alloc&) {
+    return false;
+  }
+}
+
 }  // namespace
 
 void Registry::read() {
   std::vector<Seeker> seekers;
-  std::shared_ptr<const mvcc::View> view;
+  History history;
   std::optional<Composer> composer;
   {
     const Turn turn(*this);
@@ -23,35 +36,41 @@ void Registry::read() {
     if (is_ended_ || roster_.behind().empty()) return;
     reading_ = Reading::running;
     recent_.begin_at(revision_ + 1);
-    seekers = choose();
-    view = machine_.view();
-    composer.emplace(header(view->revision()), options_.max_message_bytes);
+    seekers = choose(history);
+    composer.emplace(header(std::max(revision_, history.view->revision())),
+                     options_.max_message_bytes);
   }
-  bool has_read = false;
-  {
-    Piece piece(*view, seekers);
-    has_read = piece.read().has_value();
-    if (has_read) piece.compose(*composer);
-  }
-  view.reset();  // end() promises that the store may be closed
+  const bool has_read = read_piece(history, seekers, *composer);
+  history = {};  // end() promises that the store may be closed
   {
     const Turn turn(*this);
     reading_ = Reading::none;
-    if (!is_ended_) has_read ? go_on(seekers) : give_up(seekers);
+    if (!is_ended_) {
+      has_read ? go_on(seekers) : give_up(seekers);
+      release_history();
+    }
     can_end_.notify_all();
   }
 }
 
 /// Takes those that need about the same. In turns those furthest behind and those nearest to the
-/// present: so a few steps do not wait for a long way, and no watcher waits for ever.
-std::vector<Seeker> Registry::choose() {
+/// present: so a few steps do not wait for a long way, and no watcher waits for ever. Sets
+/// `history` to where they find it.
+std::vector<Seeker> Registry::choose(History& history) {
   const Roster::Queue& behind = roster_.behind();
   takes_nearest_ = !takes_nearest_;
   auto at = behind.begin();
   if (takes_nearest_) {
     at = behind.lower_bound({behind.rbegin()->first - Piece::kMaxRevisions + 1, nullptr});
   }
-  const std::int64_t end = at->first + Piece::kMaxRevisions;
+  std::int64_t end = at->first + Piece::kMaxRevisions;
+  if (const Retained* retained = retained_for(at->first)) {
+    history = retained->history;
+    end = std::min(end, history.view->compacted() + 1);
+  } else {
+    history.view = machine_.view();
+    history.oldest = history.view->compacted();
+  }
   const std::size_t most = rounds_alone_ > 0 ? 1 : kMaxTogether;
   rounds_alone_ -= rounds_alone_ > 0 ? 1 : 0;
   std::vector<Seeker> seekers;
@@ -71,7 +90,8 @@ void Registry::go_on(const std::vector<Seeker>& seekers) {
     Watcher& watcher = *each.watcher;
     if (watcher.state == State::gone) continue;
     if (!each.messages.empty() && !deliver(watcher, each.messages)) {
-      roster_.place(watcher, State::waiting, watcher.next);
+      watcher.next < oldest_revision() ? cancel_compacted(watcher)
+                                       : wait_for_room(watcher, watcher.next);
     } else if (each.next <= revision_ && each.next >= recent_.begin()) {
       roster_.place(watcher, State::reading, each.next);
       joining.push_back(&watcher);

@@ -27,6 +27,10 @@ bool Stream::has_room() const {
   return session_->outbox.has_room();
 }
 
+std::size_t Stream::answer_bytes() const {
+  return session_->outbox.answer_bytes();
+}
+
 void Stream::close() {
   registry_->close(*session_);
 }
@@ -41,12 +45,16 @@ Hub::~Hub() {
   registry_->end();
 }
 
-std::shared_ptr<Stream> Hub::open(std::function<void()> on_ready) {
-  return std::make_shared<Stream>(registry_, registry_->open(std::move(on_ready)));
+std::shared_ptr<Stream> Hub::open(std::function<void()> on_ready, Owner owner) {
+  return std::make_shared<Stream>(registry_, registry_->open(std::move(on_ready), owner));
 }
 
 void Hub::tick(std::chrono::steady_clock::time_point now) {
   registry_->tick(now);
+}
+
+std::chrono::nanoseconds Hub::tick_interval() const {
+  return registry_->tick_interval();
 }
 
 HubCounters Hub::counters() const {

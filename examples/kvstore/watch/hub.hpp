@@ -17,19 +17,26 @@ namespace kvstore::watch {
 class Registry;
 struct Session;
 
+/// Who has opened a stream. The server's own watchers, such as those of locks, have no limits.
+enum class Owner : std::uint8_t { client, server };
+
 struct HubOptions {
   /// Fills in cluster, member and term of a header. Any thread; short. It must not call the hub or
   /// a stream.
   std::function<void(etcdserverpb::ResponseHeader&)> complete;
-  /// Runs `read` on a thread that may wait for the disk, after this call has returned. It may be
-  /// dropped when everything ends.
+  /// Runs `read` on a thread that may wait for the disk, after this call has returned. If it is
+  /// dropped instead, the hub asks again, at the next tick at the latest.
   std::function<void(std::function<void()> read)> run;
   /// Where messages are cut for clients that ask for fragments.
   std::size_t max_message_bytes = std::size_t{2} << 20;
   /// What waits for one client, before its last message. Above it, its watchers fall behind and go
   /// on from the history when there is room again.
   std::size_t held_bytes_per_stream = std::size_t{1} << 20;
+  /// Between notifications of progress; less than 100 ms counts as 100 ms.
   std::chrono::nanoseconds progress_interval = std::chrono::minutes(10);
+  /// What the watchers of all clients may take, by watcher_bytes(); those of one stream may take
+  /// three quarters of it. Further watchers are refused.
+  std::size_t max_watcher_bytes = std::size_t{128} << 20;
 };
 
 /// One Watch call of a client, with any number of watchers. Thread-safe.
@@ -46,9 +53,11 @@ class Stream {
   /// The next message for the client. If there is none, `on_ready` is called once, when there is
   /// one: so take() has to be called first, after open().
   [[nodiscard]] std::optional<EncodedResponse> take();
-  /// False while held_bytes_per_stream wait for the client. Answers to its requests are queued
-  /// nevertheless: leave them unread until it has taken something.
+  /// False while held_bytes_per_stream wait for the client.
   [[nodiscard]] bool has_room() const;
+  /// Answers to requests are queued even without room. This is the size of those that wait, which
+  /// the caller has to bound.
+  [[nodiscard]] std::size_t answer_bytes() const;
   /// The client has gone. After it returned nothing is called any more; within `on_ready` it may be
   /// called, too.
   void close();
@@ -81,9 +90,11 @@ class Hub {
 
   /// `on_ready` is called on any thread, without locks held, one call at a time, and only after
   /// take() had nothing.
-  [[nodiscard]] std::shared_ptr<Stream> open(std::function<void()> on_ready);
-  /// To be called about once a second: notifications of progress.
+  [[nodiscard]] std::shared_ptr<Stream> open(std::function<void()> on_ready,
+                                             Owner owner = Owner::client);
+  /// To be called every tick_interval(), for notifications of progress and for deadlines.
   void tick(std::chrono::steady_clock::time_point now);
+  [[nodiscard]] std::chrono::nanoseconds tick_interval() const;
   [[nodiscard]] HubCounters counters() const;
 
  private:

@@ -36,6 +36,7 @@ void Outbox::add(const Message& message, std::int64_t watch_id) {
   if (is_closed_) return;
   held_bytes_ += sizeof(Item) + message.bytes->size();
   events_ += message.events;
+  if (message.events == 0) answer_bytes_ += sizeof(Item) + message.bytes->size();
   items_.push_back({message, watch_id});
 }
 
@@ -69,6 +70,8 @@ Outbox::Taken Outbox::take() {
     held_bytes_ -= sizeof(Item) + item.message.bytes->size();
     events_ -= item.message.events;
     remove_first();
+    last_taken_bytes_ = item.message.bytes->size();
+    if (item.message.events == 0) answer_bytes_ -= sizeof(Item) + last_taken_bytes_;
     // Not at the first byte of room: what then goes on reads the history.
     taken.has_room_again = wants_room_ && held_bytes_ <= max_held_bytes_ / 2;
     if (taken.has_room_again) wants_room_ = false;
@@ -110,7 +113,7 @@ void Outbox::close() {
     caller = caller_;
     is_closed_ = true;
     items_ = std::vector<Item>();
-    first_ = held_bytes_ = 0;
+    first_ = held_bytes_ = answer_bytes_ = 0;
     events_ = 0;
   }
   if (caller == std::thread::id() || caller == std::this_thread::get_id()) return;
@@ -121,6 +124,16 @@ void Outbox::close() {
 std::uint64_t Outbox::events() const {
   const std::lock_guard lock(mutex_);
   return events_;
+}
+
+std::size_t Outbox::answer_bytes() const {
+  const std::lock_guard lock(mutex_);
+  return answer_bytes_;
+}
+
+std::size_t Outbox::backlog_bytes() const {
+  const std::lock_guard lock(mutex_);
+  return held_bytes_ + last_taken_bytes_;
 }
 
 }  // namespace kvstore::watch

@@ -45,6 +45,10 @@ class Outbox {
   void close();
 
   [[nodiscard]] std::uint64_t events() const;
+  /// Of the messages without events that wait.
+  [[nodiscard]] std::size_t answer_bytes() const;
+  /// Of the messages that wait and the last one taken, which may still be on its way.
+  [[nodiscard]] std::size_t backlog_bytes() const;
 
  private:
   struct Item {
@@ -65,6 +69,8 @@ class Outbox {
   std::vector<Item> items_;  // an empty one takes no memory, which idle streams are to save
   std::size_t first_ = 0;    // those before were taken
   std::size_t held_bytes_ = 0;
+  std::size_t answer_bytes_ = 0;
+  std::size_t last_taken_bytes_ = 0;
   std::uint64_t events_ = 0;  // that wait
   bool is_awaited_ = false;   // take() had nothing
   bool is_due_ = false;       // on_ready is to be called

@@ -1,6 +1,9 @@
 #include "watch/piece.hpp"
 
 #include <algorithm>
+#include <utility>
+
+#include "mvcc/change_cursor.hpp"
 
 namespace kvstore::watch {
 
@@ -18,33 +21,17 @@ constexpr std::size_t kMaxBytes = std::size_t{1} << 30;
 // Different messages for many watchers; the others are for the next piece.
 constexpr std::size_t kMaxComposedBytes = std::size_t{4} << 20;
 
-/// The first revision whose changes are not all in the table.
-std::int64_t end_for(const Subscription& subscription,
-                     std::int64_t next,
-                     const mvcc::View::Position& position) {
-  if (next < position.compacted) return next;
-  for (const mvcc::Deletion& each : position.deletions) {
-    if (each.revision >= next && is_touched(subscription, each)) return each.revision;
-  }
-  return position.revision + 1;
-}
-
-/// Whether the changes of the compacted revision should be in the table. Those of 0 and 1 never
-/// are.
-bool has_changes_of_compacted(const mvcc::View::Position& position) {
-  return position.compacted > 1 &&
-         std::none_of(
-             position.deletions.begin(), position.deletions.end(), [&](const mvcc::Deletion& each) {
-               return each.revision == position.compacted;
-             });
-}
-
 }  // namespace
 
-Piece::Piece(const mvcc::View& view, std::vector<Seeker>& seekers)
-    : view_(view), seekers_(seekers), selection_(index_), begin_(view.revision() + 1), end_(0) {
+Piece::Piece(const History& history, std::vector<Seeker>& seekers)
+    : view_(*history.view),
+      oldest_(history.oldest),
+      seekers_(seekers),
+      selection_(index_),
+      begin_(view_.revision() + 1),
+      end_(0) {
   for (Seeker& each : seekers_) {
-    each.end = end_for(*each.subscription, each.next, view.position());
+    each.end = each.next < oldest_ ? each.next : view_.revision() + 1;
     if (each.end <= each.next) continue;
     begin_ = std::min(begin_, each.next);
     index_.insert(each);
@@ -53,29 +40,25 @@ Piece::Piece(const mvcc::View& view, std::vector<Seeker>& seekers)
 }
 
 Result<void> Piece::read() {
-  const auto changes = view_.raw();
-  // Versions without watches removed the changes of the compacted revision, too: it would be left
-  // out.
-  bool may_be_missing = begin_ == view_.compacted() && has_changes_of_compacted(view_.position());
-  std::int64_t last = 0;
-  for (changes->Seek(mvcc::change_key(begin_, 0)); changes->Valid(); changes->Next()) {
-    const auto revision = mvcc::main_of_change(mvcc::view(changes->key()));
-    if (!revision) break;
-    const bool is_enough = *revision >= begin_ + kMaxRevisions || bytes_ >= kPieceBytes;
-    if (is_enough && *revision != last) {
-      end_ = *revision;
-      return {};
-    }
-    if (may_be_missing && *revision != begin_) break;
-    may_be_missing = false;
-    last = *revision;
-    const auto change = mvcc::decode_change(mvcc::view(changes->value()));
-    if (!change) return view_.database().corruption("the record of a change is damaged");
-    if (auto added = add(*revision, *change); !added) return added;
+  std::vector<mvcc::KeyRange> ranges;
+  for (const Seeker& each : seekers_) {
+    if (each.subscription->wants_deletions) ranges.push_back(each.subscription->range());
   }
-  if (!changes->status().ok()) return view_.database().error(changes->status());
-  if (may_be_missing) return Error(Errc::not_found, "the changes of the compacted revision");
-  end_ = view_.revision() + 1;
+  mvcc::ChangeCursor changes(view_, begin_, std::move(ranges));
+  auto next = changes.revision();
+  // Versions without watches removed the changes of the compacted revision, too: it would be left
+  // out. Revisions 0 and 1 have none.
+  if (next && begin_ == oldest_ && oldest_ > 1 && *next != begin_)
+    return Error(Errc::not_found, "the changes of the compacted revision");
+  for (; next && *next; next = changes.revision()) {
+    const std::int64_t revision = **next;
+    if (revision >= begin_ + kMaxRevisions || bytes_ >= kPieceBytes) break;
+    auto added =
+        changes.read(revision, [&](const Change& change) { return add(revision, change); });
+    if (!added) return added;
+  }
+  if (!next) return next.error();
+  end_ = next->value_or(view_.revision() + 1);
   return {};
 }
 
@@ -98,7 +81,7 @@ Result<mvcc::Event> Piece::find(std::int64_t revision,
   const auto version = [&](std::int64_t written) -> Result<std::optional<mvcc::KeyValue>> {
     auto found = view_.version(change.key, written);
     // What ended in the compacted revision is gone, also if it began there.
-    const bool may_be_gone = revision <= view_.compacted();
+    const bool may_be_gone = revision <= oldest_;
     if (found && !*found && !may_be_gone)
       return view_.database().corruption("a version is missing in the history");
     return found;

@@ -16,12 +16,19 @@
 
 namespace kvstore::watch {
 
+/// A view, and how far back its changes reach.
+struct History {
+  std::shared_ptr<const mvcc::View> view;
+  /// The versions that this revision ended may be gone; all later revisions are complete.
+  std::int64_t oldest = -1;
+};
+
 /// A watcher that is behind, for the thread that reads for it.
 struct Seeker {
   std::shared_ptr<Watcher> watcher;
   std::shared_ptr<const Subscription> subscription;
   std::int64_t next = 0;  ///< the first revision that it has not seen; then, if `messages` are sent
-  std::int64_t end = 0;   ///< where it has to wait for a deletion to be carried out
+  std::int64_t end = 0;   ///< the first revision that this piece cannot show it
   Messages messages = {};
   std::uint32_t place = 0;  ///< for IntervalIndex
 };
@@ -33,7 +40,7 @@ class Piece {
   static constexpr std::int64_t kMaxRevisions = 1000;
 
   /// Both must outlive it.
-  Piece(const mvcc::View& view, std::vector<Seeker>& seekers);
+  Piece(const History& history, std::vector<Seeker>& seekers);
 
   /// From the first revision that one of them needs, whole revisions. Errors: io_error ·
   /// corrupt_data · not_found: they are gone · out_of_space: a revision has more events than can be
@@ -53,6 +60,7 @@ class Piece {
                                                       std::span<const std::uint32_t> events) const;
 
   const mvcc::View& view_;
+  std::int64_t oldest_;
   std::vector<Seeker>& seekers_;
   IntervalIndex<Seeker> index_;
   Selection<Seeker> selection_;

@@ -1,6 +1,8 @@
 // Telling clients how far they have seen everything.
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
+#include <utility>
 
 #include "watch/registry.hpp"
 
@@ -22,26 +24,44 @@ void Registry::send_progress(Session& session, std::int64_t watch_id) {
 }
 
 void Registry::answer_progress() {
-  for (auto at = asking_.begin(); at != asking_.end();) {
-    Session& session = **at;
-    const bool can_answer =
-        session.behind == 0 && session.outbox.ask_for_room() &&
-        std::all_of(session.watchers.begin(), session.watchers.end(), [this](const auto& each) {
-          return is_in_step(*each.second);
-        });
-    if (can_answer) send_progress(session, -1);
-    at = can_answer ? asking_.erase(at) : std::next(at);
+  for (auto at = asking_.begin(); at != asking_.end();)
+    at = answer_progress(*at->first, at->second) ? asking_.erase(at) : std::next(at);
+}
+
+/// Returns whether the request is answered for the whole stream.
+bool Registry::answer_progress(Session& session, ProgressRequest& request) {
+  if (request.revision > revision_ || session.behind > 0 || !session.outbox.ask_for_room())
+    return false;
+  if (session.future_starts.empty() || *session.future_starts.rbegin() <= revision_ + 1) {
+    send_progress(session, -1);
+    return true;
   }
+  // After an answer for the stream, a client that reconnects would resume a watcher before its
+  // start revision. That revision may never come, so the other watchers are told one by one.
+  if (std::exchange(request.is_answered_in_part, true)) return false;
+  for (const auto& [id, watcher] : session.watchers) {
+    if (is_in_step(*watcher)) send_progress(session, id);
+  }
+  return false;
+}
+
+std::chrono::nanoseconds Registry::progress_interval() const {
+  // The shortest is etcd's. The longest keeps sums of times from overflowing.
+  return std::clamp<std::chrono::nanoseconds>(
+      options_.progress_interval, std::chrono::milliseconds(100), std::chrono::years(100));
+}
+
+std::chrono::nanoseconds Registry::tick_interval() const {
+  return std::min<std::chrono::nanoseconds>(progress_interval() / 10, std::chrono::seconds(1));
 }
 
 /// Later by up to a tenth, evenly spread: clients that came together are not all told together.
-void Registry::schedule_progress(Watcher& watcher) {
+void Registry::schedule_progress(Watcher& watcher, std::chrono::nanoseconds after) {
   constexpr std::uint32_t golden_section = 2'654'435'769;
   constexpr std::int64_t parts = 1000;
   const std::uint32_t spread = ++notifications_ * golden_section;
   const std::int64_t part = spread / (UINT32_MAX / parts + 1);
-  watcher.due =
-      elapsed_ + options_.progress_interval + options_.progress_interval / (10 * parts) * part;
+  watcher.due = after + progress_interval() + progress_interval() / (10 * parts) * part;
   watcher.has_news = false;
   due_.emplace(watcher.due, &watcher);
 }
@@ -50,6 +70,8 @@ void Registry::tick(std::chrono::steady_clock::time_point now) {
   const Turn turn(*this);
   if (last_tick_) elapsed_ += now - *last_tick_;
   last_tick_ = now;
+  if (is_ended_) return;
+  release_history();
   for (auto at = due_.begin(); at != due_.end() && at->first <= elapsed_;) {
     Watcher& watcher = *at->second;
     const bool can_be_told = is_in_step(watcher) && watcher.session.outbox.has_room();
@@ -59,7 +81,9 @@ void Registry::tick(std::chrono::steady_clock::time_point now) {
     }
     if (!watcher.has_news) send_progress(watcher.session, watcher.id);
     at = due_.erase(at);
-    schedule_progress(watcher);
+    // From when it was due, so that the wait for a tick does not lengthen each interval.
+    const bool is_late = elapsed_ - watcher.due >= progress_interval();
+    schedule_progress(watcher, is_late ? elapsed_ : watcher.due);
   }
 }
 

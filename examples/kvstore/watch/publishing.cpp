@@ -9,15 +9,6 @@ using mvcc::Event;
 using mvcc::Events;
 using State = Watcher::State;
 
-namespace {
-
-/// Deletions are carried out in their order.
-bool is_some_done(const mvcc::Deletions& before, const mvcc::Deletions& now) {
-  return !before.empty() && (now.empty() || now.front().revision > before.front().revision);
-}
-
-}  // namespace
-
 bool Registry::wants_events() const {
   const std::lock_guard lock(mutex_);
   return roster_.size() > 0;
@@ -25,46 +16,42 @@ bool Registry::wants_events() const {
 
 void Registry::committed(const mvcc::View::Position& position, std::optional<Events> events) {
   const Turn turn(*this);
-  const bool can_go_on = is_some_done(deletions_, position.deletions);
-  deletions_ = position.deletions;
-  compacted_ = position.compacted;
+  const bool is_compaction = position.compacted != compacted_;
+  note_store(position, !events);
   if (events) {
-    publish(*events, position.revision);
+    publish(*events, position);
     if (reading_ == Reading::running) recent_.add(*std::move(events), revision_);
   } else {
     skip_to(position.revision);
   }
-  for (const Roster::Queue* queue : {&roster_.behind(), &roster_.waiting()}) {
-    while (!queue->empty() && queue->begin()->first < compacted_)
-      cancel_compacted(*queue->begin()->second);
-  }
-  if (!can_go_on) return;
-  const Roster::Queue waiting = roster_.waiting();
-  for (const auto& [next, watcher] : waiting)
-    settle(*watcher, next);
+  // Otherwise the tick and the reader see to it.
+  if (is_compaction || !events) release_history();
 }
 
-void Registry::publish(const Events& events, std::int64_t last) {
-  const auto pass = [this](std::int64_t revision) {
-    while (revision_ < revision)
-      hold_up(++revision_);
+void Registry::publish(const Events& events, const mvcc::View::Position& position) {
+  const mvcc::Deletions& deletions = position.deletions;
+  auto deletion =
+      std::partition_point(deletions.begin(), deletions.end(), [this](const mvcc::Deletion& each) {
+        return each.revision <= revision_;
+      });
+  const auto pass = [&](std::int64_t revision) {
+    revision_ = std::max(revision_, revision);
+    for (; deletion != deletions.end() && deletion->revision <= revision; ++deletion)
+      pass_deletion(*deletion);
   };
   for_each_revision(events, [&](std::int64_t revision, std::span<const Event> its_events) {
     pass(revision);
     announce(roster_.live(), revision, its_events);
   });
-  pass(last);
+  pass(position.revision);
 }
 
-/// The changes of a large deletion are in the store only when it is carried out. Those who want to
-/// see them wait for it; `revision` has to reach them whole.
-void Registry::hold_up(std::int64_t revision) {
-  for (const mvcc::Deletion& each : deletions_) {
-    if (each.revision != revision) continue;
-    recent_.begin_at(revision + 1);
-    for (Watcher* watcher : roster_.live_on_deletion(each.range())) {
-      if (watcher->next <= revision) roster_.place(*watcher, State::waiting, revision);
-    }
+/// A commit brings no events for a large deletion. The watchers that want to see it get its whole
+/// revision from the reader, which does not wait until the deletion is carried out.
+void Registry::pass_deletion(const mvcc::Deletion& deletion) {
+  recent_.begin_at(deletion.revision + 1);
+  for (Watcher* watcher : roster_.live_on_deletion(deletion.range())) {
+    if (watcher->next <= deletion.revision) settle(*watcher, deletion.revision);
   }
 }
 
@@ -101,7 +88,7 @@ void Registry::announce(const IntervalIndex<Watcher>& index,
     }
   });
   for (Watcher* watcher : refused)
-    roster_.place(*watcher, State::waiting, revision);
+    wait_for_room(*watcher, revision);
 }
 
 /// Returns false if the client has no room.

@@ -1,6 +1,7 @@
 // What clients ask for.
 #include <algorithm>
 #include <memory>
+#include <string>
 #include <utility>
 
 #include "watch/registry.hpp"
@@ -20,7 +21,8 @@ void Registry::receive(Session& session, const WatchRequest& request) {
     case WatchRequest::kCancelRequest:
       return cancel(session, request.cancel_request().watch_id());
     case WatchRequest::kProgressRequest:
-      asking_.insert(&session);
+      // The client may have read a commit that live watchers have not been told of yet.
+      asking_[&session] = {.revision = machine_.revision()};
       return;
     case WatchRequest::REQUEST_UNION_NOT_SET:
       return;
@@ -36,11 +38,10 @@ void Registry::create(Session& session, const WatchCreateRequest& request) {
   response.set_created(true);
   auto subscription = subscription_of(request);
   std::int64_t id = request.watch_id();
-  if (!subscription || (id != 0 && session.watchers.contains(id))) {
+  if (const std::string reason = refusal(session, id, subscription); !reason.empty()) {
     response.set_watch_id(-1);
     response.set_canceled(true);
-    response.set_cancel_reason(subscription ? "mvcc: duplicate watch ID provided on the WatchStream"
-                                            : "mvcc: watcher range is empty");
+    response.set_cancel_reason(reason);
     return say(session, response);
   }
   if (id == 0) {
@@ -51,13 +52,41 @@ void Registry::create(Session& session, const WatchCreateRequest& request) {
   response.set_watch_id(id);
   say(session, response);
 
+  if (session.owner == Owner::client) {
+    const std::size_t bytes = watcher_bytes(*subscription);
+    session.watcher_bytes += bytes;
+    watcher_bytes_ += bytes;
+  }
   const auto watcher = std::make_shared<Watcher>(session, id, *std::move(subscription));
   session.watchers.emplace(id, watcher);
-  if (request.progress_notify()) schedule_progress(*watcher);
+  if (request.progress_notify()) schedule_progress(*watcher, elapsed_);
   std::int64_t next = request.start_revision();
   // As in etcd, where a store that was never compacted counts as compacted at -1.
   if (next == 0 || (next < 0 && next >= compacted_)) next = current + 1;
+  // Retained history is only for the watchers that a compaction has overtaken.
+  if (next < compacted_) return cancel_compacted(*watcher);
+  if (next > current + 1) watcher->future_start = *session.future_starts.insert(next);
   settle(*watcher, next);
+}
+
+std::string Registry::refusal(const Session& session,
+                              std::int64_t watch_id,
+                              const std::optional<Subscription>& subscription) const {
+  if (!subscription) return "mvcc: watcher range is empty";
+  if (watch_id != 0 && session.watchers.contains(watch_id))
+    return "mvcc: duplicate watch ID provided on the WatchStream";
+  if (session.owner == Owner::server) return "";
+  const auto too_many = [](const std::string& where, std::size_t limit) {
+    return "kvstore: the watchers of this " + where + " would take more than " +
+           std::to_string(limit) + " bytes; cancel some, or raise --max-watcher-bytes";
+  };
+  const std::size_t bytes = watcher_bytes(*subscription);
+  // One stream with a leak leaves room for the other clients.
+  const std::size_t of_stream = options_.max_watcher_bytes / 4 * 3;
+  if (session.watcher_bytes + bytes > of_stream) return too_many("stream", of_stream);
+  if (watcher_bytes_ + bytes > options_.max_watcher_bytes)
+    return too_many("member", options_.max_watcher_bytes);
+  return "";
 }
 
 void Registry::cancel(Session& session, std::int64_t watch_id) {
@@ -74,6 +103,7 @@ void Registry::cancel(Session& session, std::int64_t watch_id) {
 /// What waited for room goes on.
 void Registry::resume(Session& session) {
   const Turn turn(*this);
+  session.room_due.reset();
   if (is_ended_ || session.behind == 0) return;
   std::vector<Watcher*> waiting;
   for (const auto& [id, watcher] : session.watchers) {

@@ -1,12 +1,41 @@
 #include "watch/registry.hpp"
 
-#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <utility>
 
 namespace kvstore::watch {
 
 using etcdserverpb::ResponseHeader;
 using etcdserverpb::WatchResponse;
 using State = Watcher::State;
+
+namespace {
+
+// A client keeps up if it takes its backlog within this time, and a second more for each MiB.
+constexpr std::chrono::seconds kTimeToMakeRoom{3};
+
+}  // namespace
+
+/// A read that HubOptions::run has been given. If that drops it, a later turn schedules another.
+class Registry::ScheduledRead {
+ public:
+  explicit ScheduledRead(std::shared_ptr<Registry> registry) : registry_(std::move(registry)) {}
+  ScheduledRead(const ScheduledRead&) = delete;
+  ScheduledRead& operator=(const ScheduledRead&) = delete;
+  ScheduledRead(ScheduledRead&&) = delete;
+  ScheduledRead& operator=(ScheduledRead&&) = delete;
+  ~ScheduledRead() {
+    if (registry_ == nullptr) return;
+    const std::lock_guard lock(registry_->mutex_);
+    registry_->reading_ = Reading::none;
+  }
+
+  void run() { std::exchange(registry_, nullptr)->read(); }
+
+ private:
+  std::shared_ptr<Registry> registry_;  // null once it has run
+};
 
 Registry::Turn::~Turn() {
   Registry& registry = registry_;
@@ -23,14 +52,16 @@ Registry::Turn::~Turn() {
   for (const auto& session : ready)
     session->outbox.wake();
   if (!has_to_read) return;
-  registry.options_.run([self = registry.shared_from_this()] { self->read(); });
+  registry.options_.run(
+      [read = std::make_shared<ScheduledRead>(registry.shared_from_this())] { read->run(); });
   lock_.lock();
   --registry.scheduling_;
   registry.can_end_.notify_all();
 }
 
-std::shared_ptr<Session> Registry::open(std::function<void()> on_ready) {
-  auto session = std::make_shared<Session>(std::move(on_ready), options_.held_bytes_per_stream);
+std::shared_ptr<Session> Registry::open(std::function<void()> on_ready, Owner owner) {
+  auto session =
+      std::make_shared<Session>(std::move(on_ready), options_.held_bytes_per_stream, owner);
   const std::lock_guard lock(mutex_);
   sessions_.insert(session.get());
   return session;
@@ -52,6 +83,7 @@ void Registry::end() {
   std::unique_lock lock(mutex_);
   is_ended_ = true;
   can_end_.wait(lock, [this] { return reading_ != Reading::running && scheduling_ == 0; });
+  retained_.clear();
 }
 
 HubCounters Registry::counters() const {
@@ -82,25 +114,33 @@ void Registry::say(Session& session, const WatchResponse& response) {
 
 /// Decides how a watcher goes on that needs `next`.
 void Registry::settle(Watcher& watcher, std::int64_t next) {
-  if (next < compacted_) return cancel_compacted(watcher);
-  const bool is_held_up =
-      std::any_of(deletions_.begin(), deletions_.end(), [&](const mvcc::Deletion& each) {
-        return each.revision == next && is_touched(*watcher.subscription, each);
-      });
-  State state = State::behind;
-  if (next > revision_) {
-    state = State::live;
-  } else if (is_held_up || !watcher.session.outbox.ask_for_room()) {
-    state = State::waiting;
-  }
-  roster_.place(watcher, state, next);
+  if (next < oldest_revision()) return cancel_compacted(watcher);
+  if (next > revision_) return roster_.place(watcher, State::live, next);
+  if (!watcher.session.outbox.ask_for_room()) return wait_for_room(watcher, next);
+  roster_.place(watcher, State::behind, next);
+}
+
+void Registry::wait_for_room(Watcher& watcher, std::int64_t next) {
+  roster_.place(watcher, State::waiting, next);
+  Session& session = watcher.session;
+  if (session.room_due) return;
+  const auto mebibytes = static_cast<std::int64_t>(session.outbox.backlog_bytes() >> 20);
+  session.room_due = elapsed_ + kTimeToMakeRoom + std::chrono::seconds(mebibytes);
 }
 
 /// `watcher` may be destroyed.
 void Registry::remove(Watcher& watcher) {
   roster_.place(watcher, State::gone, watcher.next);
   due_.erase({watcher.due, &watcher});
-  watcher.session.watchers.erase(watcher.id);
+  Session& session = watcher.session;
+  if (watcher.future_start != 0)
+    session.future_starts.erase(session.future_starts.find(watcher.future_start));
+  if (session.owner == Owner::client) {
+    const std::size_t bytes = watcher_bytes(*watcher.subscription);
+    session.watcher_bytes -= bytes;
+    watcher_bytes_ -= bytes;
+  }
+  session.watchers.erase(watcher.id);
 }
 
 void Registry::cancel_compacted(Watcher& watcher) {

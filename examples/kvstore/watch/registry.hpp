@@ -5,12 +5,15 @@
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <set>
 #include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -33,7 +36,7 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
   Registry(KvStateMachine& machine, HubOptions options)
       : machine_(machine), options_(std::move(options)) {}
 
-  [[nodiscard]] std::shared_ptr<Session> open(std::function<void()> on_ready);
+  [[nodiscard]] std::shared_ptr<Session> open(std::function<void()> on_ready, Owner owner);
   void close(Session& session);
   /// Nothing is read or sent any more. Waits for a read that runs.
   void end();
@@ -42,6 +45,7 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
   /// Its client has room again.
   void resume(Session& session);
   void tick(std::chrono::steady_clock::time_point now);
+  [[nodiscard]] std::chrono::nanoseconds tick_interval() const;
   [[nodiscard]] HubCounters counters() const;
 
   [[nodiscard]] bool wants_events() const override;
@@ -49,23 +53,39 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
 
  private:
   class Turn;
+  class ScheduledRead;
   enum class Reading : std::uint8_t { none, scheduled, running };
+  /// The view at the commit of a compaction, which still has what the compaction removes.
+  struct Retained {
+    History history;
+    std::shared_ptr<const void> postponed_merges;
+    std::chrono::nanoseconds since;
+  };
+  struct ProgressRequest {
+    std::int64_t revision = 0;  ///< of the store when the request came
+    bool is_answered_in_part = false;
+  };
 
   // registry.cpp: what all have in common.
   [[nodiscard]] const etcdserverpb::ResponseHeader& header(std::int64_t revision);
   void note(Session& session, Outbox::Outcome outcome);
   void say(Session& session, const etcdserverpb::WatchResponse& response);
   void settle(Watcher& watcher, std::int64_t next);
+  void wait_for_room(Watcher& watcher, std::int64_t next);
   void remove(Watcher& watcher);
   void cancel_compacted(Watcher& watcher);
 
   // receiving.cpp
   void create(Session& session, const etcdserverpb::WatchCreateRequest& request);
+  /// Why the watcher cannot be created; empty if it can.
+  [[nodiscard]] std::string refusal(const Session& session,
+                                    std::int64_t watch_id,
+                                    const std::optional<Subscription>& subscription) const;
   void cancel(Session& session, std::int64_t watch_id);
 
   // publishing.cpp
-  void publish(const mvcc::Events& events, std::int64_t last);
-  void hold_up(std::int64_t revision);
+  void publish(const mvcc::Events& events, const mvcc::View::Position& position);
+  void pass_deletion(const mvcc::Deletion& deletion);
   void skip_to(std::int64_t revision);
   void announce(const IntervalIndex<Watcher>& index,
                 std::int64_t revision,
@@ -74,15 +94,24 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
 
   // catching_up.cpp
   void read();
-  [[nodiscard]] std::vector<Seeker> choose();
+  [[nodiscard]] std::vector<Seeker> choose(History& history);
   void go_on(const std::vector<Seeker>& seekers);
   void give_up(const std::vector<Seeker>& seekers);
   void join(const std::vector<Watcher*>& watchers);
 
+  // retaining.cpp
+  void note_store(const mvcc::View::Position& position, bool may_be_replaced);
+  [[nodiscard]] std::int64_t oldest_revision() const;
+  [[nodiscard]] const Retained* retained_for(std::int64_t revision) const;
+  [[nodiscard]] bool is_needed(const Retained& oldest) const;
+  void release_history();
+
   // progress.cpp
+  [[nodiscard]] std::chrono::nanoseconds progress_interval() const;
   [[nodiscard]] bool is_in_step(const Watcher& watcher) const;
-  void schedule_progress(Watcher& watcher);
+  void schedule_progress(Watcher& watcher, std::chrono::nanoseconds after);
   void answer_progress();
+  [[nodiscard]] bool answer_progress(Session& session, ProgressRequest& request);
   void send_progress(Session& session, std::int64_t watch_id);
 
   KvStateMachine& machine_;
@@ -97,14 +126,16 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
 
   std::int64_t revision_ = 0;  // what live watchers have been told
   std::int64_t compacted_ = -1;
-  mvcc::Deletions deletions_;
-  RecentEvents recent_;  // since the read that runs began
+  const mvcc::Database* database_ = nullptr;  // only compared, to notice a restored snapshot
+  std::deque<Retained> retained_;  // the oldest first; together they have no gap up to compacted_
+  RecentEvents recent_;            // since the read that runs began
 
   std::set<Session*> sessions_;
   Roster roster_;
   std::uint64_t events_ = 0;
+  std::size_t watcher_bytes_ = 0;  // of clients
 
-  std::set<Session*> asking_;  // for progress, and not answered
+  std::map<Session*, ProgressRequest> asking_;  // not answered yet
   std::set<std::pair<std::chrono::nanoseconds, Watcher*>> due_;
   std::chrono::nanoseconds elapsed_ = {};
   std::optional<std::chrono::steady_clock::time_point> last_tick_;

@@ -18,6 +18,7 @@ void Roster::leave(Watcher& watcher) {
   --slow_;
   --watcher.session.behind;
   if (watcher.state == State::behind) behind_.erase({watcher.next, &watcher});
+  if (watcher.state == State::reading) reading_.erase({watcher.next, &watcher});
   if (watcher.state == State::waiting) waiting_.erase({watcher.next, &watcher});
 }
 
@@ -28,6 +29,7 @@ void Roster::enter(Watcher& watcher) {
   ++slow_;
   ++watcher.session.behind;
   if (watcher.state == State::behind) behind_.emplace(watcher.next, &watcher);
+  if (watcher.state == State::reading) reading_.emplace(watcher.next, &watcher);
   if (watcher.state == State::waiting) waiting_.emplace(watcher.next, &watcher);
 }
 

@@ -23,6 +23,7 @@ class Roster {
 
   [[nodiscard]] const IntervalIndex<Watcher>& live() const { return live_; }
   [[nodiscard]] const Queue& behind() const { return behind_; }
+  [[nodiscard]] const Queue& reading() const { return reading_; }
   [[nodiscard]] const Queue& waiting() const { return waiting_; }
   /// Those that want to see a deletion of `range`, or of a part of it.
   [[nodiscard]] std::vector<Watcher*> live_on_deletion(const mvcc::KeyRange& range) const;
@@ -37,6 +38,7 @@ class Roster {
 
   IntervalIndex<Watcher> live_;
   Queue behind_;
+  Queue reading_;
   Queue waiting_;
   std::size_t size_ = 0;
   std::size_t slow_ = 0;

@@ -20,9 +20,10 @@ int Subscription::compare(const Subscription& other) const {
   return order != 0 ? order : flags(*this) - flags(other);
 }
 
-bool is_touched(const Subscription& subscription, const mvcc::Deletion& deletion) {
-  return subscription.wants_deletions && deletion.range().is_before_end(subscription.begin) &&
-         subscription.range().is_before_end(deletion.begin);
+std::size_t watcher_bytes(const Subscription& subscription) {
+  constexpr std::size_t without_keys = 512;
+  return without_keys + subscription.begin.size() +
+         (subscription.end ? subscription.end->size() : 0);
 }
 
 std::optional<Subscription> subscription_of(const WatchCreateRequest& request) {
@@ -33,7 +34,9 @@ std::optional<Subscription> subscription_of(const WatchCreateRequest& request) {
   Subscription subscription;
   subscription.begin = request.key().empty() ? zero : request.key();
   if (request.range_end().empty()) {
-    subscription.end = subscription.begin + zero;  // the next key that is possible
+    // The next key that is possible. Appending to a copy would double its capacity.
+    subscription.end.emplace(subscription.begin.size() + 1, '\0');
+    std::copy(subscription.begin.begin(), subscription.begin.end(), subscription.end->begin());
   } else if (request.range_end() != zero) {
     subscription.end = request.range_end();
   }

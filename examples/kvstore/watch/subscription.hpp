@@ -1,11 +1,11 @@
 // What a watcher wants to see.
 #pragma once
 
+#include <cstddef>
 #include <optional>
 #include <string>
 #include <string_view>
 
-#include "mvcc/deletions.hpp"
 #include "mvcc/types.hpp"
 #include "proto/rpc.pb.h"
 
@@ -31,8 +31,8 @@ struct Subscription {
   [[nodiscard]] int compare(const Subscription& other) const;
 };
 
-/// Whether it wants to see what `deletion` still has to carry out.
-[[nodiscard]] bool is_touched(const Subscription& subscription, const mvcc::Deletion& deletion);
+/// What a watcher with this subscription counts towards the limits: about the memory it takes.
+[[nodiscard]] std::size_t watcher_bytes(const Subscription& subscription);
 
 /// Empty if its range is.
 [[nodiscard]] std::optional<Subscription> subscription_of(

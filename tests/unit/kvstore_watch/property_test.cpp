@@ -5,6 +5,7 @@
 #include <rapidcheck.h>
 
 #include "history_model.hpp"
+#include "unit/kvstore/busy_compactor.hpp"
 
 namespace kvstore::test {
 
@@ -24,6 +25,8 @@ enum class Act : std::uint8_t {
   ask_for_progress,
   take,
   read,
+  pause_compactor,
+  tick,
 };
 
 using Deed = std::tuple<Act, std::uint32_t>;
@@ -44,7 +47,9 @@ rc::Gen<std::vector<Deed>> deeds() {
                                                   {1, Act::cancel},
                                                   {2, Act::ask_for_progress},
                                                   {8, Act::take},
-                                                  {6, Act::read}});
+                                                  {6, Act::read},
+                                                  {2, Act::pause_compactor},
+                                                  {1, Act::tick}});
   constexpr double longer = 3;
   return rc::gen::scale(longer,
                         rc::gen::container<std::vector<Deed>>(
@@ -104,13 +109,16 @@ class Theatre {
         return take_some(below(kStreams), 1 + below(10));
       case Act::read:
         return static_cast<void>(watched_.reads.run_one());
+      case Act::pause_compactor:
+        return pause_compactor();
+      case Act::tick:
+        return watched_.hub->tick(now_ += std::chrono::seconds(below(5)));
     }
   }
 
   /// Every watcher gets everything now.
   void finish() {
     end_batch();
-    watched_.finish_deletions();
     do {
       for (std::size_t i = 0; i < kStreams; ++i)
         take_some(i, 1'000'000);
@@ -160,7 +168,14 @@ class Theatre {
     watched_.machine.apply(batch_);
     batch_.clear();
   }
+  /// Or lets it go on.
+  void pause_compactor() {
+    // A defragmentation would wait for the history that is retained for watchers.
+    if (busy_ || watched_.machine.view()->database().are_merges_postponed()) return busy_.reset();
+    busy_.emplace(watched_.machine);
+  }
   void restore() {
+    busy_.reset();
     leader_.apply(batch_);
     batch_.clear();
     must(watched_.machine.restore(leader_.capture(), leader_.applied()));
@@ -222,9 +237,9 @@ class Theatre {
     }
     for (int i = 0; i < response.events_size();) {
       const std::int64_t revision = response.events(i).kv().mod_revision();
-      std::multiset<std::string> heard;
+      Texts heard;
       for (; i < response.events_size() && response.events(i).kv().mod_revision() == revision; ++i)
-        heard.insert(text_of(response.events(i)));
+        heard.push_back(text_of(response.events(i)));
       check_nothing_left_out(audience, revision);
       RC_ASSERT(heard == expected(audience, revision, true) ||
                 (compactions_.contains(revision) &&
@@ -233,21 +248,21 @@ class Theatre {
     }
   }
 
-  [[nodiscard]] std::multiset<std::string> expected(const Audience& audience,
-                                                    std::int64_t revision,
-                                                    bool with_previous) const {
-    std::multiset<std::string> texts;
+  [[nodiscard]] Texts expected(const Audience& audience,
+                               std::int64_t revision,
+                               bool with_previous) const {
+    Texts texts;
     for (mvccpb::Event event : model_.events().at(revision)) {
       if (!audience.wants(event)) continue;
       if (!with_previous || !audience.request.prev_kv()) event.clear_prev_kv();
-      texts.insert(text_of(event));
+      texts.push_back(text_of(event));
     }
     return texts;
   }
-  static std::multiset<std::string> without_previous(const std::multiset<std::string>& texts) {
-    std::multiset<std::string> shorter;
+  static Texts without_previous(const Texts& texts) {
+    Texts shorter;
     for (const std::string& each : texts)
-      shorter.insert(each.substr(0, each.find('<')));
+      shorter.push_back(each.substr(0, each.find('<')));
     return shorter;
   }
 
@@ -268,6 +283,8 @@ class Theatre {
 
   Machine leader_;
   Watched watched_;
+  std::optional<BusyCompactor> busy_;
+  std::chrono::steady_clock::time_point now_;
   HistoryModel model_;
   std::vector<Command> batch_;
   std::int64_t compacted_ = 0;

@@ -1,0 +1,99 @@
+// Watch streams whose clients send requests faster than they read the answers.
+#include "rpc/watch_service.hpp"
+
+#include <catch2/catch.hpp>
+
+#include "member.hpp"
+#include "rpc/local_client.hpp"
+
+namespace kvstore::test {
+
+namespace {
+
+/// A watch call whose client has stopped reading.
+class UnreadWatch final : public Call {
+ public:
+  UnreadWatch(Executor executor, const Methods& methods, const std::string& client)
+      : Call(std::move(executor), client) {
+    handler_ = methods.find("/etcdserverpb.Watch/Watch")->open(*this);
+  }
+
+  /// Until the call ends, at the latest.
+  void create(int count) {
+    etcdserverpb::WatchRequest request;
+    request.mutable_create_request()->set_key("a");
+    const std::string message = request.SerializeAsString();
+    for (int i = 0; i < count && !status; ++i)
+      handler_->receive(message);
+  }
+
+  [[nodiscard]] std::string_view metadata(std::string_view /*name*/) const override { return {}; }
+  void send(const google::protobuf::MessageLite& /*message*/) override {}
+  void send(std::string_view /*message*/, std::shared_ptr<const void> /*owner*/) override {}
+  void finish(Status how) override { status = std::move(how); }
+  [[nodiscard]] std::size_t waiting_bytes() const override { return std::size_t{1} << 20; }
+
+  std::optional<Status> status;
+
+ private:
+  std::unique_ptr<StreamHandler> handler_;
+};
+
+struct WatchService {
+  explicit WatchService(std::size_t max_watcher_bytes)
+      : hub(*machine,
+            {.complete = [](etcdserverpb::ResponseHeader&) {},
+             .run = [](const std::function<void()>&) {},
+             .held_bytes_per_stream = 1000,
+             .max_watcher_bytes = max_watcher_bytes}) {
+    add_watch_methods(methods, hub, required_leader);
+  }
+
+  boost::asio::io_context io;
+  Machine machine;
+  watch::Hub hub;
+  ScriptedReplica replica;
+  RequiredLeader required_leader{replica, std::chrono::hours(1)};
+  Methods methods;
+};
+
+}  // namespace
+
+TEST_CASE("A burst of new watchers does not end a stream whose client reads late",
+          "[kvstore][rpc][watch]") {
+  WatchService service(watch::HubOptions().max_watcher_bytes);
+  UnreadWatch call(service.io.get_executor(), service.methods, "a client");
+
+  call.create(11'000);
+
+  CHECK_FALSE(call.status);
+  CHECK(service.hub.counters().watchers == 11'000);
+}
+
+TEST_CASE("The answers that wait for a client that only sends are bounded",
+          "[kvstore][rpc][watch]") {
+  WatchService service(1000);
+  UnreadWatch call(service.io.get_executor(), service.methods, "a client");
+
+  call.create(200'000);
+
+  REQUIRE(call.status);
+  CHECK(call.status->code == StatusCode::resource_exhausted);
+  CHECK(service.hub.counters().streams == 0);
+}
+
+TEST_CASE("A lock's watcher is created although clients have reached the limit",
+          "[kvstore][rpc][watch]") {
+  WatchService service(1);
+  etcdserverpb::WatchCreateRequest request;
+  request.set_key("a");
+
+  const LocalWatch watcher(service.methods,
+                           service.io.get_executor(),
+                           request,
+                           [](const Status&, const etcdserverpb::WatchResponse&) {});
+
+  CHECK(service.hub.counters().watchers == 1);
+}
+
+}  // namespace kvstore::test
