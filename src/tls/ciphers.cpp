@@ -1,5 +1,7 @@
 #include "tls/ciphers.hpp"
 
+#include <algorithm>
+#include <array>
 #include <string_view>
 
 #include <openssl/ssl.h>
@@ -12,6 +14,13 @@ constexpr std::string_view kAllOfTls12 = "ECDHE+AESGCM:ECDHE+CHACHA20";
 /// OpenSSL's own, but in the order of Go, and so of etcd: the first one costs least.
 constexpr std::string_view kAllOfTls13 =
     "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
+
+/// Go knows these, and most builds of OpenSSL do not.
+constexpr std::array<std::string_view, 5> kObsoleteSuites = {"TLS_RSA_WITH_RC4_128_SHA",
+                                                             "TLS_RSA_WITH_3DES_EDE_CBC_SHA",
+                                                             "TLS_ECDHE_ECDSA_WITH_RC4_128_SHA",
+                                                             "TLS_ECDHE_RSA_WITH_RC4_128_SHA",
+                                                             "TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA"};
 
 void append(std::string& list, std::string_view name) {
   if (!list.empty()) list += ':';
@@ -36,9 +45,9 @@ Result<Ciphers> choose_ciphers(const std::vector<std::string>& names) {
   for (const std::string& given : names) {
     const std::string name = standard_name(given);
     const std::string_view known = OPENSSL_cipher_name(name.c_str());
-    if (known == "(NONE)")
+    if (known == "(NONE)" && std::count(kObsoleteSuites.begin(), kObsoleteSuites.end(), name) == 0)
       return Error(Errc::invalid_option,
-                   "there is no cipher suite \"" + given +
+                   "--cipher-suites: there is no cipher suite \"" + given +
                        "\": write names such as TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256");
     if (name.find("_WITH_") == std::string::npos) {
       append(chosen.tls_1_3, known);
@@ -50,7 +59,8 @@ Result<Ciphers> choose_ciphers(const std::vector<std::string>& names) {
   }
   if (chosen.tls_1_2.empty() && chosen.tls_1_3.empty() && !names.empty())
     return Error(Errc::invalid_option,
-                 "all cipher suites are weak: one with ECDHE and GCM or CHACHA20 is needed");
+                 "--cipher-suites: all cipher suites are weak: one with ECDHE and GCM or CHACHA20 "
+                 "is needed");
   if (names.empty()) chosen.tls_1_2 = kAllOfTls12;
   if (names.empty()) chosen.tls_1_3 = kAllOfTls13;
   return chosen;

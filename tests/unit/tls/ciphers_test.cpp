@@ -15,6 +15,23 @@ TEST_CASE("Cipher suites are chosen by the names that etcd takes", "[tls]") {
   CHECK(chosen->weak == std::vector<std::string>{"TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA"});
 }
 
+TEST_CASE("Suites with 3DES or RC4 are left out, although OpenSSL does not know them", "[tls]") {
+  const std::vector<std::string> old = {"TLS_RSA_WITH_3DES_EDE_CBC_SHA",
+                                        "TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA",
+                                        "TLS_RSA_WITH_RC4_128_SHA",
+                                        "TLS_ECDHE_RSA_WITH_RC4_128_SHA",
+                                        "TLS_ECDHE_ECDSA_WITH_RC4_128_SHA",
+                                        "TLS_RSA_WITH_AES_128_GCM_SHA256"};
+  auto names = old;
+  names.emplace_back("TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256");
+
+  const auto chosen = choose_ciphers(names);
+
+  REQUIRE(chosen);
+  CHECK(chosen->tls_1_2 == "ECDHE-RSA-AES128-GCM-SHA256");
+  CHECK(chosen->weak == old);
+}
+
 TEST_CASE("Without a choice there are suites for both versions", "[tls]") {
   const auto chosen = choose_ciphers({});
   REQUIRE(chosen);
