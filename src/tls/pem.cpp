@@ -10,22 +10,19 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
+#include "base/text/text.hpp"
+
 namespace raftkit::tls {
 
 namespace {
+
+constexpr std::string_view kPemBegin = "-----BEGIN ";
 
 Error unusable(const std::string& path, const std::string& why) {
   return {Errc::invalid_option, path + " cannot be used: " + why};
 }
 
-/// Windows saves text with a byte order mark, or with a zero beside every character.
-void strip_encoding(std::string& text) {
-  std::erase(text, '\0');
-  for (const std::string_view mark : {"\xef\xbb\xbf", "\xff\xfe", "\xfe\xff"})
-    if (text.starts_with(mark)) text.erase(0, mark.size());
-}
-
-Result<std::string> read_text(const std::string& path) {
+Result<std::string> read_bytes(const std::string& path) {
   errno = 0;
   std::ifstream file(path, std::ios::binary);
   std::ostringstream content;
@@ -33,14 +30,32 @@ Result<std::string> read_text(const std::string& path) {
     const int error = errno;
     return unusable(path, error == 0 ? "it is empty" : std::system_category().message(error));
   }
-  std::string text = content.str();
-  strip_encoding(text);
-  return text;
+  return content.str();
 }
 
-/// A key with a password would make OpenSSL ask for it at the terminal.
-int no_password(char* /*room*/, int /*size*/, int /*writes*/, void* was_asked) {
-  *static_cast<bool*>(was_asked) = true;
+/// Undoes what editors, templates and `cat` do to PEM, and OpenSSL would refuse or skip: UTF-16,
+/// byte order marks, indentation, empty lines, and a block that begins on the last line of another.
+std::string normal_pem(std::string text) {
+  std::erase_if(text,
+                [](char byte) { return byte == '\0' || static_cast<unsigned char>(byte) > 0x7f; });
+  std::replace(text.begin(), text.end(), '\r', '\n');
+  for (std::size_t at = 0; (at = text.find(kPemBegin, at)) != std::string::npos; at += 2)
+    text.insert(at, 1, '\n');
+  std::string normal;
+  for (const std::string_view line : config::split(text, '\n')) {
+    if (const auto content = config::trim_space(line); !content.empty())
+      normal.append(content).append("\n");
+  }
+  return normal;
+}
+
+/// DER begins with a SEQUENCE.
+bool looks_like_der(const std::string& bytes) {
+  return bytes.starts_with('\x30') && bytes.find(kPemBegin) == std::string::npos;
+}
+
+/// A block with a password would make OpenSSL ask for it at the terminal.
+int no_password(char* /*room*/, int /*size*/, int /*writes*/, void* /*unused*/) {
   return -1;
 }
 
@@ -48,58 +63,87 @@ BioPtr reader_of(const std::string& text) {
   return BioPtr(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
 }
 
-std::string why_not(const std::string& text, std::string_view wanted) {
-  std::string expected = "expected " + std::string(wanted) + " in PEM";
-  const auto begin = text.find("-----BEGIN ");
-  if (begin != std::string::npos) {
-    const auto name = begin + std::string_view("-----BEGIN ").size();
-    const auto end = text.find("-----", name);
-    if (end != std::string::npos)
-      return expected +
-             ", and it holds a damaged or another thing: " + text.substr(name, end - name);
-  }
-  if (!text.empty() && text.front() == '\x30')
-    return expected + ", and it looks like DER: openssl x509 -inform der converts it";
-  return expected;
+struct Wanted {
+  std::string_view name;
+  std::string_view converter;  ///< the command of openssl that converts it from DER
+};
+
+std::string why_not(const std::string& bytes, const Wanted& wanted) {
+  std::string expected = "expected " + std::string(wanted.name);
+  if (looks_like_der(bytes))
+    return expected + ", and it looks like DER: openssl " + std::string(wanted.converter) +
+           " -inform der converts it";
+  const std::string text = normal_pem(bytes);
+  const auto begin = text.find(kPemBegin);
+  if (begin == std::string::npos) return expected;
+  const auto name = begin + kPemBegin.size();
+  return expected + ", and it holds a damaged or another thing: " +
+         text.substr(name, text.find_first_of("-\n", name) - name);
 }
 
-/// Until there is none; `read` is one of OpenSSL's.
+/// All blocks that `read`, one of OpenSSL's functions, is for; none if one of them is damaged.
 template <class Pointer, class Read>
-Result<std::vector<Pointer>> read_all(const std::string& path,
-                                      std::string_view wanted,
-                                      const Read& read) {
-  const auto text = read_text(path);
-  if (!text) return text.error();
-  const BioPtr reader = reader_of(*text);
+std::vector<Pointer> parse_pem(const std::string& bytes, const Read& read) {
+  const std::string text = normal_pem(bytes);
+  const BioPtr reader = reader_of(text);
   std::vector<Pointer> found;
-  while (Pointer next{read(reader.get(), nullptr, nullptr, nullptr)})
+  while (Pointer next{read(reader.get(), nullptr, no_password, nullptr)})
     found.push_back(std::move(next));
-  const bool is_at_end = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
+  if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) found.clear();
   ERR_clear_error();
-  if (found.empty() || !is_at_end) return unusable(path, why_not(*text, wanted));
   return found;
+}
+
+/// Errors: invalid_option: one of them is damaged.
+Result<std::vector<CrlPtr>> parse_der_crls(const std::string& path, const std::string& bytes) {
+  const BioPtr reader = reader_of(bytes);
+  std::vector<CrlPtr> crls;
+  while (BIO_ctrl_pending(reader.get()) > 0) {
+    if (crls.emplace_back(d2i_X509_CRL_bio(reader.get(), nullptr)) == nullptr)
+      return unusable(path, "it looks like DER, but is no complete CRL: " + last_error());
+  }
+  return crls;
 }
 
 }  // namespace
 
 Result<std::vector<CertificatePtr>> read_certificates(const std::string& path) {
-  return read_all<CertificatePtr>(path, "certificates", PEM_read_bio_X509);
+  const auto bytes = read_bytes(path);
+  if (!bytes) return bytes.error();
+  auto certificates = parse_pem<CertificatePtr>(*bytes, PEM_read_bio_X509);
+  if (certificates.empty()) return unusable(path, why_not(*bytes, {"certificates in PEM", "x509"}));
+  return certificates;
 }
 
 Result<std::vector<CrlPtr>> read_crls(const std::string& path) {
-  return read_all<CrlPtr>(path, "lists of revoked certificates (X509 CRL)", PEM_read_bio_X509_CRL);
+  const auto bytes = read_bytes(path);
+  if (!bytes) return bytes.error();
+  if (looks_like_der(*bytes)) return parse_der_crls(path, *bytes);
+  auto crls = parse_pem<CrlPtr>(*bytes, PEM_read_bio_X509_CRL);
+  if (crls.empty()) return unusable(path, why_not(*bytes, {"CRLs in PEM or DER", "crl"}));
+  return crls;
 }
 
 Result<KeyPtr> read_key(const std::string& path) {
-  const auto text = read_text(path);
-  if (!text) return text.error();
-  bool was_asked = false;
-  KeyPtr key(PEM_read_bio_PrivateKey(reader_of(*text).get(), nullptr, no_password, &was_asked));
+  const auto bytes = read_bytes(path);
+  if (!bytes) return bytes.error();
+  const std::string text = normal_pem(*bytes);
+  // As in Go, the content tells PKCS #1, PKCS #8 and SEC 1 apart, whichever the label names.
+  unsigned char* der = nullptr;
+  long size = 0;
+  KeyPtr key;
+  if (PEM_bytes_read_bio(
+          &der, &size, nullptr, PEM_STRING_EVP_PKEY, reader_of(text).get(), no_password, nullptr) ==
+      1) {
+    const unsigned char* next = der;
+    key.reset(d2i_AutoPrivateKey(nullptr, &next, size));
+    OPENSSL_clear_free(der, static_cast<std::size_t>(size));
+  }
   ERR_clear_error();
   if (key != nullptr) return key;
-  if (was_asked)
+  if (text.find("ENCRYPTED") != std::string::npos)
     return unusable(path, "the key has a password: openssl pkey -in FILE writes it without");
-  return unusable(path, why_not(*text, "a private key"));
+  return unusable(path, why_not(*bytes, {"a private key in PEM", "pkey"}));
 }
 
 std::string last_error() {

@@ -15,6 +15,7 @@ namespace raftkit::tls {
 /// All that the file has, at least one.
 [[nodiscard]] Result<std::vector<CertificatePtr>> read_certificates(const std::string& path);
 [[nodiscard]] Result<KeyPtr> read_key(const std::string& path);
+/// In PEM or DER.
 [[nodiscard]] Result<std::vector<CrlPtr>> read_crls(const std::string& path);
 
 /// Why OpenSSL has just failed; its list of errors is empty then.

@@ -1,6 +1,7 @@
 // Certificates and keys as people save them.
 #include "tls/pem.hpp"
 
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 
@@ -9,6 +10,7 @@
 
 #include "raftkit/tls_options.hpp"
 
+#include "support/certificates.hpp"
 #include "support/temporary_directory.hpp"
 
 namespace raftkit::tls::pem_test {
@@ -41,6 +43,12 @@ std::string with_windows_line_ends(std::string text) {
   return text;
 }
 
+std::string replaced(std::string text, const std::string& old, const std::string& by) {
+  for (std::size_t at = 0; (at = text.find(old, at)) != std::string::npos; at += by.size())
+    text.replace(at, old.size(), by);
+  return text;
+}
+
 std::string as_utf16(const std::string& text) {
   std::string wide = "\xff\xfe";
   for (const char character : text)
@@ -69,6 +77,10 @@ TEST_CASE("A certificate is read however an editor has saved it", "[tls]") {
                                          with_windows_line_ends(clean),
                                          "\xef\xbb\xbf" + clean,
                                          as_utf16(clean),
+                                         replaced(clean, "\n", "\n    "),
+                                         replaced(clean, "\n", " \n\n"),
+                                         replaced(clean, "\n", "\r"),
+                                         "0 s:CN=a\n" + clean,
                                          "\n\n  a remark\n" + clean + "\n\n",
                                          clean.substr(0, clean.size() - 1));
   CHECK(refusal(read_certificates, files.save(text)) == "accepted");
@@ -77,7 +89,37 @@ TEST_CASE("A certificate is read however an editor has saved it", "[tls]") {
 TEST_CASE("All certificates of a chain are read", "[tls]") {
   const Files files;
   const std::string one = read(files.options.cert_file);
+  const std::string mark = "\xef\xbb\xbf";
   CHECK(read_certificates(files.save(one + one)).value().size() == 2);
+  CHECK(read_certificates(files.save(mark + one + mark + one)).value().size() == 2);
+  CHECK(read_certificates(files.save(one.substr(0, one.size() - 1) + one)).value().size() == 2);
+}
+
+TEST_CASE("A key is found beside certificates and EC parameters, under any label", "[tls]") {
+  const Files files;
+  const std::string certificate = read(files.options.cert_file);
+  const std::string key = read(files.options.key_file);
+  const std::string parameters =
+      "-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n";
+
+  for (const std::string& both : {key + certificate, certificate + parameters + key}) {
+    CHECK(refusal(read_key, files.save(both)) == "accepted");
+    CHECK(refusal(read_certificates, files.save(both)) == "accepted");
+  }
+  CHECK(refusal(read_key, files.save(replaced(key, "PRIVATE", "RSA PRIVATE"))) == "accepted");
+  CHECK(refusal(read_key, files.save(with_windows_line_ends(key))) == "accepted");
+}
+
+TEST_CASE("CRLs are read in PEM and in DER, and not if one is cut short", "[tls]") {
+  const Files files;
+  test::Pki pki;
+  const auto ca = pki.make_ca("CN=ca");
+  const std::string crl =
+      test::crl_text(ca, ca, GENERATE(test::Encoding::pem, test::Encoding::der));
+
+  CHECK(read_crls(files.save(crl)).value().size() == 1);
+  CHECK(read_crls(files.save(crl + crl)).value().size() == 2);
+  CHECK(mentions(refusal(read_crls, files.save(crl + crl.substr(0, crl.size() / 2))), "CRL"));
 }
 
 TEST_CASE("A file that is not what it should be is refused with what it is", "[tls]") {
