@@ -71,6 +71,9 @@ class Stream {
   /// Null if it is not encrypted.
   [[nodiscard]] const std::shared_ptr<tls::Channel>& channel() const { return channel_; }
 
+  /// Before the handshake of an accepted connection: a client that offers both h2 and http/1.1 gets
+  /// h2. Otherwise it gets http/1.1.
+  void prefer_http2();
   /// First of all if it is encrypted. Errors: peer_unreachable: the connection ended · malformed:
   /// the other side speaks something else, or refuses, or is refused; the message says why.
   void async_handshake(std::function<void(Result<void>)> done);
@@ -85,6 +88,7 @@ class Stream {
   auto async_read_some(const Buffers& buffers, Token&& token) {
     return boost::asio::async_initiate<Token, Signature>(
         [this](auto handler, const Buffers& room) {
+          if (!put_back_.empty()) return read_put_back(first_of(room), kept(std::move(handler)));
           if (channel_ == nullptr) return socket_.async_read_some(room, std::move(handler));
           read_encrypted(first_of(room), kept(std::move(handler)));
         },
@@ -103,6 +107,10 @@ class Stream {
         token,
         buffers);
   }
+
+  /// The next reads give `bytes` first, so that a listener can read what a connection begins with
+  /// and then hand it on. watch() does not see them.
+  void put_back(std::string_view bytes) { put_back_.insert(0, bytes); }
 
   /// Calls `done` when there is something to be read, or never will be. Nothing else may read until
   /// then, or until unwatch(), after which `done` is not called any more.
@@ -145,11 +153,13 @@ class Stream {
       };
     }
   }
+  void read_put_back(boost::asio::mutable_buffer room, Handler handler);
   void read_encrypted(boost::asio::mutable_buffer room, Handler handler);
   void write_encrypted(const std::vector<boost::asio::const_buffer>& bytes, Handler handler);
 
   std::shared_ptr<tls::Channel> channel_;
   Socket socket_;  ///< if there is no channel
+  std::string put_back_;
 };
 
 /// What a connection's error means, also where it is one of encryption.

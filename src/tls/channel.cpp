@@ -10,7 +10,6 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/sslerr.h>
-#include <openssl/x509v3.h>
 
 #include "raftkit/stream.hpp"
 
@@ -25,12 +24,6 @@ constexpr std::string_view kPlainHttp =
     "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\n"
     "this port is encrypted: write https, not http\r\n";
 
-bool is_address(const std::string& host) {
-  error_code failed;
-  asio::ip::make_address(host, failed);
-  return !failed;
-}
-
 bool is_reason(const error_code& failed, int reason) {
   return failed.category() == asio::error::get_ssl_category() &&
          ERR_GET_REASON(static_cast<unsigned long>(failed.value())) == reason;
@@ -43,26 +36,10 @@ SSL_CTX& handle_of(const asio::ssl::context& context) {
 }  // namespace
 
 Channel::Channel(Socket socket, const Credentials& credentials)
-    : socket_(std::move(socket)), engine_(handle_of(credentials.port), credentials.rules) {
-  SSL_set_accept_state(engine_.connection());
-}
+    : socket_(std::move(socket)), engine_(handle_of(credentials.port), credentials.rules) {}
 
 Channel::Channel(Socket socket, const Credentials& credentials, const std::string& host)
-    : socket_(std::move(socket)), engine_(handle_of(credentials.calls), credentials.rules) {
-  SSL* const connection = engine_.connection();
-  SSL_set_connect_state(connection);
-  if (is_address(host)) {
-    X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(connection), host.c_str());
-  } else {
-    // The macro for it casts in the old way.
-    SSL_ctrl(connection,
-             SSL_CTRL_SET_TLSEXT_HOSTNAME,
-             TLSEXT_NAMETYPE_host_name,
-             const_cast<char*>(host.c_str()));
-    SSL_set_hostflags(connection, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
-    SSL_set1_host(connection, host.c_str());
-  }
-}
+    : socket_(std::move(socket)), engine_(handle_of(credentials.calls), credentials.rules, host) {}
 
 // Many close the connection without a word of TLS. That counts as its end: what is sent here says
 // itself whether it is whole.

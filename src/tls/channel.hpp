@@ -33,6 +33,7 @@ class Channel : public std::enable_shared_from_this<Channel> {
   /// One that was opened to `host`, whose certificate must be for it.
   Channel(Socket socket, const Credentials& credentials, const std::string& host);
 
+  void prefer_http2() { engine_.prefer_http2(); }
   void async_handshake(std::function<void(Result<void>)> done);
   void async_read(boost::asio::mutable_buffer room, Handler handler);
   void async_write(const std::vector<boost::asio::const_buffer>& bytes, Handler handler);

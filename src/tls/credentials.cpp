@@ -6,6 +6,8 @@
 #include <openssl/ssl.h>
 
 #include "tls/ciphers.hpp"
+#include "tls/engine.hpp"
+#include "tls/names.hpp"
 #include "tls/pem.hpp"
 
 namespace raftkit::tls {
@@ -14,40 +16,8 @@ namespace {
 
 namespace ssl = boost::asio::ssl;
 
-// As on the wire: a length before each.
-constexpr std::string_view kHttp2 = "\x02h2";
-constexpr std::string_view kHttp1 = "\x08http/1.1";
-
 int number_of(TlsVersion version) {
   return version == TlsVersion::tls_1_3 ? TLS1_3_VERSION : TLS1_2_VERSION;
-}
-
-bool offers(std::string_view offer, std::string_view protocol) {
-  while (!offer.empty() && !offer.starts_with(protocol)) {
-    const std::size_t size =
-        1 + static_cast<std::size_t>(static_cast<unsigned char>(offer.front()));
-    offer.remove_prefix(std::min(size, offer.size()));
-  }
-  return !offer.empty();
-}
-
-/// Clients of gRPC offer HTTP/2 alone; curl and browsers offer both, and get the pages of HTTP/1.1.
-// NOLINTNEXTLINE(readability-function-size): OpenSSL's signature
-int choose_protocol(SSL* /*connection*/,
-                    const unsigned char** chosen,
-                    unsigned char* size,
-                    const unsigned char* offered,
-                    unsigned int offered_size,
-                    void* /*unused*/) {
-  const std::string_view offer(static_cast<const char*>(static_cast<const void*>(offered)),
-                               offered_size);
-  for (const std::string_view protocol : {kHttp1, kHttp2}) {
-    if (!offers(offer, protocol)) continue;
-    *chosen = static_cast<const unsigned char*>(static_cast<const void*>(protocol.data() + 1));
-    *size = static_cast<unsigned char>(protocol.size() - 1);
-    return SSL_TLSEXT_ERR_OK;
-  }
-  return SSL_TLSEXT_ERR_NOACK;
 }
 
 Error refused(const std::string& why) {
@@ -140,7 +110,6 @@ Result<void> set_trust(SSL_CTX& context, const TlsOptions& options) {
 }
 
 Result<void> prepare_port(SSL_CTX& context, const TlsOptions& options, LogSink& log) {
-  SSL_CTX_set_alpn_select_cb(&context, choose_protocol, nullptr);
   if (options.cert_file.empty()) return {};  // there are calls only
   return set_certificate(context, options.cert_file, options.key_file, log);
 }
@@ -173,7 +142,7 @@ Result<std::shared_ptr<Credentials>> read_credentials(const TlsOptions& options,
   if (!options.crl_file.empty()) {
     auto lists = read_crls(options.crl_file);
     if (!lists) return lists.error();
-    rules->withdrawn = *std::move(lists);
+    rules->crls = *std::move(lists);
   }
   auto credentials = std::make_shared<Credentials>(Credentials{
       ssl::context(ssl::context::tls_server), ssl::context(ssl::context::tls_client), rules});
@@ -181,6 +150,7 @@ Result<std::shared_ptr<Credentials>> read_credentials(const TlsOptions& options,
   SSL_CTX& calls = *credentials->calls.native_handle();
   set_verification(port, calls, options);
   for (SSL_CTX* const context : {&port, &calls}) {
+    Engine::prepare(*context);
     if (auto done = set_protocol(*context, options, *ciphers); !done) return done.error();
     if (auto done = set_trust(*context, options); !done) return done.error();
   }

@@ -3,11 +3,15 @@
 #include <algorithm>
 #include <cstring>
 #include <new>
+#include <string_view>
 #include <utility>  // before Asio: Boost 1.74 forgets it
 
 #include <boost/asio/error.hpp>
 #include <boost/asio/ssl/error.hpp>
 #include <openssl/err.h>
+#include <openssl/x509v3.h>
+
+#include "tls/names.hpp"
 
 namespace raftkit::tls {
 
@@ -20,6 +24,10 @@ constexpr std::size_t kSmallReadsToShrink = 8;
 /// Far more than a handshake or a write makes. It ends a connection whose other side provokes
 /// alerts and does not read them.
 constexpr std::size_t kMaxOutputBytes = std::size_t{1} << 20;
+
+// The server's ALPN preferences as on the wire, with a length before each name.
+constexpr std::string_view kHttp1First = "\x08http/1.1\x02h2";
+constexpr std::string_view kHttp2First = "\x02h2\x08http/1.1";
 
 }  // namespace
 
@@ -54,11 +62,44 @@ struct Engine::Callbacks {
     return command == BIO_CTRL_FLUSH ? 1 : 0;
   }
 
+  static Engine& engine_of(const SSL* connection) {
+    return *static_cast<Engine*>(BIO_get_data(SSL_get_rbio(connection)));
+  }
+
+  static const SSL* connection_of(const X509_STORE_CTX* store) {
+    return static_cast<SSL*>(
+        X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  }
+
   static int verify(int is_good, X509_STORE_CTX* store) {
-    const auto* connection =
-        static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
-    auto* engine = static_cast<Engine*>(BIO_get_data(SSL_get_rbio(connection)));
-    return engine->judge_.takes(is_good == 1, store) ? 1 : 0;
+    return engine_of(connection_of(store)).judge_.takes(is_good == 1, store) ? 1 : 0;
+  }
+
+  static int is_issuer(X509_STORE_CTX* store, X509* certificate, X509* issuer) {
+    const SSL* const connection = connection_of(store);
+    // There is none when OpenSSL completes this side's own chain from the CA bundle.
+    if (connection == nullptr) return is_issued_by(*certificate, *issuer) ? 1 : 0;
+    return engine_of(connection).judge_.links(*certificate, *issuer) ? 1 : 0;
+  }
+
+  // NOLINTNEXTLINE(readability-function-size): OpenSSL's signature
+  static int choose_protocol(SSL* connection,
+                             const unsigned char** chosen,
+                             unsigned char* size,
+                             const unsigned char* offered,
+                             unsigned int offered_size,
+                             void* /*unused*/) {
+    const std::string_view own = engine_of(connection).prefers_http2_ ? kHttp2First : kHttp1First;
+    unsigned char* common = nullptr;
+    const int outcome = SSL_select_next_proto(
+        &common,
+        size,
+        static_cast<const unsigned char*>(static_cast<const void*>(own.data())),
+        static_cast<unsigned int>(own.size()),
+        offered,
+        offered_size);
+    *chosen = common;
+    return outcome == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
   }
 
   /// Never freed: a connection may outlive static objects.
@@ -83,6 +124,27 @@ Engine::Engine(SSL_CTX& context, std::shared_ptr<const Rules> rules)
   SSL_set_bio(connection(), wire, wire);
   if (const int mode = SSL_get_verify_mode(connection()); mode != SSL_VERIFY_NONE)
     SSL_set_verify(connection(), mode, Callbacks::verify);
+  SSL_set_accept_state(connection());
+}
+
+Engine::Engine(SSL_CTX& context, std::shared_ptr<const Rules> rules, const std::string& host)
+    : Engine(context, std::move(rules)) {
+  SSL_set_connect_state(connection());
+  judge_.expect_server(host);
+  if (is_ip_address(host)) return;
+  // A server name has no final dot (RFC 6066, 3). The macro for setting it casts in the old way.
+  std::string name = host.substr(0, host.find_last_not_of('.') + 1);
+  SSL_ctrl(connection(), SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, name.data());
+}
+
+void Engine::prepare(SSL_CTX& context) {
+  X509_STORE_set_check_issued(SSL_CTX_get_cert_store(&context), Callbacks::is_issuer);
+  // The Judge checks the purpose and the names. As in Go, the name constraints of a CA do not apply
+  // to the common name.
+  SSL_CTX_set_purpose(&context, X509_PURPOSE_ANY);
+  X509_VERIFY_PARAM_set_hostflags(SSL_CTX_get0_param(&context),
+                                  X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
+  SSL_CTX_set_alpn_select_cb(&context, Callbacks::choose_protocol, nullptr);
 }
 
 template <class Call>

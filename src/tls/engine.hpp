@@ -38,13 +38,21 @@ class Engine {
   /// Empty: all input is used up, and the step has to be repeated with more.
   using Step = std::optional<Outcome>;
 
+  /// Installs the callbacks by which the engines of `context` build chains and choose a protocol.
+  static void prepare(SSL_CTX& context);
+
+  /// The server's side.
   Engine(SSL_CTX& context, std::shared_ptr<const Rules> rules);
+  /// The client's side of a connection to `host`, whose certificate must be for it.
+  Engine(SSL_CTX& context, std::shared_ptr<const Rules> rules, const std::string& host);
   Engine(const Engine&) = delete;
   Engine& operator=(const Engine&) = delete;
   Engine(Engine&&) = delete;
   Engine& operator=(Engine&&) = delete;
   ~Engine() = default;
 
+  /// As Stream's.
+  void prefer_http2() { prefers_http2_ = true; }
   [[nodiscard]] Step shake_hands();
   /// Of all records that have arrived, so that the reader answers them together. An error behind
   /// them is for the next call. Errors: eof: the other side has ended.
@@ -75,6 +83,7 @@ class Engine {
   Step attempt(const Call& call);
 
   Judge judge_;
+  bool prefers_http2_ = false;
   std::vector<std::byte> input_;
   std::span<const std::byte> unread_;  ///< of input_
   std::size_t large_reads_left_ = 0;   ///< until input_ shrinks

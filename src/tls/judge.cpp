@@ -2,78 +2,104 @@
 
 #include <algorithm>
 
+#include <openssl/err.h>
 #include <openssl/x509v3.h>
+
+#include "base/text/text.hpp"
+#include "tls/names.hpp"
 
 namespace raftkit::tls {
 
-bool is_for(X509& certificate, const std::string& host) {
-  if (X509_check_ip_asc(&certificate, host.c_str(), 0) == 1) return true;
-  // As in Go: names stand among the alternative names, or do not count.
-  return X509_check_host(&certificate,
-                         host.data(),
-                         host.size(),
-                         X509_CHECK_FLAG_NEVER_CHECK_SUBJECT,
-                         nullptr) == 1;
-}
-
-std::string subject_of(X509& certificate) {
-  const BioPtr text(BIO_new(BIO_s_mem()));
-  if (text == nullptr) return "?";
-  X509_NAME_print_ex(text.get(), X509_get_subject_name(&certificate), 0, XN_FLAG_RFC2253);
-  char* data = nullptr;
-  const auto size = BIO_get_mem_data(text.get(), &data);
-  return size <= 0 ? "without a name" : std::string(data, static_cast<std::size_t>(size));
-}
-
 namespace {
 
-std::string common_name_of(X509& certificate) {
-  X509_NAME* name = X509_get_subject_name(&certificate);
-  const int at = X509_NAME_get_index_by_NID(name, NID_commonName, -1);
-  if (at < 0) return {};
-  unsigned char* text = nullptr;
-  const int size =
-      ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(name, at)));
-  if (size < 0) return {};
-  std::string common_name(text, text + size);
-  OPENSSL_free(text);
-  return common_name;
+bool names_as_issuer(const X509& certificate, const X509& issuer) {
+  return X509_NAME_cmp(X509_get_issuer_name(&certificate), X509_get_subject_name(&issuer)) == 0;
+}
+
+/// OpenSSL takes a certificate that has the subject of its CA and no key identifier for a
+/// self-signed one, and ends the chain there. This appends the trusted CA that signed it. OpenSSL
+/// runs all its other checks afterwards, on the longer chain.
+bool append_ca_of_same_name(X509_STORE_CTX* store) {
+  const int error = X509_STORE_CTX_get_error(store);
+  if (error != X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT &&
+      error != X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN)
+    return false;
+  X509* issuer = nullptr;
+  if (X509_STORE_CTX_get1_issuer(&issuer, store, X509_STORE_CTX_get_current_cert(store)) != 1)
+    return false;
+  const CertificatePtr owner(issuer);
+  if (X509_add_cert(X509_STORE_CTX_get0_chain(store), issuer, X509_ADD_FLAG_UP_REF) != 1)
+    return false;
+  X509_STORE_CTX_set_error(store, X509_V_OK);
+  return true;
 }
 
 }  // namespace
 
+bool is_issued_by(X509& certificate, const X509& issuer) {
+  if (!names_as_issuer(certificate, issuer)) return false;
+  // A signature that does not match is no error of the connection.
+  ERR_set_mark();
+  const bool is_signed = X509_verify(&certificate, X509_get0_pubkey(&issuer)) == 1;
+  ERR_pop_to_mark();
+  return is_signed;
+}
+
+bool Judge::links(X509& certificate, const X509& issuer) {
+  return names_as_issuer(certificate, issuer) && ++signature_checks_ <= kMaxSignatureChecks &&
+         is_issued_by(certificate, issuer);
+}
+
 bool Judge::takes(bool is_good, X509_STORE_CTX* store) {
+  if (!is_good && append_ca_of_same_name(store)) return true;
   X509* const certificate = X509_STORE_CTX_get_current_cert(store);
-  if (is_good && certificate != nullptr) {
-    const bool is_its_own = X509_STORE_CTX_get_error_depth(store) == 0;
-    if (is_withdrawn(*certificate)) {
-      X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
-    } else if (is_its_own && !is_allowed(*certificate)) {
-      X509_STORE_CTX_set_error(store, X509_V_ERR_APPLICATION_VERIFICATION);
-    } else {
-      return true;
-    }
+  std::optional<Objection> objection;
+  if (!is_good || certificate == nullptr) {
+    const int error = X509_STORE_CTX_get_error(store);
+    objection = {error, X509_verify_cert_error_string(error)};
+  } else {
+    objection = check_any(*certificate);
+    if (!objection && X509_STORE_CTX_get_error_depth(store) == 0)
+      objection = check_leaf(*certificate);
   }
-  const int error = X509_STORE_CTX_get_error(store);
+  if (!objection) return true;
+  X509_STORE_CTX_set_error(store, objection->code);
   why_ = "its certificate " +
-         (certificate == nullptr ? "" : "(" + subject_of(*certificate) + ") ") + "is refused: " +
-         (error == X509_V_ERR_APPLICATION_VERIFICATION ? "its name is not one that is allowed"
-                                                       : X509_verify_cert_error_string(error));
+         (certificate == nullptr ? "" : "(" + subject_of(*certificate) + ") ") +
+         "is refused: " + objection->text;
   return false;
 }
 
-/// By issuer and serial number, however old the list is: a list that has run out is better than
-/// none.
-bool Judge::is_withdrawn(X509& certificate) const {
-  return std::any_of(rules_->withdrawn.begin(), rules_->withdrawn.end(), [&](const CrlPtr& list) {
-    if (X509_NAME_cmp(X509_CRL_get_issuer(list.get()), X509_get_issuer_name(&certificate)) != 0)
-      return false;
+std::optional<Judge::Objection> Judge::check_any(X509& certificate) const {
+  // By issuer and serial number, however old the CRL is: an expired one is better than none.
+  for (const CrlPtr& crl : rules_->crls) {
     X509_REVOKED* entry = nullptr;
-    return X509_CRL_get0_by_cert(list.get(), &entry, &certificate) == 1;
-  });
+    if (X509_CRL_get0_by_cert(crl.get(), &entry, &certificate) == 1)
+      return Objection{X509_V_ERR_CERT_REVOKED, "certificate revoked"};
+  }
+  // As in Go, the extended key usage counts and the key usage does not. Without the extension all
+  // bits are set.
+  const std::uint32_t wanted = server_ ? XKU_SSL_SERVER : XKU_SSL_CLIENT;
+  if ((X509_get_extended_key_usage(&certificate) & (wanted | XKU_ANYEKU)) != 0) return std::nullopt;
+  return Objection{X509_V_ERR_INVALID_PURPOSE,
+                   std::string("unsuitable certificate purpose: its extended key usage lacks ") +
+                       (server_ ? "serverAuth" : "clientAuth")};
 }
 
-bool Judge::is_allowed(X509& certificate) const {
+std::optional<Judge::Objection> Judge::check_leaf(const X509& certificate) const {
+  if (server_ && !is_for(certificate, *server_)) {
+    const int code =
+        is_ip_address(*server_) ? X509_V_ERR_IP_ADDRESS_MISMATCH : X509_V_ERR_HOSTNAME_MISMATCH;
+    return Objection{code,
+                     std::string(X509_verify_cert_error_string(code)) +
+                         ": its subject alternative names are " +
+                         config::quoted(config::join(hosts_of(certificate))) + ", not " + *server_};
+  }
+  if (is_allowed(certificate)) return std::nullopt;
+  return Objection{X509_V_ERR_APPLICATION_VERIFICATION, "its name is not one that is allowed"};
+}
+
+bool Judge::is_allowed(const X509& certificate) const {
   const auto& names = rules_->allowed_cns;
   const auto& hosts = rules_->allowed_hostnames;
   if (names.empty() && hosts.empty()) return true;

@@ -1,43 +1,58 @@
-// Whether the certificate of the other side is taken.
+// Verification of the other side's certificate chain: OpenSSL's checks, adjusted to those of etcd.
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
-
-#include "raftkit/tls_options.hpp"
 
 #include "tls/handles.hpp"
 
 namespace raftkit::tls {
 
-/// What is asked of a certificate beyond what OpenSSL asks. Never changes.
+/// What a certificate must satisfy beyond OpenSSL's checks. Immutable.
 struct Rules {
   std::vector<std::string> allowed_cns;
   std::vector<std::string> allowed_hostnames;
-  std::vector<CrlPtr> withdrawn;
+  std::vector<CrlPtr> crls;
 };
 
-/// Whether the certificate is for this host, a name or an address.
-[[nodiscard]] bool is_for(X509& certificate, const std::string& host);
+/// By name and signature. Key identifiers do not count: many certificates have none, and a CA that
+/// was renewed with the same key may have other ones than its certificates name.
+[[nodiscard]] bool is_issued_by(X509& certificate, const X509& issuer);
 
-/// "CN=etcd1", as far as a certificate tells.
-[[nodiscard]] std::string subject_of(X509& certificate);
-
-/// Judges the certificates of one connection. Owner: the connection.
+/// Verifies the certificates of one connection. Owner: the connection.
 class Judge {
  public:
   explicit Judge(std::shared_ptr<const Rules> rules) : rules_(std::move(rules)) {}
 
-  /// Called for each certificate of the chain, from the authority on; `is_good`: OpenSSL takes it.
+  /// The other side is the server `host`. Without this call it is a client.
+  void expect_server(std::string host) { server_ = std::move(host); }
+
+  /// is_issued_by() while OpenSSL builds the chain, with a limit on the CPU time that one
+  /// connection can cause.
+  [[nodiscard]] bool links(X509& certificate, const X509& issuer);
+  /// OpenSSL calls it for each error that it finds, and with `is_good` for each certificate that
+  /// has passed, from the CA down.
   [[nodiscard]] bool takes(bool is_good, X509_STORE_CTX* store);
   [[nodiscard]] const std::string& why_refused() const { return why_; }
 
  private:
-  [[nodiscard]] bool is_withdrawn(X509& certificate) const;
-  [[nodiscard]] bool is_allowed(X509& certificate) const;
+  /// As in Go.
+  static constexpr int kMaxSignatureChecks = 100;
+
+  struct Objection {
+    int code;  ///< X509_V_ERR_..., which selects the alert
+    std::string text;
+  };
+
+  [[nodiscard]] std::optional<Objection> check_any(X509& certificate) const;
+  [[nodiscard]] std::optional<Objection> check_leaf(const X509& certificate) const;
+  [[nodiscard]] bool is_allowed(const X509& certificate) const;
 
   std::shared_ptr<const Rules> rules_;
+  std::optional<std::string> server_;
+  int signature_checks_ = 0;
   std::string why_;
 };
 

@@ -6,9 +6,8 @@
 #include <string_view>
 #include <system_error>
 #include <unistd.h>
-#include <utility>  // before Asio: Boost 1.74 forgets it
+#include <utility>
 
-#include <boost/asio/ip/address.hpp>
 #include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -17,6 +16,7 @@
 
 #include "raftkit/tls_options.hpp"
 
+#include "tls/names.hpp"
 #include "tls/pem.hpp"
 
 namespace raftkit {
@@ -47,9 +47,9 @@ Result<void> write_file(const std::string& path, std::string_view content) {
 std::string names_of(std::span<const std::string> hosts) {
   std::string names;
   for (const std::string& host : hosts) {
-    boost::system::error_code no_address;
-    boost::asio::ip::make_address(host, no_address);
-    names += (names.empty() ? "" : ",") + std::string(no_address ? "DNS:" : "IP:") + host;
+    if (host.empty()) continue;  // that of a Unix domain socket
+    names +=
+        (names.empty() ? "" : ",") + std::string(tls::is_ip_address(host) ? "IP:" : "DNS:") + host;
   }
   return names;
 }

@@ -2,11 +2,13 @@
 
 #include <sys/socket.h>
 
+#include <boost/asio/post.hpp>
 #include <boost/asio/ssl/error.hpp>
 #include <openssl/ssl.h>
 #include <openssl/sslerr.h>
 
 #include "tls/channel.hpp"
+#include "tls/names.hpp"
 
 namespace raftkit {
 
@@ -21,6 +23,10 @@ Stream::Socket& Stream::lowest_layer() {
 
 const Stream::Socket& Stream::lowest_layer() const {
   return channel_ == nullptr ? socket_ : channel_->socket();
+}
+
+void Stream::prefer_http2() {
+  if (channel_ != nullptr) channel_->prefer_http2();
 }
 
 void Stream::async_handshake(std::function<void(Result<void>)> done) {
@@ -38,8 +44,13 @@ bool Stream::has_certificate() const {
 bool Stream::is_certified_for(const std::string& host) const {
   const auto certificate = channel_ == nullptr ? nullptr : channel_->certificate();
   if (certificate == nullptr) return false;
-  const bool names_none = X509_get_ext_by_NID(certificate.get(), NID_subject_alt_name, -1) < 0;
-  return names_none || tls::is_for(*certificate, host);
+  return tls::hosts_of(*certificate).empty() || tls::is_for(*certificate, host);
+}
+
+void Stream::read_put_back(boost::asio::mutable_buffer room, Handler handler) {
+  const std::size_t count = boost::asio::buffer_copy(room, boost::asio::buffer(put_back_));
+  put_back_.erase(0, count);
+  boost::asio::post(get_executor(), [handler = std::move(handler), count] { handler({}, count); });
 }
 
 void Stream::read_encrypted(boost::asio::mutable_buffer room, Handler handler) {

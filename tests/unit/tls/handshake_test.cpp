@@ -14,7 +14,7 @@
 
 #include "raftkit/stream.hpp"
 
-#include "support/temporary_directory.hpp"
+#include "unit/tls/meeting.hpp"
 
 namespace raftkit::tls::handshake_test {
 
@@ -22,69 +22,6 @@ namespace {
 
 using boost::asio::ip::tcp;
 using boost::system::error_code;
-
-/// What both sides say of one handshake.
-struct Outcome {
-  std::optional<Error> port;
-  std::optional<Error> caller;
-};
-
-class Meeting {
- public:
-  /// A certificate that only its own file vouches for.
-  [[nodiscard]] TlsOptions own(const std::string& name,
-                               std::vector<std::string> hosts = {"127.0.0.1"}) const {
-    return with_own_certificate({}, directory_ / name, hosts, 1).value();
-  }
-
-  static std::shared_ptr<Tls> open(const TlsOptions& options) {
-    return Tls::open(options, null_log_sink()).value();
-  }
-
-  Outcome shake_hands(Tls& port, Tls& caller, const std::string& host = "127.0.0.1") {
-    tcp::acceptor acceptor(io_, tcp::endpoint(boost::asio::ip::address_v4::loopback(), 0));
-    tcp::socket calling(io_);
-    calling.connect(acceptor.local_endpoint());
-    accepted.emplace(port.accepted(acceptor.accept()));
-    opened.emplace(caller.opened(std::move(calling), host));
-    Outcome outcome;
-    // As its owner would: the other side must not wait for ever.
-    accepted->async_handshake([&](const Result<void>& done) {
-      if (!done) outcome.port = done.error();
-      if (!done) accepted->close();
-    });
-    opened->async_handshake([&](const Result<void>& done) {
-      if (!done) outcome.caller = done.error();
-      if (!done) opened->close();
-    });
-    run();
-    return outcome;
-  }
-
-  void connect(TlsVersion version = TlsVersion::tls_1_3) {
-    TlsOptions options = own("both");
-    options.max_version = version;
-    const Outcome outcome = shake_hands(*open(options), *open(options));
-    REQUIRE_FALSE((outcome.port || outcome.caller));
-  }
-
-  void run() {
-    io_.restart();
-    io_.run_for(std::chrono::seconds(10));
-  }
-
- private:
-  test::TemporaryDirectory directory_;
-  boost::asio::io_context io_;
-
- public:
-  std::optional<Stream> accepted;
-  std::optional<Stream> opened;
-};
-
-bool mentions(const std::optional<Error>& error, const std::string& part) {
-  return error && error->message().find(part) != std::string::npos;
-}
 
 TlsOptions trusting(TlsOptions options, const TlsOptions& other) {
   options.trusted_ca_file = other.cert_file;
@@ -201,6 +138,7 @@ TEST_CASE("Without authorities of its own, each side trusts those of the system"
   // NOLINTBEGIN(concurrency-mt-unsafe): there is no other thread
   ::setenv("SSL_CERT_FILE", one.cert_file.c_str(), 1);
   const auto after = Meeting::open(one);
+  const auto with_bundle = Meeting::open(trusting(one, meeting.own("two")));
   ::unsetenv("SSL_CERT_FILE");
   // NOLINTEND(concurrency-mt-unsafe)
 
@@ -209,6 +147,7 @@ TEST_CASE("Without authorities of its own, each side trusts those of the system"
   CHECK_FALSE(outcome.caller);
   CHECK(mentions(meeting.shake_hands(*before, *after).port, "is refused: "));
   CHECK(mentions(meeting.shake_hands(*after, *before).caller, "is refused: "));
+  CHECK(mentions(meeting.shake_hands(*with_bundle, *after).port, "is refused: "));
 }
 
 TEST_CASE("A certificate for another host is refused", "[tls]") {
@@ -341,6 +280,108 @@ TEST_CASE("The end comes after a write that is under way, and reading goes on", 
   CHECK(room.starts_with("abc "));
   CHECK(outcomes ==
         std::vector<error_code>{{}, boost::asio::error::eof, boost::asio::error::shut_down, {}});
+}
+
+TEST_CASE("Bytes that were put back are read first, in pieces of any size", "[tls]") {
+  Meeting meeting;
+  meeting.connect();
+  meeting.opened->async_write_some(boost::asio::buffer("abcde", 5), [](error_code, std::size_t) {});
+
+  meeting.accepted->put_back(read(meeting, 3));
+
+  CHECK(read(meeting, 1) == "a");
+  CHECK(read(meeting, 4) == "bcde");
+}
+
+TEST_CASE("A client that offers one protocol gets it, whichever the port prefers", "[tls]") {
+  Meeting meeting;
+  meeting.prefers_http2 = GENERATE(false, true);
+  auto options = meeting.own("one");
+  options.protocol = GENERATE(as<std::string>(), "h2", "http/1.1", "smtp", "");
+
+  const auto outcome = meeting.shake_hands(*Meeting::open(options), *Meeting::open(options));
+
+  CHECK_FALSE(outcome.caller);
+  CHECK(meeting.opened->protocol() == (options.protocol == "smtp" ? "" : options.protocol));
+}
+
+TEST_CASE("A client that speaks HTTP is told to use https, and any other gets no such text",
+          "[tls]") {
+  const bool is_http = GENERATE(true, false);
+  const Meeting meeting;
+  boost::asio::io_context io;
+  tcp::acceptor acceptor(io, tcp::endpoint(boost::asio::ip::address_v4::loopback(), 0));
+  tcp::socket client(io);
+  client.connect(acceptor.local_endpoint());
+  Stream port(Meeting::open(meeting.own("one"))->accepted(acceptor.accept()));
+  boost::asio::write(client,
+                     boost::asio::buffer(is_http ? "GET / HTTP/1.1" : "SSH-2.0-client", 14));
+
+  std::optional<Error> refusal;
+  port.async_handshake([&](const Result<void>& done) {
+    if (!done) refusal = done.error();
+    if (!is_http) port.close();
+  });
+  std::string answer;
+  boost::asio::async_read(
+      client, boost::asio::dynamic_buffer(answer), [](error_code, std::size_t) {});
+  io.run_for(std::chrono::seconds(10));
+
+  CHECK(io.stopped());
+  CHECK(mentions(refusal, is_http ? "speaks HTTP without encryption" : "does not speak TLS"));
+  CHECK((answer.find("write https") != std::string::npos) == is_http);
+}
+
+TEST_CASE("A damaged record is answered with an alert, also while the port only watches", "[tls]") {
+  Meeting meeting;
+  meeting.connect();
+  std::string room(10, ' ');
+  boost::asio::write(meeting.opened->lowest_layer(),
+                     boost::asio::buffer("\x17\x03\x03\x00\x13 no valid encryption"));
+
+  if (GENERATE(true, false)) {
+    meeting.accepted->watch([] {});
+  } else {
+    meeting.accepted->async_read_some(boost::asio::buffer(room), [](error_code, std::size_t) {});
+  }
+  std::vector<error_code> outcomes;
+  const auto note = [&](error_code failed, std::size_t) { outcomes.push_back(failed); };
+  meeting.opened->async_read_some(boost::asio::buffer(room), note);
+  meeting.run();
+  meeting.accepted->async_write_some(boost::asio::buffer(room), note);
+  meeting.run();
+
+  REQUIRE(outcomes.size() == 2);
+  CHECK(describe(outcomes.front()) == "the other side refuses: bad record mac");
+  CHECK(outcomes.back());
+}
+
+TEST_CASE("A read that follows a cancelled watch gets the bytes", "[tls]") {
+  Meeting meeting;
+  meeting.connect();
+  int calls = 0;
+  meeting.accepted->watch([&] { ++calls; });
+  meeting.accepted->unwatch();
+  meeting.opened->async_write_some(boost::asio::buffer("abc", 3), [](error_code, std::size_t) {});
+
+  CHECK(read(meeting, 3) == "abc");
+  CHECK(calls == 0);
+}
+
+TEST_CASE("A side without a certificate is certified for no host, and can call with a client's",
+          "[tls]") {
+  Meeting meeting;
+  const auto one = meeting.own("one");
+  const auto two = meeting.own("two");
+  auto caller = trusting({}, one);
+  meeting.shake_hands(*Meeting::open(one), *Meeting::open(caller));
+  CHECK_FALSE(meeting.accepted->is_certified_for("127.0.0.1"));
+
+  caller.client_cert_file = two.cert_file;
+  caller.client_key_file = two.key_file;
+  CHECK_FALSE(meeting.shake_hands(*Meeting::open(trusting(one, two)), *Meeting::open(caller)).port);
+  CHECK(
+      mentions(meeting.shake_hands(*Meeting::open(one), *Meeting::open({})).caller, "is refused"));
 }
 
 TEST_CASE("A read that is cancelled loses nothing", "[tls]") {

@@ -12,6 +12,7 @@
 
 #include "support/certificates.hpp"
 #include "support/temporary_directory.hpp"
+#include "tls/names.hpp"
 
 namespace raftkit::tls::pem_test {
 
@@ -155,6 +156,28 @@ TEST_CASE("A key with a password is refused, and OpenSSL does not ask for it", "
   const auto size = BIO_get_mem_data(text.get(), &data);
   CHECK(mentions(refusal(read_key, files.save({data, static_cast<std::size_t>(size)})),
                  "openssl pkey -in"));
+}
+
+TEST_CASE("A certificate of its own that cannot be written is an error that names the file",
+          "[tls]") {
+  const test::TemporaryDirectory directory;
+  const std::string in_the_way = GENERATE(as<std::string>(), "key.pem.new", "key.pem", "cert.pem");
+  std::filesystem::create_directories(directory / in_the_way + "/content");
+
+  const auto made = with_own_certificate({}, directory.path(), {}, 1);
+
+  REQUIRE_FALSE(made);
+  CHECK(mentions(made.error().message(), in_the_way + ": Is a directory"));
+}
+
+TEST_CASE("A certificate of its own names the hosts that it is given, and no empty one", "[tls]") {
+  const test::TemporaryDirectory directory;
+  const std::vector<std::string> hosts = {"a.example", "", "::1"};
+
+  const auto made = with_own_certificate({}, directory.path(), hosts, 1).value();
+
+  CHECK(hosts_of(*read_certificates(made.cert_file).value().front()) ==
+        std::vector<std::string>{"a.example", "::1"});
 }
 
 TEST_CASE("A certificate of its own is kept, and made again when it cannot be used", "[tls]") {

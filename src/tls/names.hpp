@@ -1,0 +1,28 @@
+// The names in a certificate, matched by the rules of Go's crypto/x509, which are etcd's.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <openssl/x509.h>
+
+namespace raftkit::tls {
+
+[[nodiscard]] bool is_ip_address(const std::string& host);
+
+/// Whether a subject alternative name covers `host`. An IP address matches IP entries only. A name
+/// matches DNS entries in any letter case and with or without a final dot; "*" stands for the whole
+/// first label. The common name never counts.
+[[nodiscard]] bool is_for(const X509& certificate, const std::string& host);
+
+/// The DNS names and IP addresses among the subject alternative names.
+[[nodiscard]] std::vector<std::string> hosts_of(const X509& certificate);
+
+/// The last one, if the subject has several; empty if it has none.
+[[nodiscard]] std::string common_name_of(const X509& certificate);
+
+/// For messages, such as "CN=etcd1".
+[[nodiscard]] std::string subject_of(const X509& certificate);
+
+}  // namespace raftkit::tls
