@@ -49,6 +49,11 @@ class Tls {
       boost::asio::ip::tcp::socket socket) = 0;
   [[nodiscard]] virtual std::shared_ptr<tls::Channel> opened(boost::asio::ip::tcp::socket socket,
                                                              const std::string& host) = 0;
+
+  /// Checks the files and warns of expiry every few seconds, also while no connection is made.
+  /// `executor` is the owner's; it has work until stop_checks(), or until this is destroyed.
+  virtual void start_checks(const boost::asio::any_io_executor& /*executor*/) {}
+  virtual void stop_checks() {}
 };
 
 /// What both kinds of connection can do; Asio's AsyncReadStream and AsyncWriteStream. Owner: the

@@ -1,7 +1,9 @@
 // Which certificates one side of an encrypted connection shows, and which it takes.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <vector>
@@ -12,22 +14,42 @@ namespace raftkit {
 
 enum class TlsVersion : std::uint8_t { tls_1_2, tls_1_3 };
 
-/// All files are PEM. They are read again when they have changed; if they cannot be used then, the
-/// connections go on with what was there before.
+enum class CertificateRole : std::uint8_t {
+  server,  ///< that of TlsOptions::cert_file
+  client,  ///< that of TlsOptions::client_cert_file
+  ca,      ///< of the CAs that these depend on, the one that expires first
+};
+
+/// Receives the expiry dates of the certificates in use, each time they have been read; see
+/// certificate_metrics.hpp. Thread-safe. Must not block.
+class ExpirySink {
+ public:
+  ExpirySink() = default;
+  virtual ~ExpirySink() = default;
+  ExpirySink(const ExpirySink&) = delete;
+  ExpirySink& operator=(const ExpirySink&) = delete;
+  ExpirySink(ExpirySink&&) = delete;
+  ExpirySink& operator=(ExpirySink&&) = delete;
+
+  virtual void set_expiry(CertificateRole role, std::chrono::sys_seconds not_after) = 0;
+};
+
+/// All files are PEM; a CRL may also be DER. They are read again when they have changed. If they
+/// cannot be used then, the previous ones stay in use, and reading is tried again.
 struct TlsOptions {
-  /// The certificate, and those between it and its authority.
+  /// The certificate, and its intermediate CAs.
   std::string cert_file;
   std::string key_file;
   /// For connections that this side opens; empty: the same.
   std::string client_cert_file;
   std::string client_key_file;
 
-  /// The authorities whose certificates are taken; empty: those that the system trusts. A port that
+  /// Trusted CA bundle; empty: the CAs that the system trusts. A port that
   /// has it asks every caller for a certificate, as etcd does.
   std::string trusted_ca_file;
   /// Every caller needs a certificate.
   bool client_cert_auth = false;
-  /// Certificates that their authority has withdrawn.
+  /// CRLs: the certificates that they list are refused.
   std::string crl_file;
   /// If not empty, the other side's certificate must have one of these common names,
   std::vector<std::string> allowed_cns;
@@ -43,6 +65,9 @@ struct TlsOptions {
   std::vector<std::string> cipher_suites;
   TlsVersion min_version = TlsVersion::tls_1_2;
   TlsVersion max_version = TlsVersion::tls_1_3;
+
+  /// May be null.
+  std::shared_ptr<ExpirySink> expiry_sink;
 
   friend bool operator==(const TlsOptions&, const TlsOptions&) = default;
 };

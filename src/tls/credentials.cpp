@@ -1,14 +1,15 @@
 #include "tls/credentials.hpp"
 
 #include <algorithm>
-#include <string_view>
+#include <optional>
+#include <span>
 
 #include <openssl/ssl.h>
 
 #include "tls/ciphers.hpp"
 #include "tls/engine.hpp"
-#include "tls/names.hpp"
 #include "tls/pem.hpp"
+#include "tls/trial.hpp"
 
 namespace raftkit::tls {
 
@@ -26,57 +27,109 @@ Error refused(const std::string& why) {
 
 Result<void> set_protocol(SSL_CTX& context, const TlsOptions& options, const Ciphers& ciphers) {
   if (options.min_version > options.max_version)
-    return refused("the lowest version of TLS is above the highest one");
+    return refused("--tls-min-version is above --tls-max-version");
   // Suites of 1.3 alone are a wish for 1.3 alone.
   const bool is_1_2_unwanted = ciphers.tls_1_2.empty();
   if (is_1_2_unwanted && options.max_version < TlsVersion::tls_1_3)
-    return refused("the cipher suites are all of TLS 1.3, and the highest version is 1.2");
+    return refused("--cipher-suites are all of TLS 1.3, and --tls-max-version is 1.2");
   const auto lowest = is_1_2_unwanted ? TlsVersion::tls_1_3 : options.min_version;
   SSL_CTX_set_min_proto_version(&context, number_of(lowest));
   SSL_CTX_set_max_proto_version(&context, number_of(options.max_version));
   if (!is_1_2_unwanted && SSL_CTX_set_cipher_list(&context, ciphers.tls_1_2.c_str()) != 1)
-    return refused("cipher suites: " + last_error());
+    return refused("--cipher-suites: " + last_error());
   if (!ciphers.tls_1_3.empty() && SSL_CTX_set_ciphersuites(&context, ciphers.tls_1_3.c_str()) != 1)
-    return refused("cipher suites: " + last_error());
-  // A resumed session would not be judged again, whatever has been withdrawn since.
+    return refused("--cipher-suites: " + last_error());
+  // A resumed session would not be verified again, whatever has been revoked since.
   SSL_CTX_set_options(&context, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
   SSL_CTX_set_num_tickets(&context, 0);
   SSL_CTX_set_session_cache_mode(&context, SSL_SESS_CACHE_OFF);
   return {};
 }
 
-void log_certificate(X509& certificate, const std::string& path, LogSink& log) {
-  const BioPtr text(BIO_new(BIO_s_mem()));
-  ASN1_TIME_print(text.get(), X509_get0_notAfter(&certificate));
-  char* data = nullptr;
-  const auto size = BIO_get_mem_data(text.get(), &data);
-  const bool is_over = X509_cmp_current_time(X509_get0_notAfter(&certificate)) < 0;
-  log.log(is_over ? LogLevel::warn : LogLevel::info,
-          is_over ? "certificate_expired" : "certificate_read",
-          is_over ? "a certificate has run out: others will refuse it" : "read a certificate",
-          {{"file", path},
-           {"subject", subject_of(certificate)},
-           {"until", std::string(data, static_cast<std::size_t>(size))}});
-}
+using Certificates = std::vector<CertificatePtr>;
 
-Result<void> set_certificate(SSL_CTX& context,
-                             const std::string& cert_file,
-                             const std::string& key_file,
-                             LogSink& log) {
+/// A certificate with its intermediate CAs, and its key.
+struct KeyPair {
+  CertificateRole role;
+  std::string file;
+  Certificates chain;
+  KeyPtr key;
+};
+
+Result<KeyPair> read_pair(CertificateRole role,
+                          const std::string& cert_file,
+                          const std::string& key_file) {
   auto chain = read_certificates(cert_file);
   if (!chain) return chain.error();
-  const auto key = read_key(key_file);
+  auto key = read_key(key_file);
   if (!key) return key.error();
-  if (SSL_CTX_use_certificate(&context, chain->front().get()) != 1)
-    return refused(cert_file + " cannot be used: " + last_error());
-  if (SSL_CTX_use_PrivateKey(&context, key->get()) != 1) {
-    (void)last_error();
+  // A context would not notice a key of another type: it keeps one pair for each type.
+  const auto owner = std::find_if(chain->begin(), chain->end(), [&](const CertificatePtr& one) {
+    return X509_check_private_key(one.get(), key->get()) == 1;
+  });
+  (void)last_error();
+  if (owner == chain->end())
     return refused(key_file + " is not the key of the certificate in " + cert_file);
+  if (owner != chain->begin())
+    return refused(cert_file + " cannot be used: the certificate of " + key_file +
+                   " must come first, before those of its CAs");
+  return KeyPair{role, cert_file, *std::move(chain), *std::move(key)};
+}
+
+/// The server's first, then the client's; either may be missing.
+Result<std::vector<KeyPair>> read_pairs(const TlsOptions& options) {
+  std::vector<KeyPair> pairs;
+  for (const CertificateRole role : {CertificateRole::server, CertificateRole::client}) {
+    const bool is_server = role == CertificateRole::server;
+    const std::string& cert_file = is_server ? options.cert_file : options.client_cert_file;
+    if (cert_file.empty()) continue;
+    auto pair = read_pair(role, cert_file, is_server ? options.key_file : options.client_key_file);
+    if (!pair) return pair.error();
+    pairs.push_back(*std::move(pair));
   }
-  log_certificate(*chain->front(), cert_file, log);
-  for (auto issuer = chain->begin() + 1; issuer != chain->end(); ++issuer)
-    SSL_CTX_add1_chain_cert(&context, issuer->get());
+  return pairs;
+}
+
+Result<void> set_pair(SSL_CTX& context, const KeyPair& pair) {
+  if (SSL_CTX_use_certificate(&context, pair.chain.front().get()) != 1 ||
+      SSL_CTX_use_PrivateKey(&context, pair.key.get()) != 1)
+    return refused(pair.file + " cannot be used: " + last_error());
+  // OpenSSL leaves out a CA that it finds too weak. The other side may not need that one.
+  for (const CertificatePtr& issuer : std::span(pair.chain).subspan(1))
+    SSL_CTX_add1_chain_cert(&context, issuer.get());
   return {};
+}
+
+Result<void> set_pairs(SSL_CTX& port, SSL_CTX& calls, const std::vector<KeyPair>& pairs) {
+  if (pairs.empty()) return {};
+  if (auto done = set_pair(calls, pairs.back()); !done) return done;
+  if (pairs.front().role != CertificateRole::server) return {};  // there are calls only
+  if (auto done = set_pair(port, pairs.front()); !done) return done;
+  const auto tried = try_handshake(port, calls);
+  if (tried) return {};
+  return refused(pairs.front().file + (pairs.size() > 1 ? " or " + pairs.back().file : "") +
+                 " cannot be used: a trial handshake fails (" + tried.error().message() +
+                 "): the type of its key and its key usage must suit --cipher-suites and "
+                 "--tls-max-version");
+}
+
+std::vector<Validity> validities_of(const std::vector<KeyPair>& pairs,
+                                    const Certificates& trusted,
+                                    const std::string& trusted_file) {
+  std::vector<Validity> validities;
+  std::optional<Validity> first_ca;
+  for (const KeyPair& pair : pairs) {
+    validities.push_back(validity_of(*pair.chain.front(), pair.role, pair.file));
+    const X509* const issuer = first_issuer_to_expire(pair.chain, trusted);
+    if (issuer == nullptr) continue;
+    const bool is_trusted = std::any_of(
+        trusted.begin(), trusted.end(), [&](const auto& one) { return one.get() == issuer; });
+    const Validity ca =
+        validity_of(*issuer, CertificateRole::ca, is_trusted ? trusted_file : pair.file);
+    if (!first_ca || ca.until < first_ca->until) first_ca = ca;
+  }
+  if (first_ca) validities.push_back(*first_ca);
+  return validities;
 }
 
 void set_verification(SSL_CTX& port, SSL_CTX& calls, const TlsOptions& options) {
@@ -90,72 +143,64 @@ void set_verification(SSL_CTX& port, SSL_CTX& calls, const TlsOptions& options) 
 }
 
 /// After set_verification().
-Result<void> set_trust(SSL_CTX& context, const TlsOptions& options) {
-  // As in Go, whatever stands in the file is trusted, also if another authority stands behind it.
+void set_trust(SSL_CTX& context, const Certificates& trusted) {
+  // As in Go, each certificate of the bundle is trusted, also one that is not self-signed.
   X509_STORE* const store = SSL_CTX_get_cert_store(&context);
   X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
-  if (options.trusted_ca_file.empty()) {
-    // The system's authorities take a megabyte, and most of the time of a start.
-    if (SSL_CTX_get_verify_mode(&context) != SSL_VERIFY_NONE)
-      SSL_CTX_set_default_verify_paths(&context);
-    return {};
+  // The system's CAs take a megabyte, and most of the time of a start.
+  if (trusted.empty() && SSL_CTX_get_verify_mode(&context) != SSL_VERIFY_NONE)
+    SSL_CTX_set_default_verify_paths(&context);
+  for (const CertificatePtr& ca : trusted) {
+    X509_STORE_add_cert(store, ca.get());
+    SSL_CTX_add_client_CA(&context, ca.get());
   }
-  const auto authorities = read_certificates(options.trusted_ca_file);
-  if (!authorities) return authorities.error();
-  for (const CertificatePtr& authority : *authorities) {
-    X509_STORE_add_cert(store, authority.get());
-    SSL_CTX_add_client_CA(&context, authority.get());
-  }
-  return {};
 }
 
-Result<void> prepare_port(SSL_CTX& context, const TlsOptions& options, LogSink& log) {
-  if (options.cert_file.empty()) return {};  // there are calls only
-  return set_certificate(context, options.cert_file, options.key_file, log);
+void offer_protocol(SSL_CTX& calls, const std::string& protocol) {
+  if (protocol.empty()) return;
+  const std::string offer = static_cast<char>(protocol.size()) + protocol;
+  SSL_CTX_set_alpn_protos(&calls,
+                          static_cast<const unsigned char*>(static_cast<const void*>(offer.data())),
+                          static_cast<unsigned int>(offer.size()));
 }
 
-Result<void> prepare_calls(SSL_CTX& context, const TlsOptions& options, LogSink& log) {
-  if (!options.protocol.empty()) {
-    const std::string offer = static_cast<char>(options.protocol.size()) + options.protocol;
-    SSL_CTX_set_alpn_protos(
-        &context,
-        static_cast<const unsigned char*>(static_cast<const void*>(offer.data())),
-        static_cast<unsigned int>(offer.size()));
-  }
-  if (!options.client_cert_file.empty())
-    return set_certificate(context, options.client_cert_file, options.client_key_file, log);
-  if (options.cert_file.empty()) return {};
-  return set_certificate(context, options.cert_file, options.key_file, *null_log_sink());
+Result<std::shared_ptr<const Rules>> read_rules(const TlsOptions& options) {
+  auto crls = options.crl_file.empty() ? std::vector<CrlPtr>() : read_crls(options.crl_file);
+  if (!crls) return crls.error();
+  return std::make_shared<const Rules>(
+      Rules{options.allowed_cns, options.allowed_hostnames, *std::move(crls)});
 }
 
 }  // namespace
 
-Result<std::shared_ptr<Credentials>> read_credentials(const TlsOptions& options, LogSink& log) {
+Result<std::shared_ptr<Credentials>> read_credentials(const TlsOptions& options) {
   const auto ciphers = choose_ciphers(options.cipher_suites);
   if (!ciphers) return ciphers.error();
-  for (const std::string& weak : ciphers->weak)
-    log.log(
-        LogLevel::warn, "weak_cipher_suite", "a weak cipher suite is left out", {{"name", weak}});
-  auto rules = std::make_shared<Rules>();
-  rules->allowed_cns = options.allowed_cns;
-  rules->allowed_hostnames = options.allowed_hostnames;
-  if (!options.crl_file.empty()) {
-    auto lists = read_crls(options.crl_file);
-    if (!lists) return lists.error();
-    rules->crls = *std::move(lists);
-  }
-  auto credentials = std::make_shared<Credentials>(Credentials{
-      ssl::context(ssl::context::tls_server), ssl::context(ssl::context::tls_client), rules});
+  const auto rules = read_rules(options);
+  if (!rules) return rules.error();
+  const auto trusted =
+      options.trusted_ca_file.empty() ? Certificates() : read_certificates(options.trusted_ca_file);
+  if (!trusted) return trusted.error();
+  const auto pairs = read_pairs(options);
+  if (!pairs) return pairs.error();
+
+  auto credentials = std::make_shared<Credentials>(
+      Credentials{ssl::context(ssl::context::tls_server),
+                  ssl::context(ssl::context::tls_client),
+                  *rules,
+                  validities_of(*pairs, *trusted, options.trusted_ca_file),
+                  ciphers->weak});
   SSL_CTX& port = *credentials->port.native_handle();
   SSL_CTX& calls = *credentials->calls.native_handle();
-  set_verification(port, calls, options);
   for (SSL_CTX* const context : {&port, &calls}) {
     Engine::prepare(*context);
     if (auto done = set_protocol(*context, options, *ciphers); !done) return done.error();
-    if (auto done = set_trust(*context, options); !done) return done.error();
   }
-  if (auto done = prepare_port(port, options, log); !done) return done.error();
-  if (auto done = prepare_calls(calls, options, log); !done) return done.error();
+  if (auto done = set_pairs(port, calls, *pairs); !done) return done.error();
+  offer_protocol(calls, options.protocol);
+  set_verification(port, calls, options);
+  set_trust(port, *trusted);
+  set_trust(calls, *trusted);
   return credentials;
 }
 

@@ -1,29 +1,31 @@
-// What the files of TlsOptions say, read once.
+// OpenSSL's contexts, made from the files that TlsOptions names.
 #pragma once
 
 #include <memory>
+#include <string>
 #include <utility>  // before Asio: Boost 1.74 forgets it
+#include <vector>
 
 #include <boost/asio/ssl/context.hpp>
 
-#include "raftkit/log_sink.hpp"
 #include "raftkit/result.hpp"
 #include "raftkit/tls_options.hpp"
 
+#include "tls/expiry.hpp"
 #include "tls/judge.hpp"
 
 namespace raftkit::tls {
 
-/// Never changes; connections keep what they have begun with.
+/// Immutable; connections keep what they have begun with.
 struct Credentials {
   boost::asio::ssl::context port;   ///< for connections that are accepted
   boost::asio::ssl::context calls;  ///< for those that are opened
   std::shared_ptr<const Rules> rules;
+  std::vector<Validity> validities = {};             ///< at most one for each role
+  std::vector<std::string> weak_cipher_suites = {};  ///< which were left out
 };
 
-/// Logs whose certificate it is, and a word if that has run out. Errors: invalid_option, naming the
-/// file or the value.
-[[nodiscard]] Result<std::shared_ptr<Credentials>> read_credentials(const TlsOptions& options,
-                                                                    LogSink& log);
+/// Errors: invalid_option, naming the file or the value.
+[[nodiscard]] Result<std::shared_ptr<Credentials>> read_credentials(const TlsOptions& options);
 
 }  // namespace raftkit::tls

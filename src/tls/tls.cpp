@@ -1,12 +1,13 @@
-// Certificates that are read again when their files have changed.
+// The implementation of Tls: makes channels, and decides when the files are checked.
 #include <chrono>
-#include <sys/stat.h>
-#include <tuple>
+#include <optional>
+
+#include <boost/asio/steady_timer.hpp>
 
 #include "raftkit/stream.hpp"
 
 #include "tls/channel.hpp"
-#include "tls/credentials.hpp"
+#include "tls/credential_store.hpp"
 
 namespace raftkit {
 
@@ -17,73 +18,67 @@ namespace {
 using Clock = std::chrono::steady_clock;
 using Socket = boost::asio::ip::tcp::socket;
 
-/// How soon a new certificate counts.
+/// How soon new connections use a new certificate.
 constexpr std::chrono::seconds kLookInterval{1};
+/// How soon the log and the metrics show it, or an expiry, if there is no new connection.
+constexpr std::chrono::seconds kCheckInterval{5};
 
-/// What changes when a file is written or replaced; all zero: it is not there.
-using Stamp = std::tuple<dev_t, ino_t, off_t, time_t, long>;
-
-Stamp stamp_of(const std::string& path) {
-  struct stat found {};
-  if (path.empty() || ::stat(path.c_str(), &found) != 0) return {};
-  return {found.st_dev, found.st_ino, found.st_size, found.st_mtim.tv_sec, found.st_mtim.tv_nsec};
+WallTime wall_clock_now() {
+  return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
 }
 
-class Settings final : public Tls {
+class Settings final : public Tls, public std::enable_shared_from_this<Settings> {
  public:
   Settings(const TlsOptions& options, std::shared_ptr<LogSink> log)
-      : options_(options), log_(std::move(log)) {}
+      : store_(options, std::move(log)) {}
 
-  Result<void> read() {
-    stamps_ = look();
-    auto credentials = read_credentials(options_, *log_);
-    if (!credentials) return credentials.error();
-    credentials_ = *std::move(credentials);
-    return {};
-  }
+  Result<void> read() { return store_.open(wall_clock_now()); }
 
   std::shared_ptr<Channel> accepted(Socket socket) override {
-    refresh();
-    return std::make_shared<Channel>(std::move(socket), *credentials_);
+    return std::make_shared<Channel>(std::move(socket), fresh_credentials());
   }
   std::shared_ptr<Channel> opened(Socket socket, const std::string& host) override {
-    refresh();
-    return std::make_shared<Channel>(std::move(socket), *credentials_, host);
+    return std::make_shared<Channel>(std::move(socket), fresh_credentials(), host);
   }
+
+  void start_checks(const boost::asio::any_io_executor& executor) override {
+    if (store_.current() == nullptr) return;  // there are no files
+    timer_.emplace(executor);
+    await_check();
+  }
+  void stop_checks() override { timer_.reset(); }
 
  private:
-  [[nodiscard]] std::vector<Stamp> look() const {
-    std::vector<Stamp> stamps;
-    for (const auto* path : {&options_.cert_file,
-                             &options_.key_file,
-                             &options_.client_cert_file,
-                             &options_.client_key_file,
-                             &options_.trusted_ca_file,
-                             &options_.crl_file})
-      stamps.push_back(stamp_of(*path));
-    return stamps;
-  }
-
-  void refresh() {
-    const auto now = Clock::now();
+  const Credentials& fresh_credentials() {
     // Of the defaults alone, which name no file that could be unusable.
-    if (credentials_ == nullptr) (void)read();
-    if (now < next_look_) return;
-    next_look_ = now + kLookInterval;
-    if (look() == stamps_) return;
-    if (const auto done = read(); !done)
-      log_->log(LogLevel::warn,
-                "certificates_kept",
-                "the certificates have changed and cannot be used: going on with those from before",
-                {{"error", done.error().message()}});
+    if (store_.current() == nullptr) (void)read();
+    if (const auto now = Clock::now(); now >= next_look_) {
+      next_look_ = now + kLookInterval;
+      store_.refresh(wall_clock_now());
+    }
+    return *store_.current();
   }
 
-  TlsOptions options_;
-  std::shared_ptr<LogSink> log_;
-  std::vector<Stamp> stamps_;
-  std::shared_ptr<Credentials> credentials_;
+  void await_check() {
+    timer_->expires_after(kCheckInterval);
+    timer_->async_wait([weak = weak_from_this()](boost::system::error_code cancelled) {
+      if (cancelled) return;
+      const auto self = weak.lock();
+      if (self == nullptr || !self->timer_) return;
+      self->store_.refresh(wall_clock_now());
+      self->await_check();
+    });
+  }
+
+  CredentialStore store_;
   Clock::time_point next_look_ = Clock::now() + kLookInterval;
+  std::optional<boost::asio::steady_timer> timer_;
 };
+
+bool has_defaults_only(TlsOptions options) {
+  options.expiry_sink = nullptr;
+  return options == TlsOptions{};
+}
 
 }  // namespace
 
@@ -91,7 +86,7 @@ class Settings final : public Tls {
 
 Result<std::shared_ptr<Tls>> Tls::open(const TlsOptions& options, std::shared_ptr<LogSink> log) {
   const auto settings = std::make_shared<tls::Settings>(options, std::move(log));
-  if (options == TlsOptions{}) return std::shared_ptr<Tls>(settings);  // most need none
+  if (tls::has_defaults_only(options)) return std::shared_ptr<Tls>(settings);  // most need none
   if (auto done = settings->read(); !done) return done.error();
   return std::shared_ptr<Tls>(settings);
 }

@@ -58,6 +58,7 @@ class TcpTransport final : public Transport, public RequestTransport {
     context_->handler = &handler;  // first: calls may come as soon as somebody listens
     auto listening = inbound_.start();
     if (!listening) context_->handler = nullptr;
+    if (listening) context_->tls->start_checks(context_->executor);
     context_->listen_urls = inbound_.listen_urls();
     return listening;
   }
@@ -133,6 +134,7 @@ class TcpTransport final : public Transport, public RequestTransport {
     inbound_.close();
     peers_.close();
     context_->resolver.close();
+    if (context_->tls) context_->tls->stop_checks();
   }
 
   TcpContextPtr context_;

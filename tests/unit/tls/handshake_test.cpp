@@ -214,6 +214,26 @@ TEST_CASE("A new certificate counts without a restart, and a bad one does not", 
   CHECK(meeting.shake_hands(*port, *knows_old).caller);
 }
 
+TEST_CASE("Checks keep their executor busy until they are stopped, and only if there are files",
+          "[tls]") {
+  boost::asio::io_context io;
+  const auto has_work = [&] {
+    io.restart();
+    io.poll();
+    return !io.stopped();
+  };
+  const Meeting meeting;
+  const auto without_files = Meeting::open({});
+  const auto with_files = Meeting::open(meeting.own("one"));
+
+  without_files->start_checks(io.get_executor());
+  CHECK_FALSE(has_work());
+  with_files->start_checks(io.get_executor());
+  CHECK(has_work());
+  with_files->stop_checks();
+  CHECK_FALSE(has_work());
+}
+
 TEST_CASE("A pair that does not belong together is refused", "[tls]") {
   const Meeting meeting;
   auto options = meeting.own("one");

@@ -1,0 +1,50 @@
+// The credentials in use, which are replaced when their files change.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <sys/types.h>
+#include <tuple>
+#include <vector>
+
+#include "raftkit/log_sink.hpp"
+
+#include "tls/credentials.hpp"
+#include "tls/expiry.hpp"
+
+namespace raftkit::tls {
+
+/// Owner: its Tls's.
+class CredentialStore {
+ public:
+  CredentialStore(TlsOptions options, std::shared_ptr<LogSink> log)
+      : options_(std::move(options)), log_(std::move(log)) {}
+
+  /// Reads the files for the first time. As in etcd, an expired certificate is only warned of.
+  /// Errors: invalid_option, naming the file or the value.
+  [[nodiscard]] Result<void> open(WallTime now);
+  /// After open(). Reads the files if they have changed or the last attempt has failed, and warns
+  /// of expiry. Files that cannot be used change nothing.
+  void refresh(WallTime now);
+
+  /// Null before open() has succeeded.
+  [[nodiscard]] const Credentials* current() const { return credentials_.get(); }
+
+ private:
+  /// Device, inode, size and the time of the last change; all zero if the file is missing.
+  using Stamp = std::tuple<dev_t, ino_t, off_t, time_t, long>;
+
+  [[nodiscard]] std::vector<Stamp> look() const;
+  [[nodiscard]] Result<void> reload();
+  [[nodiscard]] Result<void> check_dates_of_replacements(WallTime now) const;
+
+  TlsOptions options_;
+  std::shared_ptr<LogSink> log_;
+  std::shared_ptr<Credentials> credentials_;
+  std::vector<Stamp> stamps_;  ///< of the files that credentials_ came from
+  ExpiryWarnings warnings_;
+  std::optional<std::string> failure_;  ///< why the last attempt has failed, as it was logged
+};
+
+}  // namespace raftkit::tls

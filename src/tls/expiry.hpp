@@ -1,0 +1,60 @@
+// The validity periods of the certificates in use, and the warnings about them.
+#pragma once
+
+#include <chrono>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "raftkit/log_sink.hpp"
+#include "raftkit/tls_options.hpp"
+
+#include "tls/handles.hpp"
+
+namespace raftkit::tls {
+
+using WallTime = std::chrono::sys_seconds;
+
+enum class Standing : std::uint8_t { not_yet_valid, valid, expires_soon, expired };
+
+struct Validity {
+  CertificateRole role = CertificateRole::server;
+  std::string file;
+  std::string subject;
+  WallTime from;
+  WallTime until;
+
+  /// A certificate expires soon in its last 30 days, but not before the last quarter of its life:
+  /// tools that renew short-lived certificates do so earlier than that.
+  [[nodiscard]] Standing standing(WallTime now) const;
+  [[nodiscard]] bool includes(WallTime now) const { return from <= now && now <= until; }
+};
+
+[[nodiscard]] Validity validity_of(const X509& certificate, CertificateRole role, std::string file);
+
+/// Of the CAs between the first certificate of `chain` and the `trusted` bundle, the one that
+/// expires first; null if neither list has the issuer. Other CAs of the bundle do not count, since
+/// bundles keep old ones.
+[[nodiscard]] const X509* first_issuer_to_expire(std::span<const CertificatePtr> chain,
+                                                 std::span<const CertificatePtr> trusted);
+
+/// Such as "2030-01-31T12:00:00Z".
+[[nodiscard]] std::string utc_text(WallTime time);
+
+/// Warns of a certificate when its standing changes, and again once a day. Owner: its Tls's.
+class ExpiryWarnings {
+ public:
+  explicit ExpiryWarnings(std::vector<Validity> certificates = {});
+
+  void check(WallTime now, LogSink& log);
+
+ private:
+  struct Watched {
+    Validity validity;
+    Standing standing = Standing::valid;
+    WallTime warned_at = {};
+  };
+  std::vector<Watched> watched_;
+};
+
+}  // namespace raftkit::tls

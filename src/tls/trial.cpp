@@ -1,0 +1,46 @@
+#include "tls/trial.hpp"
+
+#include <algorithm>
+
+#include "raftkit/stream.hpp"
+
+#include "tls/engine.hpp"
+
+namespace raftkit::tls {
+
+namespace {
+
+/// Moves what `to` has room for. False if there was nothing to move.
+bool pass_output(Engine& from, Engine& to) {
+  std::vector<std::byte>& output = from.output();
+  if (output.empty() || to.has_input()) return false;
+  const auto room = to.input_room();
+  const auto end =
+      output.begin() + static_cast<std::ptrdiff_t>(std::min(room.size(), output.size()));
+  to.on_received(
+      static_cast<std::size_t>(std::copy(output.begin(), end, room.begin()) - room.begin()));
+  output.erase(output.begin(), end);
+  return true;
+}
+
+}  // namespace
+
+Result<void> try_handshake(SSL_CTX& port, SSL_CTX& calls) {
+  const auto no_rules = std::make_shared<const Rules>();
+  Engine server(port, no_rules);
+  Engine client(calls, no_rules, "localhost");
+  for (const Engine* side : {&server, &client}) {
+    SSL_set_verify(side->connection(),
+                   SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
+                   [](int /*is_good*/, X509_STORE_CTX* /*store*/) { return 1; });
+  }
+  do {
+    for (Engine* side : {&client, &server}) {
+      const Engine::Step step = side->shake_hands();
+      if (step && step->failed) return Error(Errc::invalid_option, describe(step->failed));
+    }
+  } while (pass_output(client, server) || pass_output(server, client));
+  return {};
+}
+
+}  // namespace raftkit::tls

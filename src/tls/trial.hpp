@@ -1,0 +1,13 @@
+// A handshake in memory, which shows whether certificates, keys and cipher suites work together.
+#pragma once
+
+#include <openssl/ssl.h>
+
+#include "raftkit/result.hpp"
+
+namespace raftkit::tls {
+
+/// Each side shows its certificate and accepts any. Errors: invalid_option, with OpenSSL's reason.
+[[nodiscard]] Result<void> try_handshake(SSL_CTX& port, SSL_CTX& calls);
+
+}  // namespace raftkit::tls
