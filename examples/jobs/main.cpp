@@ -11,6 +11,7 @@
 #include <boost/beast/core.hpp>
 #include <boost/beast/http.hpp>
 
+#include "raftkit/certificate_metrics.hpp"
 #include "raftkit/program.hpp"
 #include "raftkit/prometheus.hpp"
 #include "raftkit/session_client.hpp"
@@ -153,6 +154,7 @@ int main(int argc, char** argv) {
   Queue queue;
   options.log_sink = start.log;
   options.metrics = metrics.make_sink("jobs");
+  options.member.peer_tls.options.expiry_sink = raftkit::make_expiry_sink(metrics, "jobs", "peer");
   options.state_machine = [&](const raftkit::StateMachineHome&) {
     return raftkit::SessionStateMachine::create(queue, clock);
   };

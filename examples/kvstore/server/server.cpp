@@ -6,6 +6,7 @@
 #include <thread>
 #include <vector>
 
+#include "raftkit/certificate_metrics.hpp"
 #include "raftkit/launch.hpp"
 #include "raftkit/program.hpp"
 #include "raftkit/tcp_transport.hpp"
@@ -149,7 +150,8 @@ class Server {
   }
 
   /// As with etcd, certificates that no port needs may be of any kind.
-  Result<void> open_tls(const raftkit::TlsOptions& options) {
+  Result<void> open_tls(raftkit::TlsOptions options) {
+    options.expiry_sink = raftkit::make_expiry_sink(metrics_, "kvstore", "client");
     auto tls = raftkit::Tls::open(options, log_);
     if (!tls && !serves_https()) {
       log_->log(LogLevel::warn, "tls_ignored", tls.error().message());
@@ -157,6 +159,7 @@ class Server {
     }
     if (!tls) return Error(tls.error().code(), "encryption for clients: " + tls.error().message());
     tls_ = *std::move(tls);
+    tls_->start_checks(io_.get_executor());
     return {};
   }
 
@@ -175,6 +178,8 @@ class Server {
   raftkit::LaunchOptions launch_options() {
     raftkit::LaunchOptions launch;
     launch.member = options_.member;
+    launch.member.peer_tls.options.expiry_sink =
+        raftkit::make_expiry_sink(metrics_, "kvstore", "peer");
     launch.attributes[std::string(raftkit::kClientUrlsAttribute)] =
         raftkit::config::to_string(options_.advertise_client_urls);
     launch.attributes[kLevelAttribute] = std::to_string(number_of(kNewestLevel));

@@ -1,0 +1,22 @@
+// A Prometheus gauge for the dates on which TLS certificates expire.
+//
+//   options.member.peer_tls.options.expiry_sink = raftkit::make_expiry_sink(metrics, "jobs",
+//   "peer");
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "raftkit/prometheus.hpp"
+#include "raftkit/tls_options.hpp"
+
+namespace raftkit {
+
+/// For TlsOptions::expiry_sink. Shows PREFIX_certificate_expiry_timestamp_seconds with the labels
+/// `port` and `role` (server, client or ca), for those certificates that exist. `metrics` must
+/// outlive it.
+[[nodiscard]] std::shared_ptr<ExpirySink> make_expiry_sink(Metrics& metrics,
+                                                           const std::string& prefix,
+                                                           const std::string& port);
+
+}  // namespace raftkit
