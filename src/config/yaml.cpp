@@ -10,6 +10,7 @@
 #include "base/text/text.hpp"
 #include "config/assign.hpp"
 #include "config/encoding.hpp"
+#include "config/misplaced_key.hpp"
 #include "config/unknown_name.hpp"
 #include "config/yaml_scalar.hpp"
 #include "config/yaml_text.hpp"
@@ -149,9 +150,11 @@ bool is_none(const OptionRow& row, const YAML::Node& node) {
 
 Notice unrecognized(const OptionTable& table, const std::string& path, const Entry& entry) {
   std::string text = "unrecognized key " + quoted(entry.key) + " in the configuration file";
-  const UnknownName unknown = look_up(table, entry.key);
-  if (unknown.is_etcds) text += " (etcd has this option, " + table.program().name + " has not)";
-  if (unknown.nearest) text += " (did you mean " + *unknown.nearest + "?)";
+  auto advice = advise_on_place(table, entry.key);
+  if (!advice && look_up(table, entry.key).is_etcds)
+    advice = "etcd has this option, " + table.program().name + " has not";
+  if (!advice) advice = advise_on_spelling(table, entry.key);
+  if (advice) text += " (" + *advice + ")";
   return {LogLevel::warn, "config_file_key_unrecognized", std::move(text), {{"file", path}}};
 }
 

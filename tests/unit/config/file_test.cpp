@@ -122,8 +122,8 @@ TEST_CASE("An unknown key is a warning that names the nearest", "[config]") {
             "unrecognized key \"naem\" in the configuration file (did you mean name?)",
             "unrecognized key \"wal-dir\" in the configuration file (etcd has this option, server "
             "has not)",
-            "unrecognized key \"config-file\" in the configuration file (etcd has this option, "
-            "server has not)"});
+            "unrecognized key \"config-file\" in the configuration file (--config-file cannot be "
+            "set in a file)"});
 }
 
 TEST_CASE("A value of another type is refused with key, line and both types", "[config]") {
