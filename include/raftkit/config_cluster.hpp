@@ -3,7 +3,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -62,5 +64,14 @@ struct ClusterToken {
 /// Errors: as member_id.
 [[nodiscard]] Result<NodeId> added_member_id(std::vector<std::string> peer_urls,
                                              std::int64_t unix_seconds);
+
+/// The IP addresses of a name or an address, each in one fixed notation; none if it has none.
+using HostLookup = std::function<std::vector<std::string>(const std::string& host)>;
+
+/// Whether the lists name the same schemes, ports and hosts, in any order. Two hosts are the same
+/// if they differ in letter case only, or have an address in common. `look_up` may be empty.
+[[nodiscard]] bool are_same_urls(std::span<const std::string> left,
+                                 std::span<const std::string> right,
+                                 const HostLookup& look_up);
 
 }  // namespace raftkit::config

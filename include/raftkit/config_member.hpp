@@ -84,10 +84,14 @@ void add_member_options(OptionTable& table, MemberOptions& options);
 
 /// The rules for a first start, to be checked only while there is no log: afterwards these options
 /// may hold anything. Gives the members that --initial-cluster names. With ClusterState::existing
-/// their IDs mean nothing, because the running cluster has given others. Compares URLs as texts, as
-/// etcd does first; Deviation: names that differ are not resolved to addresses and compared again.
-/// Errors: invalid_option, naming option, value and remedy · not_supported: as member_id.
+/// their IDs mean nothing, because the running cluster has given others. Host names are compared in
+/// any letter case, and not resolved. Errors: invalid_option, naming option, value and remedy ·
+/// not_supported: as member_id.
 [[nodiscard]] Result<InitialCluster> validate_bootstrap(const MemberOptions& options);
+/// As etcd and launch() do it: if this member's URLs differ in the two options, compares the
+/// addresses that `look_up` gives for their hosts.
+[[nodiscard]] Result<InitialCluster> validate_bootstrap(const MemberOptions& options,
+                                                        const HostLookup& look_up);
 
 // For options of an embedder that hold URLs; `option` is the name without dashes.
 

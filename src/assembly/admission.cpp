@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "assembly/listen_probe.hpp"
+
 namespace raftkit::assembly {
 
 namespace {
@@ -45,6 +47,13 @@ Result<Admission> find_admission(const RemoteCluster& cluster, const config::Clu
     return member.peer_urls == self.peer_urls;
   });
   if (found != members.end()) return Admission{cluster.cluster, found->id};
+  // As in etcd, the member may have been added by its name and started by its address.
+  std::vector<NodeId> alike;
+  for (const Member& member : members) {
+    if (config::are_same_urls(member.peer_urls, self.peer_urls, addresses_of_host))
+      alike.push_back(member.id);
+  }
+  if (alike.size() == 1) return Admission{cluster.cluster, alike.front()};
   const std::string urls = joined(self.peer_urls);
   return Error(Errc::invalid_option,
                "--initial-cluster-state existing: cluster " + to_string(cluster.cluster) +

@@ -240,7 +240,7 @@ class Launcher {
   }
 
   Result<void> plan_first_start() {
-    const auto described = config::validate_bootstrap(options_.member);
+    const auto described = config::validate_bootstrap(options_.member, assembly::addresses_of_host);
     if (!described) return described.error();
     const config::ClusterMember& self = *described->find(options_.member.name);
     const bool joins = options_.member.initial_cluster_state == config::ClusterState::existing;

@@ -32,4 +32,13 @@ bool is_own_address(const std::string& host) {
   return !failed;
 }
 
+std::vector<std::string> addresses_of_host(const std::string& host) {
+  boost::asio::io_context io;
+  error_code unknown;
+  std::vector<std::string> addresses;
+  for (const auto& entry : tcp::resolver(io).resolve(host, "0", unknown))
+    addresses.push_back(entry.endpoint().address().to_string());
+  return addresses;
+}
+
 }  // namespace raftkit::assembly

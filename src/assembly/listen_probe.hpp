@@ -3,6 +3,7 @@
 
 #include <span>
 #include <string>
+#include <vector>
 
 #include "raftkit/result.hpp"
 
@@ -13,5 +14,8 @@ namespace raftkit::assembly {
 
 /// Whether `host` is an IP address of this machine. Names are not looked up.
 [[nodiscard]] bool is_own_address(const std::string& host);
+
+/// A config::HostLookup that asks the system's resolver. Blocks.
+[[nodiscard]] std::vector<std::string> addresses_of_host(const std::string& host);
 
 }  // namespace raftkit::assembly

@@ -15,16 +15,21 @@ Error refused(std::string text) {
   return {Errc::invalid_option, std::move(text)};
 }
 
+// `where` names the option that has the URL, and ends where the URL begins.
+Result<void> check_served(const std::string& where, const Url& url) {
+  if (url.scheme() != "http" && url.scheme() != "https")
+    return refused(where + url.text() +
+                   ": members are reached by http and https only: write http://" +
+                   (url.host().empty() ? "host:port" : url.host_port()));
+  if (!url.port_number()) return refused(where + url.text() + ": the port must be at most 65535");
+  return {};
+}
+
 Result<void> check_served(const MemberUrls& members) {
   for (const auto& [name, urls] : members) {
     for (const Url& url : urls) {
-      if (url.scheme() != "http" && url.scheme() != "https")
-        return refused("--initial-cluster has " + name + "=" + url.text() +
-                       ": members are reached by http and https only: write http://" +
-                       url.host_port());
-      if (!url.port_number())
-        return refused("--initial-cluster has " + name + "=" + url.text() +
-                       ": the port must be at most 65535");
+      if (auto checked = check_served("--initial-cluster has " + name + "=", url); !checked)
+        return checked;
     }
   }
   return {};
@@ -33,9 +38,6 @@ Result<void> check_served(const MemberUrls& members) {
 Error not_a_member(const MemberOptions& options, const MemberUrls& members) {
   const std::string name = "--name=" + quoted(options.name);
   const std::string cluster = "--initial-cluster=" + options.initial_cluster;
-  if (options.name.find_first_of(",=") != std::string::npos)
-    return refused(name + " can be no member of " + cluster +
-                   ": choose a name without ',' and '='");
   std::string names;
   for (const auto& [member, urls] : members)
     names += (names.empty() ? "" : ", ") + quoted(member);
@@ -64,13 +66,32 @@ std::string entry(const std::string& name, const std::vector<std::string>& urls)
   return text;
 }
 
+// Without --initial-cluster, complete() makes one of these two options. Their mistakes must not be
+// reported as mistakes of an option that the user has not given.
+Result<void> check_name_and_urls(const MemberOptions& options) {
+  if (options.name.find_first_of(",=") != std::string::npos)
+    return refused("--name=" + quoted(options.name) +
+                   " cannot stand in a list of members: choose a name without ',' and '='");
+  const auto& urls = options.initial_advertise_peer_urls;
+  if (options.initial_cluster != entry(options.name, texts(urls))) return {};
+  const std::string where = "--initial-advertise-peer-urls has ";
+  for (const Url& url : urls) {
+    if (auto checked = check_served(where, url); !checked) return checked;
+    if (std::count(urls.begin(), urls.end(), url) > 1)
+      return refused(where + "the duplicate URL " + url.text() + ": list each URL once");
+  }
+  return {};
+}
+
 // The member's own entry must be what it tells the others.
-Result<void> check_advertised(const MemberOptions& options, const std::vector<Url>& own_urls) {
+Result<void> check_advertised(const MemberOptions& options,
+                              const std::vector<Url>& own_urls,
+                              const HostLookup& look_up) {
   std::vector<std::string> own = texts(own_urls);
   std::vector<std::string> advertised = texts(options.initial_advertise_peer_urls);
   std::sort(own.begin(), own.end());
   std::sort(advertised.begin(), advertised.end());
-  if (own == advertised) return {};
+  if (own == advertised || are_same_urls(own, advertised, look_up)) return {};
   const bool is_default = options.initial_cluster == kDefaultInitialCluster;
   const std::string remedy = is_default
                                  ? ": set --initial-cluster, which still has its default"
@@ -104,6 +125,11 @@ Result<void> check_distinct(const MemberUrls& members) {
 }  // namespace
 
 Result<InitialCluster> validate_bootstrap(const MemberOptions& options) {
+  return validate_bootstrap(options, {});
+}
+
+Result<InitialCluster> validate_bootstrap(const MemberOptions& options, const HostLookup& look_up) {
+  if (const auto checked = check_name_and_urls(options); !checked) return checked.error();
   const auto members = parse_initial_cluster(options.initial_cluster);
   if (!members) return members.error();
   if (const auto checked = check_served(*members); !checked) return checked.error();
@@ -111,7 +137,7 @@ Result<InitialCluster> validate_bootstrap(const MemberOptions& options) {
   if (own == members->end()) return not_a_member(options, *members);
   // A member that joins was announced with its URLs by "member add"; the flag may say anything.
   if (options.initial_cluster_state == ClusterState::new_cluster) {
-    const auto checked = check_advertised(options, own->second);
+    const auto checked = check_advertised(options, own->second, look_up);
     if (!checked) return checked.error();
   }
   if (const auto checked = check_distinct(*members); !checked) return checked.error();

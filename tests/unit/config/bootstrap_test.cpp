@@ -63,6 +63,48 @@ TEST_CASE("A name that can be in no list of members is refused as such", "[confi
         std::string::npos);
 }
 
+TEST_CASE("Mistakes in name and URLs are not blamed on a list of members that was not given",
+          "[config]") {
+  const auto refusal_without_list = [](const std::string& name, const std::string& advertised) {
+    MemberOptions options = member(name, advertised);
+    options.initial_cluster = MemberOptions().initial_cluster;
+    (void)complete(options);
+    return refusal_of(options);
+  };
+  const std::string urls = "--initial-advertise-peer-urls has ";
+
+  CHECK(refusal_without_list("rack 4, left", "http://a:1").starts_with("--name=\"rack 4, left\""));
+  CHECK(refusal_without_list("a=b", "http://a:1").starts_with("--name=\"a=b\""));
+  CHECK(refusal_without_list("a", "http://a:70000").starts_with(urls + "http://a:70000"));
+  CHECK(refusal_without_list("a", "unix://a:1").starts_with(urls + "unix://a:1"));
+  CHECK(refusal_without_list("a", "http://a:1,http://a:1").starts_with(urls + "the duplicate"));
+}
+
+TEST_CASE("A member may be listed by its name and advertise its address", "[config]") {
+  const auto look_up = [](const std::string& host) -> std::vector<std::string> {
+    if (host == "a.example") return {"fd00::1", "10.0.0.1"};
+    if (host.starts_with("10.")) return {host};
+    return {};
+  };
+  const auto start = [&](const std::string& listed, const std::string& advertised) {
+    MemberOptions options = member("a", advertised);
+    options.initial_cluster = listed;
+    return validate_bootstrap(options, look_up);
+  };
+
+  const auto cluster = start("a=http://a.example:1", "http://10.0.0.1:1");
+  REQUIRE(cluster);
+  CHECK(cluster->id == start("a=http://a.example:1", "http://a.example:1").value().id);
+  CHECK(start("a=http://10.0.0.1:1", "http://a.example:1"));
+  CHECK(start("a=http://Unknown.example:1", "http://unknown.example:1"));
+  CHECK_FALSE(start("a=http://a.example:1", "http://10.0.0.2:1"));
+  CHECK_FALSE(start("a=http://a.example:1", "http://10.0.0.1:2"));
+  CHECK_FALSE(start("a=http://a.example:1", "https://10.0.0.1:1"));
+  CHECK_FALSE(start("a=http://unknown.example:1", "http://other.example:1"));
+  CHECK_FALSE(
+      start("a=http://a.example:1,a=http://10.0.0.1:1", "http://10.0.0.1:1,http://10.0.0.2:1"));
+}
+
 TEST_CASE("An empty list of members has no member to start", "[config]") {
   MemberOptions options = member("a", "http://10.0.0.1:2380");
   options.initial_cluster = "";

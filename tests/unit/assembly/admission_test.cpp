@@ -1,0 +1,24 @@
+#include "assembly/admission.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace raftkit::assembly::admission_test {
+
+TEST_CASE("A member that was added by its host name may join by its address", "[assembly]") {
+  RemoteCluster cluster;
+  cluster.membership.members = {{NodeId{1}, "a", {"http://127.0.0.2:2380"}},
+                                {NodeId{2}, "", {"http://localhost:2380"}}};
+  const auto admission = [&](const std::string& url) {
+    return find_admission(cluster, {"b", {url}, NodeId{9}});
+  };
+
+  CHECK(admission("http://127.0.0.1:2380").value().member.value == 2);
+  CHECK_FALSE(admission("http://127.0.0.1:2381"));
+  CHECK_FALSE(admission("http://127.0.0.3:2380"));
+
+  cluster.membership.members.push_back({NodeId{3}, "", {"http://LOCALHOST:2380"}});
+  CHECK_FALSE(admission("http://127.0.0.1:2380"));  // it could be either
+  CHECK(admission("http://LOCALHOST:2380").value().member.value == 3);
+}
+
+}  // namespace raftkit::assembly::admission_test
