@@ -104,7 +104,11 @@ void add_member_options(OptionTable& table, MemberOptions& options);
 struct ListenOption {
   std::string_view name;
   std::span<const Url> urls;
+  bool serves_unix = false;   ///< the program serves unix and unixs there
+  bool shares_ports = false;  ///< it serves plain and encrypted connections at one address
 };
+/// As check_listen_urls() for a program that serves https.
+[[nodiscard]] Result<void> check_listen_option(const ListenOption& option);
 /// That no two of them need the same port of one address, for which the second listener would blame
 /// another process. 0.0.0.0 has the addresses of IPv4, [::] has all. Errors: invalid_option.
 [[nodiscard]] Result<void> check_listeners(std::span<const ListenOption> options);

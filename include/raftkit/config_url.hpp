@@ -1,4 +1,4 @@
-// Addresses as etcd writes them: scheme, host and port, never a path.
+// Addresses as etcd writes them: scheme, host and port, or the path of a Unix domain socket.
 #pragma once
 
 #include <compare>
@@ -29,7 +29,8 @@ struct HostPort {
 /// True for "10.0.0.1" and "::1"; false for names, for zones and for leading zeros.
 [[nodiscard]] bool is_ip_literal(std::string_view host);
 
-/// A URL that etcd's rules accept: scheme http, https, unix or unixs, then host:port, no path.
+/// A URL that etcd's rules accept: http or https with host:port and no path, or unix or unixs with
+/// the path of a socket, which may have the form host:port.
 /// Query, fragment and user are kept in the text, as in etcd, and mean nothing. Equality and order
 /// are those of the text: "localhost" and "127.0.0.1" differ. Immutable.
 class Url {
@@ -45,6 +46,12 @@ class Url {
   [[nodiscard]] Result<std::uint16_t> port_number() const;
   /// "host:port", to connect to.
   [[nodiscard]] std::string host_port() const { return join_host_port(address_); }
+  /// https or unixs.
+  [[nodiscard]] bool is_encrypted() const { return scheme_ == "https" || scheme_ == "unixs"; }
+  [[nodiscard]] bool is_unix() const { return !socket_path_.empty(); }
+  /// The file of a Unix domain socket: "a.sock:0" of unix://a.sock:0, "/run/a" of unix:///run/a.
+  /// Empty with other schemes.
+  [[nodiscard]] const std::string& socket_path() const { return socket_path_; }
   /// The text that enters member IDs: lower-case scheme, everything else as it was written.
   [[nodiscard]] const std::string& text() const { return text_; }
 
@@ -58,6 +65,7 @@ class Url {
   std::string scheme_;
   HostPort address_;
   std::string text_;
+  std::string socket_path_;
 };
 
 /// URLs between commas; sorted by text, repetitions kept. Errors: as Url::parse; an empty piece is

@@ -64,6 +64,7 @@ bool includes(const Address& address, const Address& other) {
 }
 
 bool are_exclusive(const Url& left, const Url& right) {
+  if (left.is_unix() || right.is_unix()) return left.socket_path() == right.socket_path();
   const auto port = left.port_number();
   const auto other = right.port_number();
   if (!port || !other || *port != *other || *port == 0) return false;
@@ -84,7 +85,11 @@ Result<void> check_listeners(std::span<const ListenOption> options) {
   for (const ListenOption& option : options) {
     for (const Url& url : option.urls) {
       const auto twin = std::find_if(before.begin(), before.end(), [&](const Listener& listener) {
-        return are_exclusive(*listener.url, url);
+        const Url& other = *listener.url;
+        const bool is_shared = option.shares_ports && listener.option == option.name &&
+                               other.is_encrypted() != url.is_encrypted() &&
+                               other.host_port() == url.host_port();
+        return !is_shared && are_exclusive(other, url);
       });
       if (twin != before.end())
         return Error(

@@ -48,7 +48,7 @@ void add_files(OptionTable& table, const Names& names, TlsOptions& options) {
            File{"cert-file",
                 options.cert_file,
                 "Certificate for https from " + names.others +
-                    ", in PEM, with those between it and its authority."},
+                    ", in PEM, followed by its intermediate CAs."},
            File{"key-file", options.key_file, "Key of that certificate, in PEM."},
            File{"client-cert-file",
                 options.client_cert_file,
@@ -56,8 +56,8 @@ void add_files(OptionTable& table, const Names& names, TlsOptions& options) {
            File{"client-key-file", options.client_key_file, "Key of that certificate."},
            File{"trusted-ca-file",
                 options.trusted_ca_file,
-                "Authorities whose certificates are taken, in PEM. All " + names.others +
-                    " need one of theirs then."},
+                "Trusted CA bundle, in PEM. All " + names.others +
+                    " then need a certificate from one of these CAs."},
        })
     table.add({.name = names.prefix + file.key,
                .group = kGroup,
@@ -66,8 +66,7 @@ void add_files(OptionTable& table, const Names& names, TlsOptions& options) {
               bind_plain(file.path));
   table.add({.name = names.crl_file,
              .group = kGroup,
-             .help = "Certificates that are refused, though an authority made them: its list of "
-                     "revoked ones, in PEM.",
+             .help = "CRLs, in PEM or DER. The certificates that they list as revoked are refused.",
              .file_key = names.section + "crl-file"},
             bind_plain(options.crl_file));
 }
@@ -105,7 +104,7 @@ void add_port_tls(OptionTable& table, PortUse use, PortTls& port) {
   table.add(
       {.name = names.prefix + "client-cert-auth",
        .group = kGroup,
-       .help = "Take only " + names.others + " that show a certificate of an authority in --" +
+       .help = "Take only " + names.others + " that show a certificate of a CA in --" +
                names.prefix + "trusted-ca-file, or, without that, of one that the system trusts.",
        .file_key = names.section + "client-cert-auth"},
       bind(options.client_cert_auth));
@@ -137,8 +136,8 @@ Result<void> complete_port_tls(PortUse use,
   TlsOptions& options = port.options;
   const std::string cert = names.prefix + "cert-file";
   const std::string key = names.prefix + "key-file";
-  const auto encrypted = std::find_if(
-      urls.begin(), urls.end(), [](const Url& url) { return url.scheme() == "https"; });
+  const auto encrypted =
+      std::find_if(urls.begin(), urls.end(), [](const Url& url) { return url.is_encrypted(); });
   if (auto pairs = check_pairs(names, options); !pairs) {
     // As in etcd, half a pair that no port for clients needs does no harm.
     if (use == PortUse::peers || encrypted != urls.end()) return pairs;
@@ -149,9 +148,9 @@ Result<void> complete_port_tls(PortUse use,
                     " exclude each other: use one of them");
 
   if (encrypted != urls.end() && !port.is_usable())
-    return unusable("--" + std::string(listen_option) + "=" + encrypted->text() +
-                    ": https needs --" + cert + " and --" + key + ", or --" + names.prefix +
-                    "auto-tls");
+    return unusable("--" + std::string(listen_option) + "=" + encrypted->text() + ": " +
+                    encrypted->scheme() + " needs --" + cert + " and --" + key + ", or --" +
+                    names.prefix + "auto-tls");
   if (port.auto_tls && !options.cert_file.empty()) {
     port.auto_tls = false;
     run.notices.push_back(ignored("--" + names.prefix + "auto-tls is ignored: there is --" + cert));

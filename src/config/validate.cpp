@@ -19,7 +19,8 @@ Result<void> check_transport(std::string_view option, const Url& url, bool serve
     return refused(option,
                    url.text(),
                    std::string("this program serves http") + (serves_https ? " and https" : "") +
-                       " only, not " + url.scheme() + ": write http://" + url.host_port());
+                       " only, not " + url.scheme() + ": write http://" +
+                       (url.host().empty() ? "host:port" : url.host_port()));
   if (!url.port_number()) return refused(option, url.text(), "the port must be at most 65535");
   return {};
 }
@@ -75,27 +76,43 @@ Result<void> check_single_limits(const MemberOptions& options) {
   return check_limits(table, {});
 }
 
+Result<void> check_bindable(const ListenOption& option, bool serves_https) {
+  for (const Url& url : option.urls) {
+    if (option.serves_unix && url.is_unix()) continue;
+    if (auto checked = check_transport(option.name, url, serves_https); !checked) return checked;
+    if (url.host().find('%') != std::string::npos)
+      return refused(option.name, url.text(), "an address of a single link cannot be listened on");
+    if (url.host() != "localhost" && !is_ip_literal(url.host()))
+      return refused(option.name,
+                     url.text(),
+                     "only an IP address or localhost can be listened on, not " +
+                         quoted(url.host()) + ": names may only be advertised");
+  }
+  return check_listeners(std::array{option});
+}
+
+// The data directory is named after the member unless it is given.
+Result<void> check_data_dir(const MemberOptions& options) {
+  auto checked = check_path("data-dir", options.data_dir);
+  if (checked || options.data_dir != options.name + ".etcd") return checked;
+  return refused("name", options.name, "only a shell expands that: write the name itself");
+}
+
 }  // namespace
 
 Result<void> check_listen_urls(std::string_view option,
                                std::span<const Url> urls,
                                bool serves_https) {
-  for (const Url& url : urls) {
-    if (auto checked = check_transport(option, url, serves_https); !checked) return checked;
-    if (url.host().find('%') != std::string::npos)
-      return refused(option, url.text(), "an address of a single link cannot be listened on");
-    if (url.host() != "localhost" && !is_ip_literal(url.host()))
-      return refused(option,
-                     url.text(),
-                     "only an IP address or localhost can be listened on, not " +
-                         quoted(url.host()) + ": names may only be advertised");
-  }
-  return check_listeners(std::array{ListenOption{option, urls}});
+  return check_bindable({option, urls}, serves_https);
+}
+
+Result<void> check_listen_option(const ListenOption& option) {
+  return check_bindable(option, true);
 }
 
 Result<void> check_advertise_urls(std::string_view option, std::span<const Url> urls) {
   for (const Url& url : urls) {
-    if (url.host().empty())
+    if (url.host().empty() && !url.is_unix())
       return refused(
           option, url.text(), "has no host: write the host at which others reach this member");
   }
@@ -106,7 +123,7 @@ Result<void> validate(const MemberOptions& options) {
   const auto& listen = options.listen_peer_urls;
   if (auto checked = check_single_limits(options); !checked) return checked;
   if (auto checked = check_name(options.name); !checked) return checked;
-  if (auto checked = check_path("data-dir", options.data_dir); !checked) return checked;
+  if (auto checked = check_data_dir(options); !checked) return checked;
   if (auto checked = check_path("wal-dir", options.wal_dir); !checked) return checked;
   if (auto checked = check_listen_urls("listen-peer-urls", listen, true); !checked) return checked;
   if (auto checked = check_peer_tls(options); !checked) return checked;

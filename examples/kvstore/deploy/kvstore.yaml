@@ -131,7 +131,7 @@
 # --- Security
 
 #peer-transport-security:
-# Certificate for https from members, in PEM, with those between it and its authority.
+# Certificate for https from members, in PEM, followed by its intermediate CAs.
 #  cert-file: ""
 # Key of that certificate, in PEM.
 #  key-file: ""
@@ -139,12 +139,12 @@
 #  client-cert-file: ""
 # Key of that certificate.
 #  client-key-file: ""
-# Authorities whose certificates are taken, in PEM. All members need one of theirs then.
+# Trusted CA bundle, in PEM. All members then need a certificate from one of these CAs.
 #  trusted-ca-file: ""
-# Certificates that are refused, though an authority made them: its list of revoked ones, in PEM.
+# CRLs, in PEM or DER. The certificates that they list as revoked are refused.
 #  crl-file: ""
-# Take only members that show a certificate of an authority in --peer-trusted-ca-file, or, without
-# that, of one that the system trusts.
+# Take only members that show a certificate of a CA in --peer-trusted-ca-file, or, without that, of
+# one that the system trusts.
 #  client-cert-auth: false
 # Common names, of which a certificate must have one.
 #  allowed-cn: []
@@ -180,7 +180,7 @@
 #peer-skip-client-san-verification: false
 
 #client-transport-security:
-# Certificate for https from clients, in PEM, with those between it and its authority.
+# Certificate for https from clients, in PEM, followed by its intermediate CAs.
 #  cert-file: ""
 # Key of that certificate, in PEM.
 #  key-file: ""
@@ -188,12 +188,12 @@
 #  client-cert-file: ""
 # Key of that certificate.
 #  client-key-file: ""
-# Authorities whose certificates are taken, in PEM. All clients need one of theirs then.
+# Trusted CA bundle, in PEM. All clients then need a certificate from one of these CAs.
 #  trusted-ca-file: ""
-# Certificates that are refused, though an authority made them: its list of revoked ones, in PEM.
+# CRLs, in PEM or DER. The certificates that they list as revoked are refused.
 #  crl-file: ""
-# Take only clients that show a certificate of an authority in --trusted-ca-file, or, without that,
-# of one that the system trusts.
+# Take only clients that show a certificate of a CA in --trusted-ca-file, or, without that, of one
+# that the system trusts.
 #  client-cert-auth: false
 # Hosts, for one of which a certificate must be valid.
 #  allowed-hostname: []

@@ -153,6 +153,14 @@ Result<Url> Url::parse(std::string_view text) {
   if (!rest || !tail)
     return refused(input, "is malformed: a character or an escape must not stand where it stands");
   auto address = split_host_port(rest->host);
+  const bool is_unix = scheme.starts_with("unix");
+  if (is_unix && (!address || !rest->path.empty())) {
+    const auto path = unescape(rest->path, UrlPart::fragment);
+    Url url(scheme, {}, scheme + std::string(input.substr(scheme.size())));
+    url.socket_path_ = rest->host + path.value_or("");
+    if (path && url.is_unix() && url.socket_path_.find('\0') == kNone) return url;
+    return refused(input, "names no socket: write " + scheme + ":///path/of/the/socket");
+  }
   if (!address) return refused(input, "does not have the form scheme://host:port");
   if (!rest->path.empty())
     return refused(input, "must not contain a path: remove " + quoted(rest->path));
@@ -160,7 +168,9 @@ Result<Url> Url::parse(std::string_view text) {
   std::string normal = scheme + "://" + rest->user_info + escape(rest->host, UrlPart::host);
   normal += rest->query;
   if (!fragment.empty()) normal += '#' + *tail;
-  return Url(std::move(scheme), *std::move(address), std::move(normal));
+  Url url(std::move(scheme), *std::move(address), std::move(normal));
+  if (is_unix) url.socket_path_ = rest->host;
+  return url;
 }
 
 Result<std::uint16_t> Url::port_number() const {

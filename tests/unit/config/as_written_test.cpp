@@ -128,6 +128,10 @@ TEST_CASE("A name that is not UTF-8 is refused", "[config]") {
         R"(--name=" n1": must not begin or end with white space)");
 }
 
+TEST_CASE("A name that only a shell would expand is not blamed on the data directory", "[config]") {
+  CHECK(refusal_of({"--name=$HOSTNAME"}).starts_with("--name=$HOSTNAME: only a shell expands"));
+}
+
 TEST_CASE("A path that only a shell would expand is refused", "[config]") {
   CHECK(refusal_of({"--data-dir=~/data"}).starts_with("--data-dir=~/data: only a shell expands"));
   CHECK(refusal_of({"--data-dir=~"}) != "accepted");
