@@ -71,7 +71,7 @@ kvstore_layer(server
           server/http1_reply.cpp server/http2_site.cpp server/websocket.cpp server/protobuf_log.cpp
           server/http_target.cpp server/monitoring.cpp server/options.cpp server/other_names.cpp server/probes.cpp server/process_end.cpp
           server/server.cpp server/services.cpp server/server_main.cpp server/slowness.cpp server/sparing_disk.cpp
-          server/timed_stream.cpp server/unused_options.cpp
+          server/socket_file.cpp server/timed_stream.cpp server/unused_options.cpp
   LIBRARIES kvstore_lease kvstore_watch kvstore_grpc PkgConfig::SYSTEMD)
 set_target_properties(kvstore_server PROPERTIES UNITY_BUILD_BATCH_SIZE 37)  # server/ is the second batch
 raftkit_private_names(rpc/election_service.cpp transact)

@@ -162,6 +162,29 @@ def certificate_that_changes(cluster):
     cluster.wait_until_healthy()
 
 
+def expiry_and_both_schemes(cluster):
+    """http and https share a port, and /metrics has the dates of the certificates of both ports, which both look at
+    their files also while no connection is made."""
+    for end in ("pem", "key"):
+        shutil.copy(AUTHORITY.path(f"member.{end}"), AUTHORITY.path(f"ending.{end}"))
+    encrypt(cluster, "ending")
+    encrypted = cluster.client_url(0)
+    plain = encrypted.replace("https", "http")
+    cluster.start_member(0, listen_client_urls=f"{plain},{encrypted}")
+    cluster.start_member(1)
+    cluster.start_member(2)
+    cluster.wait_until_healthy()
+    with socket.create_connection(place_of(encrypted), TIMEOUT) as connection:
+        with context("client").wrap_socket(connection, server_hostname=place_of(encrypted)[0]) as secured:
+            until = ssl.cert_time_to_seconds(secured.getpeercert()["notAfter"])
+    shown = dict(line.rsplit(" ", 1) for line in get(f"{plain}/metrics").splitlines() if line.startswith("kvstore_cert"))
+    for port in ("client", "peer"):
+        if float(shown.get(f'kvstore_certificate_expiry_timestamp_seconds{{port="{port}",role="server"}}', 0)) != until:
+            raise Failed(f"the certificate expires at {until}, and /metrics shows {shown}")
+    os.remove(AUTHORITY.path("ending.key"))
+    wait_until("both ports miss the key", lambda: cluster.log(0).count("certificates_kept") == 2, TIMEOUT)
+
+
 def silent_connections(cluster):
     """They are closed, and neither clients nor the leader notice them."""
     encrypt(cluster)
@@ -294,7 +317,7 @@ def certificates_that_cannot_be_used(cluster):
 
 CASES = [silent_connections, members_and_clients, certificate_that_changes, certificates_that_are_refused,
          outdated_encryption, recorded_connection, member_with_the_certificate_of_another, certificates_of_their_own,
-         certificates_that_cannot_be_used]
+         certificates_that_cannot_be_used, expiry_and_both_schemes]
 
 
 def main():

@@ -10,8 +10,6 @@
 
 #include "raftkit/program.hpp"
 
-#include "server/timed_stream.hpp"
-
 namespace kvstore {
 
 namespace {
@@ -23,7 +21,9 @@ using raftkit::Result;
 constexpr std::string_view kHttp2 = "PRI";
 // All that it begins with: 24 bytes that are always the same, and the head of a SETTINGS frame. Who
 // has sent them will not keep a connection open that never becomes one.
-constexpr int kHttp2GreetingBytes = 24 + 9;
+constexpr std::size_t kHttp2GreetingBytes = 24 + 9;
+// The type of the record that TLS begins with. It is no character of HTTP.
+constexpr char kTlsHandshakeRecord = 0x16;
 constexpr std::chrono::seconds kGreetingTimeout{60};
 // As etcd's: a client that only connects must not hold a descriptor for long.
 constexpr std::chrono::seconds kHandshakeTimeout{10};
@@ -60,23 +60,38 @@ int lowest_free_descriptor(tcp::socket& socket) {
 
 /// A connection that has not said what it speaks.
 struct ClientListener::Greeting {
-  explicit Greeting(tcp::socket accepted)
-      : socket(std::move(accepted)), deadline(socket.get_executor()) {}
-
-  tcp::socket socket;
-  boost::asio::steady_timer deadline;
-  int awaited_bytes = 0;
+  TimedStreamPtr stream;
+  std::array<char, kHttp2GreetingBytes> bytes{};
+  std::size_t count = 0;
 };
 
 ClientListener::ClientListener(boost::asio::io_context& io, ClientGate& gate, Handlers handlers)
     : io_(io), acceptor_(io), retry_(io), gate_(gate), handlers_(std::move(handlers)) {}
 
 Result<void> ClientListener::listen(const raftkit::config::Url& url, const std::string& option) {
-  is_encrypted_ = url.scheme() == "https";
+  url_ = url;
+  (url.is_encrypted() ? serves_tls_ : serves_plain_) = true;
+  if (url.is_unix()) {
+    auto file = SocketFile::listen(url.socket_path(), acceptor_);
+    if (!file)
+      return raftkit::Error(file.error().code(),
+                            "--" + option + ": " + url.text() + ": " + file.error().message());
+    socket_file_ = *std::move(file);
+    return {};
+  }
   auto bound = raftkit::listen(io_.get_executor(), url, option);
   if (!bound) return std::move(bound).error();
   acceptor_ = *std::move(bound);
   return {};
+}
+
+bool ClientListener::maybe_share(const raftkit::config::Url& url) {
+  if (url.socket_path() != url_->socket_path() || url.host_port() != url_->host_port())
+    return false;
+  const auto port = url.port_number();
+  if (!url.is_unix() && (!port || *port == 0)) return false;  // each gets a port of its own
+  (url.is_encrypted() ? serves_tls_ : serves_plain_) = true;
+  return true;
 }
 
 tcp::endpoint ClientListener::endpoint() const {
@@ -92,6 +107,7 @@ void ClientListener::start(std::shared_ptr<raftkit::Tls> tls) {
 void ClientListener::stop() {
   boost::asio::post(io_, [self = shared_from_this()] {
     error_code ignored;
+    self->socket_file_.reset();
     self->acceptor_.close(ignored);
     self->retry_.cancel();
   });
@@ -124,69 +140,76 @@ void ClientListener::later(std::function<void()> then) {
   });
 }
 
+void ClientListener::greet(tcp::socket socket) {
+  if (!url_->is_unix()) tune(socket);
+  if (!serves_plain_) return encrypt(std::move(socket));
+  const auto stream = std::make_shared<TimedStream>(std::move(socket));
+  stream->expires_after(kGreetingTimeout);
+  serves_tls_ ? await_first_byte(stream)
+              : read_greeting(std::make_shared<Greeting>(Greeting{stream}));
+}
+
+/// The byte stays in the socket, where TLS expects it.
+void ClientListener::await_first_byte(const TimedStreamPtr& stream) {
+  const auto greeting = std::make_shared<Greeting>(Greeting{stream});
+  stream->stream().lowest_layer().async_receive(
+      boost::asio::buffer(greeting->bytes, 1),
+      tcp::socket::message_peek,
+      [self = shared_from_this(), greeting](error_code failed, std::size_t) {
+        if (failed) return greeting->stream->close();
+        if (greeting->bytes.front() != kTlsHandshakeRecord) return self->read_greeting(greeting);
+        self->encrypt(std::move(greeting->stream->release().lowest_layer()));
+      });
+}
+
 void ClientListener::encrypt(tcp::socket socket) {
   const auto stream =
       std::make_shared<TimedStream>(raftkit::Stream(tls_->accepted(std::move(socket))));
+  if (handlers_.grpc) stream->stream().prefer_http2();
   stream->expires_after(kHandshakeTimeout);
   stream->stream().async_handshake([self = shared_from_this(), stream](const Result<void>& done) {
     if (!done) {
-      error_code gone;
-      std::ostringstream client;
-      client << stream->stream().lowest_layer().remote_endpoint(gone);
-      self->gate_.has_refused(
-          client.str(),
-          stream->has_expired() ? "no handshake in time" : done.error().message(),
-          std::chrono::steady_clock::now());
+      self->report_refusal(*stream,
+                           stream->has_expired() ? "no handshake in time" : done.error().message());
       return stream->close();
     }
-    const bool is_http2 = stream->stream().protocol() == "h2";
-    (is_http2 ? self->handlers_.grpc : self->handlers_.http)(stream->release());
+    // The bytes decide, not ALPN: some clients and proxies speak another protocol than they agreed.
+    stream->expires_after(kGreetingTimeout);
+    self->read_greeting(std::make_shared<Greeting>(Greeting{stream}));
   });
 }
 
-void ClientListener::greet(tcp::socket socket) {
-  tune(socket);
-  if (is_encrypted_) return encrypt(std::move(socket));
-  auto greeting = std::make_shared<Greeting>(std::move(socket));
-  greeting->deadline.expires_after(kGreetingTimeout);
-  greeting->deadline.async_wait([greeting](error_code cancelled) {
-    error_code closing;
-    if (!cancelled) greeting->socket.close(closing);
-  });
-  await(std::move(greeting), static_cast<int>(kHttp2.size()));
+void ClientListener::report_refusal(TimedStream& stream, const std::string& why) {
+  std::ostringstream client;
+  error_code gone;
+  if (url_->is_unix()) {
+    client << url_->text();
+  } else {
+    client << stream.stream().lowest_layer().remote_endpoint(gone);
+  }
+  gate_.has_refused(client.str(), why, std::chrono::steady_clock::now());
 }
 
-/// Goes on when there are so many bytes. They stay in the socket: who takes the connection over
-/// reads them.
-void ClientListener::await(std::shared_ptr<Greeting> greeting, int bytes) {
-  tcp::socket& socket = greeting->socket;
-  greeting->awaited_bytes = bytes;
-  set(socket, SOL_SOCKET, SO_RCVLOWAT, bytes);
-  socket.async_wait(tcp::socket::wait_read,
-                    [self = shared_from_this(), greeting = std::move(greeting)](error_code code) {
-                      if (code) return;
-                      self->dispatch(greeting);
-                    });
+void ClientListener::read_greeting(const std::shared_ptr<Greeting>& greeting) {
+  greeting->stream->async_read_some(
+      boost::asio::buffer(greeting->bytes) + greeting->count,
+      [self = shared_from_this(), greeting](error_code failed, std::size_t count) {
+        if (failed) return greeting->stream->close();
+        greeting->count += count;
+        self->dispatch(greeting);
+      });
 }
 
 void ClientListener::dispatch(const std::shared_ptr<Greeting>& greeting) {
-  tcp::socket& socket = greeting->socket;
-  std::array<char, kHttp2GreetingBytes> first{};
-  error_code failed;
-  socket.native_non_blocking(true, failed);
-  const ssize_t count = ::recv(socket.native_handle(), first.data(), first.size(), MSG_PEEK);
-  // Fewer only if the client sends no more.
-  const bool is_complete = !failed && count >= greeting->awaited_bytes;
-  const bool is_http2 = is_complete && std::string_view(first.data(), kHttp2.size()) == kHttp2;
-  if (is_http2 && count < kHttp2GreetingBytes) return await(greeting, kHttp2GreetingBytes);
-
-  greeting->deadline.cancel();
-  if (!is_complete) {
-    socket.close(failed);
-    return;
-  }
-  set(socket, SOL_SOCKET, SO_RCVLOWAT, 1);
-  (is_http2 ? handlers_.grpc : handlers_.http)(std::move(socket));
+  const std::string_view first(greeting->bytes.data(), greeting->count);
+  const bool is_http2 = first.starts_with(kHttp2);
+  if (first.size() < (is_http2 ? kHttp2GreetingBytes : kHttp2.size()))
+    return read_greeting(greeting);
+  const auto& handler = is_http2 ? handlers_.grpc : handlers_.http;
+  if (!handler) return greeting->stream->close();
+  raftkit::Stream stream = greeting->stream->release();
+  stream.put_back(first);
+  handler(std::move(stream));
 }
 
 }  // namespace kvstore

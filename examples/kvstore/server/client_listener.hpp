@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "raftkit/config.hpp"
@@ -11,16 +12,19 @@
 
 #include "server/asio.hpp"
 #include "server/client_gate.hpp"
+#include "server/socket_file.hpp"
+#include "server/timed_stream.hpp"
 
 namespace kvstore {
 
-/// Tells by a connection's first bytes what it speaks, however slowly they come, or by what it has
-/// agreed to when it is encrypted; and closes those that say nothing. Owner: the thread that runs
-/// `io`, alone.
+/// Tells by a connection's first bytes, however slowly they come, whether it is encrypted and
+/// whether it speaks HTTP/2; and closes those that say nothing. Owner: the thread that runs `io`,
+/// alone.
 class ClientListener : public std::enable_shared_from_this<ClientListener> {
  public:
-  /// Where connections go. Nothing was read from them.
+  /// Where connections go. Reading them begins with their first byte.
   struct Handlers {
+    /// For HTTP/2. If it is empty, TLS clients that offer both protocols get HTTP/1.1.
     std::function<void(raftkit::Stream)> grpc;
     std::function<void(raftkit::Stream)> http;
   };
@@ -32,21 +36,27 @@ class ClientListener : public std::enable_shared_from_this<ClientListener> {
   /// comes from. Errors: address_unavailable.
   [[nodiscard]] raftkit::Result<void> listen(const raftkit::config::Url& url,
                                              const std::string& option = "listen-client-urls");
+  /// After listen(): if `url` has the same address, serves its scheme too, and returns true.
+  [[nodiscard]] bool maybe_share(const raftkit::config::Url& url);
   /// Where: the port that the system chose, if the URL's was 0.
   [[nodiscard]] tcp::endpoint endpoint() const;
-  /// From now on connections are answered. `tls` is for a URL with https.
+  /// From now on connections are answered. `tls` is for a URL with https or unixs.
   void start(std::shared_ptr<raftkit::Tls> tls = nullptr);
+  /// Closes the port, and removes the file of a Unix domain socket.
   void stop();
 
  private:
   struct Greeting;
+  using TimedStreamPtr = std::shared_ptr<TimedStream>;
 
   void accept();
   void admit(tcp::socket socket);
   void later(std::function<void()> then);
   void greet(tcp::socket socket);
+  void await_first_byte(const TimedStreamPtr& stream);
   void encrypt(tcp::socket socket);
-  void await(std::shared_ptr<Greeting> greeting, int bytes);
+  void report_refusal(TimedStream& stream, const std::string& why);
+  void read_greeting(const std::shared_ptr<Greeting>& greeting);
   void dispatch(const std::shared_ptr<Greeting>& greeting);
 
   boost::asio::io_context& io_;
@@ -54,7 +64,10 @@ class ClientListener : public std::enable_shared_from_this<ClientListener> {
   boost::asio::steady_timer retry_;
   ClientGate& gate_;
   Handlers handlers_;
-  bool is_encrypted_ = false;
+  std::optional<raftkit::config::Url> url_;
+  std::unique_ptr<SocketFile> socket_file_;
+  bool serves_plain_ = false;
+  bool serves_tls_ = false;
   std::shared_ptr<raftkit::Tls> tls_;
 };
 

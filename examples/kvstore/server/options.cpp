@@ -49,13 +49,16 @@ Result<void> check_client_urls(ServerOptions& options, const config::Run& run) {
   // They are sorted. Twice the same is once for etcd, too.
   auto& client_urls = options.listen_client_urls;
   client_urls.erase(std::unique(client_urls.begin(), client_urls.end()), client_urls.end());
+  const auto for_clients = [](std::string_view name, std::span<const config::Url> urls) {
+    return config::ListenOption{name, urls, /*serves_unix=*/true, /*shares_ports=*/true};
+  };
   const std::array listeners = {
       config::ListenOption{"listen-peer-urls", options.member.listen_peer_urls},
-      config::ListenOption{"listen-client-urls", options.listen_client_urls},
-      config::ListenOption{"listen-client-http-urls", options.listen_client_http_urls},
-      config::ListenOption{"listen-metrics-urls", options.listen_metrics_urls}};
+      for_clients("listen-client-urls", options.listen_client_urls),
+      for_clients("listen-client-http-urls", options.listen_client_http_urls),
+      for_clients("listen-metrics-urls", options.listen_metrics_urls)};
   for (const config::ListenOption& option : listeners) {
-    if (auto good = config::check_listen_urls(option.name, option.urls, true); !good) return good;
+    if (auto good = config::check_listen_option(option); !good) return good;
   }
   if (auto distinct = config::check_listeners(listeners); !distinct) return distinct;
   // Clients are told the advertised addresses: the default one would send them to their own host.

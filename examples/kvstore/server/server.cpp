@@ -125,6 +125,8 @@ class Server {
       serve_http2(std::move(stream), site, offer);
     };
     for (const raftkit::config::Url& url : urls) {
+      const auto shares = [&](const auto& listener) { return listener->maybe_share(url); };
+      if (std::any_of(listeners_.begin(), listeners_.end(), shares)) continue;
       auto listener = std::make_shared<ClientListener>(
           io_,
           gate_,
@@ -145,7 +147,7 @@ class Server {
                               &options_.listen_metrics_urls};
     return std::any_of(lists.begin(), lists.end(), [](const auto* urls) {
       return std::any_of(
-          urls->begin(), urls->end(), [](const auto& url) { return url.scheme() == "https"; });
+          urls->begin(), urls->end(), [](const auto& url) { return url.is_encrypted(); });
     });
   }
 
