@@ -362,9 +362,18 @@ class Launcher {
   // Under a new ID, so that the others, should they come back, do not take it for one of theirs: it
   // is written first, for what follows may be cut short.
   Result<void> leave_the_others() {
-    const auto plan = driver::plan_to_survive(*log_store_, {}, identity_->member);
+    const Member self{.id = identity_->member,
+                      .peer_urls = config::texts(options_.member.initial_advertise_peer_urls)};
+    const auto plan = driver::plan_to_survive(*log_store_, {}, self);
     if (!plan) return in_context("--force-new-cluster", plan.error());
-    if (!*plan) return {};
+    if (!*plan) {
+      options_.log_sink->log(LogLevel::info,
+                             "new_cluster_not_needed",
+                             "this member is the only one of its cluster already; start it without "
+                             "--force-new-cluster the next time",
+                             {{"cluster", to_string(identity_->cluster)}});
+      return {};
+    }
     identity_->cluster = assembly::draw_cluster_id();
     if (auto written = assembly::write_identity(disk_, path("identity"), *identity_); !written)
       return in_context("--data-dir " + instance_->data_directory_, written.error());

@@ -144,11 +144,24 @@ class Decree {
   PersistBatch batch_;
 };
 
-/// After all that the log holds, committed or not.
-Result<MembershipPtr> newest_members(LogStorage& log, GroupId group, const LoadedLog& loaded) {
-  MembershipPtr members = loaded.snapshot.membership;
+/// The membership after all that the log holds, committed or not.
+struct NewestMembers {
+  MembershipPtr members;
+  bool is_committed = true;
+  Member survivor;  // as it was last described
+};
+
+Result<NewestMembers> newest_members(LogStorage& log,
+                                     GroupId group,
+                                     const LoadedLog& loaded,
+                                     const Member& survivor) {
+  NewestMembers newest{loaded.snapshot.membership, true, survivor};
+  MembershipPtr& members = newest.members;
   const auto follow = [&](const Entry& entry) -> Result<void> {
     if (entry.type == EntryType::normal) return {};
+    if (entry.type == EntryType::membership && entry.id.index > loaded.hard_state.commit)
+      newest.is_committed = false;
+    if (const Member* known = members->find(survivor.id)) newest.survivor = *known;
     auto after = core::after_entry(members, entry);
     if (!after) return std::move(after).error();
     members = *std::move(after);
@@ -156,7 +169,8 @@ Result<MembershipPtr> newest_members(LogStorage& log, GroupId group, const Loade
   };
   auto walked = for_each_entry(log, group, loaded.snapshot.last.index + 1, loaded.last, follow);
   if (!walked) return std::move(walked).error();
-  return members;
+  if (const Member* known = members->find(survivor.id)) newest.survivor = *known;
+  return newest;
 }
 
 }  // namespace
@@ -235,22 +249,31 @@ Result<Recovered> recover(LogStorage& log,
 
 Result<std::optional<PersistBatch>> plan_to_survive(LogStorage& log,
                                                     GroupId group,
-                                                    NodeId survivor) {
+                                                    const Member& self) {
+  const NodeId survivor = self.id;
   const auto loaded = log.load(group);
   if (!loaded) return loaded.error();
   if (!*loaded) return Error(Errc::not_found, "the log was never written");
-  const auto members = newest_members(log, group, **loaded);
-  if (!members) return members.error();
-  if (!(*members)->contains(survivor))
-    return Error(Errc::invalid_argument, "member " + to_string(survivor) + " was removed");
-  if ((*members)->all() == std::vector{survivor} && (*members)->is_voter(survivor))
+  const auto newest = newest_members(log, group, **loaded, self);
+  if (!newest) return newest.error();
+  const Membership& members = *newest->members;
+  if (members.voters.empty()) {
+    return Error(Errc::invalid_argument,
+                 "member " + to_string(survivor) +
+                     " has never received the cluster's data: choose a member that has");
+  }
+  // If the change that left it alone is not committed, it would still wait for the others' votes.
+  if (newest->is_committed && members.all() == std::vector{survivor} && members.is_voter(survivor))
     return std::optional<PersistBatch>();
 
-  Decree decree(group, {(*loaded)->hard_state.term, (*loaded)->last}, *members);
+  Decree decree(group, {(*loaded)->hard_state.term, (*loaded)->last}, newest->members);
   Result<void> added;
   if (decree.members().is_joint()) added = decree.add(MembershipChange{});
-  if (added && !decree.members().is_voter(survivor))
-    added = decree.add(MemberOperation::make_voter, survivor);
+  if (added && !decree.members().is_voter(survivor)) {
+    // The log may have removed it: then this adds it again.
+    const Member again{survivor, {}, newest->survivor.peer_urls, {}, {}};
+    added = decree.add({.steps = {{MemberOperation::make_voter, again, false}}});
+  }
   for (const NodeId member : decree.members().all()) {
     if (added && member != survivor) added = decree.add(MemberOperation::remove, member);
   }

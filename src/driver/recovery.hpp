@@ -28,13 +28,14 @@ inline constexpr EntryId kBootstrap{Term{1}, Index{1}};
 /// that it begins with a snapshot, which says who the members are. The leader calls it.
 [[nodiscard]] Result<void> begin_to_join(LogStorage& log, GroupId group);
 
-/// What to write to `log` so that `survivor` is the only member of its group: for when most members
+/// What to write to `log` so that `self` is the only member of its group: for when most members
 /// are gone for good. All that the log holds is committed then, since any of it may have been
-/// acknowledged. Nothing if it is the only one already. Errors: those of the log · corrupt_data ·
-/// invalid_argument: `survivor` is no member itself.
+/// acknowledged. A member that the log removes is added again, at the peer URLs of `self` unless
+/// the log still knows its own. Nothing if the committed log leaves it the only one already.
+/// Errors: those of the log · corrupt_data · invalid_argument: it was added and has no data yet.
 [[nodiscard]] Result<std::optional<PersistBatch>> plan_to_survive(LogStorage& log,
                                                                   GroupId group,
-                                                                  NodeId survivor);
+                                                                  const Member& self);
 
 /// Reads the log back and fits the state machine to it: the commit index is at least what was
 /// applied, the membership is as of the applied index, and a snapshot that was received but not

@@ -97,7 +97,7 @@ TEST_CASE("A member that the others have left for good goes on alone, with all t
     world.write(std::move(joint));
   }
 
-  auto plan = driver::plan_to_survive(*world.log, {}, NodeId{1});
+  auto plan = driver::plan_to_survive(*world.log, {}, {.id = NodeId{1}});
   REQUIRE(plan);
   REQUIRE(*plan);
   world.write(**std::move(plan));
@@ -108,8 +108,42 @@ TEST_CASE("A member that the others have left for good goes on alone, with all t
   REQUIRE(node);
   CHECK(recovered->initial.hard_state.term == Term{6});
   CHECK(recovered->initial.hard_state.commit == recovered->initial.entries.back().id.index);
-  CHECK_FALSE(driver::plan_to_survive(*world.log, {}, NodeId{1}).value());
-  CHECK(driver::plan_to_survive(*world.log, {}, NodeId{2}).error() == Errc::invalid_argument);
+  CHECK_FALSE(driver::plan_to_survive(*world.log, {}, {.id = NodeId{1}}).value());
+}
+
+TEST_CASE("A survivor leads alone whatever changes its log ends with", "[driver]") {
+  using Removed = std::vector<std::uint64_t>;
+  const Removed removed = GENERATE(Removed{2, 3}, Removed{1}, Removed{3, 1});
+  const Transition last_one = GENERATE(Transition::automatic, Transition::joint_explicit);
+  const bool is_committed = GENERATE(false, true);
+  World world;
+  PersistBatch tail;
+  Index last{1};
+  for (const std::uint64_t id : removed) {
+    const MembershipChange change{id == removed.back() ? last_one : Transition::automatic,
+                                  {{MemberOperation::remove, {.id = NodeId{id}}}}};
+    tail.append.push_back({{Term{2}, ++last}, EntryType::membership, encode(change)});
+  }
+  tail.hard_state = HardState{Term{2}, std::nullopt, is_committed ? last : last - 1};
+  world.write(std::move(tail));
+
+  auto plan = driver::plan_to_survive(*world.log, {}, {.id = NodeId{1}});
+  REQUIRE(plan);
+  if (*plan) world.write(**std::move(plan));
+
+  // A state machine on disk that has applied all that is committed shows the membership.
+  const Index commit = world.log->load({}).value()->hard_state.commit;
+  const auto recovered = world.recover(StateMachineKind::on_disk, commit);
+  REQUIRE(recovered);
+  CHECK(recovered->initial.membership->all() == std::vector{NodeId{1}});
+  CHECK(recovered->initial.membership->voters == std::vector{NodeId{1}});
+  CHECK(recovered->initial.membership->find(NodeId{1}) != nullptr);
+}
+
+TEST_CASE("A member that has never received any data cannot be the survivor", "[driver]") {
+  const auto log = storage::make_memory_log_storage();
+  REQUIRE(driver::begin_to_join(*log, {}));
+  CHECK(driver::plan_to_survive(*log, {}, {.id = NodeId{4}}).error() == Errc::invalid_argument);
 }
 
 TEST_CASE("A log that was never written is not there", "[driver]") {
