@@ -88,6 +88,9 @@ struct RaftOptions {
   /// added where the bytes of what is held are limited, i.e. by max_apply_bytes,
   /// max_uncommitted_bytes and log_window_bytes.
   std::size_t entry_memory_bytes = 0;
+  /// With step_down_on_removal: a leader takes no proposals after the entry that removes or demotes
+  /// it, and tells a remaining voter to take over as it steps down. raftkit::Node turns this on.
+  bool hand_over_on_removal = false;
 
   /// Errors: invalid_option, naming the field and the value.
   [[nodiscard]] Result<void> validate() const;

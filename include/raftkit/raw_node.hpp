@@ -56,9 +56,9 @@ class RawNode {
 
   /// Appends on a leader, passes on to the leader on a follower (with `tag`, which the leader's
   /// answer returns). Errors: no_leader · not_leader (forwarding is off) · overloaded (uncommitted
-  /// entries at their limit) · proposal_dropped (a leadership transfer runs, or this leader is no
-  /// member any more); only on the leader: invalid_argument (no proposal at all, or a change of the
-  /// membership that can never be carried out) · malformed (one that cannot be decoded) ·
+  /// entries at their limit) · proposal_dropped (a leadership transfer runs, or this leader is
+  /// leaving or has left); only on the leader: invalid_argument (no proposal at all, or a change of
+  /// the membership that can never be carried out) · malformed (one that cannot be decoded) ·
   /// command_too_large (the membership would exceed kMaxMembershipBytes) · not_supported (an entry
   /// of an unknown type). In all cases nothing was appended.
   Result<ProposeOutcome> propose(SmallVector<Proposal, 1> proposals, ForwardTag tag = {});
@@ -81,6 +81,11 @@ class RawNode {
   /// timeout after a heartbeat came, or after a restart, no VoteRequest reaches step() but that of
   /// a transfer, and campaign() is not called.
   void hold_lease(bool held);
+
+  /// While `held` is true, this node waits four more election timeouts before it campaigns and
+  /// makes no use of its priority, so that it is elected only if no other voter can be. It still
+  /// votes, and campaign() and a leader's order to take over still work.
+  void hold_back(bool held);
 
   /// Starts an election now, if this node may.
   void campaign();

@@ -31,6 +31,7 @@ struct ProgressStatus {
   Index pending_snapshot;  ///< 0: none
   std::size_t inflight_messages = 0;
   bool inflight_full = false;
+  bool fetching = false;  ///< the leader is reading this member's next entries from disk
 };
 
 struct RaftStatus {

@@ -67,7 +67,7 @@ bool Raft::outranks(const VoteRequest& request) const {
   const bool has_turn = !turn_elapsed_ || *turn_elapsed_ < options_.election_timeout_ticks;
   return has_turn && !hears_leader() && request.kind != VoteKind::transfer &&
          request.priority < options_.priority && request.last <= log_.last_id() &&
-         is_promotable() && !awaits_membership();
+         is_promotable() && !awaits_membership() && !is_held_back_;
 }
 
 /// The candidate may win without the vote of this node. So it is told to stand back, in the term

@@ -58,6 +58,7 @@ Result<ProposeOutcome> Raft::append_proposals(Leader& self, SmallVector<Proposal
   if (proposals.empty()) return Errc::invalid_argument;
   if (self.tracker.find(options_.id) == nullptr || self.transfer_target)
     return Errc::proposal_dropped;
+  if (self.is_leaving) return Errc::proposal_dropped;
   if (auto settled = settle_changes(self, proposals); !settled) return std::move(settled).error();
   std::size_t payload_bytes = 0;
   std::size_t bytes = 0;
@@ -71,6 +72,7 @@ Result<ProposeOutcome> Raft::append_proposals(Leader& self, SmallVector<Proposal
   if (over_limit && self.uncommitted_bytes > 0 && payload_bytes > 0) return Errc::overloaded;
 
   const EntryId first = append_own(self, {proposals.data(), proposals.size()});
+  if (self.pending_membership >= first.index) note_if_leaving(self);
   broadcast_append(self);
   return ProposeOutcome{first};
 }

@@ -60,12 +60,31 @@ void Raft::switch_membership(MembershipPtr membership, std::span<const NodeId> r
     abort_transfer(*self, "the target is no voter any more");
   const Progress* own = self->tracker.find(options_.id);
   if (own == nullptr || own->is_learner()) {
+    if (self->is_leaving) name_successor(*self);
     // Until now it managed a cluster that it was leaving, and did not count itself. [thesis §4.2.2]
     if (options_.step_down_on_removal)
       become_follower(ballot_.term, std::nullopt, "not a voter any more");
     return;
   }
   follow_new_quorum(*self);
+}
+
+void Raft::note_if_leaving(Leader& self) {
+  self.is_leaving = options_.hand_over_on_removal && options_.step_down_on_removal &&
+                    !membership_to_come()->is_voter(options_.id);
+}
+
+/// Tells a remaining voter that has the whole log to campaign at once. [thesis §3.10, §4.2.2]
+void Raft::name_successor(Leader& self) {
+  const Progress* successor = nullptr;
+  for (const Progress& progress : self.tracker.all()) {
+    const bool is_fit = membership_->is_voter(progress.node()) && progress.match() == log_.last();
+    if (is_fit && (successor == nullptr || progress.state() == ProgressState::replicate))
+      successor = &progress;
+  }
+  if (successor == nullptr) return;
+  emit(event::TransferStarted{successor->node()});
+  tell_to_take_over(self, successor->node());
 }
 
 void Raft::follow_new_quorum(Leader& self) {

@@ -83,7 +83,8 @@ ProgressStatus Progress::status() const {
           .recently_active = recently_active_,
           .pending_snapshot = pending_snapshot_,
           .inflight_messages = inflights_.count(),
-          .inflight_full = inflights_.full()};
+          .inflight_full = inflights_.full(),
+          .fetching = fetch_.has_value()};
 }
 
 }  // namespace raftkit::core

@@ -116,6 +116,7 @@ void Raft::become_leader() {
   }
   // What the predecessors left in the log may hold a change.
   self.pending_membership = log_.last();
+  note_if_leaving(self);
   role_changed("won the election");
   // Committing an entry of the new term commits all before it. [thesis §3.6.2, §6.4]
   Proposal empty;
@@ -133,7 +134,10 @@ void Raft::tick() {
     // By now the leader has given it up.
     if (++*self->order_elapsed >= options_.election_timeout_ticks) self->order_elapsed.reset();
   }
-  if (is_promotable() && timer_.elapsed >= timer_.randomized_timeout) {
+  // Long enough for the other voters to campaign twice.
+  const std::uint64_t delay =
+      is_held_back_ ? std::uint64_t{4} * options_.election_timeout_ticks : 0;
+  if (is_promotable() && timer_.elapsed >= timer_.randomized_timeout + delay) {
     timer_.elapsed = 0;
     start_campaign(Campaign::regular);
   }

@@ -32,6 +32,7 @@ class Raft {
   Result<ProposeOutcome> propose(SmallVector<Proposal, 1>&& proposals, ForwardTag tag);
   Result<void> read_index(ReadId read);
   void hold_lease(bool held) { lease_held_ = held; }
+  void hold_back(bool held) { is_held_back_ = held; }
   void campaign();
   void transfer_leadership(NodeId target);
   void forget_leader();
@@ -145,6 +146,8 @@ class Raft {
   [[nodiscard]] bool awaits_membership() const;
   [[nodiscard]] MembershipPtr membership_to_come() const;
   void switch_membership(MembershipPtr membership, std::span<const NodeId> renewed);
+  void note_if_leaving(Leader& self);
+  void name_successor(Leader& self);
   void follow_new_quorum(Leader& self);
   [[nodiscard]] std::optional<std::string_view> unfit_now(const Leader& self,
                                                           const MembershipChange& change) const;
@@ -214,6 +217,7 @@ class Raft {
   std::uint64_t next_fetch_ = 1;
   std::uint64_t confirmed_round_ = 0;
   bool lease_held_ = false;
+  bool is_held_back_ = false;
   /// Ticks since this node's turn to campaign began; none: not since a leader was there.
   std::optional<std::uint32_t> turn_elapsed_;
   enum class Wanted : std::uint8_t { no, yes, reported };

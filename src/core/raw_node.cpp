@@ -75,6 +75,10 @@ void RawNode::hold_lease(bool held) {
   impl_->guarded([&] { impl_->raft.hold_lease(held); });
 }
 
+void RawNode::hold_back(bool held) {
+  impl_->guarded([&] { impl_->raft.hold_back(held); });
+}
+
 void RawNode::campaign() {
   impl_->guarded([&] { impl_->raft.campaign(); });
 }

@@ -47,6 +47,9 @@ struct Leader {
   /// term ends no time without an election is promised any more. [thesis §6.4.1]
   bool has_lost_lease = false;
   std::uint64_t confirmed_round = 0;  // of heartbeats, by a quorum
+  /// The log holds a change that takes this leader's vote. It appends nothing more, so that a voter
+  /// has the whole log, and can take over, when that change is committed.
+  bool is_leaving = false;
 };
 
 /// A follower has no tracker to misuse.
