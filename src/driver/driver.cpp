@@ -49,6 +49,7 @@ Driver::Driver(const DriverOptions& options,
       lease_(options.lease_nanoseconds),
       promise_(options.raft.election_timeout_ticks,
                recovered.initial.hard_state.term > kBootstrap.term) {
+  writes_.note_changes(recovered.initial.entries, recovered.initial.hard_state.commit);
   node_.snapshot_available(std::move(recovered.snapshot));
 }
 
@@ -237,6 +238,7 @@ void Driver::complete_next_write() {
     snapshot_files_.installed(dispatched_.last);
     ports_.restore(dispatched_);
   }
+  if (!write.apply.empty()) dispatch(write.apply);
 }
 
 void Driver::fetched(FetchId id, Result<std::vector<Entry>> entries) {
@@ -333,10 +335,11 @@ void Driver::carry_out(Ready& ready) {
   if (ready.membership) announce(ready.membership);
   if (ready.confirmed_round > 0) lease_.confirmed(ready.confirmed_round);
   stamp_heartbeats(ready.send_now);
+  if (ready.persist) writes_.sync_committed_changes(*ready.persist, membership());
   send_now(ready.send_now);
   send_due();
   if (ready.persist) write(*std::move(ready.persist), std::move(ready.restore));
-  if (!ready.apply.empty()) dispatch(ready.apply);
+  if (!ready.apply.empty() && !writes_.postpone(ready.apply)) dispatch(ready.apply);
   for (const ReadReady& read : ready.reads)
     reads_.on_ready(read, applied_);
   for (const FetchRequest& request : ready.fetch)

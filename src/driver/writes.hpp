@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -23,9 +24,23 @@ class Writes {
     Term term;                // durable once this write is
     std::vector<Envelope> send_after;
     std::optional<SnapshotMeta> restore;
+    std::vector<Entry> apply = {};  // committed entries that wait for this write
   };
 
   explicit Writes(Term durable) : durable_term_(durable), written_term_(durable) {}
+
+  /// Remembers the membership changes among `entries` that come after `commit`.
+  void note_changes(const std::vector<Entry>& entries, Index commit);
+  /// For every batch, before its messages are sent and before add(). Makes the batch sync if its
+  /// commit index passes a membership change. `membership` is the one in effect.
+  ///
+  /// Node 1 removes node 2, acknowledges that and loses power. Without the commit index it would
+  /// start with two voters again, and wait for the vote of a node that has been shut down.
+  void sync_committed_changes(PersistBatch& batch, const MembershipPtr& membership);
+  [[nodiscard]] bool is_syncing_change() const { return syncing_change_.has_value(); }
+  /// While such a sync runs, takes committed entries and returns true: they come back as
+  /// Write::apply.
+  [[nodiscard]] bool postpone(std::vector<Entry>& entries);
 
   /// Takes what follows from the write out of `batch`. False: there is nothing to sync.
   [[nodiscard]] bool add(PersistBatch& batch, std::optional<SnapshotMeta> restore);
@@ -44,7 +59,7 @@ class Writes {
   [[nodiscard]] Write complete();
 
   [[nodiscard]] Term durable_term() const { return durable_term_; }
-  /// Whether a message must wait until its term is durable.
+  /// Whether a message must wait until its term, or the commit index that it tells, is durable.
   [[nodiscard]] bool must_wait(const Envelope& envelope) const;
   void withhold(Envelope envelope);
   /// All that were withheld; some may have to wait again.
@@ -56,11 +71,19 @@ class Writes {
  private:
   static constexpr std::size_t kMostWithheld = 1'000;
 
+  /// The newest write in flight that commits a membership change.
+  struct SyncingChange {
+    PersistId id;
+    MembershipPtr after;
+  };
+
   Term durable_term_;
   Term written_term_;  // durable once all writes in flight are
   std::deque<Write> writes_;
   std::deque<PersistId> unawaited_;
   std::vector<Envelope> withheld_;
+  std::map<Index, Entry> uncommitted_changes_;
+  std::optional<SyncingChange> syncing_change_;
 };
 
 }  // namespace raftkit::driver
