@@ -120,6 +120,11 @@ struct NodeOptions {
   /// Each then takes a whole processor; without commits, none. 500 us is a good value; at most 1 s.
   std::chrono::microseconds worker_spin{0};
 
+  /// A log write or a state machine that makes no progress for this long is stalled: a leader then
+  /// hands leadership over if another voter can take it. While recent calls were slow too, the node
+  /// waits up to five times as long. 0: twice the election timeout, and at least 1 s.
+  std::chrono::milliseconds stall_timeout{0};
+
   /// Errors: invalid_option, naming the field, the value and the bound.
   [[nodiscard]] Result<void> validate() const;
 };
@@ -352,9 +357,9 @@ class Node {
   [[nodiscard]] NodeStatus status() const;
 
   /// Calls `observer` on `on` with the status: once at the beginning, and after every change of
-  /// role, term, leader, membership, log_full, publication or failure; in order and one call at a
-  /// time, also if several threads run `on`. For work that only the leader may do: act only while
-  /// the latest status says leader, and fence with its term.
+  /// role, term, leader, membership, log_full, stalled, publication or failure; in order and one
+  /// call at a time, also if several threads run `on`. For work that only the leader may do: act
+  /// only while the latest status says leader, and fence with its term.
   Subscription subscribe(boost::asio::any_io_executor on,
                          std::function<void(const NodeStatus&)> observer);
 

@@ -8,6 +8,7 @@ namespace raftkit::driver {
 void Driver::dispatch(std::vector<Entry>& entries) {
   ApplyBatch batch;
   batch.last = entries.back().id;
+  const MembershipPtr before = membership();
   std::size_t bytes = 0;
   for (Entry& entry : entries) {
     bytes += entry.size_bytes();
@@ -23,6 +24,7 @@ void Driver::dispatch(std::vector<Entry>& entries) {
     dispatched_.membership = std::move(after);
   }
   dispatched_.last = batch.last;
+  if (membership() != before) note_departure(*before);
   announce(membership());
   snapshotter_.on_dispatched(dispatched_.last.index, bytes);
   metrics_.add(CounterMetric::proposals_committed, entries.size());
@@ -41,6 +43,7 @@ void Driver::maybe_save_snapshot() {
 void Driver::applied(ApplyBatch batch, const Result<void>& outcome) {
   if (life_.is_over()) return;
   if (!outcome) return fail(outcome.error());
+  state_machine_watch_.on_progress();
   metrics_.add(CounterMetric::proposals_applied, batch.commands.size());
   metrics_.set(GaugeMetric::applied_index, batch.last.index.value);
   applied_ = std::max(applied_, batch.last.index);
@@ -52,6 +55,7 @@ void Driver::applied(ApplyBatch batch, const Result<void>& outcome) {
 void Driver::restored(const SnapshotMeta& snapshot, const Result<void>& outcome) {
   if (life_.is_over()) return;
   if (!outcome) return fail(outcome.error());
+  state_machine_watch_.on_progress();
   snapshot_files_.restored();
   applied_ = std::max(applied_, snapshot.last.index);
   metrics_.set(GaugeMetric::applied_index, applied_.value);

@@ -12,7 +12,9 @@ Result<std::unique_ptr<Driver>> Driver::create(const DriverOptions& options,
                                                Recovered recovered,
                                                Ports& ports,
                                                MetricsSink& metrics) {
-  auto node = RawNode::create(options.raft, recovered.initial);
+  RaftOptions raft = options.raft;
+  raft.hand_over_on_removal = true;
+  auto node = RawNode::create(raft, recovered.initial);
   if (!node) return std::move(node).error();
   return std::unique_ptr<Driver>(
       new Driver(options, std::move(recovered), *std::move(node), ports, metrics));
@@ -119,6 +121,8 @@ void Driver::tick() {
   const bool may_campaign = !is_voting && !is_log_full();
   if (state.role == Role::leader || may_campaign) node_.tick();
   if (is_log_full()) tick_without_room();
+  watch_stalls();
+  follow_departure();
   if (now_ % options_.raft.election_timeout_ticks == 0) {
     if (options_.promote_learners) promote_learners();
     record_moves();
@@ -135,7 +139,7 @@ void Driver::alarm() {
   outgoing_.on_alarm();
   const SoftState state = soft_state();
   const bool has_leader = state.leader || state.role == Role::leader;
-  if (has_leader || is_log_full() || !failover_.take_campaign()) return;
+  if (has_leader || is_log_full() || is_stalled() || !failover_.take_campaign()) return;
   // The others may not have noticed yet, or campaigned at the same moment: then once more. But an
   // election that runs needs the time that two writes take.
   if (state.role != Role::candidate) node_.campaign();
@@ -162,6 +166,8 @@ void Driver::receive(Envelope envelope, StoreId store) {
   const bool needs_room = std::holds_alternative<AppendRequest>(envelope.message) ||
                           std::holds_alternative<TimeoutNow>(envelope.message);
   if (needs_room && is_log_full()) return;
+  if (std::holds_alternative<TimeoutNow>(envelope.message) && declines_to_lead()) return;
+  if (!promotions_.empty()) note_progress(envelope);
   if (auto* request = std::get_if<ProposeRequest>(&envelope.message)) {
     on_forwarded(envelope, *request);
   } else if (const auto* response = std::get_if<ProposeResponse>(&envelope.message)) {
@@ -196,6 +202,7 @@ void Driver::on_forwarded(const Envelope& envelope, ProposeRequest& request) {
 void Driver::persisted(PersistId id, const Result<void>& outcome) {
   if (life_.is_over()) return;
   if (!outcome) return fail(outcome.error());
+  log_watch_.on_progress();
   if (writes_.take_unawaited(id)) return;
   outgoing_.on_written();
   if (!writes_.is_next(id)) {
@@ -300,7 +307,7 @@ void Driver::flush() {
   while (!life_.failure()) {
     publish();
     if (is_log_full()) proposals_.refuse_queued(Errc::out_of_space);
-    proposals_.submit(node_, contacts_.connected());
+    if (!follows_departed_leader()) proposals_.submit(node_, contacts_.connected());
     check_lease();
     reads_.submit(node_);
     if (!node_.has_ready()) break;

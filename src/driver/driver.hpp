@@ -24,6 +24,7 @@
 #include "driver/snapshot_files.hpp"
 #include "driver/snapshot_sends.hpp"
 #include "driver/snapshotter.hpp"
+#include "driver/stalls.hpp"
 #include "driver/strangers.hpp"
 #include "driver/writes.hpp"
 
@@ -47,6 +48,7 @@ struct DriverOptions {
   bool promote_learners = true;
   Snapshotter::Limits snapshots;
   std::uint32_t frequent_writes_per_tick = 2;  ///< see Outgoing
+  std::uint32_t stall_timeout_ticks = 20;      ///< see StallWatch
 };
 
 /// What the driver wakes up with, made by recover().
@@ -130,6 +132,12 @@ class Driver {
   /// This start's publication of the member has been applied.
   [[nodiscard]] bool is_published() const { return publication_ == Publication::done; }
   [[nodiscard]] bool is_log_full() const { return log_room_.is_full(); }
+  [[nodiscard]] bool is_stalled() const {
+    return log_watch_.is_stalled() || state_machine_watch_.is_stalled();
+  }
+  [[nodiscard]] bool is_connected(NodeId peer) const {
+    return contacts_.connected().contains(peer);
+  }
   [[nodiscard]] const std::optional<Error>& failure() const { return life_.failure(); }
   /// What is committed of the members up to here, this node knows or is about to apply: after a
   /// restart it calls the others before it has.
@@ -143,6 +151,25 @@ class Driver {
     std::optional<NodeId> target;
     std::uint64_t deadline = 0;  // in ticks
     TransferHandler handler;
+  };
+  /// A leader that was removed or demoted in the term that it led.
+  struct Departure {
+    NodeId leader;
+    Term term;
+    std::uint64_t at = 0;  // in ticks
+  };
+  /// A change that takes this node's vote, and waits for the successor to be ready for it.
+  struct Resignation {
+    MembershipChange change;
+    ProposeHandler handler;
+    std::uint64_t deadline = 0;  // in ticks
+  };
+  /// A promotion that waits for its learner to reach `goal`.
+  struct Promotion {
+    NodeId learner;
+    ProposeHandler handler;
+    Index goal;
+    std::uint64_t began = 0;  // in ticks
   };
   /// What was seen or reported last, to notice what is new.
   struct Seen {
@@ -193,6 +220,25 @@ class Driver {
   void note_promise() { promise_.renew(now_); }
   [[nodiscard]] bool is_refused_by_promise(const Envelope& envelope) const;
 
+  // giving_way.cpp
+  void watch_stalls();
+  [[nodiscard]] bool declines_to_lead() const;
+  void note_departure(const Membership& before);
+  [[nodiscard]] bool follows_departed_leader() const;
+  void follow_departure();
+  void begin_failover();
+
+  // member_requests.cpp
+  template <class Next>
+  void when_up_to_date(ProposeHandler handler, Next next);
+  void hand_over_and_change(MembershipChange change, ProposeHandler handler);
+  void tick_resignations();
+  void tick_promotions();
+  void ask_for_progress(NodeId learner);
+  void note_progress(const Envelope& envelope);
+  void propose_promotion(NodeId learner, ProposeHandler handler);
+  void fail_member_requests();
+
   // apply.cpp
   void dispatch(std::vector<Entry>& entries);
   void maybe_save_snapshot();
@@ -230,6 +276,13 @@ class Driver {
   std::vector<Transfer> transfers_;
   std::optional<Index> promotion_goal_;  // committed when the present round of promotions began
   Publication publication_ = Publication::due;
+
+  StallWatch log_watch_{options_.stall_timeout_ticks};
+  StallWatch state_machine_watch_{options_.stall_timeout_ticks};
+  Succession succession_{options_.raft.election_timeout_ticks};
+  std::optional<Departure> departure_;
+  std::vector<Resignation> resignations_;
+  std::vector<Promotion> promotions_;
 };
 
 }  // namespace raftkit::driver

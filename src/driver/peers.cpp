@@ -58,9 +58,7 @@ void Driver::on_peer(const PeerReport& report) {
       // With leases each of them has promised to wait.
       if (failover_.has_lost(report.peer) && soft_state().leader == report.peer &&
           !lease_.is_used()) {
-        node_.forget_leader();
-        failover_.begin();
-        ports_.set_alarm(failover_.draw_wait());
+        begin_failover();
       }
       break;
     case PeerState::rejected:

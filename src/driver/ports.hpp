@@ -12,6 +12,8 @@
 #include "raftkit/state_machine.hpp"
 #include "raftkit/transport.hpp"
 
+#include "driver/stalls.hpp"
+
 namespace raftkit::driver {
 
 /// Committed commands on their way to the state machine, and back with their results.
@@ -72,6 +74,7 @@ class Ports {
   virtual void set_alarm(std::uint32_t milliseconds) = 0;
 
   virtual void observe(const Event& event) = 0;
+  virtual void observe_stall(const StallReport& report) = 0;
   /// Leader, role, term or membership are not what they were; look at Driver::status.
   virtual void status_changed() = 0;
   /// The node cannot go on. The driver sends and writes nothing from now on.

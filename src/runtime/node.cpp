@@ -480,7 +480,8 @@ void Node::Impl::publish_status() {
                  .membership = driver_->membership(),
                  .log_full = driver_->is_log_full(),
                  .published = driver_->is_published(),
-                 .failure = driver_->failure()};
+                 .failure = driver_->failure(),
+                 .stalled = driver_->is_stalled()};
   if (life_ == Life::stopped || now.failure) {
     now.role = Role::follower;
     now.leader.reset();

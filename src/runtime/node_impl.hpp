@@ -75,6 +75,7 @@ class Node::Impl final : public driver::Ports,
   [[nodiscard]] std::uint64_t now() const override;
   void set_alarm(std::uint32_t milliseconds) override;
   void observe(const Event& event) override;
+  void observe_stall(const driver::StallReport& report) override;
   void status_changed() override { notify_due_ = true; }
   void failed(const Error& error) override;
 

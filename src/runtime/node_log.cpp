@@ -79,6 +79,32 @@ void Node::Impl::observe(const Event& event) {
   std::visit(LogEvent{*log_sink_}, event);
 }
 
+void Node::Impl::observe_stall(const driver::StallReport& report) {
+  using Stage = driver::StallReport::Stage;
+  const bool is_log = report.part == driver::StallReport::Part::log;
+  const std::string part = is_log ? "the log's disk" : "the state machine";
+  const auto interval = static_cast<std::uint64_t>(options_.heartbeat_interval.count());
+  const std::string waited = std::to_string(report.ticks * interval);
+  switch (report.stage) {
+    case Stage::began:
+      log_sink_->log(LogLevel::warn,
+                     is_log ? "log_stalled" : "state_machine_stalled",
+                     part + " makes no progress; check the disk of this member",
+                     {{"waited_ms", waited}});
+      break;
+    case Stage::handing_over:
+      log_sink_->log(LogLevel::warn,
+                     "leader_gives_way",
+                     "this leader hands leadership over because " + part + " has stalled",
+                     {{"target", to_string(report.successor)}, {"waited_ms", waited}});
+      break;
+    case Stage::ended:
+      log_sink_->log(
+          LogLevel::info, "stall_ended", part + " makes progress again", {{"waited_ms", waited}});
+      break;
+  }
+}
+
 void Node::Impl::log_saved(const SnapshotMeta& snapshot, const Result<void>& outcome) {
   if (outcome || outcome.error() == Errc::not_supported) return;
   log_sink_->log(LogLevel::warn,

@@ -78,6 +78,11 @@ Result<void> NodeOptions::validate() const {
   if (request_timeout < milliseconds(0)) {
     return refused("request_timeout", show(request_timeout), "must not be negative");
   }
+  if (stall_timeout != milliseconds(0) && stall_timeout < election_timeout) {
+    return refused("stall_timeout",
+                   show(stall_timeout),
+                   "must be 0 or at least election_timeout (" + show(election_timeout) + ")");
+  }
   if (worker_spin.count() < 0 || worker_spin > std::chrono::seconds(1)) {
     return refused(
         "worker_spin", std::to_string(worker_spin.count()) + " us", "must be from 0 to 1000000 us");
@@ -139,6 +144,10 @@ driver::DriverOptions driver_options(const NodeOptions& given, StateMachineKind 
   options.kind = kind;
   options.incarnation = draw();  // even with a fixed seed: a restarted node is not its predecessor
   options.request_timeout_ticks = std::max(1U, ticks(request_timeout));
+  options.stall_timeout_ticks =
+      ticks(given.stall_timeout > milliseconds(0)
+                ? given.stall_timeout
+                : std::max(2 * given.election_timeout, milliseconds(1'000)));
   options.max_pending_bytes = given.max_pending_bytes;
   options.max_pending_reads = given.max_pending_reads;
   options.max_batch_bytes = given.max_append_bytes;

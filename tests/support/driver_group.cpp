@@ -151,6 +151,13 @@ void DriverGroup::tick(std::uint64_t id, int count) {
   }
 }
 
+void DriverGroup::tick_all(int count) {
+  for (int i = 0; i < count; ++i) {
+    for (const auto& [id, member] : members_)
+      tick(id);
+  }
+}
+
 void DriverGroup::elect(std::uint64_t id) {
   for (int i = 0; i < 100 && node(id).soft_state().role != Role::leader; ++i)
     tick(id);

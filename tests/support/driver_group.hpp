@@ -44,6 +44,7 @@ class FakePorts final : public driver::Ports {
   [[nodiscard]] std::uint64_t now() const override { return clock; }
   void set_alarm(std::uint32_t milliseconds) override { alarm = milliseconds; }
   void observe(const Event& event) override { events.push_back(event); }
+  void observe_stall(const driver::StallReport& report) override { stalls.push_back(report); }
   void status_changed() override { ++status_changes; }
   void failed(const Error& error) override { failures.push_back(error); }
 
@@ -59,6 +60,7 @@ class FakePorts final : public driver::Ports {
   std::uint64_t clock = 0;  // nanoseconds
   std::optional<std::uint32_t> alarm;
   std::vector<Event> events;
+  std::vector<driver::StallReport> stalls;
   std::vector<Error> failures;
   MembershipPtr membership;
   std::vector<PeerAddress> peers;
@@ -120,6 +122,8 @@ class DriverGroup {
   /// Lets everything happen that is not held, until nothing does any more.
   void settle();
   void tick(std::uint64_t id, int count = 1);
+  /// Ticks every node, in the order of their IDs, `count` times.
+  void tick_all(int count = 1);
   void elect(std::uint64_t id);
 
   std::shared_ptr<Answer> propose(std::uint64_t id, const std::string& command);

@@ -79,6 +79,7 @@ inline constexpr auto kMarks = std::to_array<std::string_view>({
     "disk: full leader hands over",
     "disk: full, and has room again",
     "disk: full, and still when it is tried again",
+    "disk: hung leader hands over",
     "disk: several writes in one sync",
     "disk: write finished in a later term",
     "disk: writes fail, and the node stops",

@@ -244,6 +244,15 @@ void SimNode::observe(const Event& event) {
       to_string(role->role), id(), role->term.value, role->leader ? role->leader->value : 0);
 }
 
+void SimNode::observe_stall(const driver::StallReport& report) {
+  world_.marks.hit_if(report.stage == driver::StallReport::Stage::handing_over,
+                      "disk: hung leader hands over");
+  world_.trace.note("stall",
+                    id(),
+                    static_cast<std::uint64_t>(report.part),
+                    static_cast<std::uint64_t>(report.stage));
+}
+
 void SimNode::failed(const Error& error) {
   if (log_.is_excused(error)) {
     const bool is_damaged = log_.is_damaged();

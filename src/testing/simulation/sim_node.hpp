@@ -205,6 +205,7 @@ class SimNode final : private driver::Ports, private driver::DiskPorts, private 
   [[nodiscard]] std::uint64_t now() const override;
   void set_alarm(std::uint32_t delay) override;
   void observe(const Event& event) override;
+  void observe_stall(const driver::StallReport& report) override;
   void status_changed() override {}
   void failed(const Error& error) override;
 

@@ -42,6 +42,23 @@ NodeOptions distinct() {
 
 }  // namespace
 
+TEST_CASE("The stall timeout is twice the election timeout and at least a second, unless it is set",
+          "[runtime]") {
+  NodeOptions options = distinct();
+  const auto ticks = [&] {
+    return runtime::driver_options(options, StateMachineKind::on_disk).stall_timeout_ticks;
+  };
+  CHECK(ticks() == 28);
+  options.heartbeat_interval = milliseconds(10);
+  options.election_timeout = milliseconds(100);
+  CHECK(ticks() == 100);
+  options.stall_timeout = milliseconds(100);
+  CHECK(ticks() == 10);
+  CHECK(options.validate());
+  options.stall_timeout = milliseconds(99);
+  CHECK(options.validate().error() == Errc::invalid_option);
+}
+
 TEST_CASE("The driver gets each of a node's options", "[runtime]") {
   const auto options = runtime::driver_options(distinct(), StateMachineKind::on_disk);
 
