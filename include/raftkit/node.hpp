@@ -269,10 +269,12 @@ class Node {
   }
 
   /// Changes who belongs to the group; completes with void(error_code, MembershipPtr) when the
-  /// change is applied here, with a membership that holds it, and perhaps later ones. A change of
-  /// several members is carried out
-  /// through a joint phase, which the leader ends by itself, after this has completed. Errors:
-  /// those of async_propose() · invalid_argument: it cannot be carried out, e.g. it leaves no voter
+  /// change is applied here and survives a power cut, with a membership that holds it, and perhaps
+  /// later ones. A change of several members is carried out through a joint phase, which the leader
+  /// ends by itself, after this has completed. A leader that loses its vote hands leadership over.
+  /// Unlike async_promote(), this does not check that a new voter has caught up. Errors: those of
+  /// async_propose() · invalid_argument: it cannot be carried out, e.g. it leaves no voter, or the
+  /// transport cannot use a new peer URL · already_exists: another member has that peer URL
   /// · proposal_dropped also if another change was under way: wait for that, and try again ·
   /// command_too_large also if the descriptions of all members would exceed kMaxMembershipBytes.
   /// Limits: a context of at most NodeOptions::max_command_bytes.
@@ -301,7 +303,9 @@ class Node {
         std::move(peer_urls));
   }
 
-  /// Makes a voter of a learner; completes with void(error_code). Errors, too: peer_not_found.
+  /// Makes a voter of a learner once it has caught up; completes with void(error_code). Waits up to
+  /// NodeOptions::request_timeout for a learner that is connected to this node, and two election
+  /// timeouts for one that is not. Errors, too: peer_not_found · not_caught_up.
   template <class CompletionToken>
   auto async_promote(NodeId learner, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(

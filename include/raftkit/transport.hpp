@@ -154,6 +154,13 @@ class Transport {
   /// the handler, a source or a sink either: from then on these may be destroyed. Once; nothing
   /// else may be called after it.
   virtual void stop(std::function<void()> done) = 0;
+
+  /// Checks a peer URL before a membership change records it, and returns it in a form in which
+  /// two spellings of one address are equal. An empty `url` stands for a member without any URL.
+  /// The default accepts every text as it is. Errors: invalid_argument.
+  [[nodiscard]] virtual Result<std::string> normalize_peer_url(const std::string& url) const {
+    return url;
+  }
 };
 
 }  // namespace raftkit

@@ -21,6 +21,7 @@ const char* sentence(Errc code) {
     case Errc::invalid_argument: return "invalid argument";
     case Errc::not_supported: return "not supported";
     case Errc::session_expired: return "the session has expired";
+    case Errc::not_caught_up: return "the learner has not caught up with the leader";
     case Errc::storage_failed: return "the log store failed; restart the node";
     case Errc::state_machine_failed: return "the state machine failed";
     case Errc::invariant_violated: return "a protocol invariant was violated; this is a defect in raftkit";

@@ -4,6 +4,7 @@
 
 #include "base/random.hpp"
 #include "core/membership_changer.hpp"
+#include "driver/peer_urls.hpp"
 #include "driver/recovery.hpp"
 
 namespace raftkit::driver {
@@ -103,6 +104,7 @@ void Driver::end_stop() {
   reads_.fail_all(Errc::stopped);
   for (Transfer& transfer : std::exchange(transfers_, {}))
     transfer.handler(Errc::stopped);
+  fail_member_requests();
   report_requests();
   life_.settle();
 }
@@ -133,6 +135,8 @@ void Driver::tick() {
   proposals_.tick(has_leader);
   reads_.tick(has_leader);
   settle_transfers();
+  tick_resignations();
+  tick_promotions();
 }
 
 void Driver::alarm() {
@@ -188,7 +192,9 @@ void Driver::receive(Envelope envelope, StoreId store) {
 void Driver::on_forwarded(const Envelope& envelope, ProposeRequest& request) {
   if (!proposals_.is_new(envelope.from, request.tag)) return;
   ProposeResponse response{request.tag, std::nullopt};
-  if (soft_state().role == Role::leader && !refusal()) {
+  // The sender has checked the URLs, but another change may have come first.
+  const bool is_valid = !takes_used_url(*membership(), request.proposals);
+  if (soft_state().role == Role::leader && !refusal() && is_valid) {
     // Answered before the entries themselves are sent, so that their sender knows where to expect
     // them.
     const auto outcome = node_.propose(std::move(request.proposals));

@@ -87,6 +87,13 @@ class Driver {
   /// command_too_large (snapshots could not hold the result) ·
   /// proposal_dropped also if another change was under way.
   void change_membership(const MembershipChange& change, ProposeHandler handler);
+  /// change_membership() as embedders get it: checks new peer URLs against the newest membership,
+  /// and a leader that would lose its vote hands over first. Errors, too: invalid_argument (the
+  /// transport cannot use a URL) · already_exists (another member has it).
+  void request_change(MembershipChange change, ProposeHandler handler);
+  /// Makes a voter of a learner once it has caught up. Errors: those of change_membership() ·
+  /// not_caught_up.
+  void promote(NodeId learner, ProposeHandler handler);
   /// Hands leadership to `target`, or to the voter that is furthest. Answers: ok; not_leader;
   /// transfer_aborted after an election timeout; peer_not_found.
   void transfer_leadership(std::optional<NodeId> target, TransferHandler handler);
@@ -211,6 +218,8 @@ class Driver {
 
   // leadership.cpp
   [[nodiscard]] std::optional<NodeId> best_transfer_target() const;
+  /// The same among those that are voters in `after`, too.
+  [[nodiscard]] std::optional<NodeId> best_transfer_target(const Membership& after) const;
   void settle_transfers();
   void tick_without_room();
   void promote_learners();

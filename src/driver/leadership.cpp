@@ -11,6 +11,10 @@ namespace raftkit::driver {
 // --- handing over
 
 std::optional<NodeId> Driver::best_transfer_target() const {
+  return best_transfer_target(*node_.status().membership);
+}
+
+std::optional<NodeId> Driver::best_transfer_target(const Membership& after) const {
   const RaftStatus status = node_.status();
   const auto is_better = [](const ProgressStatus& left, const ProgressStatus& right) {
     return std::pair(left.recently_active, left.match) >
@@ -22,6 +26,7 @@ std::optional<NodeId> Driver::best_transfer_target() const {
     const bool is_there = progress.recently_active || progress.state == ProgressState::replicate;
     const bool may_lead =
         progress.node != options_.raft.id && is_there && status.membership->is_voter(progress.node);
+    if (!after.is_voter(progress.node)) continue;
     if (may_lead && (best == nullptr || is_better(progress, *best))) best = &progress;
   }
   return best == nullptr ? std::nullopt : std::optional(best->node);
@@ -138,6 +143,7 @@ void Driver::check_lease() {
 
 bool Driver::is_refused_by_promise(const Envelope& envelope) const {
   const auto* request = std::get_if<VoteRequest>(&envelope.message);
+  if (envelope.term < node_.term()) return false;  // the core refuses it, and may say so
   return request != nullptr && request->kind != VoteKind::transfer && lease_.is_used() &&
          promise_.holds(now_);
 }

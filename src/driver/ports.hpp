@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "raftkit/event.hpp"
@@ -36,6 +37,10 @@ class Ports {
   /// those that say they are in a state that this node has not reached yet.
   virtual void membership_changed(const MembershipPtr& membership,
                                   std::vector<PeerAddress> peers) = 0;
+  /// Transport::normalize_peer_url.
+  [[nodiscard]] virtual Result<std::string> normalize_peer_url(const std::string& url) const {
+    return url;
+  }
 
   /// LogStorage::write. Ends in Driver::persisted, in order. What finds no room is held, with all
   /// that comes after it, and Driver::log_is_full called: for every attempt.

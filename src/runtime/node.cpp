@@ -115,6 +115,7 @@ void Node::change_one(MemberOperation operation,
                       NodeId member,
                       detail::Completion<error_code> done) {
   if (!status().membership->contains(member)) return done(make_error_code(Errc::peer_not_found));
+  if (operation == MemberOperation::make_voter) return impl_->promote(member, std::move(done));
   MembershipChange change;
   change.steps.push_back({operation, {member, {}, {}, {}, {}}, true});
   impl_->change_membership(
@@ -439,10 +440,18 @@ void Node::Impl::change_membership(const MembershipChange& change,
   if (change.context.size() > options_.max_command_bytes || encode(change).size() > most)
     return done(Errc::command_too_large, nullptr);
   in_strand([change, done = std::move(done)](Impl& self) mutable {
-    self.driver_->change_membership(
+    self.driver_->request_change(
         change, [&self, done = std::move(done)](error_code code, const driver::Proposed&) mutable {
           done(code, code ? nullptr : self.driver_->membership());
         });
+  });
+}
+
+void Node::Impl::promote(NodeId learner, detail::Completion<error_code> done) {
+  in_strand([learner, done = std::move(done)](Impl& self) mutable {
+    self.driver_->promote(
+        learner,
+        [done = std::move(done)](error_code code, const driver::Proposed&) mutable { done(code); });
   });
 }
 

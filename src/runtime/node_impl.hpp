@@ -45,6 +45,7 @@ class Node::Impl final : public driver::Ports,
   void read_state(std::function<void()> read, std::function<void(error_code)> done);
   void change_membership(const MembershipChange& change,
                          detail::Completion<error_code, MembershipPtr> done);
+  void promote(NodeId learner, detail::Completion<error_code> done);
   void request(NodeId to, Bytes request, detail::Completion<error_code, Bytes> done);
   void stop(detail::Completion<error_code> done);
   [[nodiscard]] NodeStatus status() const;
@@ -62,6 +63,7 @@ class Node::Impl final : public driver::Ports,
   // driver::Ports
   void send(std::span<Envelope> envelopes) override;
   void membership_changed(const MembershipPtr& membership, std::vector<PeerAddress> peers) override;
+  [[nodiscard]] Result<std::string> normalize_peer_url(const std::string& url) const override;
   void write(PersistBatch batch) override;
   void write_later(PersistBatch batch) override { disk_.write_later(std::move(batch)); }
   void fetch(const FetchRequest& request) override;

@@ -18,6 +18,10 @@ void Node::Impl::membership_changed(const MembershipPtr& /*membership*/,
   notify_due_ = true;
 }
 
+Result<std::string> Node::Impl::normalize_peer_url(const std::string& url) const {
+  return no_throw(Errc::invalid_argument, [&] { return transport_->normalize_peer_url(url); });
+}
+
 void Node::Impl::write(PersistBatch batch) {
   disk_.write(std::move(batch));
 }

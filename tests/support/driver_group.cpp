@@ -202,4 +202,21 @@ std::shared_ptr<Answer> DriverGroup::change(std::uint64_t id,
   return answer;
 }
 
+std::shared_ptr<Answer> DriverGroup::request_change(std::uint64_t id, MembershipChange change) {
+  auto answer = std::make_shared<Answer>();
+  node(id).request_change(std::move(change),
+                          [answer](error_code code, const driver::Proposed& proposed) {
+                            *answer = {code, {}, proposed.index, answer->count + 1};
+                          });
+  return answer;
+}
+
+std::shared_ptr<Answer> DriverGroup::promote(std::uint64_t id, std::uint64_t learner) {
+  auto answer = std::make_shared<Answer>();
+  node(id).promote(NodeId{learner}, [answer](error_code code, const driver::Proposed& proposed) {
+    *answer = {code, {}, proposed.index, answer->count + 1};
+  });
+  return answer;
+}
+
 }  // namespace raftkit::test

@@ -133,6 +133,8 @@ class DriverGroup {
                                  MemberOperation operation,
                                  std::uint64_t whom,
                                  bool must_be_member = false);
+  std::shared_ptr<Answer> request_change(std::uint64_t id, MembershipChange change);
+  std::shared_ptr<Answer> promote(std::uint64_t id, std::uint64_t learner);
 
  private:
   struct Member {

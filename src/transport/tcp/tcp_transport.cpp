@@ -8,6 +8,7 @@
 #include "transport/tcp/tcp_context.hpp"
 #include "transport/tcp/tcp_peer.hpp"
 #include "transport/tcp/tcp_snapshot_connector.hpp"
+#include "transport/url.hpp"
 
 namespace raftkit {
 
@@ -102,6 +103,17 @@ class TcpTransport final : public Transport, public RequestTransport {
   void stop(std::function<void()> done) override {
     close();
     transfers_.stop(std::move(done));
+  }
+
+  [[nodiscard]] Result<std::string> normalize_peer_url(const std::string& text) const override {
+    auto url = parse_url(text);
+    if (!url) return Error(Errc::invalid_argument, url.error().message());
+    if (url->port == 0)
+      return Error(Errc::invalid_argument, "URL " + text + " needs a port other than 0");
+    for (char& letter : url->host) {
+      if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
+    }
+    return to_string(*url);
   }
 
   [[nodiscard]] std::vector<std::string> listen_urls() const { return inbound_.listen_urls(); }

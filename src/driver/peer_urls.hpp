@@ -1,0 +1,30 @@
+// Checks of the peer URLs that a membership change would record.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "raftkit/membership.hpp"
+#include "raftkit/membership_change.hpp"
+#include "raftkit/message.hpp"
+#include "raftkit/result.hpp"
+
+namespace raftkit::driver {
+
+/// Transport::normalize_peer_url.
+using NormalizeUrl = std::function<Result<std::string>(const std::string&)>;
+
+/// Whether `change` adds a member to `membership` or updates the URLs of one.
+[[nodiscard]] bool sets_peer_urls(const Membership& membership, const MembershipChange& change);
+
+/// Errors: invalid_argument: `normalize` refuses a new URL, or a member without any ·
+/// already_exists: another member has the URL, and `change` neither removes nor moves that one.
+[[nodiscard]] Result<void> check_peer_urls(const Membership& membership,
+                                           const MembershipChange& change,
+                                           const NormalizeUrl& normalize);
+
+/// Whether one of `proposals` is a change that gives a member exactly the URL of another one.
+[[nodiscard]] bool takes_used_url(const Membership& membership,
+                                  const SmallVector<Proposal, 1>& proposals);
+
+}  // namespace raftkit::driver
