@@ -26,8 +26,10 @@
 #include "raftkit/metrics_sink.hpp"
 #include "raftkit/raft_options.hpp"
 #include "raftkit/result.hpp"
+#include "raftkit/small_vector.hpp"
 #include "raftkit/snapshot.hpp"
 #include "raftkit/state_machine.hpp"
+#include "raftkit/status.hpp"
 #include "raftkit/transport.hpp"
 
 namespace raftkit {
@@ -148,6 +150,14 @@ struct ProposeResult {
   Bytes result;  ///< what StateMachine::apply answered
 };
 
+/// What the leader knows about the log of one other member, a voter or a learner.
+struct FollowerProgress {
+  NodeId node;
+  Index match;  ///< the member has stored the leader's log durably up to here; 0: not known yet
+  ProgressState state = ProgressState::probe;
+  bool connected = false;  ///< the leader has a connection to the member
+};
+
 struct NodeStatus {
   NodeId id;
   ClusterId cluster;
@@ -164,6 +174,11 @@ struct NodeStatus {
   bool published =
       false;  ///< a leader exists, and what this member publishes about itself is applied
   std::optional<Error> failure;  ///< why the node stopped by itself
+  /// The log or the state machine makes no progress (NodeOptions::stall_timeout).
+  bool stalled = false;
+  /// On the leader, all other members, ascending by ID; empty on other nodes. Subscribers are not
+  /// called when only this changes.
+  SmallVector<FollowerProgress, 6> followers = {};
 };
 
 /// A subscription ends with this object. Thread-safe to destroy; a call that has begun may still be

@@ -495,6 +495,11 @@ void Node::Impl::publish_status() {
     now.role = Role::follower;
     now.leader.reset();
   }
+  for (const ProgressStatus& each : raft.progress) {
+    if (now.role == Role::leader && each.node != raft.id)
+      now.followers.push_back(
+          {each.node, each.match, each.state, driver_->is_connected(each.node)});
+  }
   {
     const std::lock_guard lock(status_mutex_);
     status_ = now;
