@@ -15,7 +15,7 @@ raftkit_layer(testing
           history/list_machine.cpp
           simulation/fault_plan.cpp simulation/scenario.cpp simulation/shrink.cpp simulation/sim_checks.cpp
           simulation/sim_clients.cpp simulation/sim_cluster.cpp simulation/sim_faults.cpp simulation/sim_files.cpp
-          simulation/sim_history.cpp simulation/sim_impostors.cpp simulation/sim_limits.cpp simulation/sim_log.cpp
+          simulation/sim_history.cpp simulation/sim_hung_leader.cpp simulation/sim_impostors.cpp simulation/sim_limits.cpp simulation/sim_log.cpp
           simulation/sim_marks.cpp simulation/sim_network.cpp simulation/sim_node.cpp simulation/sim_session_clients.cpp
           simulation/sim_transfer.cpp simulation/sim_transport.cpp simulation/sim_workers.cpp simulation/simulation.cpp
   PUBLIC raftkit::driver raftkit::sessions raftkit::transport Threads::Threads

@@ -62,8 +62,9 @@ enum class SimFault : std::uint8_t {
   truncated,       ///< kill, and a file ends too early, or a sector holds zeros
   unreadable,      ///< kill, and a sector cannot be read
   failed_sync,     ///< one fails, and what it should have made durable is lost
+  hung_leader,     ///< the leader's log writes (even `b`) or its state machine (odd) do not return
 };
-inline constexpr std::size_t kSimFaults = 38;
+inline constexpr std::size_t kSimFaults = 39;
 
 [[nodiscard]] std::string_view to_string(SimFault fault);
 
@@ -167,7 +168,8 @@ struct SimulationReport {
 /// not durable, equal answers everywhere; of the built-in clients: linearizability, nothing applied
 /// that was refused, nothing applied twice, in some runs although clients propose until they are
 /// answered (then they have sessions); after the faults: a leader, a commit and an answer to
-/// everybody in time, and equal states.
+/// everybody in time, and equal states. With even seeds and a random plan, or a plan that has
+/// `hung_leader`, the leader then hangs once more, and the other members must go on serving.
 ///
 /// Deterministic, as long as the state machine is. What that throws becomes
 /// the failure. Blocks; no threads: `async_sync` must complete on the thread that calls it.

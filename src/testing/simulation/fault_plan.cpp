@@ -11,36 +11,23 @@ namespace raftkit::testing {
 namespace {
 
 constexpr std::array<std::string_view, kSimFaults> kNames = {
-    "split",       "isolate_leader", "mute",  "deafen",       "bridge",      "slow_path",
-    "corrupt",     "reset",          "kill",  "kill_leader",  "kill_all",    "power_cut",
-    "kill_amid",   "stop",           "pause", "pause_leader", "slow_disk",   "hung_disk",
-    "broken_disk", "full_disk",      "clock", "transfer",     "join",        "remove",
-    "demote",      "ring",           "flap",  "replay",       "oversize",    "wipe",
-    "duplicate",   "garble",         "rot",   "lost_write",   "misdirected", "truncated",
-    "unreadable",  "failed_sync"};
+    "split",       "isolate_leader", "mute",       "deafen",       "bridge",      "slow_path",
+    "corrupt",     "reset",          "kill",       "kill_leader",  "kill_all",    "power_cut",
+    "kill_amid",   "stop",           "pause",      "pause_leader", "slow_disk",   "hung_disk",
+    "broken_disk", "full_disk",      "clock",      "transfer",     "join",        "remove",
+    "demote",      "ring",           "flap",       "replay",       "oversize",    "wipe",
+    "duplicate",   "garble",         "rot",        "lost_write",   "misdirected", "truncated",
+    "unreadable",  "failed_sync",    "hung_leader"};
 
 /// Whether it needs more than a cluster that runs: other stores, a leader, more than three voters,
 /// members that all know each other.
 bool may_find_nothing(SimFault fault) {
-  constexpr std::array kKinds = {SimFault::kill_amid,
-                                 SimFault::broken_disk,
-                                 SimFault::full_disk,
-                                 SimFault::transfer,
-                                 SimFault::join,
-                                 SimFault::remove,
-                                 SimFault::demote,
-                                 SimFault::ring,
-                                 SimFault::replay,
-                                 SimFault::oversize,
-                                 SimFault::garble,
-                                 SimFault::wipe,
-                                 SimFault::duplicate,
-                                 SimFault::rot,
-                                 SimFault::lost_write,
-                                 SimFault::misdirected,
-                                 SimFault::truncated,
-                                 SimFault::unreadable,
-                                 SimFault::failed_sync};
+  constexpr std::array kKinds = {
+      SimFault::kill_amid, SimFault::broken_disk, SimFault::full_disk,   SimFault::transfer,
+      SimFault::join,      SimFault::remove,      SimFault::demote,      SimFault::ring,
+      SimFault::replay,    SimFault::oversize,    SimFault::garble,      SimFault::wipe,
+      SimFault::duplicate, SimFault::rot,         SimFault::lost_write,  SimFault::misdirected,
+      SimFault::truncated, SimFault::unreadable,  SimFault::failed_sync, SimFault::hung_leader};
   return std::find(kKinds.begin(), kKinds.end(), fault) != kKinds.end();
 }
 

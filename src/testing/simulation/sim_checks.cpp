@@ -235,6 +235,17 @@ void SimChecks::sent(NodeId id, const Envelope& envelope) {
   check_acknowledgement(id, node, envelope);
 }
 
+void SimChecks::acknowledged_change(NodeId id, Index index) {
+  const Index durable = at(id).durable.hard.commit;
+  require(durable >= index,
+          "durable membership: ",
+          id,
+          " acknowledges the change at ",
+          index,
+          ", and its durable commit index is ",
+          durable);
+}
+
 void SimChecks::check_acknowledgement(NodeId id, const Node& node, const Envelope& envelope) const {
   const auto* append = std::get_if<AppendResponse>(&envelope.message);
   // In a later term the entries may have been replaced before they were written.

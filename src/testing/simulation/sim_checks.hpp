@@ -47,6 +47,7 @@ class SimChecks {
   void members_changed(NodeId node, const MembershipPtr& members);
   void compacted(NodeId node, const SnapshotMeta& snapshot, Index keep_from);
   void sent(NodeId node, const Envelope& envelope);
+  void acknowledged_change(NodeId id, Index index);
   void leads(NodeId node, Term term);
   /// With the results.
   void applied(NodeId node, const driver::ApplyBatch& batch);

@@ -75,6 +75,7 @@ std::string SimCluster::victims_of(const SimFaultStep& step) {
     case SimFault::isolate_leader:
     case SimFault::kill_leader:
     case SimFault::pause_leader:
+    case SimFault::hung_leader:
       return name(leader());
     case SimFault::transfer:
       return name(leader()) + " to " + other;
@@ -388,6 +389,13 @@ bool SimCluster::may_damage(NodeId node) const {
 }
 
 bool SimCluster::apply_to_disks(const SimFaultStep& step) {
+  if (step.fault == SimFault::hung_leader) {
+    SimNode* const victim = leader();
+    if (victim == nullptr) return false;
+    victim->set_disk({.is_hung = step.b % 2 == 0, .is_state_hung = step.b % 2 == 1});
+    end_later(victim, Part::disk, step.lasts, [](SimNode& hung) { hung.set_disk({}); });
+    return true;
+  }
   SimNode* const node = pick(step.a);
   if (step.fault == SimFault::failed_sync) return node->is_up() && node->lose_sync(step.b % 100);
   if (step.fault < SimFault::rot || step.fault > SimFault::unreadable) return false;
@@ -504,7 +512,10 @@ bool SimCluster::join(SimNode& by, std::uint32_t choice) {
         {MemberOperation::remove, {voters[choice / 3 % voters.size()], {}, {}, {}, {}}});
   }
   if (choice / 64 % 4 == 0) change.transition = Transition::joint_explicit;
-  by.change_membership(change, [](error_code, const driver::Proposed&) {});
+  const bool is_promoted = learns && choice / 256 % 2 == 0;
+  by.change_membership(change, [&by, id, is_promoted](error_code code, const driver::Proposed&) {
+    if (!code && is_promoted) by.promote(id);
+  });
   return true;
 }
 

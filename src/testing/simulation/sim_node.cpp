@@ -170,7 +170,21 @@ void SimNode::read_index(driver::ReadHandler handler) {
 
 void SimNode::change_membership(const MembershipChange& change, driver::ProposeHandler handler) {
   life_->process.run([this, change, handler = std::move(handler)]() mutable {
-    life_->driver->change_membership(change, std::move(handler));
+    life_->driver->request_change(
+        change,
+        [this, handler = std::move(handler)](error_code code, driver::Proposed proposed) mutable {
+          if (!code) world_.checks.acknowledged_change(id(), proposed.index);
+          handler(code, std::move(proposed));
+        });
+    plan_flush();
+  });
+}
+
+void SimNode::promote(NodeId learner) {
+  life_->process.post(SimTime(0), [this, learner] {
+    life_->driver->promote(learner, [this](error_code code, const driver::Proposed& proposed) {
+      if (!code) world_.checks.acknowledged_change(id(), proposed.index);
+    });
     plan_flush();
   });
 }

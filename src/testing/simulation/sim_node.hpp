@@ -122,6 +122,7 @@ class SimNode final : private driver::Ports, private driver::DiskPorts, private 
     SimTime least = microseconds(200);
     SimTime most = milliseconds(3);
     bool is_hung = false;
+    bool is_state_hung = false;  ///< no call of the state machine returns
   };
   void set_disk(Disk disk) { disk_ = disk; }
   /// As in SimLog; until the process ends. False: its stores cannot.
@@ -143,6 +144,7 @@ class SimNode final : private driver::Ports, private driver::DiskPorts, private 
   void propose(Bytes command, driver::ProposeHandler handler);
   void read_index(driver::ReadHandler handler);
   void change_membership(const MembershipChange& change, driver::ProposeHandler handler);
+  void promote(NodeId learner);
   void transfer_leadership(NodeId target);
   /// As in SimTransport.
   bool announce_too_much(NodeId to, std::uint32_t choice) {
@@ -242,6 +244,7 @@ class SimNode final : private driver::Ports, private driver::DiskPorts, private 
   void require_unless_failing(const Result<void>& outcome) const;
   void work_on_state(driver::ApplyQueue::Job job);
   void begin_on_state();
+  void finish_on_state(driver::ApplyQueue::Job job);
   void finish(driver::ApplyBatch batch);
   void finish(driver::ApplyQueue::Restore job);
   void finish(driver::ApplyQueue::Save job);

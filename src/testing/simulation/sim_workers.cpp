@@ -164,13 +164,21 @@ void SimNode::begin_on_state() {
     most = std::max({most, disk_.most, options_.restore_delay});
   }
   life_->process.post(between(world_.random, microseconds(10), most),
-                      [this, job = *std::move(job)]() mutable {
-                        life_->is_applying = false;
-                        life_->is_restoring = false;
-                        std::visit([this](auto& its) { finish(std::move(its)); }, job);
-                        begin_on_state();
-                        plan_flush();
-                      });
+                      [this, job = *std::move(job)]() mutable { finish_on_state(std::move(job)); });
+}
+
+void SimNode::finish_on_state(driver::ApplyQueue::Job job) {
+  if (disk_.is_state_hung) {
+    life_->process.post(milliseconds(50), [this, job = std::move(job)]() mutable {
+      finish_on_state(std::move(job));
+    });
+    return;
+  }
+  life_->is_applying = false;
+  life_->is_restoring = false;
+  std::visit([this](auto& its) { finish(std::move(its)); }, job);
+  begin_on_state();
+  plan_flush();
 }
 
 void SimNode::finish(driver::ApplyBatch batch) {

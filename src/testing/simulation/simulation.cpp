@@ -5,6 +5,7 @@
 #include "testing/check.hpp"
 #include "testing/history/history_page.hpp"
 #include "testing/simulation/sim_cluster.hpp"
+#include "testing/simulation/sim_hung_leader.hpp"
 #include "testing/simulation/sim_limits.hpp"
 
 namespace raftkit::testing {
@@ -54,6 +55,13 @@ void make_progress(SimCluster& cluster, const SpareCommands& command) {
   });
 }
 
+/// With odd seeds some voters stay away for good, and the leader cannot be spared.
+bool hangs_leader_once_more(const SimulationOptions& options) {
+  const auto hangs = [](const SimFaultStep& step) { return step.fault == SimFault::hung_leader; };
+  return options.seed % 2 == 0 &&
+         (!options.faults || std::any_of(options.faults->begin(), options.faults->end(), hangs));
+}
+
 void recover(SimCluster& cluster, const SimulationOptions& options) {
   cluster.heal();
   within(cluster,
@@ -71,6 +79,10 @@ void recover(SimCluster& cluster, const SimulationOptions& options) {
   });
   const SpareCommands command = spare_commands(options);
   make_progress(cluster, command);
+  if (hangs_leader_once_more(options)) {
+    check_hung_leader(cluster, command, options.seed / 2);
+    make_progress(cluster, command);
+  }
   // Under some faults hardly anything gets done; every run is to show something.
   cluster.clients().forget_interval();
   const auto wanted =
