@@ -46,6 +46,7 @@ class Cluster:
         self.directory = directory
         self.port = port
         self.scheme = "http"
+        self.host = "127.0.0.1"
         self.flags = list(flags)
         self.names = list(NAMES)
         self.processes = [None] * len(NAMES)
@@ -57,13 +58,13 @@ class Cluster:
         return self.client_url(member).removeprefix("http://")
 
     def client_url(self, member):
-        return f"{self.scheme}://127.0.0.1:{self.port + 2 * member}"
+        return f"{self.scheme}://{self.host}:{self.port + 2 * member}"
 
     def all_clients(self):
         return ",".join(self.client(member) for member in range(len(self.names)))
 
     def peer(self, member):
-        return f"{self.scheme}://127.0.0.1:{self.port + 2 * member + 1}"
+        return f"{self.scheme}://{self.host}:{self.port + 2 * member + 1}"
 
     def data(self, member):
         return f"{self.directory}/{self.names[member]}"
@@ -92,13 +93,17 @@ class Cluster:
             "initial-cluster-state": "new",
         }
 
+    def command(self, member: int) -> list[str]:
+        """The words of the member's command line before its options."""
+        return [self.program]
+
     def start_member(self, member, **changed):
         """`changed`: options with other values, _ for -. What an earlier start printed is kept."""
         options = self.options(member)
         options.update((name.replace("_", "-"), value) for name, value in changed.items())
         with open(f"{self.directory}/{self.names[member]}.log", "ab") as log:
             self.processes[member] = subprocess.Popen(
-                [self.program, *(f"--{name}={value}" for name, value in options.items()), *self.flags],
+                [*self.command(member), *(f"--{name}={value}" for name, value in options.items()), *self.flags],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT, env=environment())
         return self.processes[member]
 
@@ -129,6 +134,12 @@ class Cluster:
     def kill(self, member):
         self.processes[member].kill()
         self.processes[member].wait()
+        self.processes[member] = None
+
+    def terminate(self, member: int) -> None:
+        """Stops one member by SIGTERM. Raises subprocess.TimeoutExpired if it does not end."""
+        self.processes[member].terminate()
+        self.processes[member].wait(STOP_SECONDS)
         self.processes[member] = None
 
     def stop(self):
