@@ -14,12 +14,20 @@ if(NOT cache)
   set(cache $ENV{HOME}/.cache)
 endif()
 # Most of the time goes into etcd's client; not optimised it is as good a judge.
-file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.go)
-add_custom_command(
-  OUTPUT ${go_clients}
-  COMMAND ${CMAKE_COMMAND} -E env GO111MODULE=off GOPATH=${go_path} GOCACHE=${cache}/raftkit/go GOFLAGS= GOGC=400
-          CGO_ENABLED=0 ${GO} build -trimpath "-gcflags=all=-N -l" "-ldflags=-s -w" -o ${go_clients} .
-  WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
-  DEPENDS ${sources}
-  VERBATIM)
-add_custom_target(go-clients ALL DEPENDS ${go_clients})
+# go_program(<name> <directory>)
+function(go_program name directory)
+  set(program ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/${name})
+  file(GLOB sources CONFIGURE_DEPENDS ${directory}/*.go)
+  add_custom_command(
+    OUTPUT ${program}
+    COMMAND ${CMAKE_COMMAND} -E env GO111MODULE=off GOPATH=${go_path} GOCACHE=${cache}/raftkit/go GOFLAGS= GOGC=400
+            CGO_ENABLED=0 ${GO} build -trimpath "-gcflags=all=-N -l" "-ldflags=-s -w" -o ${program} .
+    WORKING_DIRECTORY ${directory}
+    DEPENDS ${sources}
+    VERBATIM)
+  add_custom_target(${name} ALL DEPENDS ${program})
+endfunction()
+
+go_program(go-clients ${CMAKE_CURRENT_SOURCE_DIR})
+go_program(go-calls ${CMAKE_CURRENT_SOURCE_DIR}/calls)  # the client of tests/states
+add_dependencies(go-calls go-clients)  # else both would compile etcd's client at the same time

@@ -1,0 +1,87 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+
+	"go.etcd.io/etcd/etcdserver/api/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+)
+
+var httpClient = http.Client{Transport: &http.Transport{DisableKeepAlives: true, DisableCompression: true}}
+
+// callHTTP gets a page, or posts the order's requests to the gateway and hands each response to receive.
+func callHTTP(ctx context.Context, o order, receive func([]byte)) ending {
+	verb := http.MethodGet
+	var body bytes.Buffer
+	for _, text := range o.Requests {
+		verb = http.MethodPost
+		body.Write(text)
+	}
+	request, err := http.NewRequestWithContext(ctx, verb, "http://"+o.Endpoint+o.Path, &body)
+	if err != nil {
+		die(err)
+	}
+	if o.RequireLeader {
+		request.Header.Set("Grpc-Metadata-"+rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader)
+	}
+	response, err := httpClient.Do(request)
+	if err != nil {
+		return broken(err)
+	}
+	defer response.Body.Close()
+	if verb == http.MethodPost && response.Header.Get("Content-Type") == "application/json" {
+		return readGateway(response, receive)
+	}
+	page, err := io.ReadAll(response.Body)
+	if err != nil {
+		return broken(err)
+	}
+	return ending{Text: string(page), HTTP: response.StatusCode}
+}
+
+func broken(err error) ending {
+	return ending{Code: int(codes.Unavailable), Text: "connection error: " + err.Error()}
+}
+
+// envelope has the fields by which the gateway marks the messages of a stream, and errors.
+type envelope struct {
+	Result  json.RawMessage `json:"result"`
+	Error   json.RawMessage `json:"error"` // a text for a unary call, a streamError for a stream
+	Code    int             `json:"code"`
+	Message string          `json:"message"`
+}
+
+type streamError struct {
+	Code    int    `json:"grpc_code"`
+	Message string `json:"message"`
+}
+
+func readGateway(response *http.Response, receive func([]byte)) ending {
+	decoder := json.NewDecoder(response.Body)
+	for {
+		var text json.RawMessage
+		if err := decoder.Decode(&text); err == io.EOF {
+			return ending{HTTP: response.StatusCode}
+		} else if err != nil {
+			return broken(err)
+		}
+		var outer envelope
+		var failure streamError
+		switch {
+		case json.Unmarshal(text, &outer) != nil:
+			return ending{Code: int(codes.Unknown), Text: "malformed: " + string(text), HTTP: response.StatusCode}
+		case outer.Result != nil:
+			receive(outer.Result)
+		case outer.Error == nil:
+			receive(text)
+		case json.Unmarshal(outer.Error, &failure) == nil:
+			return ending{Code: failure.Code, Text: failure.Message, HTTP: response.StatusCode}
+		default:
+			return ending{Code: outer.Code, Text: outer.Message, HTTP: response.StatusCode}
+		}
+	}
+}
