@@ -156,6 +156,8 @@ if(RAFTKIT_BUILD_EXAMPLES)
   add_subdirectory(scenario)
   add_subdirectory(differential)
   add_subdirectory(invocations)
+  add_subdirectory(states)
+  add_subdirectory(clients/kubernetes)
 endif()
 if(NOT RAFTKIT_SANITIZE)  # who uses the package would have to sanitize, too
   raftkit_test_ports(port)

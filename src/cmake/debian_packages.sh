@@ -14,7 +14,7 @@ kvstore_packages=(libnghttp2-dev libsystemd-dev zlib1g-dev etcd-client)
 test_packages=(
   libgrpc++-dev protobuf-compiler-grpc golang-go golang-etcd-server-dev
   catch2 librapidcheck-dev clang-format clang-tidy python3 systemd systemd-container git curl jq shellcheck e2fsprogs iproute2
-  faketime
+  faketime nftables strace
 )
 
 fail() {
