@@ -3,7 +3,6 @@ import time
 from typing import NamedTuple
 
 from answers import answer
-from calls import PATIENCE_SECONDS
 from methods import CLUSTER, PROTOCOLS, ROWS, Client, Row, When, prepare
 from states import Scene, State
 from testbed import NEWCOMER, SETUP_SECONDS, Testbed, encoded
@@ -30,7 +29,7 @@ def rows_of(client: Client, when: When) -> list[Row]:
 
 def start(client: Client, row: Row) -> int:
     target = {"method": row.method} if client.protocol == "gRPC" else {"path": row.path}
-    return client.bed.caller.start(endpoint=client.bed.client(client.member), require_leader=row.require_leader,
+    return client.bed.caller.start(endpoint=client.bed.client(client.member), require_leader=row.requires_leader,
                                    requests=[row.request(client)] if row.request else [], **target)
 
 
@@ -41,9 +40,10 @@ def start_all(clients: list[Client], when: When) -> Calls:
 class Survey:
     """The answers of one testbed in one state."""
 
-    def __init__(self, bed: Testbed, state: State) -> None:
+    def __init__(self, bed: Testbed, state: State, patience_seconds: float) -> None:
         self.bed = bed
         self.state = state
+        self.patience_seconds = patience_seconds
         self.places: dict[int, str] = {}
         self.answers: Answers = {}
 
@@ -87,7 +87,7 @@ class Survey:
                     self._ask(client, row)
 
     def _collect(self, calls: Calls, clients: list[Client]) -> None:
-        deadline = time.monotonic() + PATIENCE_SECONDS
+        deadline = time.monotonic() + self.patience_seconds
         for (client, row), call in calls.items():
             if client not in clients:
                 continue
@@ -120,4 +120,4 @@ class Survey:
         self.bed.make_leader(scene.voters[0], scene.voters)
         reads = [self.bed.send(member, "KV/Range", {"key": encoded("any")}) for member in scene.voters]
         for read in reads:
-            self.bed.caller.finish(read, time.monotonic() + PATIENCE_SECONDS)
+            self.bed.caller.finish(read, time.monotonic() + self.patience_seconds)

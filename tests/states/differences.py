@@ -26,7 +26,8 @@ def compare(etcd: Answers, kvstore: Answers, healthy: Answers) -> list[Differenc
 
     def likenesses(cell: Cell) -> frozenset[str]:
         others = {f"as the {place}": kvstore.get(cell._replace(place=place)) for place in places - {cell.place}}
-        others["as usual"] = healthy.get(cell._replace(state=HEALTHY.name, place="leader" if cell.place == "leader" else "follower"))
+        role = "leader" if cell.place == "leader" else "follower"
+        others["as usual"] = healthy.get(cell._replace(state=HEALTHY.name, place=role))
         return frozenset(name for name, text in others.items() if text == kvstore[cell])
 
     return [Difference(cell, etcd[cell], text, likenesses(cell)) for cell, text in kvstore.items() if text != etcd[cell]]

@@ -6,6 +6,16 @@ from collections.abc import Callable
 from calls import Message
 from testbed import NEWCOMER, Testbed, encoded
 
+KV = "etcdserverpb.KV/"
+WATCH = "etcdserverpb.Watch/Watch"
+LEASES = "etcdserverpb.Lease/"
+CLUSTER = "etcdserverpb.Cluster/"
+MAINTENANCE = "etcdserverpb.Maintenance/"
+AUTH = "etcdserverpb.Auth/"
+LOCK = "v3lockpb.Lock/"
+ELECTION = "v3electionpb.Election/"
+HEALTH = "grpc.health.v1.Health/"
+
 PROTOCOLS = ("gRPC", "JSON")
 LEASE, OTHER_LEASE = "1", "2"  # live throughout
 TTL = 900
@@ -86,23 +96,24 @@ class Row:
     request: Callable[[Client], Message | list[Message]] | None = None  # None for a page
     when: When = When.TOGETHER
     messages: int | None = None  # how many are awaited of a stream
-    require_leader: bool = False
+
+    @property
+    def requires_leader(self) -> bool:
+        return self.name.endswith("!")
 
     def is_asked_by(self, protocol: str) -> bool:
         return (self.method if protocol == "gRPC" else self.path) is not None
 
 
-KV, LEASES, CLUSTER, MAINTENANCE, AUTH = (f"etcdserverpb.{name}/" for name in ("KV", "Lease", "Cluster", "Maintenance", "Auth"))
-WATCH, LOCK, ELECTION, HEALTH = "etcdserverpb.Watch/Watch", "v3lockpb.Lock/", "v3electionpb.Election/", "grpc.health.v1.Health/"
 BEFORE, IN_TURN = When.BEFORE, When.IN_TURN
 
 # A name that ends with ! requires a leader. The streams that are opened before the state see what other rows change.
 ROWS = [
     Row("Range", KV + "Range", "/v3/kv/range", lambda c: c.range("read")),
-    Row("Range!", KV + "Range", "/v3/kv/range", lambda c: c.range("read"), require_leader=True),
+    Row("Range!", KV + "Range", "/v3/kv/range", lambda c: c.range("read")),
     Row("Range.serializable", KV + "Range", "/v3/kv/range", lambda c: {**c.range("read"), "serializable": True}),
     Row("Put", KV + "Put", "/v3/kv/put", lambda c: {"key": c.key("put"), "prev_kv": True}),
-    Row("Put!", KV + "Put", "/v3/kv/put", lambda c: {"key": c.key("new")}, require_leader=True),
+    Row("Put!", KV + "Put", "/v3/kv/put", lambda c: {"key": c.key("new")}),
     Row("Put.leased", KV + "Put", "/v3/kv/put", lambda c: {"key": c.key("service"), "lease": OTHER_LEASE}),
     Row("DeleteRange", KV + "DeleteRange", "/v3/kv/deleterange", lambda c: {"key": c.key("deleted"), "prev_kv": True}),
     Row("Txn.write", KV + "Txn", "/v3/kv/txn", lambda c: c.txn("request_put", "txn")),
@@ -110,15 +121,15 @@ ROWS = [
     Row("Compact", KV + "Compact", "/v3/kv/compaction", lambda c: {"revision": c.bed.next_compaction()}, IN_TURN),
 
     Row("Watch.history", WATCH, "/v3/watch", lambda c: c.watch("read/a", c.revision), messages=2),
-    Row("Watch.history!", WATCH, "/v3/watch", lambda c: c.watch("read/a", c.revision), messages=2, require_leader=True),
+    Row("Watch.history!", WATCH, "/v3/watch", lambda c: c.watch("read/a", c.revision), messages=2),
     Row("Watch.open", WATCH, "/v3/watch", lambda c: c.watch("deleted"), BEFORE, messages=2),
-    Row("Watch.open!", WATCH, "/v3/watch", lambda c: c.watch("leased"), BEFORE, messages=2, require_leader=True),
+    Row("Watch.open!", WATCH, "/v3/watch", lambda c: c.watch("leased"), BEFORE, messages=2),
 
     Row("LeaseGrant", LEASES + "LeaseGrant", "/v3/lease/grant", lambda c: {"ID": c.new_lease, "TTL": TTL}),
     Row("LeaseRevoke", LEASES + "LeaseRevoke", "/v3/lease/revoke", lambda c: {"ID": c.old_lease}),
     Row("LeaseRevoke.unknown", LEASES + "LeaseRevoke", "/v3/lease/revoke", lambda c: {"ID": NO_SUCH_ID}),
     Row("LeaseKeepAlive", LEASES + "LeaseKeepAlive", "/v3/lease/keepalive", lambda c: {"ID": LEASE}, messages=1),
-    Row("LeaseKeepAlive!", LEASES + "LeaseKeepAlive", "/v3/lease/keepalive", lambda c: {"ID": LEASE}, messages=1, require_leader=True),
+    Row("LeaseKeepAlive!", LEASES + "LeaseKeepAlive", "/v3/lease/keepalive", lambda c: {"ID": LEASE}, messages=1),
     Row("LeaseTimeToLive", LEASES + "LeaseTimeToLive", "/v3/lease/timetolive", lambda c: {"ID": LEASE}),
     Row("LeaseLeases", LEASES + "LeaseLeases", "/v3/lease/leases", lambda c: {}),
 
@@ -129,7 +140,7 @@ ROWS = [
     Row("Proclaim", ELECTION + "Proclaim", "/v3/election/proclaim", lambda c: {"leader": c.held["proclaimed"]["leader"], "value": VALUE}),
     Row("Leader", ELECTION + "Leader", "/v3/election/leader", lambda c: {"name": c.key("won")}),
     Row("Observe", ELECTION + "Observe", "/v3/election/observe", lambda c: {"name": c.key("won")}, messages=1),
-    Row("Observe.open!", ELECTION + "Observe", "/v3/election/observe", lambda c: {"name": c.key("proclaimed")}, BEFORE, 2, require_leader=True),
+    Row("Observe.open!", ELECTION + "Observe", "/v3/election/observe", lambda c: {"name": c.key("proclaimed")}, BEFORE, 2),
     Row("Resign", ELECTION + "Resign", "/v3/election/resign", lambda c: {"leader": c.held["resigned"]["leader"]}),
 
     Row("MemberList", CLUSTER + "MemberList", "/v3/cluster/member/list", lambda c: {}),

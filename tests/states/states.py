@@ -160,6 +160,7 @@ def housekeeping(bed: Testbed, stir: Callable[[], object]) -> Scene:
 
 
 def compaction(bed: Testbed) -> Scene:
+    """A compaction is answered before it is carried out."""
     return housekeeping(bed, lambda: bed.must(0, "KV/Compact", {"revision": bed.next_compaction(PART_REVISIONS)}))
 
 

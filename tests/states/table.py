@@ -26,6 +26,7 @@ sys.path.insert(1, str(ROOT / "tests/scenario"))
 
 import faults
 from asking import Answers, Survey
+from calls import PATIENCE_SECONDS
 from differences import Difference, Entry, compare, read_entries, undocumented
 from judges import NOT_INSTALLED
 from methods import ROWS
@@ -43,7 +44,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--calls", help="go-calls; by default the one beside kvstore")
     parser.add_argument("--directory", default="states.data", help="for data, logs and answers.json; removed first")
     parser.add_argument("--port", type=int, default=24300, help="the first of eight, on addresses in 127.1.0.0/16")
-    parser.add_argument("--jobs", type=int, default=8, help="clusters at a time; half as many in each further try")
+    parser.add_argument("--jobs", type=int, default=8, help="clusters at a time; they mostly wait")
     parser.add_argument("--tries", type=int, default=3, help="how often a state is tried at most")
     parser.add_argument("--state", nargs="+", choices=[state.name for state in STATES], metavar="NAME",
                         help="only these, and healthy: %(choices)s")
@@ -51,13 +52,13 @@ def parse_arguments() -> argparse.Namespace:
 
 
 def methods_without_row() -> list[str]:
-    missing = []
+    served = []
     for proto in sorted((ROOT / "examples/kvstore/proto").glob("*.proto")):
         text = proto.read_text(encoding="utf-8")
         package = re.search(r"^package ([\w.]+);", text, re.MULTILINE)[1]
         for service, body in re.findall(r"^service (\w+) \{(.*?)^\}", text, re.MULTILINE | re.DOTALL):
-            missing += [f"{package}.{service}/{method}" for method in re.findall(r"^\s*rpc (\w+)", body, re.MULTILINE)]
-    return [method for method in missing if all(row.method != method for row in ROWS)]
+            served += [f"{package}.{service}/{method}" for method in re.findall(r"^\s*rpc (\w+)", body, re.MULTILINE)]
+    return [method for method in served if all(row.method != method for row in ROWS)]
 
 
 def choose_states(options: argparse.Namespace) -> list[State]:
@@ -86,22 +87,24 @@ class Table:
         self.networks = itertools.count(1)
         self.tries: dict[str, list[dict[str, Answers]]] = collections.defaultdict(list)  # those that both completed
 
-    def fill(self, states: list[State], clusters_at_a_time: int) -> None:
-        with concurrent.futures.ThreadPoolExecutor(clusters_at_a_time) as pool:
-            jobs = {state: [pool.submit(self._survey, state, server, next(self.networks)) for server in SERVERS]
+    def fill(self, states: list[State], number: int) -> None:
+        """Try `number` counts from 0. Each later one runs half as many clusters at a time, and waits longer."""
+        patience = PATIENCE_SECONDS * (number + 1)
+        with concurrent.futures.ThreadPoolExecutor(max(1, self.options.jobs >> number)) as pool:
+            jobs = {state: [pool.submit(self._survey, state, server, next(self.networks), patience) for server in SERVERS]
                     for state in states}
             for state, both in jobs.items():
                 answers = [job.result() for job in both]
                 if all(answers):
                     self.tries[state.name].append(dict(zip(SERVERS, answers)))
 
-    def _survey(self, state: State, server: str, network: int) -> Answers:
+    def _survey(self, state: State, server: str, network: int, patience_seconds: float) -> Answers:
         """Empty if the cluster does not get into the state. Its logs are kept."""
         began = time.monotonic()
         directory = f"{self.options.directory}/{state.name}.{server}.{network}"
         bed = Testbed(self.programs[server], directory, f"127.1.{network}.1", self.options.port)
         try:
-            answers = Survey(bed, state).take()
+            answers = Survey(bed, state, patience_seconds).take()
             verdict = f"{len(answers)} answers"
         except (RuntimeError, subprocess.SubprocessError) as error:
             answers, verdict = {}, f"the state was not reached or not kept: {error}"
@@ -118,7 +121,8 @@ class Table:
 
     def unexplained(self, state: State) -> tuple[list[Difference], list[Difference]]:
         """The differences without an entry: in cells that had one in every try, and in the others."""
-        found = [{each.cell: each for each in self.differences(answers) if not any(entry.explains(each) for entry in self.entries)}
+        found = [{each.cell: each for each in self.differences(answers)
+                  if not any(entry.explains(each) for entry in self.entries)}
                  for answers in self.tries[state.name]]
         latest = {cell: each for one_try in found for cell, each in one_try.items()}
         lasting = [each for cell, each in latest.items() if all(cell in one_try for one_try in found)]
@@ -179,7 +183,7 @@ def main() -> int:
     table = Table(options, read_entries(HERE / "differences.txt"))
     states = choose_states(options)
     for number in range(options.tries):
-        table.fill([state for state in states if not table.is_settled(state)], max(1, options.jobs >> number))
+        table.fill([state for state in states if not table.is_settled(state)], number)
     table.save()
     if not judge(table, states):
         print(f"All answers and the members' logs are in {options.directory}")
