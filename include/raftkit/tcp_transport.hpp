@@ -87,6 +87,12 @@ struct TcpTransportOptions {
   /// it says it is, if the certificate names any host.
   bool checks_certificate_hosts = true;
 
+  /// Whether LocalIdentity::peer_urls may be newer than the membership. If so, and the recorded
+  /// URLs of this node do not answer, the other members record these in their place. That ends once
+  /// the membership has had one of them, so that a later update of the member stands. Set it to
+  /// false if the membership had them before this start.
+  bool announces_move = true;
+
   /// Errors: invalid_option, naming the field and the value.
   [[nodiscard]] Result<void> validate() const;
 };

@@ -65,9 +65,12 @@ struct PeerReport {
   PeerState state = PeerState::connecting;
   Error error{error_code{}};
   By by = By::us;  ///< rejected only
-  /// connected only: the URL that the peer gave when it called, if it was reached there and not at
-  /// its PeerAddress; else empty.
+  /// connected only, and possibly in a second report of the same connection: the URL at which the
+  /// peer was reached, if it says that it has moved there and its PeerAddress does not answer; else
+  /// empty. The node records the move in the membership.
   std::string moved_to = {};
+  /// All URLs that the peer has moved to, `moved_to` among them; empty: only that one.
+  std::vector<std::string> moved_urls = {};
 };
 
 /// The node, as its transport sees it. Called on the transport's executor unless said otherwise,
@@ -100,7 +103,8 @@ class TransportHandler {
   [[nodiscard]] virtual Result<std::unique_ptr<SnapshotSink>> accept_snapshot(
       const Envelope& envelope) = 0;
 
-  /// Who belongs to the cluster, for `GET /members`; null: not known yet.
+  /// Who belongs to the cluster, for `GET /members` and handshakes; null: not known yet. May be
+  /// called from inside a call into the transport.
   [[nodiscard]] virtual MembershipPtr membership() const = 0;
 };
 
@@ -129,8 +133,8 @@ class Transport {
   /// messages over closes after a while, too, as for callers that do not become peers: who still
   /// has something to say calls again, and the handler decides anew. A new address of a connected
   /// peer counts at once: the connection is kept only if its URL is still among the peer's. A peer
-  /// that calls from elsewhere may be called back there, too. This node itself may be in the list
-  /// and is ignored.
+  /// that advertises other URLs when it calls may be called there while its address does not
+  /// answer. This node itself may be in the list and is ignored.
   virtual void set_peers(std::vector<PeerAddress> peers) = 0;
 
   /// Queues messages, moving them out of `envelopes`. Never blocks, never calls the handler.

@@ -5,20 +5,28 @@
 
 namespace raftkit::driver {
 
-void Contacts::connected(NodeId peer, const std::string& moved_to) {
+void Contacts::connected(const PeerReport& report, const Membership& membership) {
+  const NodeId peer = report.peer;
   connected_.insert(peer);
   dismissed_by_.erase(peer);
   moved_.erase(peer);
-  if (!moved_to.empty()) moved_.emplace(peer, moved_to);
+  const Member* member = membership.find(peer);
+  if (report.moved_to.empty() || member == nullptr) return;
+  const auto to = report.moved_urls.empty() ? std::vector{report.moved_to} : report.moved_urls;
+  if (to != member->peer_urls) moved_.emplace(peer, Move{member->peer_urls, to});
 }
 
-std::optional<std::pair<NodeId, std::string>> Contacts::next_move(const Membership& membership) {
+std::optional<std::pair<NodeId, std::vector<std::string>>> Contacts::next_move(
+    const Membership& membership) {
+  // Any change of the member's URLs ends the move: it is the move itself, or an operator's update.
   std::erase_if(moved_, [&](const auto& move) {
     const Member* member = membership.find(move.first);
-    return member == nullptr || member->peer_urls == std::vector{move.second};
+    return member == nullptr || member->peer_urls != move.second.from;
   });
-  if (moved_.empty()) return std::nullopt;
-  return *moved_.begin();
+  for (const auto& [peer, move] : moved_) {
+    if (connected_.contains(peer)) return std::pair(peer, move.to);
+  }
+  return std::nullopt;
 }
 
 /// Members refuse a caller that they do not know only if they know at least as much of the

@@ -6,8 +6,10 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "raftkit/membership.hpp"
+#include "raftkit/transport.hpp"
 #include "raftkit/types.hpp"
 
 namespace raftkit::driver {
@@ -21,13 +23,13 @@ class Contacts {
   Contacts(NodeId self, const Membership& membership)
       : self_(self), was_member_(membership.contains(self)) {}
 
-  /// `moved_to`: where it was found, if that is not its address.
-  void connected(NodeId peer, const std::string& moved_to);
+  /// `report` says that a peer is connected, and perhaps that it is not where `membership` has it.
+  void connected(const PeerReport& report, const Membership& membership);
   void disconnected(NodeId peer) { connected_.erase(peer); }
   [[nodiscard]] const std::set<NodeId>& connected() const { return connected_; }
 
   /// A member whose address the membership should have, with that.
-  [[nodiscard]] std::optional<std::pair<NodeId, std::string>> next_move(
+  [[nodiscard]] std::optional<std::pair<NodeId, std::vector<std::string>>> next_move(
       const Membership& membership);
 
   /// Until it has been a member, this node may be one that is still to be added.
@@ -39,9 +41,14 @@ class Contacts {
   [[nodiscard]] bool dismissed(NodeId peer, const Membership& membership);
 
  private:
+  struct Move {
+    std::vector<std::string> from;
+    std::vector<std::string> to;
+  };
+
   NodeId self_;
   std::set<NodeId> connected_;
-  std::map<NodeId, std::string> moved_;
+  std::map<NodeId, Move> moved_;
   bool was_member_;
   std::set<NodeId> dismissed_by_;
 };

@@ -117,9 +117,9 @@ void Driver::promote_learners() {
 void Driver::record_moves() {
   const auto move = contacts_.next_move(*membership());
   if (!move || !soft_state().leader) return;
-  const auto& [node, url] = *move;
+  const auto& [node, urls] = *move;
   MembershipChange change;
-  change.steps.push_back({MemberOperation::update, {node, "", {url}, {}, {}}, false});
+  change.steps.push_back({MemberOperation::update, {node, "", urls, {}, {}}, false});
   change_membership(change, [](error_code, const Proposed&) {});  // refused: the next time
 }
 

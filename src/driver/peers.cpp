@@ -40,7 +40,7 @@ void Driver::on_peer(const PeerReport& report) {
       contacts_.disconnected(report.peer);
       break;
     case PeerState::connected:
-      contacts_.connected(report.peer, report.moved_to);
+      contacts_.connected(report, *membership());
       failover_.connected(report.peer);
       snapshot_sends_.connected(report.peer);
       break;

@@ -6,6 +6,7 @@ raftkit_layer(transport
           peer/message_source.cpp peer/peer_driver.cpp peer/peer_link.cpp peer/peer_set.cpp
           snapshots/blocking_socket.cpp snapshots/snapshot_stream.cpp snapshots/snapshot_transfers.cpp
           snapshots/worker_threads.cpp
+          tcp/address_probe.cpp tcp/own_urls.cpp
           tcp/callback_urls.cpp tcp/inbound.cpp tcp/inbound_request.cpp tcp/inbound_stream.cpp tcp/listener.cpp
           tcp/outbound_stream.cpp tcp/tcp_context.cpp tcp/tcp_options.cpp tcp/tcp_peer.cpp
           tcp/tcp_snapshot_connector.cpp tcp/tcp_transport.cpp

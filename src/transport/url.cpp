@@ -1,5 +1,7 @@
 #include "transport/url.hpp"
 
+#include <algorithm>
+
 #include "raftkit/config_url.hpp"
 
 #include "base/text/text.hpp"
@@ -49,6 +51,10 @@ std::string host_and_port(const Url& url) {
 
 std::string to_string(const Url& url) {
   return (url.is_encrypted ? "https://" : "http://") + host_and_port(url);
+}
+
+bool share_a_url(const std::vector<std::string>& left, const std::vector<std::string>& right) {
+  return std::find_first_of(left.begin(), left.end(), right.begin(), right.end()) != left.end();
 }
 
 std::string joined(const std::vector<std::string>& urls) {

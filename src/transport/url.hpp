@@ -26,6 +26,10 @@ struct Url {
 
 [[nodiscard]] std::string to_string(const Url& url);
 
+/// Whether a URL is in both lists, compared as text.
+[[nodiscard]] bool share_a_url(const std::vector<std::string>& left,
+                               const std::vector<std::string>& right);
+
 /// Several URLs as one text, with commas between them, and back.
 [[nodiscard]] std::string joined(const std::vector<std::string>& urls);
 [[nodiscard]] std::vector<std::string> split(std::string_view text);

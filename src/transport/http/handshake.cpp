@@ -23,7 +23,8 @@ constexpr const char* kVersion = "X-Raftkit-Version";
 constexpr const char* kNonce = "X-Raftkit-Nonce";
 constexpr const char* kKnowsUpTo = "X-Raftkit-Knows-Up-To";
 constexpr const char* kPeerUrls = "X-PeerURLs";
-constexpr const char* kListens = "X-Raftkit-Listens";
+constexpr const char* kRecorded = "X-Raftkit-Recorded";
+constexpr const char* kFallback = "X-Raftkit-Fallback";
 /// This node would try them all.
 constexpr std::size_t kMaxUrls = 16;
 constexpr std::size_t kMaxUrlBytes = 300;
@@ -72,8 +73,7 @@ std::string text_of(VersionRange versions) {
 
 Result<std::vector<std::string>> read_urls(const HttpRequest& request, const char* header) {
   auto urls = split(request.headers.find(header));
-  const auto is_long = [](const std::string& url) { return url.size() > kMaxUrlBytes; };
-  if (urls.size() > kMaxUrls || std::any_of(urls.begin(), urls.end(), is_long)) {
+  if (!fit_a_handshake(urls)) {
     return Error(Errc::malformed,
                  std::string(header) + ": more than " + std::to_string(kMaxUrls) +
                      " URLs, or one of more than " + std::to_string(kMaxUrlBytes) + " bytes");
@@ -110,8 +110,12 @@ Hello make_hello(
           kSupportedVersions,
           nonce,
           knows_up_to,
-          self.peer_urls,
-          {}};
+          self.peer_urls};
+}
+
+bool fit_a_handshake(const std::vector<std::string>& urls) {
+  const auto is_long = [](const std::string& url) { return url.size() > kMaxUrlBytes; };
+  return urls.size() <= kMaxUrls && std::none_of(urls.begin(), urls.end(), is_long);
 }
 
 bool is_upgrade(const HttpRequest& request) {
@@ -133,7 +137,8 @@ HttpRequest to_request(const Hello& hello, const std::string& host) {
            {kNonce, to_hex(hello.nonce)},
            {kKnowsUpTo, to_hex(hello.knows_up_to.value)},
            {kPeerUrls, joined(hello.peer_urls)},
-           {kListens, joined(hello.listen_urls)}}};
+           {kRecorded, hello.are_urls_recorded ? "1" : "0"},
+           {kFallback, joined(hello.fallback_urls)}}};
 }
 
 Result<Hello> read_hello(const HttpRequest& request) {
@@ -158,9 +163,10 @@ Result<Hello> read_hello(const HttpRequest& request) {
   auto peer_urls = read_urls(request, kPeerUrls);
   if (!peer_urls) return std::move(peer_urls).error();
   hello.peer_urls = *std::move(peer_urls);
-  auto listen_urls = read_urls(request, kListens);
-  if (!listen_urls) return std::move(listen_urls).error();
-  hello.listen_urls = *std::move(listen_urls);
+  hello.are_urls_recorded = request.headers.find(kRecorded) == "1";
+  auto fallback_urls = read_urls(request, kFallback);
+  if (!fallback_urls) return std::move(fallback_urls).error();
+  hello.fallback_urls = *std::move(fallback_urls);
   return hello;
 }
 

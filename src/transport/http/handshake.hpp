@@ -10,9 +10,10 @@
 //   X-Raftkit-Nonce: 5eed                   drawn for this connection
 //   X-Raftkit-Knows-Up-To: 2a               how far the caller's knowledge of the members goes
 //   X-PeerURLs: http://10.0.0.1:2380        where the caller is reached, separated by commas
-//   X-Raftkit-Listens: http://0.0.0.0:2380  where it listens; may be missing
+//   X-Raftkit-Recorded: 1                   X-PeerURLs come from the membership; may be missing
+//   X-Raftkit-Fallback: http://a:2380       if so, the URLs that the caller was started with
 //
-// The answer is 101 with the same headers of the other side (but for the last three, and
+// The answer is 101 with the same headers of the other side (but for the last four, and
 // X-Raftkit-Version: the one chosen),
 // after which the caller sends frames; or a 4xx with X-Raftkit-Error, the name of an error code,
 // and a sentence that names both values.
@@ -56,7 +57,11 @@ struct Hello {
   std::uint64_t nonce = 0;
   Index knows_up_to = {};
   std::vector<std::string> peer_urls = {};
-  std::vector<std::string> listen_urls = {};
+  /// True: `peer_urls` are what the caller's membership records. False: they are what the caller
+  /// was started with, and it may have moved there. Earlier releases always send the latter.
+  bool are_urls_recorded = false;
+  /// Only with recorded URLs: what the caller was started with.
+  std::vector<std::string> fallback_urls = {};
 
   [[nodiscard]] Introduction introduction() const { return {from, store, knows_up_to, peer_urls}; }
 
@@ -75,6 +80,9 @@ struct Welcome {
 
   friend bool operator==(const Welcome&, const Welcome&) = default;
 };
+
+/// Whether read_hello() accepts so many and so long URLs in one header.
+[[nodiscard]] bool fit_a_handshake(const std::vector<std::string>& urls);
 
 /// Whether this is a request to go on in frames, well-formed or not.
 [[nodiscard]] bool is_upgrade(const HttpRequest& request);

@@ -53,6 +53,7 @@ void PeerDriver::drive() {
       break;
     }
   }
+  on_link_changed();
   publish();
   arm();
 }

@@ -40,6 +40,8 @@ class PeerDriver : public std::enable_shared_from_this<PeerDriver> {
   virtual void hang_up() = 0;
   /// Write what the link has, if there is a connection.
   virtual void push() = 0;
+  /// The state or the address of the link may have changed.
+  virtual void on_link_changed() {}
 
   [[nodiscard]] PeerLink& own_link() { return link_; }
   [[nodiscard]] const ContextPtr& context() const { return context_; }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "transport/url.hpp"
 #include "wire/codec.hpp"
 
 namespace raftkit::transport {
@@ -11,6 +12,11 @@ namespace {
 
 bool has(const std::vector<std::string>& urls, const std::string& url) {
   return std::find(urls.begin(), urls.end(), url) != urls.end();
+}
+
+bool is_https_url(const std::string& text) {
+  const auto url = parse_url(text);
+  return url && url->is_encrypted;
 }
 
 }  // namespace
@@ -99,11 +105,25 @@ void PeerLink::failed(PeerState why, Error error, TimePoint now, PeerReport::By 
 void PeerLink::nudge(TimePoint now, const CallbackUrls& callback) {
   if (is_removed()) return;
   if (!is_established()) calls_back_ = 0;
-  if (callback != callback_ && callback != CallbackUrls{}) {
-    callback_ = callback;
-    update_urls(now);
+  callback_ = callback;
+  update_urls(now);
+  auto* waiting = std::get_if<Waiting>(&state_);
+  if (waiting == nullptr) return;
+  waiting->until = std::min(waiting->until, now);
+  // Attempts that failed while the peer was down say nothing about its address.
+  if (!urls_.empty() && !is_at_its_address()) {
+    url_ = 0;
+    failures_ -= failures_ % urls_.size();
   }
-  if (auto* waiting = std::get_if<Waiting>(&state_)) waiting->until = std::min(waiting->until, now);
+}
+
+void PeerLink::address_failed() {
+  if (!std::holds_alternative<Established>(state_) || is_at_its_address()) return;
+  if (!callback_.is_move) return;
+  PeerReport moved{address_.node, PeerState::connected};
+  moved.moved_to = url();
+  moved.moved_urls = callback_urls();
+  reports_.push_back(std::move(moved));
 }
 
 void PeerLink::drained() {
@@ -127,16 +147,22 @@ void PeerLink::set_address(PeerAddress address, TimePoint now) {
   }
   if (address.peer_urls == address_.peer_urls) return;
   address_ = std::move(address);
+  callback_.is_move = false;  // the new address is more recent than the peer's announcement
   update_urls(now);
+}
+
+std::vector<std::string> PeerLink::callback_urls() const {
+  std::vector<std::string> urls = callback_.given;
+  if (std::any_of(address_.peer_urls.begin(), address_.peer_urls.end(), is_https_url))
+    std::erase_if(urls, [](const std::string& url) { return !is_https_url(url); });
+  return urls;
 }
 
 void PeerLink::update_urls(TimePoint now) {
   const std::string current = urls_.empty() ? std::string() : url();
   const auto before = std::exchange(urls_, address_.peer_urls);
-  for (const auto* more : {&callback_.given, &callback_.guessed}) {
-    for (const std::string& url : *more) {
-      if (!has(urls_, url)) urls_.push_back(url);
-    }
+  for (const std::string& url : callback_urls()) {
+    if (!has(urls_, url)) urls_.push_back(url);
   }
   if (urls_ == before) return;
   const bool waiting = std::holds_alternative<Waiting>(state_);
@@ -229,10 +255,7 @@ void PeerLink::report(PeerState state, Error error, PeerReport::By by) {
   const std::tuple news(state, error.code(), by);
   if (last_report_ == news) return;
   last_report_ = news;
-  const bool has_moved =
-      state == PeerState::connected && !is_at_its_address() && has(callback_.given, url());
-  reports_.push_back(
-      {address_.node, state, std::move(error), by, has_moved ? url() : std::string()});
+  reports_.push_back({address_.node, state, std::move(error), by});
 }
 
 void PeerLink::report_dropping(Error error) {

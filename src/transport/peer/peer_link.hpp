@@ -35,7 +35,7 @@ struct PeerLinkOptions {
 /// Where a peer that calls us may be called back.
 struct CallbackUrls {
   std::vector<std::string> given;  ///< by itself
-  std::vector<std::string> guessed;
+  bool is_move = false;            ///< the peer wants them recorded in place of its address
 
   friend bool operator==(const CallbackUrls&, const CallbackUrls&) = default;
 };
@@ -76,9 +76,12 @@ class PeerLink {
   /// The attempt, or the connection, ended. `why` is disconnected, refused or rejected, then `by`
   /// whom.
   void failed(PeerState why, Error error, TimePoint now, PeerReport::By by = PeerReport::By::us);
-  /// The peer has just called us: it is there, so there is no point in waiting. `callback`,
-  /// if not empty, is tried after the URLs of its address, should it have moved.
+  /// The peer has just called us: it is there, so there is no point in waiting. `callback` is
+  /// tried after the URLs of its address, but never with http if one of those is https.
   void nudge(TimePoint now, const CallbackUrls& callback = {});
+  /// No URL of the peer's address has answered although the peer is connected at another one. If
+  /// the peer has announced a move, this reports it.
+  void address_failed();
   /// Everything handed out by next() is written.
   void drained();
   /// A message taken with next() cannot be sent.
@@ -149,6 +152,7 @@ class PeerLink {
   [[nodiscard]] Queue& queue(MessageClass message_class) {
     return queues_[static_cast<std::size_t>(message_class)];
   }
+  [[nodiscard]] std::vector<std::string> callback_urls() const;
   void update_urls(TimePoint now);
   void drop_queued();
   void wait_before_next_attempt(bool was_stable, TimePoint now);

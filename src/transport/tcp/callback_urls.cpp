@@ -10,15 +10,11 @@ CallbackUrls callback_urls(const Hello& caller, const asio::ip::address& calls_f
     return asio::ip::make_address(url.host == "localhost" ? "127.0.0.1" : url.host, ec);
   };
   CallbackUrls urls;
-  for (const std::string& text : caller.peer_urls) {
+  urls.is_move = !caller.are_urls_recorded;
+  for (const std::string& text : urls.is_move ? caller.peer_urls : caller.fallback_urls) {
     const auto url = parse_url(text);
     if (url && (calls_from.is_loopback() || !address_in(*url).is_loopback()))
       urls.given.push_back(text);
-  }
-  for (const std::string& text : caller.listen_urls) {
-    const auto url = parse_url(text);
-    if (url && (address_in(*url).is_unspecified() || address_in(*url) == calls_from))
-      urls.guessed.push_back(to_string(Url{calls_from.to_string(), url->port, url->is_encrypted}));
   }
   return urls;
 }

@@ -7,9 +7,9 @@
 
 namespace raftkit::transport {
 
-/// What the caller gives, but for addresses such as localhost if the call came from another
-/// machine; and the ports on which it listens at the address from which it calls, because who moves
-/// a member does not always tell it so.
+/// The URLs that the caller was started with, except for addresses such as localhost if the call
+/// came from another machine. Nothing is guessed from `calls_from`: a port at that address may lie
+/// behind a relay that the operator wants all traffic to pass.
 [[nodiscard]] CallbackUrls callback_urls(const Hello& caller, const asio::ip::address& calls_from);
 
 }  // namespace raftkit::transport

@@ -144,14 +144,22 @@ Result<void> Inbound::check_certificate(const Stream& stream, NodeId from) const
   if (is_its_own) return {};
   return Error(Errc::member_mismatch,
                "the certificate of the caller is for none of the peer URLs of member " +
-                   to_string(from) + ", which it says it is: " + joined(member->peer_urls));
+                   to_string(from) + ", which it says it is: " + joined(member->peer_urls) +
+                   ". If that member has a new address, record it first: etcdctl member update " +
+                   to_string(from) + " --peer-urls=URL");
 }
 
 Result<Welcome> Inbound::admit(const Hello& hello, const Stream& stream) {
   const auto version = check(hello, context_->identity);
   if (!version) return version.error();
   if (context_->handler == nullptr) return Errc::stopped;
-  if (auto admitted = context_->handler->admit(hello.introduction()); !admitted)
+  Introduction caller = hello.introduction();
+  // The node takes the URLs of a caller that knows more for newer records. Those of a member that
+  // only announces a move must pass the checks of its PeerLink instead.
+  const auto membership = context_->handler->membership();
+  if (!hello.are_urls_recorded && membership != nullptr && membership->contains(hello.from))
+    caller.peer_urls.clear();
+  if (auto admitted = context_->handler->admit(caller); !admitted)
     return std::move(admitted).error();
   if (auto owned = check_certificate(stream, hello.from); !owned) return std::move(owned).error();
   return Welcome{context_->identity.cluster,

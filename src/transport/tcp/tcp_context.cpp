@@ -5,7 +5,8 @@ namespace raftkit::transport {
 Hello hello_to(TcpContext& context, NodeId peer, StreamKind kind) {
   const Index known = context.handler == nullptr ? Index{} : context.handler->knows_up_to();
   Hello hello = make_hello(context.identity, peer, kind, known, context.random.next());
-  hello.listen_urls = context.listen_urls;
+  if (context.handler != nullptr) context.own_urls.update(context.handler->membership());
+  context.own_urls.advertise(hello);
   return hello;
 }
 

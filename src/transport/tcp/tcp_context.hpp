@@ -11,6 +11,7 @@
 #include "transport/http/handshake.hpp"
 #include "transport/http/http_call.hpp"
 #include "transport/http/resolver.hpp"
+#include "transport/tcp/own_urls.hpp"
 
 namespace raftkit::transport {
 
@@ -26,8 +27,8 @@ struct TcpContext : TransportContext {
         resolver(executor, options.look_up) {}
 
   TcpTransportOptions options;
-  std::vector<std::string> listen_urls;  ///< from start() on
-  std::shared_ptr<Tls> tls;              ///< from start() on
+  OwnUrls own_urls;          ///< from start() on
+  std::shared_ptr<Tls> tls;  ///< from start() on
   base::Random random;
   Resolver resolver;
 };

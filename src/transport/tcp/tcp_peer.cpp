@@ -4,6 +4,9 @@ namespace raftkit::transport {
 
 namespace {
 
+/// One failed round may be a relay that starts a moment after its member.
+constexpr std::size_t kRoundsUntilMoved = 2;
+
 PeerLinkOptions link_options(const TcpTransportOptions& options) {
   PeerLinkOptions link;
   link.max_bulk_bytes = options.max_queue_bytes;
@@ -44,8 +47,8 @@ void TcpPeer::call(const std::string& url) {
     tcp_->log->log(
         LogLevel::warn,
         "peer_not_reached",
-        "a member calls this one, but cannot be called: start it with the URL at which it "
-        "is reached now as --initial-advertise-peer-urls",
+        "a member calls this one, but cannot be called: if it has a new address, or has gone "
+        "from https to http, record that with 'etcdctl member update'",
         {{"peer", to_string(link().address().node)}, {"tried", joined(link().urls())}});
   }
   auto parsed = parse_url(url);
@@ -85,18 +88,51 @@ void TcpPeer::on_answer(const Hello& hello, HttpExchange exchange) {
   // It asks us nothing before it has heard from us: a reply would find no way.
   if (version_ >= kExchangeVersion) stream_->ping();
   has_complained_ = false;
-  if (!link().is_at_its_address()) {
-    tcp_->log->log(LogLevel::warn,
-                   "peer_moved",
-                   "a member is reached where it calls from, not where the others know it",
-                   {{"peer", to_string(hello.to)},
-                    {"url", link().url()},
-                    {"known", joined(link().address().peer_urls)}});
-  }
+  drive();
+}
+
+void TcpPeer::on_link_changed() {
+  const bool is_elsewhere =
+      link().is_established() && !link().is_removed() && !link().is_at_its_address();
+  if (!is_elsewhere) return end_probe();
+  if (probe_ != nullptr && probe_->address() == link().address()) return;
+  end_probe();
+  // The callbacks end with end_probe(), which hang_up() calls: `this` is there when they run.
+  probe_ = std::make_shared<AddressProbe>(
+      tcp_,
+      link().address(),
+      AddressProbe::Callbacks{[this](const std::string& url) { on_address_answered(url); },
+                              [this](std::size_t rounds) { on_address_failed(rounds); }});
+  probe_->start();
+}
+
+void TcpPeer::end_probe() {
+  if (probe_ != nullptr) std::exchange(probe_, nullptr)->cancel();
+}
+
+void TcpPeer::on_address_answered(const std::string& url) {
+  const Error why(Errc::peer_unreachable,
+                  "leaving " + link().url() + " because the recorded URL " + url + " answers");
+  hang_up();
+  fail(PeerState::disconnected, why);
+}
+
+void TcpPeer::on_address_failed(std::size_t rounds) {
+  if (rounds != kRoundsUntilMoved) return;
+  tcp_->log->log(LogLevel::warn,
+                 "peer_moved",
+                 "a member does not answer at its recorded peer URLs, and is reached at one that "
+                 "it was started with; if the member list should follow and does not, use "
+                 "'etcdctl member update'",
+                 {{"peer", to_string(link().address().node)},
+                  {"url", link().url()},
+                  {"known", joined(link().address().peer_urls)}});
+  own_link().address_failed();
   drive();
 }
 
 void TcpPeer::hang_up() {
+  end_probe();
   if (call_ != nullptr) std::exchange(call_, nullptr)->cancel();
   if (stream_ != nullptr) std::exchange(stream_, nullptr)->close();
   exchanges_.clear();

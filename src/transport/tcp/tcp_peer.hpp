@@ -7,6 +7,7 @@
 #include "transport/http/http_call.hpp"
 #include "transport/peer/exchange_queue.hpp"
 #include "transport/peer/peer_driver.hpp"
+#include "transport/tcp/address_probe.hpp"
 #include "transport/tcp/outbound_stream.hpp"
 #include "transport/tcp/tcp_context.hpp"
 
@@ -26,6 +27,7 @@ class TcpPeer final : public PeerDriver, public OutboundStream::Owner {
   void call(const std::string& url) override;
   void hang_up() override;
   void push() override;
+  void on_link_changed() override;
 
   [[nodiscard]] std::optional<Envelope> next(MessageClass message_class) override;
   [[nodiscard]] std::optional<wire::Exchange> next_exchange() override { return exchanges_.pop(); }
@@ -34,13 +36,17 @@ class TcpPeer final : public PeerDriver, public OutboundStream::Owner {
   void on_broken(Error error) override;
 
   void on_answer(const Hello& hello, HttpExchange exchange);
+  void end_probe();
+  void on_address_answered(const std::string& url);
+  void on_address_failed(std::size_t rounds);
 
   TcpContextPtr tcp_;
   std::shared_ptr<HttpCall> call_;
   std::shared_ptr<OutboundStream> stream_;
-  std::uint32_t version_ = 0;    ///< that the stream goes on with
-  ExchangeQueue exchanges_;      ///< for the stream, and dropped with it
-  bool has_complained_ = false;  ///< that the peer is not reached, though it calls
+  std::shared_ptr<AddressProbe> probe_;  ///< while the stream is not at the recorded address
+  std::uint32_t version_ = 0;            ///< that the stream goes on with
+  ExchangeQueue exchanges_;              ///< for the stream, and dropped with it
+  bool has_complained_ = false;          ///< that the peer is not reached, though it calls
 };
 
 }  // namespace raftkit::transport

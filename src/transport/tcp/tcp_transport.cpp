@@ -56,20 +56,28 @@ class TcpTransport final : public Transport, public RequestTransport {
     if (!tls) return tls.error();
     context_->tls = *std::move(tls);
     context_->identity = std::move(identity);
+    context_->own_urls = OwnUrls(context_->identity, context_->options.announces_move);
     context_->handler = &handler;  // first: calls may come as soon as somebody listens
     auto listening = inbound_.start();
     if (!listening) context_->handler = nullptr;
     if (listening) context_->tls->start_checks(context_->executor);
-    context_->listen_urls = inbound_.listen_urls();
     return listening;
   }
 
   void set_peers(std::vector<PeerAddress> peers) override {
+    // The node is in the middle of a change, and shows the new membership only afterwards.
+    asio::post(context_->executor, [context = context_] {
+      if (context->handler != nullptr) context->own_urls.update(context->handler->membership());
+    });
     for (const PeerAddress& peer : peers)
-      inbound_.set_peer(peer.node, true);
-    for (const NodeId removed : peers_.set(std::move(peers)))
+      add_peer(peer.node);
+    for (const NodeId removed : peers_.set(std::move(peers))) {
       inbound_.set_peer(removed, false);
+      context_->meters.erase(removed);
+    }
   }
+
+  void set_metrics(const std::shared_ptr<MetricsSink>& metrics) override { metrics_ = metrics; }
 
   void send(std::span<Envelope> envelopes) override { peers_.send(envelopes); }
 
@@ -119,6 +127,15 @@ class TcpTransport final : public Transport, public RequestTransport {
   [[nodiscard]] std::vector<std::string> listen_urls() const { return inbound_.listen_urls(); }
 
  private:
+  void add_peer(NodeId node) {
+    inbound_.set_peer(node, true);
+    const NodeId self = context_->identity.node;
+    if (node == self || context_->meter(node) != nullptr) return;
+    PeerMeter meter(metrics_ == nullptr ? nullptr : metrics_->open_peer(self, node));
+    meter.set_inbound(inbound_.is_open(node));  // it may have called before it became a peer
+    context_->meters.emplace(node, std::move(meter));
+  }
+
   [[nodiscard]] TcpPeer* peer_at(NodeId node) const {
     return static_cast<TcpPeer*>(peers_.driver(node));
   }
@@ -147,9 +164,11 @@ class TcpTransport final : public Transport, public RequestTransport {
     peers_.close();
     context_->resolver.close();
     if (context_->tls) context_->tls->stop_checks();
+    context_->meters.clear();
   }
 
   TcpContextPtr context_;
+  std::shared_ptr<MetricsSink> metrics_;  ///< may be null
   PeerSet peers_;
   SnapshotTransfers transfers_;
   Inbound inbound_;

@@ -305,6 +305,22 @@ TEST_CASE("A member that has moved is recorded where it was found", "[driver][me
     CHECK(urls_of(whom, 2) == moved);
     CHECK(urls_of(whom, 1) == moved);
   }
+  SECTION("with all of its new URLs") {
+    PeerReport report{NodeId{2}, PeerState::connected};
+    report.moved_to = moved[0];
+    report.moved_urls = {moved[0], "http://moved:2"};
+    group.node(1).on_peer(report);
+    group.tick(1, kElectionTimeout);
+    CHECK(urls_of(2, 1) == report.moved_urls);
+  }
+  SECTION("unless an operator has updated it meanwhile") {
+    find(2, 1, moved[0]);
+    MembershipChange update;
+    update.steps.push_back({MemberOperation::update, {NodeId{2}, "", {"http://right:1"}, {}, {}}});
+    group.node(1).change_membership(update, [](error_code, const driver::Proposed&) {});
+    group.tick(1, 3 * kElectionTimeout);
+    CHECK(urls_of(2, 1) == std::vector<std::string>{"http://right:1"});
+  }
   SECTION("once, so that it can be corrected") {
     find(2, 1, moved[0]);
     group.tick(1, 2 * kElectionTimeout);

@@ -20,6 +20,8 @@ Hello good_hello() {
   hello.nonce = 0xffffffffffffffff;
   hello.knows_up_to = Index{0x1f2e};
   hello.peer_urls = {"http://a:1", "http://[::1]:2380"};
+  hello.are_urls_recorded = true;
+  hello.fallback_urls = {"http://b:1"};
   return hello;
 }
 

@@ -362,34 +362,76 @@ TEST_CASE("A peer without URL is not called until it has one", "[transport][peer
   CHECK(fixture.dial() == "http://a:1");
 }
 
-TEST_CASE("A peer that has moved is called where it calls from, and that is told",
-          "[transport][peer_link]") {
-  Fixture fixture;
-  CHECK(fixture.dial() == "http://a:1");
-  fixture.fail();
-  fixture.link.nudge(fixture.now, {{"http://b:1"}, {"http://c:1"}});
-  const auto next = [&] {
-    fixture.wait();
-    const std::string url = fixture.dial();
-    fixture.fail();
-    return url;
-  };
-  CHECK(next() == "http://a:1");
-  CHECK(next() == "http://b:1");
-  CHECK(next() == "http://c:1");
+namespace {
 
-  (void)fixture.link.take_reports();
-  CHECK(next() == "http://a:1");
+/// The peer calls and gives `callback`; it does not answer at its address, but at the next URL.
+void connect_elsewhere(Fixture& fixture, const CallbackUrls& callback) {
+  fixture.link.nudge(fixture.now, callback);
+  REQUIRE(fixture.dial() == fixture.link.address().peer_urls.front());
+  fixture.fail();
   fixture.wait();
   fixture.connect();
-  CHECK_FALSE(fixture.link.is_at_its_address());
-  const auto reports = fixture.link.take_reports();
-  REQUIRE_FALSE(reports.empty());
-  CHECK(reports.back().moved_to == "http://b:1");
+  REQUIRE_FALSE(fixture.link.is_at_its_address());
+}
 
-  fixture.link.set_address({kPeer, {"http://b:1"}}, fixture.now);
+}  // namespace
+
+TEST_CASE("A move is reported only when the peer's address fails while the peer is connected",
+          "[transport][peer_link]") {
+  Fixture fixture;
+  const std::vector<std::string> moved = {"http://b:1", "http://c:1"};
+  connect_elsewhere(fixture, {moved, true});
+  for (const PeerReport& report : fixture.link.take_reports())
+    CHECK(report.moved_to.empty());
+
+  fixture.link.address_failed();
+  const auto reports = fixture.link.take_reports();
+  REQUIRE(reports.size() == 1);
+  CHECK(reports.back().moved_to == "http://b:1");
+  CHECK(reports.back().moved_urls == moved);
+
+  fixture.link.set_address({kPeer, moved}, fixture.now);
   CHECK_FALSE(fixture.hangs_up());
   CHECK(fixture.link.is_at_its_address());
+}
+
+TEST_CASE("No move is reported that the peer has not announced, or that an update has overtaken",
+          "[transport][peer_link]") {
+  Fixture fixture;
+  const bool is_announced = GENERATE(false, true);
+  connect_elsewhere(fixture, {{"http://b:1"}, is_announced});
+  if (is_announced) fixture.link.set_address({kPeer, {"http://updated:1"}}, fixture.now);
+  (void)fixture.link.take_reports();
+
+  fixture.link.address_failed();
+  CHECK(fixture.link.take_reports().empty());
+  CHECK(fixture.link.is_established());
+}
+
+TEST_CASE("When a peer calls, its address is tried first", "[transport][peer_link]") {
+  Fixture fixture;
+  fixture.link.nudge(fixture.now, {{"http://b:1"}, true});
+  CHECK(fixture.dial() == "http://a:1");
+  fixture.fail();
+  fixture.link.nudge(fixture.now, {{"http://b:1"}, true});
+  CHECK(fixture.dial() == "http://a:1");
+}
+
+TEST_CASE("A peer whose address is https is never called back with http",
+          "[transport][peer_link]") {
+  Fixture fixture({"https://a:1"});
+  fixture.link.nudge(fixture.now, {{"http://b:1", "https://c:1"}, true});
+  CHECK(fixture.link.urls() == std::vector<std::string>{"https://a:1", "https://c:1"});
+}
+
+TEST_CASE("An http connection to a peer ends when its address becomes https",
+          "[transport][peer_link]") {
+  Fixture fixture;
+  fixture.link.nudge(fixture.now, {{"http://a:1"}, false});
+  fixture.connect();
+  fixture.link.set_address({kPeer, {"https://a:2"}}, fixture.now);
+  CHECK(fixture.hangs_up());
+  CHECK(fixture.link.urls() == std::vector<std::string>{"https://a:2"});
 }
 
 TEST_CASE("A peer that calls and is not reached is told from one that is not there",
@@ -411,17 +453,6 @@ TEST_CASE("A peer that calls and is not reached is told from one that is not the
   fixture.wait();
   fixture.connect();
   CHECK_FALSE(fixture.link.is_one_way());
-}
-
-TEST_CASE("A guess where a peer may be is not told as its address", "[transport][peer_link]") {
-  Fixture fixture;
-  fixture.link.nudge(fixture.now, {{}, {"http://c:1"}});
-  CHECK(fixture.dial() == "http://a:1");
-  fixture.fail();
-  fixture.wait();
-  fixture.connect();
-  CHECK(fixture.link.url() == "http://c:1");
-  CHECK(fixture.link.take_reports().back().moved_to.empty());
 }
 
 TEST_CASE("When the connection to a peer elsewhere breaks, its address comes first again",

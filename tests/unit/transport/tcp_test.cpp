@@ -272,7 +272,7 @@ TEST_CASE("A peer that moves is called at its new address", "[transport][tcp]") 
   one->await("a report", [&] { return one->state_of(*two) == PeerState::refused; });
 }
 
-TEST_CASE("Who listens on [::] is reached by IPv4, too, and calls back there", "[transport][tcp]") {
+TEST_CASE("A node that listens on [::] is reached by IPv4, too", "[transport][tcp]") {
   boost::asio::io_context context;
   boost::system::error_code no_ipv6;
   boost::asio::ip::tcp::socket(context).open(boost::asio::ip::tcp::v6(), no_ipv6);
@@ -282,32 +282,66 @@ TEST_CASE("Who listens on [::] is reached by IPv4, too, and calls back there", "
   fixture.network.options.listen_urls = {"http://[::]:0"};
   const auto one = fixture.node(1);
   const std::string url = one->peer_urls()[0];
-  one->run([&](Transport& transport) {
-    transport.set_peers({{NodeId{2}, {"http://127.0.0.1:1"}}});
-  });
   two->run([&](Transport& transport) {
     transport.set_peers({{NodeId{1}, {"http://127.0.0.1" + url.substr(url.rfind(':'))}}});
   });
   two->await_connected(*one);
-  one->await_connected(*two);
 }
 
-TEST_CASE("A peer that calls from a new address is called back there", "[transport][tcp]") {
+namespace {
+
+/// Node 2, which listens on two ports and advertises the first.
+std::unique_ptr<TestNode> advertising_node(TcpFixture& fixture) {
+  fixture.network.options.listen_urls = {"http://127.0.0.1:0", "http://localhost:0"};
+  const std::string url = fixture.node(2)->peer_urls()[0];  // the next one has the same ports
+  return std::make_unique<TestNode>(
+      fixture.network,
+      LocalIdentity{kTestCluster, NodeId{2}, StoreId{0x502}, "n", {url}},
+      fixture.suite_options);
+}
+
+}  // namespace
+
+TEST_CASE("A peer that advertises a new address is called there, and its move is reported",
+          "[transport][tcp]") {
   TcpFixture fixture;
   const auto one = fixture.node(1);
-  const auto two = fixture.node(2);
-  const std::string old = "http://127.0.0.1:1";
-  one->run([&](Transport& transport) { transport.set_peers({{NodeId{2}, {old}}}); });
-  one->await("a report", [&] { return one->state_of(*two) == PeerState::refused; });
-  two->set_peers({one.get()});  // listens elsewhere, whatever address it gives
-  one->await_connected(*two);
-  CHECK(one->reports().back().moved_to.empty());  // since it does not give the new one
+  const auto two = advertising_node(fixture);
+  const std::string url = two->peer_urls()[0];
+  one->run([&](Transport& transport) {
+    transport.set_peers({{NodeId{2}, {"http://127.0.0.1:1"}}});
+  });
+  two->set_peers({one.get()});
+  one->await("the move", [&] {
+    const auto reports = one->reports();
+    return !reports.empty() && reports.back().moved_to == url;
+  });
 
-  one->run([&](Transport& transport) { transport.set_peers({{NodeId{2}, two->peer_urls()}}); });
-  const auto message = testing::append(*one, *two, 1, testing::content(1));
-  one->send({message});
+  one->run([&](Transport& transport) { transport.set_peers({{NodeId{2}, {url}}}); });
+  one->send({testing::append(*one, *two, 1, testing::content(1))});
   two->await_messages(1);  // over the connection that there was
-  CHECK(one->reports().back().state == PeerState::connected);
+  CHECK(one->reports().back().moved_to == url);
+}
+
+TEST_CASE("A connection goes back to the peer's recorded address when that answers",
+          "[transport][tcp]") {
+  TcpFixture fixture;
+  const auto one = fixture.node(1);
+  const auto two = advertising_node(fixture);
+  one->set_peers({two.get()});
+  two->set_peers({one.get()});
+  one->await_connected(*two);
+  two->await_connected(*one);
+
+  one->run([&](Transport& transport) {
+    transport.set_peers({{NodeId{2}, {two->peer_urls()[1]}}});
+  });
+  one->await("the change of connection", [&] {
+    return one->was_reported(*two, PeerState::disconnected, Errc::peer_unreachable);
+  });
+  one->await_connected(*two);
+  for (const PeerReport& report : one->reports())
+    CHECK(report.moved_to.empty());
 }
 
 TEST_CASE("A message over the limit is dropped and reported, and the next one goes through",
