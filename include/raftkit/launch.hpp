@@ -78,15 +78,17 @@ class Instance {
   std::unique_ptr<storage::Disk> unsynced_disk_;
   std::unique_ptr<storage::FileLock> lock_;
   std::unique_ptr<StateMachine> state_machine_;
-  std::unique_ptr<Node> node_;  // last: uses what stands before it
+  std::unique_ptr<Node> node_;  // uses what stands before it
+  Subscription until_move_is_recorded_;
 };
 
 /// Starts a member as etcd starts one. The first time, the --initial options decide who belongs to
 /// the cluster and which IDs the members have; later the data directory does. Blocks while it reads
 /// the log and, the first time, asks the other members whether they know this one already.
 ///
-/// Layout: DATA-DIR/member/{identity, lock, snapshots/, state/} and the log, which is wal/, in
-/// LevelDB log/, or own-log/. With --wal-dir the log lies there, beside a copy of the identity.
+/// Layout: DATA-DIR/member/{advertised, identity, lock, snapshots/, state/} and the log, which is
+/// wal/, in LevelDB log/, or own-log/. With --wal-dir the log lies there, beside a copy of the
+/// identity.
 ///
 /// Errors, each with a sentence that names the option or the file and the remedy: invalid_option ·
 /// address_unavailable · already_locked · io_error · out_of_space · corrupt_data (damaged or

@@ -40,8 +40,15 @@ std::uint64_t from_hex(std::string_view digits) {
   return parsed.ec == std::errc() && parsed.ptr == digits.data() + digits.size() ? value : 0;
 }
 
-constexpr std::array<std::string_view, 7> kOurs = {
-    "identity", "identity.tmp", "lock", "log", "snapshots", "state", "wal"};
+constexpr std::array<std::string_view, 9> kOurs = {"advertised",
+                                                   "advertised.tmp",
+                                                   "identity",
+                                                   "identity.tmp",
+                                                   "lock",
+                                                   "log",
+                                                   "snapshots",
+                                                   "state",
+                                                   "wal"};
 
 // etcd's log has names of two numbers, "0000000000000000-0000000000000000.wal".
 bool is_etcds(storage::Disk& disk, const std::string& member) {

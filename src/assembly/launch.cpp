@@ -8,6 +8,7 @@
 #include "raftkit/tcp_transport.hpp"
 
 #include "assembly/admission.hpp"
+#include "assembly/advertised_urls.hpp"
 #include "assembly/identity.hpp"
 #include "assembly/listen_probe.hpp"
 #include "assembly/log_kinds.hpp"
@@ -215,7 +216,8 @@ class Launcher {
     }
     log(LogLevel::info,
         "member_restart",
-        "restarting a member; the --initial options are ignored, the data directory decides");
+        "restarting a member; the data directory decides, and the --initial options are ignored "
+        "except that a changed --initial-advertise-peer-urls announces a new address");
     return warn_of_other_cluster();
   }
 
@@ -340,6 +342,8 @@ class Launcher {
                        "remove " +
                        path("") + " and start again");
     }
+    if (auto saved = advertised_urls().save(); !saved)
+      return in_context("--data-dir " + instance_->data_directory_, saved.error());
     auto begun = founders == nullptr ? driver::begin_to_join(*log_store_, {})
                                      : driver::bootstrap(*log_store_, {}, founders);
     if (!begun) return begun;
@@ -387,13 +391,20 @@ class Launcher {
     return {};
   }
 
+  // A restart without the option advertises nothing: its default is no address that was given.
+  [[nodiscard]] assembly::AdvertisedUrls advertised_urls() const {
+    auto urls = config::texts(options_.member.initial_advertise_peer_urls);
+    if (!first_start_ && urls == std::vector{std::string(config::kDefaultPeerUrl)}) urls.clear();
+    return {&disk_, path("advertised"), std::move(urls)};
+  }
+
   [[nodiscard]] Result<NodeOptions> node_options() const {
     const config::MemberOptions& member = options_.member;
     NodeOptions node;
     node.cluster = identity_->cluster;
     node.self = {identity_->member,
                  member.name,
-                 config::texts(member.initial_advertise_peer_urls),
+                 advertised_urls().urls,
                  identity_->store,
                  options_.attributes};
     node.heartbeat_interval = std::chrono::milliseconds(member.heartbeat_interval);
@@ -431,6 +442,8 @@ class Launcher {
                                                kMessageOverhead);
     transport.listen_urls = config::texts(options_.member.listen_peer_urls);
     transport.tls = tls_;
+    const assembly::AdvertisedUrls advertised = advertised_urls();
+    transport.announces_move = !advertised.urls.empty() && advertised.are_new();
     transport.checks_certificate_hosts = !options_.member.skip_peer_san_verification;
     if (!options_.version_json.empty()) transport.version_json = options_.version_json;
     transport.dial_timeout = std::chrono::milliseconds(1000) +
@@ -450,6 +463,10 @@ class Launcher {
                               .metrics = options_.metrics});
     if (!node) return std::move(node).error();
     instance_->node_ = *std::move(node);
+    if (transport.announces_move) {
+      instance_->until_move_is_recorded_ =
+          advertised.save_when_recorded(*instance_->node_, executor_, options_.log_sink);
+    }
     return {};
   }
 

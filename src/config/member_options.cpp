@@ -87,9 +87,9 @@ void add_clustering_group(OptionTable& table, MemberOptions& options) {
   table.add(
       {.name = "initial-advertise-peer-urls",
        .group = "Clustering",
-       .help = "List of this member's peer URLs, as the others reach it. Must equal its entry "
-               "in --initial-cluster.",
-       .scope = OptionScope::first_start},
+       .help = "List of this member's peer URLs, as the others reach it. At the first start it "
+               "must equal its entry in --initial-cluster. A changed value at a later start "
+               "replaces the recorded URLs if those no longer answer."},
       bind(options.initial_advertise_peer_urls));
   table.add({.name = "initial-cluster",
              .group = "Clustering",

@@ -7,6 +7,7 @@ import json
 import shutil
 import sys
 import threading
+import time
 
 from clients import start_alone
 from limits import must, refusal
@@ -193,7 +194,53 @@ def majority_that_is_gone_for_good(cluster):
         raise Failed(f"the members are {members(cluster, 2)}")
 
 
-CASES = [member_lost_with_its_disk, majority_that_is_gone_for_good, all_are_replaced_under_load, from_one_to_five_and_back, learner_that_is_promoted,
+def peer_urls(cluster, member):
+    return members(cluster)[cluster.names[member]]["peerURLs"]
+
+
+def restart(cluster, member, **changed):
+    cluster.kill(member)
+    cluster.start_member(member, **changed)
+
+
+def await_line(cluster, event, before=0):
+    """Until alpha has logged it more than `before` times."""
+    wait_until(f"alpha logs {event}", lambda: cluster.log(0).count(event) > before)
+
+
+def member_behind_a_relay_that_is_down(cluster):
+    """The others do not go around it to the port on which the member listens."""
+    relay = cluster.peer(3)
+    founders = cluster.options(0)["initial-cluster"].replace(cluster.peer(2), relay)
+    for member in range(2):
+        cluster.start_member(member, initial_cluster=founders)
+    cluster.start_member(2, initial_cluster=founders, initial_advertise_peer_urls=relay)
+    await_line(cluster, "peer_not_reached")
+    if cluster.peer(2) in cluster.log(0):
+        raise Failed(f"alpha has tried {cluster.peer(2)}")
+
+
+def update_that_stands(cluster):
+    """Although the new URL does not answer yet and the member restarts with the old one. Changed options still move it."""
+    cluster.start()
+    old, new = cluster.peer(2), cluster.peer(3)
+    must(["member", "update", f"{members(cluster)['gamma']['ID']:x}", f"--peer-urls={new}"], cluster.client(0))
+    await_line(cluster, "peer_moved")
+    restart(cluster, 2)
+    await_line(cluster, "peer_moved", 1)
+    time.sleep(1.5)  # a move is proposed within an election timeout of that line
+    put(cluster, 2, "served")
+    if peer_urls(cluster, 2) != [new]:
+        raise Failed(f"the update has become {peer_urls(cluster, 2)}")
+
+    restart(cluster, 2, listen_peer_urls=new, initial_advertise_peer_urls=new)
+    cluster.wait_until_healthy(2)
+    restart(cluster, 2)
+    wait_until("gamma is recorded at its first address again", lambda: peer_urls(cluster, 2) == [old])
+
+
+CASES = [member_behind_a_relay_that_is_down, update_that_stands,
+         member_lost_with_its_disk, majority_that_is_gone_for_good, all_are_replaced_under_load, from_one_to_five_and_back, learner_that_is_promoted,
          member_that_nobody_expects, removed_member_that_is_started_again]
 
 

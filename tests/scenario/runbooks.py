@@ -200,6 +200,12 @@ def change_a_certificate(cluster):
     operator.expect_members(1, "https", etcd0=1, etcd1=2, etcd2=3)
 
 
+def give_a_member_with_a_certificate_a_new_address(cluster):
+    operator = encrypt(cluster)
+    operator.follow("give a member with a certificate a new address")
+    operator.expect_members(1, "https", etcd0=1, etcd1=2, etcd2=4)
+
+
 def go_on_without_a_majority(cluster):
     """Others are added to what is left."""
     operator = Operator(cluster)
@@ -214,7 +220,8 @@ def go_on_without_a_majority(cluster):
 
 
 CASES = [bootstrap, add_a_member, promote_a_learner, remove_a_member, replace_a_lost_member, move_the_leader,
-         give_a_member_a_new_address, encrypt_a_running_cluster, change_a_certificate, go_on_without_a_majority]
+         give_a_member_a_new_address, encrypt_a_running_cluster, change_a_certificate,
+         give_a_member_with_a_certificate_a_new_address, go_on_without_a_majority]
 
 
 if __name__ == "__main__":

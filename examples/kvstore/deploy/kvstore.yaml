@@ -92,8 +92,9 @@
 
 # --- Clustering
 
-# List of this member's peer URLs, as the others reach it. Must equal its entry in
-# --initial-cluster. Counts only at the first start.
+# List of this member's peer URLs, as the others reach it. At the first start it must equal its
+# entry in --initial-cluster. A changed value at a later start replaces the recorded URLs if those
+# no longer answer.
 #initial-advertise-peer-urls: "http://localhost:2380"
 
 # All members as name=URL, with commas between them; a name may stand several times. If only --name

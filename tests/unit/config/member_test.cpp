@@ -63,13 +63,15 @@ TEST_CASE("A member's defaults are etcd's, but for pre-vote, which is on", "[con
 TEST_CASE("The table has every option of a member, and marks those of the first start",
           "[config]") {
   constexpr std::string_view kTickAdvance = "initial-election-tick-advance";  // at every start
+  constexpr std::string_view kAdvertise = "initial-advertise-peer-urls";      // whenever it changes
   const Member member;
   std::string names;
   for (const auto& row : member.table.rows()) {
     const std::string& name = row.option.name;
     const bool is_first_start = row.option.scope == OptionScope::first_start;
     CHECK(is_first_start ==
-          ((name.starts_with("initial-") && name != kTickAdvance) || name == "log-storage"));
+          ((name.starts_with("initial-") && name != kTickAdvance && name != kAdvertise) ||
+           name == "log-storage"));
     CHECK_FALSE(row.option.help.empty());
     names += row.option.name + " ";
   }

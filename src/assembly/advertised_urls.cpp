@@ -1,0 +1,68 @@
+#include "assembly/advertised_urls.hpp"
+
+#include <mutex>
+#include <optional>
+#include <span>
+#include <utility>
+
+#include "transport/url.hpp"
+
+namespace raftkit::assembly {
+
+namespace {
+
+constexpr std::size_t kMaxAdvertisedBytes = 65536;
+
+std::string advertised_text(const std::vector<std::string>& urls) {
+  return transport::joined(urls) + "\n";
+}
+
+/// An observer may still run when its subscription has ended, but must not use the disk then.
+struct UnsavedUrls {
+  std::mutex mutex;  // guards `urls`, and is held while they are saved
+  std::optional<AdvertisedUrls> urls;
+};
+
+Result<void> save_if_recorded(UnsavedUrls& unsaved, const NodeStatus& status) {
+  const std::lock_guard lock(unsaved.mutex);
+  const Member* const self =
+      status.membership == nullptr ? nullptr : status.membership->find(status.id);
+  if (!unsaved.urls || self == nullptr) return {};
+  if (!transport::share_a_url(self->peer_urls, unsaved.urls->urls)) return {};
+  return std::exchange(unsaved.urls, std::nullopt)->save();
+}
+
+}  // namespace
+
+bool AdvertisedUrls::are_new() const {
+  const auto saved = read_file(*disk, path, kMaxAdvertisedBytes);
+  return !saved || *saved != advertised_text(urls);
+}
+
+Result<void> AdvertisedUrls::save() const {
+  const std::string text = advertised_text(urls);
+  return write_file_atomically(*disk, path, std::as_bytes(std::span(text)));
+}
+
+Subscription AdvertisedUrls::save_when_recorded(Node& node,
+                                                const boost::asio::any_io_executor& executor,
+                                                std::shared_ptr<LogSink> log) const {
+  const auto unsaved = std::make_shared<UnsavedUrls>();
+  unsaved->urls = *this;
+  Subscription observer =
+      node.subscribe(executor, [unsaved, log = std::move(log)](const NodeStatus& status) {
+        if (const auto saved = save_if_recorded(*unsaved, status); !saved) {
+          log->log(LogLevel::warn,
+                   "advertised_urls_not_saved",
+                   "--initial-advertise-peer-urls will count as changed at the next start",
+                   {{"error", saved.error().message()}});
+        }
+      });
+  const auto end = [unsaved, observer = std::move(observer)](void*) {
+    const std::lock_guard lock(unsaved->mutex);
+    unsaved->urls.reset();
+  };
+  return Subscription(std::shared_ptr<void>(nullptr, end));
+}
+
+}  // namespace raftkit::assembly
