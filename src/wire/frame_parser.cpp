@@ -52,6 +52,7 @@ Result<std::optional<ReceivedMessage>> FrameParser::next() {
       if (!complete) return std::move(complete).error();
       if (!*complete) return std::optional<ReceivedMessage>();
       if (header_->kind == FrameKind::ping) {
+        ping_ = PingTimes::from_group(header_->group);
         header_.reset();
         continue;
       }

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "raftkit/result.hpp"
@@ -41,6 +42,8 @@ class FrameParser {
 
   /// Frames seen so far, pings among them.
   [[nodiscard]] std::uint64_t frames() const { return next_sequence_; }
+  /// The times of the last ping that next() has passed since this was last called.
+  [[nodiscard]] std::optional<PingTimes> take_ping() { return std::exchange(ping_, std::nullopt); }
 
  private:
   /// An unfinished message.
@@ -64,6 +67,7 @@ class FrameParser {
   ConnectionSeed seed_;
   std::size_t max_message_bytes_;
   std::uint64_t next_sequence_ = 0;
+  std::optional<PingTimes> ping_;
 
   std::vector<std::byte> buffer_;
   std::size_t begin_ = 0;  ///< of the bytes not looked at

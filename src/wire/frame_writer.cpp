@@ -125,8 +125,9 @@ std::uint32_t FrameWriter::append_body(Pending& slot, std::size_t size, WriteBat
   return crc;
 }
 
-void FrameWriter::write_ping(WriteBatch& batch) {
+void FrameWriter::write_ping(WriteBatch& batch, PingTimes times) {
   FrameHeader header;
+  header.group = times.to_group();
   header.sequence = next_sequence_++;
   const FrameHeaderBytes bytes = encode(header, seed_);
   std::copy(bytes.begin(), bytes.end(), batch.append(bytes.size()).begin());

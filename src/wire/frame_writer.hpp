@@ -80,7 +80,7 @@ class FrameWriter {
     write_frame(FrameKind::exchange, exchange_, batch);
   }
 
-  void write_ping(WriteBatch& batch);
+  void write_ping(WriteBatch& batch, PingTimes times = {});
 
  private:
   struct Pending {

@@ -8,7 +8,7 @@
 //        8    4  where the body belongs in its message
 //       12    4  bytes of the message's head, the protocol buffer
 //       16    4  bytes of the message: the head and the payloads behind it
-//       20    8  group
+//       20    8  group; in a ping, its PingTimes
 //       28    8  sequence: the number of this frame on this connection, from 0
 //       36    4  CRC-32C of the body
 //       40    4  CRC-32C of the 40 bytes before, begun with the connection's seed
@@ -55,6 +55,21 @@ struct FrameHeader {
   [[nodiscard]] bool is_last() const { return offset + body_bytes == message_bytes; }
 
   friend bool operator==(const FrameHeader&, const FrameHeader&) = default;
+};
+
+/// What a ping carries so that round trips can be measured. Both are microseconds modulo 2^32, and
+/// 0 means absent. Earlier releases send zeros and ignore what they receive.
+struct PingTimes {
+  std::uint32_t sent = 0;  ///< by the sender's clock
+  /// `sent` of the last ping that came the other way, plus the time since it arrived.
+  std::uint32_t echo = 0;
+
+  [[nodiscard]] static PingTimes from_group(GroupId group) {
+    return {static_cast<std::uint32_t>(group.value), static_cast<std::uint32_t>(group.value >> 32)};
+  }
+  [[nodiscard]] GroupId to_group() const { return GroupId{std::uint64_t{echo} << 32 | sent}; }
+
+  friend bool operator==(const PingTimes&, const PingTimes&) = default;
 };
 
 /// What both sides of a connection know and nobody else: see above.

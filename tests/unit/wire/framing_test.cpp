@@ -220,7 +220,7 @@ TEST_CASE("A message that cannot be sent leaves no trace in the stream", "[wire]
   CHECK(receiver.messages == std::vector{append(10)});
 }
 
-TEST_CASE("Pings carry nothing and are counted", "[wire]") {
+TEST_CASE("Pings carry no message and are counted", "[wire]") {
   FrameWriter writer(kSeed, kLimit);
   WriteBatch batch;
   writer.write_ping(batch);
@@ -232,6 +232,17 @@ TEST_CASE("Pings carry nothing and are counted", "[wire]") {
   receiver.feed(joined(batch));
   CHECK(receiver.messages == std::vector{heartbeat(1)});
   CHECK(receiver.parser.frames() == 3);
+}
+
+TEST_CASE("A ping's times arrive once", "[wire]") {
+  FrameWriter writer(kSeed, kLimit);
+  WriteBatch batch;
+  writer.write_ping(batch, {0xfffffffe, 7});
+
+  Receiver receiver;
+  receiver.feed(joined(batch));
+  CHECK(receiver.parser.take_ping() == wire::PingTimes{0xfffffffe, 7});
+  CHECK_FALSE(receiver.parser.take_ping());
 }
 
 TEST_CASE("A stream that is cut short yields no message that was not complete", "[wire]") {
