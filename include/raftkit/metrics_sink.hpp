@@ -3,7 +3,10 @@
 
 #include <array>
 #include <cstdint>
+#include <memory>
 #include <string_view>
+
+#include "raftkit/types.hpp"
 
 namespace raftkit {
 
@@ -40,6 +43,31 @@ enum class HistogramMetric : std::uint8_t {
   snapshot_save,
 };
 
+/// Values that only grow, one of each for every peer.
+enum class PeerCounterMetric : std::uint8_t {
+  sent_bytes,        ///< of frames and snapshots; a snapshot counts when its connection ends
+  received_bytes,    ///< likewise
+  send_failures,     ///< messages that were dropped, and snapshots that were not delivered
+  receive_failures,  ///< connections that timed out or carried damage, and snapshots that failed
+  disconnections,    ///< times that the peer ceased to be active
+  snapshots_sent,
+  snapshot_send_failures,
+  snapshots_received,
+  snapshot_receive_failures,
+};
+
+/// Receives the measurements of one peer. It is destroyed when that node is no longer a peer, or
+/// the transport stops. Must not block and must not call back. Owner: the transport's executor.
+class PeerMetricsSink {
+ public:
+  virtual ~PeerMetricsSink() = default;
+
+  virtual void add(PeerCounterMetric counter, std::uint64_t amount) = 0;
+  /// Whether messages can go both to and from the peer. False until it is first called.
+  virtual void set_active(bool is_active) = 0;
+  virtual void observe_round_trip(double seconds) = 0;
+};
+
 /// Implement it to receive measurements. Thread-safe: called from all of raftkit's threads. Must
 /// not block and must not call back.
 class MetricsSink {
@@ -49,6 +77,13 @@ class MetricsSink {
   virtual void add(CounterMetric counter, std::uint64_t amount) = 0;
   virtual void set(GaugeMetric gauge, std::uint64_t value) = 0;
   virtual void observe(HistogramMetric histogram, double seconds) = 0;
+
+  /// Node `self` has a new peer. Null: it is not measured. A sink that wraps another one must
+  /// forward this call.
+  [[nodiscard]] virtual std::unique_ptr<PeerMetricsSink> open_peer(NodeId /*self*/,
+                                                                   NodeId /*peer*/) {
+    return nullptr;
+  }
 };
 
 // All that there are.

@@ -15,6 +15,8 @@
 
 namespace raftkit {
 
+class MetricsSink;
+
 /// Who we are, as every handshake says it.
 struct LocalIdentity {
   ClusterId cluster;
@@ -165,6 +167,10 @@ class Transport {
   [[nodiscard]] virtual Result<std::string> normalize_peer_url(const std::string& url) const {
     return url;
   }
+
+  /// Where to report on each peer, with MetricsSink::open_peer(). At most once, before start(), on
+  /// any thread. A transport that measures nothing ignores it.
+  virtual void set_metrics(const std::shared_ptr<MetricsSink>& /*metrics*/) {}
 };
 
 }  // namespace raftkit

@@ -188,6 +188,7 @@ Result<void> Node::Impl::start() {
   publish_status();
 
   requests_.use(*transport_);
+  transport_->set_metrics(metrics_);
   const Member& self = options_.self;
   auto listening =
       transport_->start(*this, {options_.cluster, self.id, self.store, self.name, self.peer_urls});

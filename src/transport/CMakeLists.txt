@@ -3,7 +3,7 @@ raftkit_layer(transport
           http/connect_race.cpp http/handshake.cpp http/http.cpp http/http_call.cpp http/json.cpp
           http/members_client.cpp http/peer_pages.cpp http/resolver.cpp
           loopback/loopback_hub.cpp loopback/loopback_node.cpp loopback/loopback_transport.cpp
-          peer/message_source.cpp peer/peer_driver.cpp peer/peer_link.cpp peer/peer_set.cpp
+          peer/message_source.cpp peer/peer_driver.cpp peer/peer_link.cpp peer/peer_meter.cpp peer/peer_set.cpp
           snapshots/blocking_socket.cpp snapshots/snapshot_stream.cpp snapshots/snapshot_transfers.cpp
           snapshots/worker_threads.cpp
           tcp/address_probe.cpp tcp/own_urls.cpp

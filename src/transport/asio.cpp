@@ -34,6 +34,16 @@ void tune(tcp::socket& socket, std::chrono::milliseconds unanswered) {
 #endif
 }
 
+std::optional<std::chrono::microseconds> kernel_round_trip([[maybe_unused]] tcp::socket& socket) {
+#ifdef __linux__
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  if (::getsockopt(socket.native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size) == 0)
+    return std::chrono::microseconds{info.tcpi_rtt};
+#endif
+  return std::nullopt;
+}
+
 Clock::time_point next_beat(Clock::duration period) {
   const Clock::time_point now = Clock::now();
   return now + period - now.time_since_epoch() % period;

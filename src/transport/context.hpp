@@ -1,6 +1,7 @@
 // What the parts of one transport share.
 #pragma once
 
+#include <map>
 #include <memory>
 
 #include "raftkit/log_sink.hpp"
@@ -8,6 +9,7 @@
 #include "raftkit/transport.hpp"
 
 #include "transport/asio.hpp"
+#include "transport/peer/peer_meter.hpp"
 #include "wire/exchange.hpp"
 
 namespace raftkit::transport {
@@ -23,11 +25,21 @@ struct TransportContext {
   TransportContext(asio::any_io_executor the_executor, std::shared_ptr<LogSink> the_log)
       : executor(std::move(the_executor)), log(std::move(the_log)) {}
 
+  /// Null if that node is not a peer, or this kind of transport measures nothing.
+  [[nodiscard]] PeerMeter* meter(NodeId peer) {
+    const auto at = meters.find(peer);
+    return at == meters.end() ? nullptr : &at->second;
+  }
+  void count(NodeId peer, PeerCounterMetric counter, std::uint64_t amount = 1) {
+    if (PeerMeter* const its = meter(peer)) its->add(counter, amount);
+  }
+
   asio::any_io_executor executor;
   std::shared_ptr<LogSink> log;
   LocalIdentity identity;                     ///< from start() on
   TransportHandler* handler = nullptr;        ///< from start() to stop()
   RequestHandler* request_handler = nullptr;  ///< until stop(), and only if the node wants requests
+  std::map<NodeId, PeerMeter> meters;
 };
 
 using ContextPtr = std::shared_ptr<TransportContext>;

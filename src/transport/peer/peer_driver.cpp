@@ -59,6 +59,8 @@ void PeerDriver::drive() {
 }
 
 void PeerDriver::publish() {
+  if (const std::size_t dropped = link_.take_dropped(); dropped != 0)
+    context_->count(link_.address().node, PeerCounterMetric::send_failures, dropped);
   for (auto& news : link_.take_reports())
     report(context_, std::move(news));
 }

@@ -194,7 +194,10 @@ void PeerLink::remove(TimePoint now) {
 }
 
 void PeerLink::send(Envelope envelope) {
-  if (!std::holds_alternative<Established>(state_)) return;
+  if (!std::holds_alternative<Established>(state_)) {
+    ++dropped_;
+    return;
+  }
   const MessageClass kind = message_class(envelope.message);
   const std::size_t limit =
       kind == MessageClass::control ? options_.max_control_bytes : options_.max_bulk_bytes;
@@ -226,6 +229,7 @@ bool PeerLink::is_at_its_address() const {
 }
 
 void PeerLink::drop_queued() {
+  dropped_ += queued_messages(MessageClass::control) + queued_messages(MessageClass::bulk);
   queues_ = {};
   dropping_ = false;
 }
@@ -259,6 +263,7 @@ void PeerLink::report(PeerState state, Error error, PeerReport::By by) {
 }
 
 void PeerLink::report_dropping(Error error) {
+  ++dropped_;
   if (std::exchange(dropping_, true)) return;
   reports_.push_back({address_.node, PeerState::dropping, std::move(error)});
 }

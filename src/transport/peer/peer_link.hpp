@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -66,6 +67,8 @@ class PeerLink {
   /// When poll() must be called even if nothing else happens.
   [[nodiscard]] std::optional<TimePoint> deadline() const;
   [[nodiscard]] std::vector<PeerReport> take_reports();
+  /// How many messages were dropped since the last call.
+  [[nodiscard]] std::size_t take_dropped() { return std::exchange(dropped_, 0); }
   /// Nothing more to do, ever: the peer was removed and its connection is closed.
   [[nodiscard]] bool is_done() const { return std::holds_alternative<Done>(state_); }
 
@@ -177,6 +180,7 @@ class PeerLink {
 
   std::array<Queue, 2> queues_;
   bool dropping_ = false;
+  std::size_t dropped_ = 0;
 
   std::vector<PeerReport> reports_;
   std::optional<std::tuple<PeerState, error_code, PeerReport::By>> last_report_;

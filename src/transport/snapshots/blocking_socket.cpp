@@ -107,6 +107,7 @@ Result<void> BlockingSocket::write(std::span<const std::byte> bytes,
     const auto count = channel_ == nullptr ? send(bytes, idle) : channel_->write(bytes, failed);
     if (!count) return count.error();
     if (failed) return explain(failed);
+    bytes_written_ += *count;
     bytes = bytes.subspan(*count);
   }
   return {};
@@ -114,6 +115,13 @@ Result<void> BlockingSocket::write(std::span<const std::byte> bytes,
 
 Result<std::size_t> BlockingSocket::read_some(std::span<std::byte> buffer,
                                               std::chrono::milliseconds idle) {
+  auto count = read_plain(buffer, idle);
+  if (count) bytes_read_ += *count;
+  return count;
+}
+
+Result<std::size_t> BlockingSocket::read_plain(std::span<std::byte> buffer,
+                                               std::chrono::milliseconds idle) {
   if (received_offset_ != received_.size()) {
     const auto left = std::span(received_).subspan(received_offset_);
     const auto part = left.first(std::min(left.size(), buffer.size()));

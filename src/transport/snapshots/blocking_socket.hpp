@@ -4,6 +4,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <span>
@@ -48,7 +49,12 @@ class BlockingSocket final : private tls::PatientWire {
 
   void cancel();
 
+  /// Before encryption and after decryption.
+  [[nodiscard]] std::uint64_t bytes_written() const { return bytes_written_; }
+  [[nodiscard]] std::uint64_t bytes_read() const { return bytes_read_; }
+
  private:
+  Result<std::size_t> read_plain(std::span<std::byte> buffer, std::chrono::milliseconds idle);
   Result<void> wait(short events, std::chrono::milliseconds limit);
   /// What goes over the network: at least one byte of it.
   Result<std::size_t> send(std::span<const std::byte> bytes, std::chrono::milliseconds idle);
@@ -68,6 +74,8 @@ class BlockingSocket final : private tls::PatientWire {
   std::atomic<bool> cancelled_{false};
   std::vector<std::byte> received_;
   std::size_t received_offset_ = 0;
+  std::uint64_t bytes_written_ = 0;
+  std::uint64_t bytes_read_ = 0;
 };
 
 }  // namespace raftkit::transport

@@ -93,7 +93,8 @@ void SnapshotTransfers::on_connected(NodeId peer, Result<SnapshotConnection> con
     });
     if (!not_thrown) outcome = {not_thrown, false};
     if (!outcome.has_lost_connection) outgoing->snapshot.close();
-    return [this, peer, outcome = std::move(outcome)] {
+    return [this, peer, outcome = std::move(outcome), bytes = connection.socket->bytes_written()] {
+      context_->count(peer, PeerCounterMetric::sent_bytes, bytes);
       outgoing_.at(peer)->is_connected = false;
       ended(peer, outcome);
     };
@@ -143,6 +144,9 @@ void SnapshotTransfers::finish(NodeId peer, Result<void> result) {
   // Whichever of the connections that stop() closes is noticed first, it was stop() that ended
   // this.
   if (!result && is_stopping_) result = Errc::stopped;
+  context_->count(
+      peer, result ? PeerCounterMetric::snapshots_sent : PeerCounterMetric::snapshot_send_failures);
+  if (!result) context_->count(peer, PeerCounterMetric::send_failures);
   node.mapped()->done(std::move(result));
 }
 
@@ -171,7 +175,12 @@ void SnapshotTransfers::receive(NodeId peer, SnapshotConnection connection) {
 
 void SnapshotTransfers::on_received(NodeId peer, const Result<Envelope>& result) {
   Incoming incoming = std::move(incoming_.extract(peer).mapped());
+  context_->count(peer, PeerCounterMetric::received_bytes, incoming.socket->bytes_read());
+  context_->count(peer,
+                  result ? PeerCounterMetric::snapshots_received
+                         : PeerCounterMetric::snapshot_receive_failures);
   if (!result) {
+    context_->count(peer, PeerCounterMetric::receive_failures);
     context_->log->log(LogLevel::warn,
                        "snapshot_not_received",
                        "a snapshot could not be received",

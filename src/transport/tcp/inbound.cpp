@@ -61,6 +61,7 @@ bool Inbound::hears(NodeId node) const {
 }
 
 void Inbound::lost(NodeId node) {
+  if (PeerMeter* const meter = context_->meter(node)) meter->set_inbound(false);
   if (context_->request_handler != nullptr) context_->request_handler->on_lost(node);
 }
 
@@ -200,12 +201,16 @@ void Inbound::open_stream(Stream connection,
       [this, peer = hello.from](const Error& why) {
         streams_.erase(peer);
         lost(peer);
+        // A connection that the peer has closed, or that a removed member loses, is no failure.
+        if (!(why == Errc::peer_unreachable) && !(why == Errc::peer_not_found))
+          context_->count(peer, PeerCounterMetric::receive_failures);
         context_->log->log(LogLevel::debug,
                            "peer_stream_closed",
                            "the connection from a peer ended",
                            {{"peer", to_string(peer)}, {"error", why.message()}});
       });
   const auto stream = slot;
+  if (PeerMeter* const meter = context_->meter(hello.from)) meter->set_inbound(true);
   on_called_(hello.from, callback);
   stream->start(received);
 }

@@ -40,6 +40,8 @@ class Inbound {
   /// Whether this node has a connection to us and has sent something over it. It does so as soon as
   /// it may send messages, so that replies can come from it.
   [[nodiscard]] bool hears(NodeId node) const;
+  /// Whether there is a connection from this node.
+  [[nodiscard]] bool is_open(NodeId node) const { return streams_.contains(node); }
 
  private:
   using Pending = std::list<std::shared_ptr<InboundRequest>>;

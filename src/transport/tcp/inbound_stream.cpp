@@ -21,6 +21,7 @@ InboundStream::InboundStream(TcpContextPtr context,
 
 void InboundStream::start(std::span<const std::byte> received) {
   tick();
+  context_->count(peer_.node, PeerCounterMetric::received_bytes, received.size());
   while (!received.empty()) {
     for (const auto room : parser_.prepare()) {
       const auto part = received.first(std::min(received.size(), room.size()));
@@ -50,6 +51,7 @@ void InboundStream::read() {
         if (!self->on_closed_) return;
         if (ec) return self->end(Error(Errc::peer_unreachable, describe(ec)));
         self->last_received_ = Clock::now();
+        self->context_->count(self->peer_.node, PeerCounterMetric::received_bytes, count);
         self->parser_.commit(count);
         if (self->deliver()) self->read();
       });
@@ -58,6 +60,10 @@ void InboundStream::read() {
 bool InboundStream::deliver() {
   while (on_closed_) {
     auto received = parser_.next();
+    if (const auto ping = parser_.take_ping()) {
+      if (PeerMeter* const meter = context_->meter(peer_.node))
+        meter->on_ping(*ping, last_received_);
+    }
     if (received && !*received) return true;
     auto delivered = received ? deliver(**received) : Result<void>(std::move(received).error());
     if (!delivered) end(std::move(delivered).error());

@@ -18,12 +18,11 @@ struct BufferRange {
 
 }  // namespace
 
-OutboundStream::OutboundStream(TcpContextPtr context,
-                               Stream stream,
-                               wire::ConnectionSeed seed,
-                               Owner& owner)
+OutboundStream::OutboundStream(
+    TcpContextPtr context, Stream stream, NodeId peer, wire::ConnectionSeed seed, Owner& owner)
     : context_(std::move(context)),
       stream_(std::move(stream)),
+      peer_(peer),
       writer_(seed, context_->options.max_message_bytes),
       owner_(&owner),
       last_progress_(Clock::now()),
@@ -46,14 +45,29 @@ void OutboundStream::flush() {
   batch_.clear();
   gather(batch_, writer_, *owner_);
   if (batch_.empty()) return owner_->on_drained();
+  if (is_ping_due_) add_ping();
   write();
 }
 
 void OutboundStream::ping() {
   if (writing_ || owner_ == nullptr) return;
   batch_.clear();
-  writer_.write_ping(batch_);
+  add_ping();
   write();
+}
+
+void OutboundStream::add_ping() {
+  is_ping_due_ = false;
+  PeerMeter* const meter = context_->meter(peer_);
+  writer_.write_ping(batch_, meter == nullptr ? wire::PingTimes{} : meter->next_ping(Clock::now()));
+}
+
+void OutboundStream::measure_round_trip() {
+  is_ping_due_ = true;
+  PeerMeter* const meter = context_->meter(peer_);
+  if (meter == nullptr || !meter->needs_estimate()) return;
+  if (const auto estimate = kernel_round_trip(stream_.lowest_layer()))
+    meter->observe_round_trip(*estimate);
 }
 
 void OutboundStream::write() {
@@ -76,6 +90,7 @@ void OutboundStream::write() {
 
 void OutboundStream::on_written(std::size_t count) {
   last_progress_ = Clock::now();
+  context_->count(peer_, PeerCounterMetric::sent_bytes, count);
   while (count != 0) {
     auto& buffer = buffers_[next_buffer_];
     const std::size_t part = std::min(count, buffer.size());
@@ -111,6 +126,7 @@ void OutboundStream::tick() {
     const auto idle = now - self->last_progress_;
     if (self->writing_ && idle >= idle_timeout)
       return self->broken(Error(Errc::timed_out, "nothing is taken any more"));
+    self->measure_round_trip();
     if (idle >= idle_timeout / 8) self->ping();
     self->tick();
   });

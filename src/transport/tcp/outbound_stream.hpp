@@ -16,7 +16,8 @@ namespace raftkit::transport {
 
 /// Writes frames for as long as its owner has messages; nothing is expected in return but the end.
 /// Many small messages go out in one write. A ping shows the other side that we live when there is
-/// nothing else to send. Owner: the executor.
+/// nothing else to send; otherwise one goes along with a write now and then, to measure the round
+/// trip. Owner: the executor.
 class OutboundStream : public std::enable_shared_from_this<OutboundStream> {
  public:
   /// Not called after close().
@@ -28,7 +29,8 @@ class OutboundStream : public std::enable_shared_from_this<OutboundStream> {
     virtual void on_broken(Error error) = 0;
   };
 
-  OutboundStream(TcpContextPtr context, Stream stream, wire::ConnectionSeed seed, Owner& owner);
+  OutboundStream(
+      TcpContextPtr context, Stream stream, NodeId peer, wire::ConnectionSeed seed, Owner& owner);
 
   void start();
   /// The owner has messages, perhaps.
@@ -38,6 +40,8 @@ class OutboundStream : public std::enable_shared_from_this<OutboundStream> {
   void close();
 
  private:
+  void add_ping();
+  void measure_round_trip();
   void write();
   void on_written(std::size_t count);
   void watch_for_end();
@@ -46,6 +50,7 @@ class OutboundStream : public std::enable_shared_from_this<OutboundStream> {
 
   TcpContextPtr context_;
   Stream stream_;
+  NodeId peer_;
   wire::FrameWriter writer_;
   Owner* owner_;  ///< null: closed
 
@@ -53,6 +58,7 @@ class OutboundStream : public std::enable_shared_from_this<OutboundStream> {
   std::vector<asio::const_buffer> buffers_;  ///< what is left of it, from next_buffer_ on
   std::size_t next_buffer_ = 0;
   bool writing_ = false;
+  bool is_ping_due_ = false;
   Clock::time_point last_progress_;
 
   asio::steady_timer timer_;

@@ -81,7 +81,7 @@ void TcpPeer::on_answer(const Hello& hello, HttpExchange exchange) {
                 refused_by(exchange.response, hello));
   }
   stream_ = std::make_shared<OutboundStream>(
-      tcp_, std::move(exchange.stream), seed_of(hello, *welcome), *this);
+      tcp_, std::move(exchange.stream), hello.to, seed_of(hello, *welcome), *this);
   stream_->start();
   own_link().established(Clock::now());
   version_ = welcome->version;
@@ -92,6 +92,8 @@ void TcpPeer::on_answer(const Hello& hello, HttpExchange exchange) {
 }
 
 void TcpPeer::on_link_changed() {
+  if (PeerMeter* const meter = tcp_->meter(link().address().node))
+    meter->set_outbound(link().is_established());
   const bool is_elsewhere =
       link().is_established() && !link().is_removed() && !link().is_at_its_address();
   if (!is_elsewhere) return end_probe();
