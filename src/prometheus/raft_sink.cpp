@@ -3,6 +3,8 @@
 
 #include "raftkit/prometheus.hpp"
 
+#include "prometheus/peer_sink.hpp"
+
 namespace raftkit {
 
 namespace {
@@ -23,7 +25,8 @@ std::size_t place(Metric metric) {
 /// Thread-safe.
 class RaftSink final : public MetricsSink {
  public:
-  RaftSink(Metrics& metrics, const RaftMetricNames& names) {
+  RaftSink(Metrics& metrics, const RaftMetricNames& names)
+      : metrics_(metrics), peer_names_(names.peers) {
     for (const auto& [counter, name] : names.counters)
       counters_.at(place(counter)) = &metrics.counter(name);
     for (const auto& [counter, name] : names.counters_as_gauges)
@@ -49,8 +52,13 @@ class RaftSink final : public MetricsSink {
   void observe(HistogramMetric histogram, double seconds) override {
     if (auto* const shown = histograms_.at(place(histogram))) shown->Observe(seconds);
   }
+  std::unique_ptr<PeerMetricsSink> open_peer(NodeId self, NodeId peer) override {
+    return make_peer_sink(metrics_, peer_names_, self, peer);
+  }
 
  private:
+  Metrics& metrics_;
+  const PeerMetricNames peer_names_;
   Figures<prometheus::Counter, kCounterMetrics.size()> counters_{};
   Figures<prometheus::Gauge, kCounterMetrics.size()> sums_{};
   Figures<prometheus::Gauge, kGaugeMetrics.size()> gauges_{};
@@ -130,6 +138,7 @@ RaftMetricNames raft_metric_names(const std::string& prefix) {
     names.gauges[gauge] = named(gauge, "");
   for (const HistogramMetric histogram : kHistogramMetrics)
     names.histograms[histogram] = named(histogram, "_seconds");
+  names.peers = peer_metric_names(prefix + "_raft");
   return names;
 }
 

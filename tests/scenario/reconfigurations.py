@@ -8,6 +8,7 @@ import shutil
 import sys
 import threading
 import time
+import urllib.request
 
 from clients import start_alone
 from limits import must, refusal
@@ -162,9 +163,18 @@ def member_that_nobody_expects(cluster):
     cluster.processes[0] = first
 
 
+def metrics(cluster, member):
+    with urllib.request.urlopen(f"{cluster.client_url(member)}/metrics", timeout=10) as page:
+        return page.read().decode()
+
+
 def removed_member_that_is_started_again(cluster):
     cluster.start()
+    local, remote = (members(cluster)[name]["ID"] for name in ("alpha", "beta"))
+    series = f'etcd_network_active_peers{{Local="{local:x}",Remote="{remote:x}"}}'
+    wait_until("beta is an active peer", lambda: f"{series} 1" in metrics(cluster, 0))
     remove(cluster, 1, 0)
+    wait_until("the series of beta are gone", lambda: series not in metrics(cluster, 0))
     refused(cluster, 1, REMOVED, "member_removed", "add it again")
     cluster.wait_until_healthy(0)
 

@@ -54,6 +54,9 @@ void add_store(raftkit::Metrics& metrics, const ServiceContext& context) {
   metrics.gauge({"etcd_mvcc_db_total_size_in_bytes",
                  "Total size of the underlying database physically allocated in bytes."},
                 [&store] { return static_cast<double>(store.sizes().file_bytes); });
+  metrics.gauge({"etcd_debugging_mvcc_db_total_size_in_bytes",
+                 "The name of etcd_mvcc_db_total_size_in_bytes in older dashboards."},
+                [&store] { return static_cast<double>(store.sizes().file_bytes); });
   metrics.gauge({"etcd_mvcc_db_total_size_in_use_in_bytes",
                  "Total size of the underlying database logically in use in bytes."},
                 [&store] { return static_cast<double>(store.sizes().in_use_bytes); });
@@ -66,6 +69,18 @@ void add_store(raftkit::Metrics& metrics, const ServiceContext& context) {
       [&store] { return static_cast<double>(store.view()->compacted()); });
 }
 
+/// Dashboards for etcd 3.3 and 3.4 query these names.
+void add_older_names(raftkit::Metrics& metrics, const Figures& figures) {
+  const auto add = [&](const std::string& name, const raftkit::Metrics::Read& total) {
+    metrics.counter(
+        {"etcd_debugging_" + name, "The name of etcd_" + name + " in older dashboards."}, total);
+  };
+  add("mvcc_put_total", figures.puts);
+  add("mvcc_delete_total", figures.deletes);
+  add("mvcc_txn_total", figures.transactions);
+  add("mvcc_range_total", figures.ranges);
+}
+
 }  // namespace
 
 void add_member_metrics(raftkit::Metrics& metrics, const ServiceContext& context) {
@@ -74,6 +89,7 @@ void add_member_metrics(raftkit::Metrics& metrics, const ServiceContext& context
 }
 
 void add_figures(raftkit::Metrics& metrics, const Figures& figures) {
+  add_older_names(metrics, figures);
   metrics.counter({"etcd_mvcc_put_total", "Total number of puts seen by this member."},
                   figures.puts);
   metrics.counter({"etcd_mvcc_delete_total", "Total number of deletes seen by this member."},

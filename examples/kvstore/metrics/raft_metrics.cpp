@@ -8,7 +8,7 @@ using raftkit::HistogramMetric;
 
 namespace {
 
-/// What is missing here etcd has not, or counts for each other member.
+/// etcd has no counterpart of the metrics that are missing here.
 raftkit::RaftMetricNames etcd_names() {
   raftkit::RaftMetricNames names;
   names.counters = {
@@ -48,6 +48,7 @@ raftkit::RaftMetricNames etcd_names() {
   names.bounds = {{HistogramMetric::log_write, raftkit::doubling(.001, 14)},
                   {HistogramMetric::apply, raftkit::doubling(.001, 14)},
                   {HistogramMetric::snapshot_save, raftkit::doubling(.01, 17)}};
+  names.peers = raftkit::peer_metric_names("etcd");
   return names;
 }
 

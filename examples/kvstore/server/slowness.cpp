@@ -30,6 +30,10 @@ class SlowBatches final : public raftkit::MetricsSink {
                 "applying a batch of commands",
                 std::chrono::duration_cast<nanoseconds>(took));
   }
+  std::unique_ptr<raftkit::PeerMetricsSink> open_peer(raftkit::NodeId self,
+                                                      raftkit::NodeId peer) override {
+    return inner_->open_peer(self, peer);
+  }
 
  private:
   const std::shared_ptr<raftkit::MetricsSink> inner_;

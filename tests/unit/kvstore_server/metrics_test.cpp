@@ -45,6 +45,8 @@ Figures all_figures() {
 struct AllMetrics : QuietMember {
   raftkit::Metrics metrics;
   std::shared_ptr<raftkit::MetricsSink> raft = make_raft_metrics(metrics);
+  std::unique_ptr<raftkit::PeerMetricsSink> peer =
+      raft->open_peer(raftkit::NodeId{0xab}, raftkit::NodeId{0xcd});
   Methods methods;
 
   AllMetrics() {
@@ -87,6 +89,44 @@ TEST_CASE("What raftkit measures has etcd's names and buckets", "[kvstore][metri
   CHECK_THAT(text, Contains(R"(etcd_disk_wal_fsync_duration_seconds_bucket{le="0.002"} 0)"));
   CHECK_THAT(text, Contains(R"(etcd_disk_wal_fsync_duration_seconds_bucket{le="0.004"} 1)"));
   CHECK_THAT(text, Contains(R"(etcd_disk_wal_fsync_duration_seconds_bucket{le="8.192"} 1)"));
+}
+
+TEST_CASE("The metrics of a peer have etcd's names and labels", "[kvstore][metrics]") {
+  using Counter = raftkit::PeerCounterMetric;
+  AllMetrics all;
+  all.peer->add(Counter::sent_bytes, 1);
+  all.peer->add(Counter::received_bytes, 2);
+  all.peer->add(Counter::send_failures, 3);
+  all.peer->add(Counter::receive_failures, 4);
+  all.peer->add(Counter::disconnections, 5);
+  all.peer->set_active(true);
+  all.peer->observe_round_trip(0.0003);
+  const std::string text = all.metrics.text();
+  for (const char* line : {R"(peer_sent_bytes_total{To="cd"} 1)",
+                           R"(peer_received_bytes_total{From="cd"} 2)",
+                           R"(peer_sent_failures_total{To="cd"} 3)",
+                           R"(peer_received_failures_total{From="cd"} 4)",
+                           R"(disconnected_peers_total{Local="ab",Remote="cd"} 5)",
+                           R"(active_peers{Local="ab",Remote="cd"} 1)",
+                           R"(peer_round_trip_time_seconds_bucket{To="cd",le="0.0002"} 0)",
+                           R"(peer_round_trip_time_seconds_bucket{To="cd",le="0.0004"} 1)"})
+    CHECK_THAT(text, Contains(std::string("\netcd_network_") + line));
+}
+
+TEST_CASE("The series of a peer go with the last node that has it", "[kvstore][metrics]") {
+  AllMetrics all;
+  auto of_another = all.raft->open_peer(raftkit::NodeId{0xef}, raftkit::NodeId{0xcd});
+  all.peer.reset();
+  of_another->add(raftkit::PeerCounterMetric::sent_bytes, 1);
+  CHECK_THAT(all.metrics.text(), Contains(R"(etcd_network_peer_sent_bytes_total{To="cd"} 1)"));
+  of_another.reset();
+  CHECK_THAT(all.metrics.text(), !Contains(R"("cd")"));
+}
+
+TEST_CASE("Dashboards for older versions of etcd find their names", "[kvstore][metrics]") {
+  const std::string text = AllMetrics().metrics.text();
+  CHECK_THAT(text, Contains("\netcd_debugging_mvcc_db_total_size_in_bytes "));
+  CHECK_THAT(text, Contains("\netcd_debugging_mvcc_put_total 7"));
 }
 
 TEST_CASE("A figure is asked for whenever the metrics are read", "[kvstore][metrics]") {
