@@ -1,5 +1,5 @@
-# Real servers, killed under load; and two servers that are wrong on purpose, which the test has to notice.
-foreach(name IN ITEMS wrong_early_acknowledgement wrong_local_reads wrong_torn_transactions)
+# Real servers, killed under load; and servers that are wrong on purpose, which the test has to notice.
+foreach(name IN ITEMS wrong_early_acknowledgement wrong_local_reads wrong_stolen_locks wrong_torn_transactions)
   add_executable(kvstore_${name} ${name}.cpp)
   target_link_libraries(kvstore_${name} PRIVATE kvstore_server raftkit_warnings)
   raftkit_uses_asio(kvstore_${name})
@@ -9,6 +9,7 @@ endforeach()
 add_executable(jepsen-lite
   certificate_faults.cpp certificates.cpp client.cpp cluster.cpp fault.cpp lease_holders.cpp lists.cpp machine_faults.cpp
   machines.cpp main.cpp nemesis.cpp network.cpp network_faults.cpp options.cpp power_disk.cpp process_faults.cpp program.cpp
+  coordination.cpp lock_holders.cpp service_check.cpp
   registers.cpp replacement.cpp storm.cpp switch.cpp transfers.cpp watchers.cpp workload.cpp)
 target_include_directories(jepsen-lite PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(jepsen-lite PRIVATE raftkit::testing kvstore_client raftkit_warnings)
@@ -55,6 +56,10 @@ function(jepsen_test name server verdict)
 endfunction()
 jepsen_test(linearizable kvstore linearizable --seconds 20)
 jepsen_test(faults kvstore linearizable --seconds 15 --faults all --members 3)
+# One round each. The first disk that hangs is the leader's.
+jepsen_test(late_member kvstore linearizable --faults late-member --workloads leases,locks,watches --members 3 --seconds 1)
+jepsen_test(hanging_disk kvstore linearizable --faults hanging-disk --workloads leases,locks,watches --members 3 --seconds 1)
+jepsen_test(notices_stolen_locks kvstore_wrong_stolen_locks locks --workloads locks --seconds 1)
 jepsen_test(notices_early_acknowledgement kvstore_wrong_early_acknowledgement registers --seconds 6)
 jepsen_test(notices_local_reads kvstore_wrong_local_reads registers --seconds 6)
 # A member that is cut off has old leases and lists for all that time.

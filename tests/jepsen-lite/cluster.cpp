@@ -170,7 +170,7 @@ void Cluster::kill(std::size_t member) {
 }
 
 void Cluster::pause(std::size_t member) {
-  ::kill(*processes_[member], SIGSTOP);
+  if (is_running(member)) ::kill(*processes_[member], SIGSTOP);
 }
 
 void Cluster::freeze(std::size_t member) {

@@ -8,12 +8,14 @@ namespace raftkit::jepsen {
 const std::vector<FaultKind>& fault_kinds() {
   static const std::vector<FaultKind> kinds = {
       {"members", Equipment::none, true, make_replacement},
+      {"late-member", Equipment::none, true, make_late_member},
       {"certificates", Equipment::certificates, false, make_new_certificates},
       {"partition", Equipment::network, false, make_partition},
       {"loss", Equipment::network, false, make_loss},
       {"delay", Equipment::network, false, make_delay},
       {"reset", Equipment::network, false, make_reset},
       {"slow-disk", Equipment::slow_disks, false, make_slow_disk},
+      {"hanging-disk", Equipment::slow_disks, false, make_hanging_disk},
       {"clock", Equipment::clocks, false, make_clock_jump},
       {"pause", Equipment::none, false, make_pause},
       {"full-disk", Equipment::disks, true, make_full_disk},

@@ -10,11 +10,13 @@
 // * pause: SIGSTOP, and later SIGCONT
 // * kill: SIGKILL, and later a new start
 // * slow-disk: each sync takes 20 to 1519 ms longer
+// * hanging-disk: no sync returns until the fault ends; the leader's disk the first time, and often
 // * full-disk: a file takes all the room on the member's disk, and is removed later (root,
 //   e2fsprogs, loop devices)
 // * power: the disk loses what was not synced, and the process is killed (the same)
 // * clock: the time of day jumps by up to two hours, and later back (root, libfaketime)
 // * members: a member is removed, and a new one without data is added at its address
+// * late-member: the same, as a voter or a learner, but the new one starts only when the fault ends
 // * certificates: members, which speak TLS with each other then, get new certificates, some that
 //   others do not trust, or another authority; connections are reset, so that new ones use them
 //   (openssl; without root they are not reset)
@@ -22,6 +24,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <random>
 #include <string>
 #include <vector>
@@ -46,6 +49,14 @@ class Fault {
   virtual std::string begin(Random& random) = 0;
   /// Puts everything right again, but does not wait until the members serve.
   virtual void end() = 0;
+  /// What has to wait until all faults of the round have ended.
+  virtual void clean_up() {}
+
+  /// Between begin() and end(): the members that need not serve. The others must, if they are a
+  /// majority. Empty: this fault may disturb any member.
+  [[nodiscard]] virtual std::optional<std::vector<std::size_t>> impaired() const {
+    return std::nullopt;
+  }
 };
 
 /// What faults have to do with. All of it outlives them.
@@ -77,10 +88,12 @@ std::unique_ptr<Fault> make_reset(Scene scene);
 std::unique_ptr<Fault> make_pause(Scene scene);
 std::unique_ptr<Fault> make_kill(Scene scene);
 std::unique_ptr<Fault> make_slow_disk(Scene scene);
+std::unique_ptr<Fault> make_hanging_disk(Scene scene);
 std::unique_ptr<Fault> make_full_disk(Scene scene);
 std::unique_ptr<Fault> make_power_cut(Scene scene);
 std::unique_ptr<Fault> make_clock_jump(Scene scene);
 std::unique_ptr<Fault> make_replacement(Scene scene);
+std::unique_ptr<Fault> make_late_member(Scene scene);
 std::unique_ptr<Fault> make_new_certificates(Scene scene);
 
 }  // namespace raftkit::jepsen

@@ -1,4 +1,6 @@
-// Disks that are slow, full or without power, and clocks that are wrong.
+// Disks that are slow, hang, are full or without power, and clocks that are wrong.
+#include <utility>
+
 #include "jepsen-lite/fault.hpp"
 
 namespace raftkit::jepsen {
@@ -10,10 +12,18 @@ class MachineFault : public Fault {
  public:
   explicit MachineFault(Scene scene) : scene_(scene) {}
 
+  [[nodiscard]] std::optional<std::vector<std::size_t>> impaired() const override {
+    return members_;
+  }
+
  protected:
   [[nodiscard]] const Scene& scene() const { return scene_; }
   [[nodiscard]] const std::vector<std::size_t>& members() const { return members_; }
   void choose(Random& random) { members_ = choose_members(scene_.cluster, random); }
+  void choose_leader(Random& random) {
+    const std::size_t some = random() % scene_.cluster.size();
+    members_ = {scene_.cluster.leader().value_or(some)};
+  }
 
  private:
   Scene scene_;
@@ -35,6 +45,29 @@ class SlowDisk final : public MachineFault {
     for (const std::size_t member : members())
       scene().machines.slow_disk_down(member, {});
   }
+};
+
+class HangingDisk final : public MachineFault {
+ public:
+  using MachineFault::MachineFault;
+
+  std::string begin(Random& random) override {
+    const bool is_first = !std::exchange(has_happened_, true);
+    if (random() % 2 == 0 || is_first)
+      choose_leader(random);
+    else
+      choose(random);
+    for (const std::size_t member : members())
+      scene().machines.hang_disk(member);
+    return names_of(members());
+  }
+  void end() override {
+    for (const std::size_t member : members())
+      scene().machines.slow_disk_down(member, {});
+  }
+
+ private:
+  bool has_happened_ = false;
 };
 
 class FullDisk final : public MachineFault {
@@ -92,12 +125,18 @@ class ClockJump final : public MachineFault {
     for (const std::size_t member : members())
       scene().machines.set_clock(member, {});
   }
+  [[nodiscard]] std::optional<std::vector<std::size_t>> impaired() const override {
+    return std::vector<std::size_t>();
+  }
 };
 
 }  // namespace
 
 std::unique_ptr<Fault> make_slow_disk(Scene scene) {
   return std::make_unique<SlowDisk>(scene);
+}
+std::unique_ptr<Fault> make_hanging_disk(Scene scene) {
+  return std::make_unique<HangingDisk>(scene);
 }
 std::unique_ptr<Fault> make_full_disk(Scene scene) {
   return std::make_unique<FullDisk>(scene);

@@ -121,6 +121,10 @@ void Machines::slow_disk_down(std::size_t member, std::chrono::milliseconds sync
   write(path("sync", member), std::to_string(sync.count()));
 }
 
+void Machines::hang_disk(std::size_t member) const {
+  write(path("sync", member), "-1");
+}
+
 void Machines::set_clock(std::size_t member, std::chrono::seconds offset) const {
   write(path("clock", member), (offset.count() < 0 ? "" : "+") + std::to_string(offset.count()));
 }

@@ -40,6 +40,8 @@ class Machines {
   [[nodiscard]] Certificates& certificates() { return *certificates_; }
   /// How long each sync takes at least.
   void slow_disk_down(std::size_t member, std::chrono::milliseconds sync) const;
+  /// No sync returns until the next slow_disk_down().
+  void hang_disk(std::size_t member) const;
   /// How far the time of day is from the right one.
   void set_clock(std::size_t member, std::chrono::seconds offset) const;
 

@@ -9,11 +9,14 @@
 // * transfers: move money between accounts by transactions, and read all at once; the sum stays, no
 //   balance is negative, no acknowledged transfer is missing
 // * leases: keep a key alive, then leave it; no key goes before its lease has ended, or stays
+// * locks: contend for one lock with short leases; no two clients hold it at a time
 // * watches: hear of every change, at one member after the other; each hears everything once, in
 //   order
 //
-// In the end all members must hold the same data. With --faults up to three kinds of faults begin
-// at a time, last for some seconds, and end; then every member has to serve again within a minute.
+// After each fault every member has to serve again within a minute: it grants, renews and revokes
+// a lease, gives a lock, and delivers a put to a watch. In the end all members must hold the same
+// data. With --faults up to three kinds of faults begin at a time, last for some seconds, and end.
+// If they leave a healthy majority, its members have to serve while the faults last.
 // Without --faults there are three servers on loopback, and nothing needs root: the leader, some
 // member or most of them are killed, or the leader stops for a while. The run counts only if half
 // of the operations overlap, some outcomes are unknown, and a leader was killed.
@@ -37,11 +40,13 @@
 #include "jepsen-lite/cluster.hpp"
 #include "jepsen-lite/lease_holders.hpp"
 #include "jepsen-lite/lists.hpp"
+#include "jepsen-lite/lock_holders.hpp"
 #include "jepsen-lite/machines.hpp"
 #include "jepsen-lite/nemesis.hpp"
 #include "jepsen-lite/options.hpp"
 #include "jepsen-lite/power_disk.hpp"
 #include "jepsen-lite/registers.hpp"
+#include "jepsen-lite/service_check.hpp"
 #include "jepsen-lite/storm.hpp"
 #include "jepsen-lite/transfers.hpp"
 #include "jepsen-lite/unavailable.hpp"
@@ -72,6 +77,7 @@ class Clients {
         {"lists", [&] { return std::make_unique<Lists>(endpoints, options.seed); }},
         {"transfers", [&] { return std::make_unique<Transfers>(endpoints, options.seed); }},
         {"leases", [&] { return std::make_unique<LeaseHolders>(endpoints, options.seed); }},
+        {"locks", [&] { return std::make_unique<LockHolders>(endpoints, options.seed); }},
         {"watches", [&] { return std::make_unique<Watchers>(endpoints); }},
     };
     for (const std::string& name : options.workloads)
@@ -135,13 +141,15 @@ void strike_with_storm(Storm& storm, const Options& options) {
 bool strike_with_nemesis(Nemesis& nemesis,
                          const Registers* registers,
                          const Options& options,
-                         PowerDisk* disk) {
+                         PowerDisk* disk,
+                         ServiceCheck* service) {
   const auto end = steady_clock::now() + options.duration;
   while (disk != nullptr ? nemesis.power_cuts() < options.power_cuts : steady_clock::now() < end) {
     if (disk != nullptr)
       nemesis.cut_power(*disk);
     else
       nemesis.strike();
+    if (service != nullptr) service->require(seconds(60));
     std::printf("%d kills, %d of a leader, %d pauses, %d power cuts; %s\n",
                 nemesis.kills(),
                 nemesis.leader_kills(),
@@ -218,16 +226,19 @@ int run(const Options& options) {
     cluster.wait_until_serving(i, seconds(30));
 
   Clients clients(options, cluster);
+  ServiceCheck service(cluster);
+  // A server that is wrong on purpose has to be noticed by the workloads.
+  ServiceCheck* const check = options.convinced.empty() ? &service : nullptr;
   bool is_meaningful = false;
   try {
     if (machines) {
-      Storm storm({cluster, *machines}, faults, options.seed);
+      Storm storm({cluster, *machines}, faults, options.seed, check);
       strike_with_storm(storm, options);
       is_meaningful = true;
     } else {
       Nemesis nemesis(cluster, options.seed);
-      is_meaningful =
-          strike_with_nemesis(nemesis, clients.registers(), options, disk ? &*disk : nullptr);
+      is_meaningful = strike_with_nemesis(
+          nemesis, clients.registers(), options, disk ? &*disk : nullptr, check);
     }
   } catch (const MemberEnded& ended) {
     // It has noticed by itself that something is lost.
@@ -235,6 +246,7 @@ int run(const Options& options) {
     std::printf("%s\n", ended.what());
     return 0;
   }
+  if (check != nullptr) check->finish();
   return judge(clients, cluster, options, is_meaningful);
 }
 

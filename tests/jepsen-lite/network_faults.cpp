@@ -23,14 +23,17 @@ class Partition final : public Fault {
     if (const auto leader = scene_.cluster.leader(); leader && is_leader)
       std::iter_swap(order.begin(), std::find(order.begin(), order.end(), *leader));
     const auto half = order.begin() + static_cast<std::ptrdiff_t>(order.size() / 2);
+    impaired_ = Members{order.front()};
     switch (shape) {
       case 0:
         return hear_nothing({order.front()}) + ", which others hear";
       case 1:
         return say_nothing({order.front()}) + ", which hears others";
       case 2:
+        impaired_ = Members(order.begin(), half);
         return split({order.begin(), half}, {half, order.end()});
-      case 3:  // one member is in both halves
+      case 3:               // one member is in both halves
+        impaired_.reset();  // a leader in either half keeps its majority
         return split({order.begin(), half}, {half + 1, order.end()}) + ", and n" +
                std::to_string(*half) + " reaches both";
       default:
@@ -40,6 +43,9 @@ class Partition final : public Fault {
   void end() override {
     scene_.machines.links()->change_links(
         [](std::size_t, std::size_t, Link& link) { link.is_cut = false; });
+  }
+  [[nodiscard]] std::optional<std::vector<std::size_t>> impaired() const override {
+    return impaired_;
   }
 
  private:
@@ -76,6 +82,7 @@ class Partition final : public Fault {
   }
 
   Scene scene_;
+  std::optional<Members> impaired_;
 };
 
 /// Clients have bad links, too.

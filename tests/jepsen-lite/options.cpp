@@ -14,7 +14,7 @@ namespace {
 // In the order in which they end: watchers want the others to have ended, and the ends of leases
 // are events.
 const std::vector<std::string> kWorkloads = {
-    "registers", "lists", "transfers", "leases", "watches"};
+    "registers", "lists", "transfers", "leases", "locks", "watches"};
 
 std::vector<std::string> split(const std::string& list) {
   std::istringstream words(list);
@@ -121,7 +121,7 @@ std::string usage() {
          kinds + R"(.
                         Most need root. Without it: kills and pauses
   --workloads NAME,...  what clients do: all (default), or some of registers, lists, transfers,
-                        leases, watches
+                        leases, locks, watches
   --members N           (default: 3, and 5 with --faults)
   --directory DIR       for data and logs, not in memory; removed first, and after a
                         run with the expected verdict (default: ./jepsen-lite.data)

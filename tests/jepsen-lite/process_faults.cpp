@@ -20,6 +20,9 @@ class Pause final : public Fault {
     for (const std::size_t member : members_)
       cluster_.resume(member);
   }
+  [[nodiscard]] std::optional<std::vector<std::size_t>> impaired() const override {
+    return members_;
+  }
 
  private:
   Cluster& cluster_;
@@ -39,6 +42,9 @@ class Kill final : public Fault {
   void end() override {
     for (const std::size_t member : members_)
       cluster_.start(member);
+  }
+  [[nodiscard]] std::optional<std::vector<std::size_t>> impaired() const override {
+    return members_;
   }
 
  private:

@@ -1,4 +1,5 @@
 // A member is removed, and a new one takes its place.
+#include <algorithm>
 #include <filesystem>
 #include <functional>
 #include <optional>
@@ -49,16 +50,32 @@ class Roster {
     });
   }
 
-  void add(const std::string& url) {
+  void add(const std::string& url, bool is_learner) {
     until("add " + url, [&] {
       if (find(url)) return true;
       grpc::ClientContext context;
       set_deadline(context);
       etcdserverpb::MemberAddRequest request;
       request.add_peerurls(url);
+      request.set_islearner(is_learner);
       etcdserverpb::MemberAddResponse response;
       refusal_ = stub_->MemberAdd(&context, request, &response).error_message();
       return find(url).has_value();
+    });
+  }
+
+  void promote(const std::string& url) {
+    until("promote " + url, [&] {
+      grpc::ClientContext context;
+      set_deadline(context);
+      etcdserverpb::MemberPromoteRequest request;
+      request.set_id(find(url).value_or(0));
+      etcdserverpb::MemberPromoteResponse response;
+      refusal_ = stub_->MemberPromote(&context, request, &response).error_message();
+      const auto all = members();
+      return std::none_of(all.begin(), all.end(), [](const etcdserverpb::Member& each) {
+        return each.islearner();
+      });
     });
   }
 
@@ -83,26 +100,48 @@ class Roster {
   std::string refusal_;
 };
 
+/// When the new member starts.
+enum class NewcomerStart : std::uint8_t { at_once, after_the_round };
+
 class Replacement final : public Fault {
  public:
-  explicit Replacement(Scene scene) : cluster_(scene.cluster) {}
+  Replacement(Scene scene, NewcomerStart start)
+      : cluster_(scene.cluster), is_late_(start == NewcomerStart::after_the_round) {}
 
   std::string begin(Random& random) override {
     const std::size_t some = random() % cluster_.size();
     const bool is_leader = random() % 2 == 0;
-    const std::size_t member = is_leader ? cluster_.leader().value_or(some) : some;
-    Roster roster(cluster_.endpoint((member + 1) % cluster_.size()));
-    roster.remove(cluster_.peer_url(member));
-    cluster_.kill(member);
-    std::filesystem::remove_all(cluster_.launch(member).flags.at("data-dir"));
-    roster.add(cluster_.peer_url(member));
-    join(member, roster.members());
-    return "n" + std::to_string(member) + " is new";
+    member_ = is_leader ? cluster_.leader().value_or(some) : some;
+    is_learner_ = is_late_ && random() % 2 == 0;
+    Roster roster = roster_of_another();
+    roster.remove(cluster_.peer_url(member_));
+    cluster_.kill(member_);
+    std::filesystem::remove_all(cluster_.launch(member_).flags.at("data-dir"));
+    roster.add(cluster_.peer_url(member_), is_learner_);
+    const std::string name = "n" + std::to_string(member_);
+    if (is_late_)
+      return name + (is_learner_ ? " is a learner" : " is a voter") + " not started yet";
+    join(member_, roster.members());
+    return name + " is new";
   }
   /// The new one stays.
   void end() override {}
+  // A newcomer needs the other members to answer.
+  void clean_up() override {
+    if (!is_late_) return;
+    Roster roster = roster_of_another();
+    join(member_, roster.members());
+    if (is_learner_) roster.promote(cluster_.peer_url(member_));
+  }
+  [[nodiscard]] std::optional<std::vector<std::size_t>> impaired() const override {
+    return is_late_ ? std::vector{member_} : std::vector<std::size_t>();
+  }
 
  private:
+  [[nodiscard]] Roster roster_of_another() const {
+    return Roster(cluster_.endpoint((member_ + 1) % cluster_.size()));
+  }
+
   void join(std::size_t member, const std::vector<etcdserverpb::Member>& members) {
     std::string initial;
     for (const etcdserverpb::Member& each : members) {
@@ -123,12 +162,18 @@ class Replacement final : public Fault {
   }
 
   Cluster& cluster_;
+  bool is_late_;
+  std::size_t member_ = 0;
+  bool is_learner_ = false;
 };
 
 }  // namespace
 
 std::unique_ptr<Fault> make_replacement(Scene scene) {
-  return std::make_unique<Replacement>(scene);
+  return std::make_unique<Replacement>(scene, NewcomerStart::at_once);
+}
+std::unique_ptr<Fault> make_late_member(Scene scene) {
+  return std::make_unique<Replacement>(scene, NewcomerStart::after_the_round);
 }
 
 }  // namespace raftkit::jepsen

@@ -1,5 +1,5 @@
 // To be preloaded: a disk whose syncs take as many milliseconds as the file says that SLOW_DISK
-// names.
+// names. While the number is negative, they hang.
 #include <cerrno>
 #include <chrono>
 #include <cstdlib>
@@ -10,12 +10,15 @@
 
 namespace {
 
+constexpr std::chrono::milliseconds kWhileHanging{20};
+
 void wait_for_disk() {
   static const char* const path = std::getenv("SLOW_DISK");  // NOLINT(concurrency-mt-unsafe): once
   const int before = errno;
   std::int64_t milliseconds = 0;
-  if (path != nullptr && std::ifstream(path) >> milliseconds)
-    std::this_thread::sleep_for(std::chrono::milliseconds(milliseconds));
+  while (path != nullptr && std::ifstream(path) >> milliseconds && milliseconds < 0)
+    std::this_thread::sleep_for(kWhileHanging);
+  std::this_thread::sleep_for(std::chrono::milliseconds(milliseconds));
   errno = before;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <numeric>
+#include <set>
 #include <thread>
 
 namespace raftkit::jepsen {
@@ -18,6 +19,7 @@ constexpr std::uint64_t kLongestCalmMs = 800;
 constexpr std::uint64_t kShortestMs = 500;
 constexpr std::uint64_t kLongestMs = 4000;
 constexpr seconds kLatestRecovery{60};
+constexpr seconds kLatestTakeover{20};
 
 milliseconds since(steady_clock::time_point begin) {
   return std::chrono::duration_cast<milliseconds>(steady_clock::now() - begin);
@@ -25,8 +27,8 @@ milliseconds since(steady_clock::time_point begin) {
 
 }  // namespace
 
-Storm::Storm(Scene scene, std::vector<FaultKind> kinds, std::uint64_t seed)
-    : cluster_(scene.cluster), kinds_(std::move(kinds)), seed_(seed) {
+Storm::Storm(Scene scene, std::vector<FaultKind> kinds, std::uint64_t seed, ServiceCheck* service)
+    : cluster_(scene.cluster), service_(service), kinds_(std::move(kinds)), seed_(seed) {
   for (const FaultKind& kind : kinds_)
     faults_.push_back(kind.make(scene));
 }
@@ -49,9 +51,25 @@ void Storm::strike() {
     ++counts_[kinds_[kind].name];
   }
   std::this_thread::sleep_for(length);
+  check_healthy_majority(chosen);
   for (const std::size_t kind : chosen)
     faults_[kind]->end();
+  for (const std::size_t kind : chosen)
+    faults_[kind]->clean_up();
   recover();
+}
+
+void Storm::check_healthy_majority(const std::vector<std::size_t>& chosen) {
+  std::set<std::size_t> impaired;
+  for (const std::size_t kind : chosen) {
+    const auto members = faults_[kind]->impaired();
+    if (!members) return;
+    impaired.insert(members->begin(), members->end());
+  }
+  if (service_ == nullptr || 2 * impaired.size() >= cluster_.size()) return;
+  const auto begin = steady_clock::now();
+  service_->require(kLatestTakeover, {impaired.begin(), impaired.end()});
+  say("the healthy majority serves after " + std::to_string(since(begin).count()) + " ms more");
 }
 
 std::vector<std::size_t> Storm::choose_kinds(Random& random) const {
@@ -75,6 +93,7 @@ void Storm::recover() {
   const auto begin = steady_clock::now();
   for (std::size_t member = 0; member < cluster_.size(); ++member)
     cluster_.wait_until_serving(member, kLatestRecovery);
+  if (service_ != nullptr) service_->require(kLatestRecovery);
   const milliseconds took = since(begin);
   longest_recovery_ = std::max(longest_recovery_, took);
   say("over; all members serve after " + std::to_string(took.count()) + " ms");

@@ -8,17 +8,19 @@
 #include <vector>
 
 #include "jepsen-lite/fault.hpp"
+#include "jepsen-lite/service_check.hpp"
 
 namespace raftkit::jepsen {
 
 /// Owner: one thread.
 class Storm {
  public:
-  /// Of `kinds`, which are not empty.
-  Storm(Scene scene, std::vector<FaultKind> kinds, std::uint64_t seed);
+  /// Of `kinds`, which are not empty. `service` outlives it; null: members only have to know a
+  /// leader.
+  Storm(Scene scene, std::vector<FaultKind> kinds, std::uint64_t seed, ServiceCheck* service);
 
   /// Up to three kinds begin, last for a moment, and end; then all members have to serve again.
-  /// Throws if they do not.
+  /// If the faults leave a healthy majority, they last until that serves. Throws if members do not.
   void strike();
 
   /// How often each kind has happened.
@@ -27,10 +29,12 @@ class Storm {
 
  private:
   [[nodiscard]] std::vector<std::size_t> choose_kinds(Random& random) const;
+  void check_healthy_majority(const std::vector<std::size_t>& chosen);
   void recover();
   void say(const std::string& what) const;
 
   Cluster& cluster_;
+  ServiceCheck* service_;
   std::vector<FaultKind> kinds_;
   std::vector<std::unique_ptr<Fault>> faults_;  // one for each kind
   std::uint64_t seed_;
