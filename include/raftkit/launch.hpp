@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -18,6 +19,7 @@
 #include "raftkit/node.hpp"
 #include "raftkit/result.hpp"
 #include "raftkit/state_machine.hpp"
+#include "raftkit/tcp_transport.hpp"
 
 namespace raftkit {
 
@@ -58,9 +60,11 @@ struct LaunchOptions {
 
   std::shared_ptr<LogSink> log_sink = null_log_sink();
   std::shared_ptr<MetricsSink> metrics;
-  storage::Disk* disk = nullptr;  ///< null: the operating system's
-  RequestAnswer answer = {};      ///< as NodeOptions::answer
-  LogFactory log = {};            ///< in place of --log-storage, for members that begin with it
+  storage::Disk* disk = nullptr;      ///< null: the operating system's
+  RequestAnswer answer = {};          ///< as NodeOptions::answer
+  LogFactory log = {};                ///< in place of --log-storage, for members that begin with it
+  std::uint32_t program_version = 0;  ///< as in TcpTransportOptions
+  AdmitProgram admit_program = {};    ///< as in TcpTransportOptions
 };
 
 /// A running member and what it stands on. Destroying it ends the node abruptly; stop it first with

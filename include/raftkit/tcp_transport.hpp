@@ -27,6 +27,17 @@ namespace raftkit {
 /// likes: each name is looked up on a thread of its own, which may outlive the transport.
 using NameLookup = std::function<Result<std::vector<std::string>>(const std::string& host)>;
 
+/// The program at the other end of a connection, as its handshake describes it.
+struct PeerProgram {
+  NodeId node;
+  std::uint32_t version = 0;  ///< its TcpTransportOptions::program_version; 0: it tells none
+  std::uint32_t protocol_version = 0;  ///< of raftkit's peer protocol: 1 in the first release
+};
+
+/// Returns an error to refuse the peer; both sides log its message. It is called on the transport's
+/// executor for each handshake and each message, so it must be quick, and may change its answer.
+using AdmitProgram = std::function<Result<void>(const PeerProgram& peer)>;
+
 /// How a TCP transport is tuned. Only `listen_urls` has no useful default.
 struct TcpTransportOptions {
   /// http://host:port each, or https; the host is an IP address of this machine or localhost. Port
@@ -92,6 +103,11 @@ struct TcpTransportOptions {
   /// the membership has had one of them, so that a later update of the member stands. Set it to
   /// false if the membership had them before this start.
   bool announces_move = true;
+
+  /// A version number of the embedder's own, which each handshake tells the other side.
+  std::uint32_t program_version = 0;
+  /// Keeps out programs that could not apply what the log holds; empty: all are admitted.
+  AdmitProgram admit_program = {};
 
   /// Errors: invalid_option, naming the field and the value.
   [[nodiscard]] Result<void> validate() const;

@@ -442,6 +442,8 @@ class Launcher {
                                                kMessageOverhead);
     transport.listen_urls = config::texts(options_.member.listen_peer_urls);
     transport.tls = tls_;
+    transport.program_version = options_.program_version;
+    transport.admit_program = options_.admit_program;
     const assembly::AdvertisedUrls advertised = advertised_urls();
     transport.announces_move = !advertised.urls.empty() && advertised.are_new();
     transport.checks_certificate_hosts = !options_.member.skip_peer_san_verification;

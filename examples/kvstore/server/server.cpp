@@ -27,6 +27,7 @@
 #include "server/http.hpp"
 #include "server/http2_site.hpp"
 #include "server/monitoring.hpp"
+#include "server/peer_programs.hpp"
 #include "server/process_end.hpp"
 #include "server/services.hpp"
 #include "server/slowness.hpp"
@@ -185,6 +186,10 @@ class Server {
     launch.attributes[std::string(raftkit::kClientUrlsAttribute)] =
         raftkit::config::to_string(options_.advertise_client_urls);
     launch.attributes[kLevelAttribute] = std::to_string(number_of(kNewestLevel));
+    launch.program_version = number_of(kNewestLevel);
+    launch.admit_program = [this](const raftkit::PeerProgram& peer) {
+      return admit_program(peer, *state_machine_);
+    };
     launch.version_json = version_json(options_.reported_version);
     launch.max_command_bytes =
         std::max<std::size_t>(1, options_.max_request_bytes);  // none is that short

@@ -21,6 +21,7 @@ constexpr const char* kTo = "X-Raft-To";
 constexpr const char* kStore = "X-Raftkit-Store";
 constexpr const char* kVersion = "X-Raftkit-Version";
 constexpr const char* kNonce = "X-Raftkit-Nonce";
+constexpr const char* kProgram = "X-Raftkit-Program";
 constexpr const char* kKnowsUpTo = "X-Raftkit-Knows-Up-To";
 constexpr const char* kPeerUrls = "X-PeerURLs";
 constexpr const char* kRecorded = "X-Raftkit-Recorded";
@@ -37,6 +38,11 @@ class HeaderReader {
 
   std::uint64_t id(const char* name) {
     return value(name, parse_number<std::uint64_t>(headers_.find(name), 16));
+  }
+  /// 0 if the header is missing.
+  std::uint32_t optional_number(const char* name) {
+    const std::string_view text = headers_.find(name);
+    return text.empty() ? 0 : value(name, parse_number<std::uint32_t>(text));
   }
   /// "1" or "1-3".
   VersionRange versions(const char* name) {
@@ -135,6 +141,7 @@ HttpRequest to_request(const Hello& hello, const std::string& host) {
            {kStore, to_hex(hello.store.value)},
            {kVersion, text_of(hello.versions)},
            {kNonce, to_hex(hello.nonce)},
+           {kProgram, std::to_string(hello.program_version)},
            {kKnowsUpTo, to_hex(hello.knows_up_to.value)},
            {kPeerUrls, joined(hello.peer_urls)},
            {kRecorded, hello.are_urls_recorded ? "1" : "0"},
@@ -158,6 +165,7 @@ Result<Hello> read_hello(const HttpRequest& request) {
   hello.store = StoreId{reader.id(kStore)};
   hello.versions = reader.versions(kVersion);
   hello.nonce = reader.id(kNonce);
+  hello.program_version = reader.optional_number(kProgram);
   hello.knows_up_to = Index{reader.id(kKnowsUpTo)};
   if (auto read = reader.result(); !read) return std::move(read).error();
   auto peer_urls = read_urls(request, kPeerUrls);
@@ -203,7 +211,8 @@ HttpResponse to_response(const Welcome& welcome) {
            {kFrom, to_string(welcome.from)},
            {kStore, to_hex(welcome.store.value)},
            {kVersion, std::to_string(welcome.version)},
-           {kNonce, to_hex(welcome.nonce)}},
+           {kNonce, to_hex(welcome.nonce)},
+           {kProgram, std::to_string(welcome.program_version)}},
           ""};
 }
 
@@ -233,6 +242,7 @@ Result<Welcome> read_welcome(const HttpResponse& response, const Hello& hello) {
   welcome.store = StoreId{reader.id(kStore)};
   welcome.version = reader.versions(kVersion).max;
   welcome.nonce = reader.id(kNonce);
+  welcome.program_version = reader.optional_number(kProgram);
   if (auto read = reader.result(); !read) return std::move(read).error();
 
   if (welcome.cluster != hello.cluster) {

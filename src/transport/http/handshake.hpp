@@ -8,6 +8,7 @@
 //   X-Raftkit-Store: 1f2e                   the caller's data directory
 //   X-Raftkit-Version: 1-2                  the versions of the protocol that the caller speaks
 //   X-Raftkit-Nonce: 5eed                   drawn for this connection
+//   X-Raftkit-Program: 4                    the embedder's version, in decimal; may be missing
 //   X-Raftkit-Knows-Up-To: 2a               how far the caller's knowledge of the members goes
 //   X-PeerURLs: http://10.0.0.1:2380        where the caller is reached, separated by commas
 //   X-Raftkit-Recorded: 1                   X-PeerURLs come from the membership; may be missing
@@ -62,6 +63,7 @@ struct Hello {
   bool are_urls_recorded = false;
   /// Only with recorded URLs: what the caller was started with.
   std::vector<std::string> fallback_urls = {};
+  std::uint32_t program_version = 0;
 
   [[nodiscard]] Introduction introduction() const { return {from, store, knows_up_to, peer_urls}; }
 
@@ -75,6 +77,7 @@ struct Welcome {
   StoreId store;
   std::uint32_t version = kSupportedVersions.max;
   std::uint64_t nonce = 0;
+  std::uint32_t program_version = 0;
 
   [[nodiscard]] Introduction introduction() const { return {from, store, {}, {}}; }
 

@@ -154,6 +154,8 @@ Result<Welcome> Inbound::admit(const Hello& hello, const Stream& stream) {
   const auto version = check(hello, context_->identity);
   if (!version) return version.error();
   if (context_->handler == nullptr) return Errc::stopped;
+  if (auto admitted = context_->admit_program(program_of(hello)); !admitted)
+    return std::move(admitted).error();
   Introduction caller = hello.introduction();
   // The node takes the URLs of a caller that knows more for newer records. Those of a member that
   // only announces a move must pass the checks of its PeerLink instead.
@@ -167,7 +169,8 @@ Result<Welcome> Inbound::admit(const Hello& hello, const Stream& stream) {
                  context_->identity.node,
                  context_->identity.store,
                  *version,
-                 context_->random.next()};
+                 context_->random.next(),
+                 context_->options.program_version};
 }
 
 void Inbound::refused(const Hello& hello, const Error& why) {
@@ -210,6 +213,7 @@ void Inbound::open_stream(Stream connection,
                            {{"peer", to_string(peer)}, {"error", why.message()}});
       });
   const auto stream = slot;
+  stream->set_program(program_of(hello));
   if (PeerMeter* const meter = context_->meter(hello.from)) meter->set_inbound(true);
   on_called_(hello.from, callback);
   stream->start(received);

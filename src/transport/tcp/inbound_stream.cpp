@@ -72,6 +72,7 @@ bool InboundStream::deliver() {
 }
 
 Result<void> InboundStream::deliver(const wire::ReceivedMessage& received) {
+  if (auto admitted = context_->admit_program(program_); !admitted) return admitted;
   if (received.is_exchange) return deliver_exchange(received);
   auto envelope = decoder_.decode(received);
   if (!envelope) return std::move(envelope).error();

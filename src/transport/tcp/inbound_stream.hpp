@@ -20,6 +20,8 @@ class InboundStream : public std::enable_shared_from_this<InboundStream> {
                 wire::ConnectionSeed seed,
                 std::function<void(Error)> on_closed);
 
+  /// Before start(): the stream ends when that program is not admitted any more.
+  void set_program(const PeerProgram& program) { program_ = program; }
   /// `received`: bytes that came behind the handshake.
   void start(std::span<const std::byte> received);
   /// `on_closed` is not called then.
@@ -45,6 +47,7 @@ class InboundStream : public std::enable_shared_from_this<InboundStream> {
   TcpContextPtr context_;
   Stream stream_;
   Sender peer_;
+  PeerProgram program_;
   wire::FrameParser parser_;
   wire::Decoder decoder_;
   std::function<void(Error)> on_closed_;  ///< empty: closed

@@ -7,6 +7,7 @@ Hello hello_to(TcpContext& context, NodeId peer, StreamKind kind) {
   Hello hello = make_hello(context.identity, peer, kind, known, context.random.next());
   if (context.handler != nullptr) context.own_urls.update(context.handler->membership());
   context.own_urls.advertise(hello);
+  hello.program_version = context.options.program_version;
   return hello;
 }
 
@@ -23,6 +24,8 @@ Result<Welcome> welcomed(const TcpContext& context,
   if (!welcome) return welcome;
   if (!exchange.rest.empty()) return Error(Errc::malformed, "bytes came where none are expected");
   if (context.handler == nullptr) return Errc::stopped;
+  if (auto admitted = context.admit_program(program_of(*welcome)); !admitted)
+    return std::move(admitted).error();
   if (auto admitted = context.handler->admit(welcome->introduction()); !admitted)
     return std::move(admitted).error();
   return welcome;

@@ -26,6 +26,11 @@ struct TcpContext : TransportContext {
         random(seed),
         resolver(executor, options.look_up) {}
 
+  /// TcpTransportOptions::admit_program.
+  [[nodiscard]] Result<void> admit_program(const PeerProgram& peer) const {
+    return options.admit_program ? options.admit_program(peer) : Result<void>();
+  }
+
   TcpTransportOptions options;
   OwnUrls own_urls;          ///< from start() on
   std::shared_ptr<Tls> tls;  ///< from start() on
@@ -41,6 +46,13 @@ using TcpContextPtr = std::shared_ptr<TcpContext>;
 [[nodiscard]] std::shared_ptr<HttpCall> call_to(TcpContext& context,
                                                 Url url,
                                                 std::chrono::milliseconds unanswered);
+
+[[nodiscard]] inline PeerProgram program_of(const Welcome& welcome) {
+  return {welcome.from, welcome.program_version, welcome.version};
+}
+[[nodiscard]] inline PeerProgram program_of(const Hello& hello) {
+  return {hello.from, hello.program_version, hello.versions.max};
+}
 
 /// What an answer means, and whether the handler wants to talk to whoever gave it.
 [[nodiscard]] Result<Welcome> welcomed(const TcpContext& context,

@@ -29,8 +29,9 @@ TcpPeer::TcpPeer(TcpContextPtr context, PeerAddress address)
 Result<void> TcpPeer::takes_exchanges() const {
   if (stream_ == nullptr || !link().is_established())
     return Error(Errc::peer_unreachable, "not connected");
-  if (version_ < kExchangeVersion)
-    return Error(Errc::not_supported, "it speaks version " + std::to_string(version_));
+  if (program_.protocol_version < kExchangeVersion)
+    return Error(Errc::not_supported,
+                 "it speaks version " + std::to_string(program_.protocol_version));
   return {};
 }
 
@@ -84,9 +85,9 @@ void TcpPeer::on_answer(const Hello& hello, HttpExchange exchange) {
       tcp_, std::move(exchange.stream), hello.to, seed_of(hello, *welcome), *this);
   stream_->start();
   own_link().established(Clock::now());
-  version_ = welcome->version;
+  program_ = program_of(*welcome);
   // It asks us nothing before it has heard from us: a reply would find no way.
-  if (version_ >= kExchangeVersion) stream_->ping();
+  if (program_.protocol_version >= kExchangeVersion) stream_->ping();
   has_complained_ = false;
   drive();
 }
@@ -145,6 +146,8 @@ void TcpPeer::push() {
 }
 
 std::optional<Envelope> TcpPeer::next(MessageClass message_class) {
+  // The peer learns why when its own connection is closed, and it calls again.
+  if (!tcp_->admit_program(program_)) return std::nullopt;
   return own_link().next(message_class);
 }
 

@@ -44,7 +44,7 @@ class TcpPeer final : public PeerDriver, public OutboundStream::Owner {
   std::shared_ptr<HttpCall> call_;
   std::shared_ptr<OutboundStream> stream_;
   std::shared_ptr<AddressProbe> probe_;  ///< while the stream is not at the recorded address
-  std::uint32_t version_ = 0;            ///< that the stream goes on with
+  PeerProgram program_;                  ///< at the other end of the stream
   ExchangeQueue exchanges_;              ///< for the stream, and dropped with it
   bool has_complained_ = false;          ///< that the peer is not reached, though it calls
 };

@@ -3,6 +3,7 @@
 
 #include "machine.hpp"
 #include "mvcc/leases.hpp"
+#include "server/peer_programs.hpp"
 #include "state_machine/features.hpp"
 
 namespace kvstore::test::feature_level_test {
@@ -130,6 +131,22 @@ TEST_CASE("A store at a level that this program does not know is refused", "[kvs
   CHECK_THAT(other.restore(machine.capture(), 2).error().message(),
              Catch::Contains("is at feature level 5, and this program knows only 4"));
   CHECK_THROWS_WITH(machine.reopen(), Catch::Contains("start the newer kvstore"));
+}
+
+TEST_CASE("A peer is admitted if its program knows the cluster's level", "[kvstore][level]") {
+  const raftkit::PeerProgram first_release = {raftkit::NodeId{9}, 0, 1};
+  const raftkit::PeerProgram previous_release = {raftkit::NodeId{9}, 0, 2};
+  Machine machine;
+  CHECK(admit_program(first_release, *machine));
+  change(machine, FeatureLevelChange::RAISE, kPrevious);
+  CHECK_FALSE(admit_program(first_release, *machine));
+  CHECK(admit_program(previous_release, *machine));
+
+  change(machine, FeatureLevelChange::RAISE, kNewest);
+  CHECK_THAT(admit_program(previous_release, *machine).error().message(),
+             Catch::StartsWith("member 9 runs an older kvstore, which knows feature level 3, and "
+                               "the cluster uses level 4"));
+  CHECK(admit_program({raftkit::NodeId{9}, kNewest, 2}, *machine));
 }
 
 TEST_CASE("A checkpoint begins with the whole TTL, only falls, and goes with 0",

@@ -1,0 +1,32 @@
+#include "server/peer_programs.hpp"
+
+#include <string>
+
+#include "state_machine/features.hpp"
+
+namespace kvstore {
+
+namespace {
+
+/// The releases before level 4 tell no version; they differ in the peer protocol.
+Level level_of_program(const raftkit::PeerProgram& peer) {
+  if (peer.version != 0) return Level{peer.version};
+  return peer.protocol_version >= 2 ? Level::alarms : Level::first_release;
+}
+
+}  // namespace
+
+raftkit::Result<void> admit_program(const raftkit::PeerProgram& peer,
+                                    const KvStateMachine& machine) {
+  const Level known = level_of_program(peer);
+  if (known >= kNewestLevel) return {};
+  const std::uint32_t used = machine.feature_level().level;
+  if (number_of(known) >= used) return {};
+  return raftkit::Error(
+      raftkit::Errc::protocol_mismatch,
+      "member " + to_string(peer.node) + " runs an older kvstore, which knows feature level " +
+          std::to_string(number_of(known)) + ", and the cluster uses level " +
+          std::to_string(used) + ": upgrade that member, or prepare a rollback first (upgrade.md)");
+}
+
+}  // namespace kvstore
