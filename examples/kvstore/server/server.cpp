@@ -304,9 +304,8 @@ class Server {
     sd_notify(0, "READY=1");
   }
 
-  /// Leadership first, so that the others hardly notice; then the clients that are being served;
-  /// then everything. But a client that does not take its answer must not keep a member from being
-  /// started again.
+  /// The clients go first, while the node still answers the requests under way. But a client that
+  /// does not take its answer must not keep a member from being started again.
   void stop(int signal) {
     if (std::exchange(is_stopping_, true)) return;
     signal_ = signal;
@@ -322,13 +321,27 @@ class Server {
     monitoring_->set_serving(false);
     check_->stop();
     compaction_->stop();
-    services_->stop();
     sd_notify(0, "STOPPING=1");
+    state_machine_->stop_waiting();
+    const auto on_drained = [this] {
+      if (--undrained_ == 0) stop_node();
+      end_when_all_have_stopped();
+    };
+    gateway_->drain(to_status(raftkit::Errc::stopped), kDrainTimeout, on_drained);
+    clients_->drain(to_status(raftkit::Errc::stopped), kDrainTimeout, on_drained);
+    // Such a member could only keep the requests under way waiting; the node's stop answers them.
+    const raftkit::NodeStatus status = instance_->node().status();
+    if (!status.leader || status.failure || status.log_full || status.stalled) stop_node();
+  }
+
+  /// A leader hands over first, so that the others hardly notice.
+  void stop_node() {
+    if (std::exchange(is_node_stopping_, true)) return;
+    services_->stop();
     instance_->node().async_stop([this](raftkit::error_code) {
-      state_machine_->stop_waiting();
       readers_->stop();
-      gateway_->drain(to_status(raftkit::Errc::stopped));
-      clients_->drain(to_status(raftkit::Errc::stopped), kDrainTimeout, [this] { end(); });
+      has_node_stopped_ = true;
+      end_when_all_have_stopped();
     });
   }
 
@@ -344,7 +357,8 @@ class Server {
     instance_.reset();
   }
 
-  void end() {
+  void end_when_all_have_stopped() {
+    if (undrained_ > 0 || !has_node_stopped_) return;
     subscription_ = {};
     log_->log(LogLevel::info,
               "stopped",
@@ -392,6 +406,9 @@ class Server {
   bool is_ready_ = false;
   bool is_serving_ = false;
   bool is_stopping_ = false;
+  int undrained_ = 2;  // of gateway_ and clients_
+  bool is_node_stopping_ = false;
+  bool has_node_stopped_ = false;
   int signal_ = 0;
   int exit_status_ = 0;
 };
