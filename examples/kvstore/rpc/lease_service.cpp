@@ -30,10 +30,8 @@ using ListCall = UnaryCall<etcdserverpb::LeaseLeasesRequest, etcdserverpb::Lease
 
 namespace {
 
-// Of one stream: renewals that are not answered, and bytes of answers that the client does not
-// take. Clients renew each lease three times in its life.
-constexpr std::size_t kMaxRenewals = 100'000;
-constexpr std::size_t kMaxAnswerBytes = std::size_t{16} << 20;
+// Unanswered renewals of one stream; the client's next ones wait.
+constexpr std::size_t kMaxRenewals = 10'000;
 
 void grant(const ServiceContext& context, const std::shared_ptr<GrantCall>& call) {
   const auto ttl = lease::ttl_of_request(call->request.ttl(), context.election_timeout);
@@ -114,14 +112,6 @@ class KeepAlive final : public std::enable_shared_from_this<KeepAlive> {
       : context_(context), keeper_(keeper), call_(call.weak_from_this()), io_(call.executor()) {}
 
   void renew(std::int64_t id) {
-    const auto call = call_.lock();
-    if (call == nullptr) return;
-    if (waiting_ >= kMaxRenewals || call->waiting_bytes() > kMaxAnswerBytes) {
-      return call->finish({StatusCode::resource_exhausted,
-                           "kvstore: " + std::to_string(waiting_) + " renewals and " +
-                               std::to_string(call->waiting_bytes()) +
-                               " bytes of answers wait in this stream"});
-    }
     ++waiting_;
     LeaseKeepAliveResponse response;
     response.set_id(id);
@@ -138,6 +128,8 @@ class KeepAlive final : public std::enable_shared_from_this<KeepAlive> {
                             [self, response, status]() mutable { self->answer(response, status); });
         });
   }
+
+  [[nodiscard]] bool has_room() const { return waiting_ < kMaxRenewals; }
 
   void end() {
     has_ended_ = true;
@@ -175,6 +167,7 @@ class KeepAliveHandler final : public StreamHandler {
     renewals_->renew(request.id());
   }
   void receive_end() override { renewals_->end(); }
+  [[nodiscard]] bool has_room() const override { return renewals_->has_room(); }
 
  private:
   Call& call_;

@@ -15,9 +15,8 @@ namespace {
 
 // The rest waits in the hub, which knows when a client is too slow.
 constexpr std::size_t kMaxWaitingBytes = std::size_t{64} << 10;
-// Of answers to a client that goes on sending requests and does not read. There is room for the
-// answers to all the watchers that one stream may have by default.
-constexpr std::size_t kMaxUnreadAnswerBytes = std::size_t{16} << 20;
+// Of answers to a client that sends requests faster than it reads; its next requests wait.
+constexpr std::size_t kMaxUnreadAnswerBytes = std::size_t{1} << 20;
 
 /// Moves messages from the hub to the client, as it takes them.
 class Pump : public std::enable_shared_from_this<Pump> {
@@ -35,17 +34,12 @@ class Pump : public std::enable_shared_from_this<Pump> {
     run();
   }
   void stop() { stream_->close(); }
+  [[nodiscard]] bool has_room() const { return stream_->answer_bytes() < kMaxUnreadAnswerBytes; }
 
   void receive(std::string_view message) {
     WatchRequest request;
     if (!request.ParseFromArray(message.data(), static_cast<int>(message.size())))
       return call_.finish({StatusCode::internal, "grpc: error unmarshalling request"});
-    if (const std::size_t unread = stream_->answer_bytes(); unread >= kMaxUnreadAnswerBytes) {
-      stop();
-      return call_.finish({StatusCode::resource_exhausted,
-                           "kvstore: " + std::to_string(unread) +
-                               " bytes of answers on this stream wait for the client to read"});
-    }
     stream_->receive(request);
     run();
   }
@@ -77,6 +71,7 @@ class WatchHandler final : public StreamHandler {
   void receive(std::string_view message) override { pump_->receive(message); }
   void receive_end() override {}  // it may go on to listen, as with etcd
   void on_room() override { pump_->run(); }
+  [[nodiscard]] bool has_room() const override { return pump_->has_room(); }
 
  private:
   std::shared_ptr<Pump> pump_;

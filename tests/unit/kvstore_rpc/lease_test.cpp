@@ -110,6 +110,21 @@ TEST_CASE("Leases are listed in the order in which they end", "[kvstore][lease]"
         "leases { ID: 80 } leases { ID: 50 } leases { ID: 20 }");
 }
 
+TEST_CASE("A client with too many unanswered renewals has to wait, and its stream goes on",
+          "[kvstore][lease]") {
+  LoneServer server;
+  server.provide_lease(7);
+  const auto stream = renew(server, 7);
+  std::size_t sent = 1;
+  for (; stream->handler->has_room() && sent < 20'000; ++sent)
+    stream->handler->receive(renewal_of(7).SerializeAsString());
+  CHECK(sent == 10'000);
+
+  server.run_until([&] { return stream->responses.size() == sent; });
+  CHECK(stream->handler->has_room());
+  CHECK_FALSE(stream->status);
+}
+
 TEST_CASE("One stream renews any leases, and tells which are gone", "[kvstore][lease]") {
   LoneServer server;
   server.provide_lease(7);

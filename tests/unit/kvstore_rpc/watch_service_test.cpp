@@ -18,12 +18,12 @@ class UnreadWatch final : public Call {
     handler_ = methods.find("/etcdserverpb.Watch/Watch")->open(*this);
   }
 
-  /// Until the call ends, at the latest.
+  /// As long as the call has room.
   void create(int count) {
     etcdserverpb::WatchRequest request;
     request.mutable_create_request()->set_key("a");
     const std::string message = request.SerializeAsString();
-    for (int i = 0; i < count && !status; ++i)
+    for (int i = 0; i < count && handler_->has_room(); ++i)
       handler_->receive(message);
   }
 
@@ -46,14 +46,12 @@ struct WatchService {
              .run = [](const std::function<void()>&) {},
              .held_bytes_per_stream = 1000,
              .max_watcher_bytes = max_watcher_bytes}) {
-    add_watch_methods(methods, hub, required_leader);
+    add_watch_methods(methods, hub);
   }
 
   boost::asio::io_context io;
   Machine machine;
   watch::Hub hub;
-  ScriptedReplica replica;
-  RequiredLeader required_leader{replica, std::chrono::hours(1)};
   Methods methods;
 };
 
@@ -70,16 +68,14 @@ TEST_CASE("A burst of new watchers does not end a stream whose client reads late
   CHECK(service.hub.counters().watchers == 11'000);
 }
 
-TEST_CASE("The answers that wait for a client that only sends are bounded",
-          "[kvstore][rpc][watch]") {
-  WatchService service(1000);
+TEST_CASE("A client that only sends has to wait, and its stream goes on", "[kvstore][rpc][watch]") {
+  WatchService service(watch::HubOptions().max_watcher_bytes);
   UnreadWatch call(service.io.get_executor(), service.methods, "a client");
 
   call.create(200'000);
 
-  REQUIRE(call.status);
-  CHECK(call.status->code == StatusCode::resource_exhausted);
-  CHECK(service.hub.counters().streams == 0);
+  CHECK_FALSE(call.status);
+  CHECK(service.hub.counters().watchers < 50'000);
 }
 
 TEST_CASE("A lock's watcher is created although clients have reached the limit",
