@@ -8,6 +8,11 @@
 
 namespace kvstore {
 
+/// False while the member's disk is full or hangs: it neither follows the log nor helps a majority.
+[[nodiscard]] inline bool can_write(const raftkit::NodeStatus& status) {
+  return !status.log_full && !status.stalled;
+}
+
 /// In production a raftkit::Node; tests put their own in front of the services. Thread-safe.
 class Replica {
  public:

@@ -34,7 +34,7 @@ void async_call_roll(Replica& replica,
   const auto roll = std::make_shared<Roll>(Roll{std::move(done), members.size() + 1});
   for (const raftkit::NodeId member : members) {
     if (member == self.id) {
-      roll->present[member] = self.applied;
+      if (can_write(self)) roll->present[member] = self.applied;
       roll->heard();
       continue;
     }
@@ -43,7 +43,7 @@ void async_call_roll(Replica& replica,
           ProgressAnswer answer;
           if (code == raftkit::Errc::not_supported) {
             roll->present[member] = std::nullopt;
-          } else if (!code && parse(reply.span(), answer)) {
+          } else if (!code && parse(reply.span(), answer) && !answer.cannot_write()) {
             roll->present[member] = raftkit::Index{answer.applied()};
           }
           roll->heard();
@@ -54,7 +54,9 @@ void async_call_roll(Replica& replica,
 
 raftkit::Bytes answer_roll_call(const Replica& replica) {
   ProgressAnswer answer;
-  answer.set_applied(replica.status().applied.value);
+  const raftkit::NodeStatus status = replica.status();
+  answer.set_applied(status.applied.value);
+  answer.set_cannot_write(!can_write(status));
   return encode(answer);
 }
 

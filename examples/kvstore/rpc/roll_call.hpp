@@ -10,8 +10,8 @@
 
 namespace kvstore {
 
-/// Those that have answered, with the last index that each has applied; a member of an earlier
-/// version does not say it.
+/// Those that have answered and can write, with the last index that each has applied; a member of
+/// an earlier version does not say it.
 using Attendance = std::map<raftkit::NodeId, std::optional<raftkit::Index>>;
 
 /// Asks `members`, which may contain this one, and tells `done` when all have answered or an

@@ -19,7 +19,7 @@ namespace kvstore {
 [[nodiscard]] bool requires_leader(const Call& call);
 /// Why a call may not be answered, whatever it asks: it requires a leader, and this member has
 /// known none for an election timeout. For so long a follower of etcd believes in a leader that has
-/// died, and etcd's clients take the refusal as final.
+/// died.
 [[nodiscard]] std::optional<Status> refusal(const Call& call, const ServiceContext& context);
 
 /// Encodes `response` on this thread, which may be any, and finishes the call with it. What is

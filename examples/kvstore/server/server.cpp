@@ -331,7 +331,7 @@ class Server {
     clients_->drain(to_status(raftkit::Errc::stopped), kDrainTimeout, on_drained);
     // Such a member could only keep the requests under way waiting; the node's stop answers them.
     const raftkit::NodeStatus status = instance_->node().status();
-    if (!status.leader || status.failure || status.log_full || status.stalled) stop_node();
+    if (!status.leader || status.failure || !can_write(status)) stop_node();
   }
 
   /// A leader hands over first, so that the others hardly notice.

@@ -95,14 +95,32 @@ TEST_CASE("Calls that require a leader outlast an election, and end when there i
   CHECK(calls.ended(kLeaderless.text) == 4);
 }
 
-TEST_CASE("A member that has had no leader for an election timeout refuses new such calls",
+TEST_CASE("A member without a leader refuses requests that require one, and later streams too",
           "[kvstore][rpc]") {
   Prepared server;
+  server.requires_leader = true;
   server.lose_leader(Clock::now() - 1s);
   server.lose_leader(Clock::now());  // a campaign is no news of a leader
-  server.requires_leader = true;
-  CHECK(LastingCalls(server).ended(kLeaderless.text) == 4);
   CHECK(server.range() == kLeaderless);
+
+  server.context().leader_absence->set(true, Clock::now());
+  server.lose_leader(Clock::now() - 3s);
+  CHECK(LastingCalls(server).ended(kLeaderless.text) == 4);
+}
+
+TEST_CASE("Calls that require a leader end at a member that cannot follow the log for long",
+          "[kvstore][rpc]") {
+  Prepared server;
+  server.requires_leader = true;
+  const LastingCalls calls(server);
+  const auto begin = Clock::now();
+  server.required_leader.tick(begin);
+  (GENERATE(true, false) ? server.now.log_full : server.now.stalled) = true;
+
+  server.required_leader.tick(begin + 9s);
+  CHECK(calls.ended() == 0);
+  server.required_leader.tick(begin + 10s);
+  CHECK(calls.ended(kLeaderless.text) == 4);
 }
 
 TEST_CASE("Calls that do not require a leader go on without one", "[kvstore][rpc]") {

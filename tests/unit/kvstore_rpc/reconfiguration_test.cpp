@@ -158,4 +158,41 @@ TEST_CASE("URLs of members are written alike, and can be reached", "[kvstore][me
     CHECK(normalised({"http://a:2", url}).empty());
 }
 
+namespace {
+
+/// Member `id` of four. The disk of 2 is full, that of 3 hangs, and 4 is down.
+class Afflicted final : public Replica {
+ public:
+  explicit Afflicted(NodeId id) : id_(id) {}
+
+  void propose(raftkit::Bytes /*command*/, ProposeDone /*done*/) override {}
+  void read_index(ReadDone /*done*/) override {}
+  void request(NodeId to, raftkit::Bytes /*request*/, RequestDone done) override {
+    if (to == NodeId{4}) return done(raftkit::Errc::peer_unreachable, {});
+    done({}, answer_roll_call(Afflicted(to)));
+  }
+  [[nodiscard]] raftkit::NodeStatus status() const override {
+    raftkit::NodeStatus status;
+    status.id = id_;
+    status.applied = Index{10 * id_.value};
+    status.log_full = id_ == NodeId{2};
+    status.stalled = id_ == NodeId{3};
+    return status;
+  }
+
+ private:
+  NodeId id_;
+};
+
+}  // namespace
+
+TEST_CASE("A member whose disk is full or hangs counts as one that is down", "[kvstore][members]") {
+  Afflicted asked(NodeId{GENERATE(1U, 2U, 3U)});
+  Attendance present;
+  async_call_roll(asked, {NodeId{1}, NodeId{2}, NodeId{3}, NodeId{4}}, [&](Attendance answered) {
+    present = std::move(answered);
+  });
+  CHECK(present == Attendance{{NodeId{1}, Index{10}}});
+}
+
 }  // namespace kvstore::test::reconfiguration_test
