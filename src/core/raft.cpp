@@ -140,6 +140,12 @@ void Raft::tick() {
   if (is_promotable() && timer_.elapsed >= timer_.randomized_timeout + delay) {
     timer_.elapsed = 0;
     start_campaign(Campaign::regular);
+  } else if (!is_promotable() && timer_.elapsed >= timer_.randomized_timeout) {
+    // A learner never campaigns, and would otherwise name a leader that is long gone.
+    if (auto* self = std::get_if<Follower>(&state_); self != nullptr && self->leader) {
+      self->leader.reset();
+      role_changed("the leader is silent");
+    }
   }
 }
 

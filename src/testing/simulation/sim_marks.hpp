@@ -91,6 +91,7 @@ inline constexpr auto kMarks = std::to_array<std::string_view>({
     "follower: lost contact with a quorum",
     "follower: lost the election",
     "follower: not a voter any more",
+    "follower: the leader is silent",
     "forwarded proposal at a node that leads no more",
     "heartbeat from an old term",
     "heartbeat round confirmed late",

@@ -246,6 +246,23 @@ TEST_CASE("A follower that forgets its leader keeps term and vote, and may vote 
   CHECK(bench.status().voted_for == NodeId{3});
 }
 
+TEST_CASE("A learner forgets a leader that has been silent for an election timeout",
+          "[core][check-quorum]") {
+  auto with_learner = std::make_shared<Membership>();
+  with_learner->voters = {NodeId{2}, NodeId{3}};
+  with_learner->learners = {NodeId{1}};
+  CoreBench bench({.id = NodeId{1}}, bootstrapped(with_learner));
+  REQUIRE(bench.receive(2, 2, HeartbeatRequest{}));
+  bench.node().set_randomized_election_timeout(10);
+
+  bench.tick(9);
+  CHECK(bench.status().leader == NodeId{2});
+  bench.tick(1);
+  CHECK(bench.status().leader == std::nullopt);
+  REQUIRE(bench.receive(2, 2, HeartbeatRequest{}));
+  CHECK(bench.status().leader == NodeId{2});
+}
+
 TEST_CASE("A leader does not forget itself", "[core][check-quorum]") {
   CoreBench bench;
   bench.lead();
