@@ -5,11 +5,14 @@ Exit status: 0 all cases hold, 1 not, 77 etcdctl is not installed. Cases that ne
 own are skipped where there is none to be had, and said to be.
 """
 import os
+import re
 import resource
 import signal
 import socket
 import subprocess
 import sys
+import urllib.error
+import urllib.request
 
 from members import environment, etcdctl, wait_until
 from refusals import Failed, Skipped, expect, run
@@ -154,7 +157,50 @@ def process_1_of_a_container(cluster):
     expect(cluster.log(0), "stopped: closed everything")
 
 
-CASES = [idle_connections_take_all_descriptors, soft_limit_of_descriptors, more_tables_than_descriptors,
+def page(cluster, member, path):
+    """Its status and text; 0 if there is no answer."""
+    try:
+        with urllib.request.urlopen(cluster.client_url(member) + path, timeout=STOP_SECONDS) as answer:
+            return answer.status, answer.read().decode()
+    except urllib.error.HTTPError as refusal:
+        return refusal.code, refusal.read().decode()
+    except OSError:
+        return 0, ""
+
+
+def write_under_way_at_a_stop(cluster):
+    """The leader is frozen while a follower has the write, and gets SIGTERM."""
+    cluster.flags = ["--heartbeat-interval=500", "--election-timeout=5000"]
+    cluster.start()
+    leader = cluster.leader()
+    follower = (leader + 1) % 3
+    cluster.processes[leader].send_signal(signal.SIGSTOP)
+    try:
+        with subprocess.Popen(["etcdctl", f"--endpoints={cluster.client(follower)}", "put", "k", "v"], env=environment(),
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as put:
+            wait_until("the follower has the write", lambda: re.search(
+                r'grpc_server_started_total\{grpc_method="Put".*\} 1\n', page(cluster, follower, "/metrics")[1]))
+            cluster.processes[follower].send_signal(signal.SIGTERM)
+            wait_until("the follower stops", lambda: "stopping: " in cluster.log(follower))
+            cluster.processes[leader].send_signal(signal.SIGCONT)
+            expect(put.stdout.read(), "OK")
+    finally:
+        cluster.processes[leader].send_signal(signal.SIGCONT)
+    ended(cluster.processes[follower], -signal.SIGTERM)
+
+
+def probes_before_there_is_a_majority(cluster):
+    cluster.start_member(0)
+    wait_until("/livez answers", lambda: page(cluster, 0, "/livez")[0] == 200)
+    expect(page(cluster, 0, "/metrics")[1], "etcd_server_has_leader 0")
+    if (status := page(cluster, 0, "/health")[0]) != 503:
+        raise Failed(f"/health answers {status}")
+    cluster.start_member(1)
+    wait_until("it is ready", lambda: re.search(r"ready: serving .*ready to serve client requests\n", cluster.log(0)))
+
+
+CASES = [write_under_way_at_a_stop, probes_before_there_is_a_majority,
+         idle_connections_take_all_descriptors, soft_limit_of_descriptors, more_tables_than_descriptors,
          client_that_does_not_read, disk_that_does_not_answer, reader_of_the_log_ends, process_1_of_a_container]
 
 

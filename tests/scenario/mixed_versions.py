@@ -163,15 +163,15 @@ class Upgrade:
         """While there are members of both versions."""
         newer, older = (next(i for i in range(len(NAMES)) if (self.programs[i] == self.newer) == is_newer)
                         for is_newer in (True, False))
-        for prefix in "abc":
+        for prefix in ("a/", "b/", "c/"):
             self.fill(prefix)
         full = self.compare("keys written")
         if self.is_first_release and etcdctl(["lease", "grant", "600"], self.cluster.client(newer)).returncode == 0:
             raise Failed(f"{NAMES[newer]} grants a lease, which older members do not know")
-        self.delete(newer, "a", KEYS)
-        self.delete(older, "b", KEYS, "--prev-kv")
+        self.delete(newer, "a/", KEYS)
+        self.delete(older, "b/", KEYS, "--prev-kv")
         deleted = self.compare("prefixes deleted", full)
-        self.fill("a")
+        self.fill("a/")
         if self.watcher is not None:
             wait_until(f"the watcher has seen revision {deleted}", lambda: self.watcher.revision >= deleted)
         self.ask(older, "compaction", str(deleted))

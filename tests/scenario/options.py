@@ -12,7 +12,7 @@ import urllib.request
 
 from clients import start_alone
 from limits import must, refusal
-from members import wait_until
+from members import etcdctl, wait_until
 from refusals import Failed, expect, refused, run
 
 
@@ -155,6 +155,9 @@ def members_compare_what_they_hold(cluster):
     cluster.wait_until_healthy(0)
     cluster.start_member(2)
     wait_until("the leader names gamma", lambda: any("members_differ: gamma" in cluster.log(i) for i in range(3)))
+    wait_until("gamma is out of service", lambda: "quarantined" in cluster.log(2))
+    expect(etcdctl(["get", "k"], cluster.client(2)).stderr.decode(), "etcdserver: corrupt cluster")
+    must(["put", "k", "still right"], cluster.client(0))
 
     cluster.kill(2)
     refused(cluster, 2, 1, "this member may hold wrong data", experimental_initial_corrupt_check="true")
