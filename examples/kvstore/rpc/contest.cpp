@@ -42,6 +42,18 @@ RangeRequest key_alone(const std::string& key) {
   return request;
 }
 
+/// Puts `value` unless that is what the key has.
+TxnRequest replacement(const etcdserverpb::PutRequest& put) {
+  TxnRequest request;
+  Compare& compare = *request.add_compare();
+  compare.set_key(put.key());
+  compare.set_target(Compare::VALUE);
+  compare.set_result(Compare::NOT_EQUAL);
+  compare.set_value(put.value());
+  *request.add_success()->mutable_request_put() = put;
+  return request;
+}
+
 /// Deletes `key` if its revision of the kind `target` is still `revision`.
 TxnRequest deletion_if(const std::string& key,
                        Compare::CompareTarget target,
@@ -99,15 +111,13 @@ void Contestant::enter() {
   put.set_key(entry_.key);
   put.set_value(entry_.value.value_or(""));
   put.set_lease(entry_.lease);
-  // A client that asks again, perhaps after it has lost the connection, keeps its place. It writes
-  // the key again, so that its earlier call can tell that the key is not its own any more.
+  // A client that asks again, perhaps after it has lost the connection, keeps its place.
   TxnRequest request = if_created_at(entry_.key, 0);
   *request.add_success()->mutable_request_put() = put;
   *request.add_success()->mutable_request_range() = first_in_contest(entry_.name);
   *request.add_failure()->mutable_request_range() = key_alone(entry_.key);
   *request.add_failure()->mutable_request_range() = first_in_contest(entry_.name);
-  if (!entry_.value) put.set_ignore_value(true);
-  *request.add_failure()->mutable_request_put() = put;
+  if (entry_.value) *request.add_failure()->mutable_request_txn() = replacement(put);
   client_.call<TxnResponse>(
       kTransact,
       request,
@@ -123,8 +133,25 @@ void Contestant::on_entered(const TxnResponse& response) {
                         : response.responses(0).response_range().kvs(0).create_revision();
   entry_.header = response.header();
   if (has_given_up_) return leave();
+  const bool may_be_deleted_by_creator =
+      !has_created_key_ && response.responses(0).response_range().kvs(0).version() == 1 &&
+      !winners_.contains(entry_.revision);
+  if (may_be_deleted_by_creator) return take_key_over();
   const auto& first = response.responses(1).response_range().kvs(0);
   first.create_revision() == entry_.revision ? finish({}) : look();
+}
+
+/// Writes the key again, so that the call that created it leaves it alone: see leave().
+void Contestant::take_key_over() {
+  TxnRequest request = if_created_at(entry_.key, entry_.revision);
+  etcdserverpb::PutRequest& put = *request.add_success()->mutable_request_put();
+  put.set_key(entry_.key);
+  put.set_ignore_value(true);
+  put.set_ignore_lease(true);
+  client_.call<TxnResponse>(
+      kTransact, request, [self = shared_from_this()](const Status& status, const TxnResponse&) {
+        status.is_ok() ? self->look() : self->finish(status);
+      });
 }
 
 void Contestant::look() {
@@ -203,6 +230,7 @@ void Contestant::leave(int attempts) {
 }
 
 void Contestant::finish(const Status& status) {
+  if (status.is_ok() && has_created_key_) winners_.add(entry_.revision);
   if (const Done done = std::exchange(done_, nullptr)) done(status, entry_);
 }
 

@@ -5,10 +5,12 @@
 // do all this by themselves.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "proto/rpc.pb.h"
@@ -21,6 +23,23 @@ namespace kvstore {
 /// A transaction that does something only while `key` is the one that was created at `revision`; 0:
 /// while it is not there.
 [[nodiscard]] etcdserverpb::TxnRequest if_created_at(const std::string& key, std::int64_t revision);
+
+/// The keys that calls at this member have created and won with, by their revisions. Such a call
+/// has ended, and cannot delete its key any more. Forgetting one costs a write. Owner: the calls'
+/// thread.
+class RecentWinners {
+ public:
+  void add(std::int64_t revision) {
+    revisions_.insert(revision);
+    if (revisions_.size() > kMost) revisions_.erase(revisions_.begin());
+  }
+  [[nodiscard]] bool contains(std::int64_t revision) const { return revisions_.contains(revision); }
+
+ private:
+  static constexpr std::size_t kMost = 10'000;
+
+  std::set<std::int64_t> revisions_;
+};
 
 /// One client that takes part. Owner: the thread of its LocalClient.
 class Contestant : public std::enable_shared_from_this<Contestant> {
@@ -35,8 +54,9 @@ class Contestant : public std::enable_shared_from_this<Contestant> {
   };
   using Done = std::function<void(const Status&, const Entry&)>;
 
-  Contestant(const LocalClient& client, Entry entry, Done done)
-      : client_(client), entry_(std::move(entry)), done_(std::move(done)) {}
+  /// `winners` must outlive it.
+  Contestant(const LocalClient& client, RecentWinners& winners, Entry entry, Done done)
+      : client_(client), winners_(winners), entry_(std::move(entry)), done_(std::move(done)) {}
 
   /// `done` is called once, when it is first, or cannot be.
   void start();
@@ -47,6 +67,7 @@ class Contestant : public std::enable_shared_from_this<Contestant> {
  private:
   void enter();
   void on_entered(const etcdserverpb::TxnResponse& response);
+  void take_key_over();
   void look();
   void on_looked(const etcdserverpb::TxnResponse& response);
   void wait_for(const std::string& key, std::int64_t revision);
@@ -55,6 +76,7 @@ class Contestant : public std::enable_shared_from_this<Contestant> {
   void finish(const Status& status);
 
   LocalClient client_;
+  RecentWinners& winners_;
   Entry entry_;
   Done done_;
   bool has_created_key_ = false;

@@ -29,10 +29,13 @@ const Status kNoLeaderKey = {StatusCode::unknown, "\"leader\" field must be prov
 const Status kNotLeader = {StatusCode::unknown, "election: not leader"};
 const Status kNoLeader = {StatusCode::unknown, "election: no leader"};
 
-void campaign(const Methods& methods, const std::shared_ptr<CampaignCall>& call) {
+void campaign(const Methods& methods,
+              RecentWinners& winners,
+              const std::shared_ptr<CampaignCall>& call) {
   const CampaignRequest& request = call->request;
   const auto contestant = std::make_shared<Contestant>(
       LocalClient(methods, call->executor()),
+      winners,
       Contestant::Entry{.name = request.name(), .lease = request.lease(), .value = request.value()},
       [call](const Status& status, const Contestant::Entry& entry) {
         if (!status.is_ok()) return call->finish(status);
@@ -136,7 +139,9 @@ class ObserveHandler final : public StreamHandler {
 void add_election_methods(Methods& methods, const ServiceContext& context) {
   const std::string service = "/v3electionpb.Election/";
   Method waiting = unary<CampaignRequest, CampaignResponse>(
-      context, [&methods](const auto& call) { campaign(methods, call); });
+      context, [&methods, winners = std::make_shared<RecentWinners>()](const auto& call) {
+        campaign(methods, *winners, call);
+      });
   waiting.waits = true;
   methods.add(service + "Campaign", std::move(waiting));
   methods.add(service + "Proclaim",

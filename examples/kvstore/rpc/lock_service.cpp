@@ -16,9 +16,10 @@ using UnlockCall = UnaryCall<UnlockRequest, UnlockResponse>;
 
 namespace {
 
-void take(const Methods& methods, const std::shared_ptr<LockCall>& call) {
+void take(const Methods& methods, RecentWinners& winners, const std::shared_ptr<LockCall>& call) {
   const auto contestant = std::make_shared<Contestant>(
       LocalClient(methods, call->executor()),
+      winners,
       Contestant::Entry{.name = call->request.name(), .lease = call->request.lease()},
       [call](const Status& status, const Contestant::Entry& entry) {
         if (!status.is_ok()) return call->finish(status);
@@ -47,7 +48,9 @@ void release(const Methods& methods, const std::shared_ptr<UnlockCall>& call) {
 
 void add_lock_methods(Methods& methods, const ServiceContext& context) {
   Method waiting = unary<LockRequest, LockResponse>(
-      context, [&methods](const auto& call) { take(methods, call); });
+      context, [&methods, winners = std::make_shared<RecentWinners>()](const auto& call) {
+        take(methods, *winners, call);
+      });
   waiting.waits = true;
   methods.add("/v3lockpb.Lock/Lock", std::move(waiting));
   methods.add("/v3lockpb.Lock/Unlock",

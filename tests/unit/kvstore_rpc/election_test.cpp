@@ -77,6 +77,7 @@ TEST_CASE("A leader that campaigns again proclaims", "[kvstore][election]") {
   LoneServer server;
   (void)server.wait_for(campaign(server, 1, "one"));
   CHECK(server.wait_for(campaign(server, 1, "one")).leader().rev() == 2);
+  CHECK(server.machine.view()->revision() == 2);
   CHECK(server.wait_for(campaign(server, 1, "two")).leader().rev() == 2);
   CHECK(server.wait_for(ask_for_leader(server, "Leader")).kv().value() == "two");
 }

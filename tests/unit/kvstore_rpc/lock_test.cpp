@@ -85,27 +85,34 @@ TEST_CASE("A client that goes away when it has the lock keeps it", "[kvstore][lo
   (void)server.wait_for(owner);
   owner->go_away();
   (void)server.wait_for(lock(server, 1));
-  CHECK(server.machine.read(everything())->kvs(0).create_revision() == 2);
+  CHECK(server.machine.view()->revision() == 2);
 }
 
 TEST_CASE("An abandoned call never frees the lock of its retry", "[kvstore][lock]") {
   LoneServer server;
-  std::shared_ptr<Asked<LockResponse>> retry;
-  SECTION("it created the key, and hears late that it is cancelled") {
-    const auto abandoned = lock(server, 1);
-    retry = lock(server, 1);
+  const auto stay = [&] {
+    const auto third = lock(server, 3);
+    server.run_until([&] { return third->status || server.watch_count() > 0; });
+    CHECK(keys_in(server) == Keys{"name/2", "name/3"});
+    CHECK_FALSE(third->status);
+  };
+  SECTION("it created the key, and its member hears late that it is cancelled") {
+    (void)server.wait_for(lock(server, 1));
+    const auto abandoned = lock(server, 2);
+    server.run_until([&] { return server.watch_count() == 1; });
+    const auto retry = lock(server, 2);
+    server.run_until([&] { return server.watch_count() == 2; });
+    must(server.machine.erase("name/1"));
     abandoned->go_away();
+    (void)server.wait_for(retry);
+    stay();
   }
   SECTION("it arrives after the retry") {
-    retry = lock(server, 1);
-    lock(server, 1)->go_away();
+    (void)server.wait_for(lock(server, 2));
+    lock(server, 2)->go_away();
+    stay();
   }
-  (void)server.wait_for(retry);
-
-  const auto third = lock(server, 2);
-  server.run_until([&] { return third->status || server.watch_count() == 1; });
-  CHECK(keys_in(server) == Keys{"name/1", "name/2"});
-  CHECK(server.machine.read(range_of("name/1"))->kvs(0).create_revision() == 2);
+  CHECK(server.machine.read(range_of("name/2"))->kvs(0).create_revision() <= 3);
 }
 
 TEST_CASE("A call that gives up on a free lock leaves it free", "[kvstore][lock]") {
