@@ -429,7 +429,8 @@ def main():
 
     answers = {}
     for name, program in (("etcd", "etcd"), ("kvstore", os.path.abspath(options.kvstore))):
-        cluster = Cluster(program, os.path.abspath(f"{options.directory}/{name}"), options.port)
+        flags = ["--reported-version=3.4.23"] if name == "kvstore" else []
+        cluster = Cluster(program, os.path.abspath(f"{options.directory}/{name}"), options.port, flags)
         try:
             cluster.start()
             answers[name] = transcript(cluster)

@@ -90,6 +90,10 @@
 # stream may take three quarters. 0 for no limit.
 #max-watcher-bytes: 134217728
 
+# The etcd version that this member reports in /version, Status and metrics, for clients that insist
+# on another one. It changes no behaviour.
+#reported-version: "3.5.24"
+
 # --- Clustering
 
 # List of this member's peer URLs, as the others reach it. At the first start it must equal its
@@ -242,7 +246,7 @@
 # they hold something else.
 #experimental-initial-corrupt-check: false
 
-# As Name=true, with commas between them. InitialCorruptCheck is
+# As Name=true, with commas between them; the flag may be repeated. InitialCorruptCheck is
 # --experimental-initial-corrupt-check; the others of etcd 3.6 and 3.7 change nothing.
 #feature-gates: []
 
