@@ -24,8 +24,12 @@ void Driver::watch_stalls() {
   }
   const bool is_late = log_watch_.is_late() || state_machine_watch_.is_late();
   if (state.role != Role::leader || !is_late || !life_.takes_requests()) return succession_.reset();
+  // Node 1 hangs while it syncs the removal of node 4, which is then shut down. Nodes 2 and 3 have
+  // applied the removal, and are a quorum without node 1.
+  RaftStatus status = node_.status();
+  if (auto next = writes_.membership_being_synced()) status.membership = std::move(next);
   const auto successor =
-      succession_.tick(node_.status(), contacts_.connected(), log_watch_, state_machine_watch_);
+      succession_.tick(status, contacts_.connected(), log_watch_, state_machine_watch_);
   if (!successor) return;
   const bool is_log = log_watch_.is_stalled();
   ports_.observe_stall({is_log ? Part::log : Part::state_machine,

@@ -59,6 +59,7 @@ std::optional<StallReport> StallWatch::tick(StallReport::Part part, bool has_wor
     recent_wait_ = std::max(waited_, recent_wait_ * 7 / 8);
     waited_ = 0;
   }
+  if (!has_work && recent_wait_ > 0) --recent_wait_;
   waited_ = has_work ? waited_ + 1 : 0;
   const bool is_stalled = waited_ > std::clamp(4 * recent_wait_, timeout_, 5 * timeout_);
   if (is_stalled == std::exchange(is_stalled_, is_stalled)) return std::nullopt;

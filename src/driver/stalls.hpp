@@ -43,7 +43,7 @@ class StallWatch {
  private:
   std::uint64_t timeout_;
   std::uint64_t waited_ = 0;
-  std::uint64_t recent_wait_ = 0;  // the longest one; fades with each tick that has progress
+  std::uint64_t recent_wait_ = 0;  // the longest one; fades while the worker is quick or idle
   bool has_progressed_ = false;    // since the last tick
   bool is_stalled_ = false;
 };

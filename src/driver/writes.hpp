@@ -38,6 +38,10 @@ class Writes {
   /// start with two voters again, and wait for the vote of a node that has been shut down.
   void sync_committed_changes(PersistBatch& batch, const MembershipPtr& membership);
   [[nodiscard]] bool is_syncing_change() const { return syncing_change_.has_value(); }
+  /// The membership that the other members may have applied while that sync runs; else null.
+  [[nodiscard]] MembershipPtr membership_being_synced() const {
+    return syncing_change_ ? syncing_change_->after : nullptr;
+  }
   /// While such a sync runs, takes committed entries and returns true: they come back as
   /// Write::apply.
   [[nodiscard]] bool postpone(std::vector<Entry>& entries);

@@ -167,6 +167,35 @@ TEST_CASE("A follower that waits for entries from the hung disk counts as an ele
   CHECK(group.applied(3) == std::vector<std::string>{"a", "b", "stuck"});
 }
 
+TEST_CASE("A stall that is long over does not delay the next hand-over", "[driver][stall]") {
+  DriverGroup group({});
+  hang_leader(group, Port::disk);
+  group.tick_all(kStallTimeout - 1);
+  group.resume(1, Port::disk);
+  group.tick_all(2 * kStallTimeout);
+
+  hang_leader(group, Port::disk);
+  group.tick_all(kStallTimeout + 2);
+
+  CHECK(leads(group, 2));
+}
+
+TEST_CASE("A leader that hangs while it syncs a removal hands over without the removed member",
+          "[driver][stall]") {
+  DriverGroup group({.voters = 4});
+  group.elect(1);
+  group.hold(1, Port::disk);
+  const auto removed =
+      group.request_change(2, {.steps = {{MemberOperation::remove, {.id = NodeId{4}}, true}}});
+  group.tick_all(2);
+  REQUIRE((removed->count == 1 && !removed->code));
+  cut_off(group, 4);
+
+  group.tick_all(kStallTimeout + kElectionTimeout);
+
+  CHECK((leads(group, 2) || leads(group, 3)));
+}
+
 TEST_CASE("Disks or state machines that are all slow cause no election", "[driver][stall]") {
   const Port port = GENERATE(Port::disk, Port::state_machine);
   const int ticks_per_call = GENERATE(kStallTimeout + 5, 6 * kStallTimeout);
