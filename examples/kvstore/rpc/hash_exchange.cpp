@@ -100,8 +100,9 @@ HashAnswer HashResponder::answer(raftkit::NodeId from, const HashQuestion& quest
   async_hash_committed(
       context_,
       question.revision(),
-      [this, from, ticket = question.ticket()](const Result<HashKVResponse>& hash) {
-        boost::asio::post(io_, [this, from, ticket, answer = to_hash_answer(hash)] {
+      // The hasher's thread may call this after the responder has gone; `io` then runs no more.
+      [this, &io = io_, from, ticket = question.ticket()](const Result<HashKVResponse>& hash) {
+        boost::asio::post(io, [this, from, ticket, answer = to_hash_answer(hash)] {
           if (Job& job = jobs_[from]; job.ticket == ticket) job.answer = answer;
         });
       });

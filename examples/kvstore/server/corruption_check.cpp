@@ -76,8 +76,9 @@ void CorruptionCheck::compare(Done done) {
   round->waiting = round->status.membership->members.size();
   // The round keeps the membership, and with it the members.
   const auto answer_of = [this, round](const Member& member) {
-    return [this, round, &member](const Result<HashKVResponse>& hash) {
-      boost::asio::post(io_, [this, round, &member, hash] { take(round, member, hash); });
+    // The hasher's thread may call this after the check has gone; `io` then runs no more.
+    return [this, &io = io_, round, &member](const Result<HashKVResponse>& hash) {
+      boost::asio::post(io, [this, round, &member, hash] { take(round, member, hash); });
     };
   };
   // This member first: the others catch up with what is committed when they are asked, which is
