@@ -56,7 +56,9 @@ std::optional<std::uint32_t> LevelRaiser::due_level() const {
   const raftkit::NodeStatus status = context_.replica.status();
   if (!status.published) return std::nullopt;
   const mvcc::FeatureLevel now = context_.state_machine.feature_level();
-  std::uint32_t level = number_of(level_of_all_members(*status.membership));
+  const Level of_started =
+      std::min(level_of_started_members(*status.membership), kPreviousReleaseLevel);
+  std::uint32_t level = number_of(std::max(level_of_all_members(*status.membership), of_started));
   if (now.ceiling != 0) level = std::min(level, now.ceiling);
   return level > now.level ? std::optional(level) : std::nullopt;
 }

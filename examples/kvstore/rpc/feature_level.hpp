@@ -10,8 +10,9 @@
 
 namespace kvstore {
 
-/// Proposes a higher level as soon as all members have published it, and logs each change. Owner:
-/// the thread on which the replica completes reads and proposals.
+/// Proposes a higher level as soon as all members have published it (up to the previous release's,
+/// all that have started), and logs each change. Owner: the thread on which the replica completes
+/// reads and proposals.
 class LevelRaiser {
  public:
   /// `context` must outlive it, and it must outlive the replica's last completion.

@@ -31,7 +31,8 @@ void submit(const ServiceContext& context, Command& command, Replica::ProposeDon
   if (has_limits) command.set_limits(number_of(level));
   if (needed <= level) return replica.propose(encode(command), std::move(done));
 
-  // A founder is late. Once the level is in the log, it keeps that founder out if it is too old.
+  // A founder is late, and the level is not recorded yet. In the log it keeps that founder out if
+  // it is too old.
   const Level possible = unrecorded(level_of_started_members);
   if (needed > possible) return done(make_error(RequestError::not_capable).code(), {});
   Command raise;

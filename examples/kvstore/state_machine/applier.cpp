@@ -162,14 +162,17 @@ Result<EmptyResponse> Applier::change_level(const FeatureLevelChange& change,
     if (features.level > features.ceiling) features.ceiling = 0;
   } else if (change.action() == FeatureLevelChange::HOLD) {
     features = {.level = std::min(features.level, change.level()), .ceiling = change.level()};
-    // A leader of the previous release would trust checkpoints that its renewals have outdated.
-    if (Level{features.level} < Level::lease_checkpoints) {
-      if (auto written = commit(before); !written) return written.error();
-      if (auto removed = leases_.remove_checkpoints(*store_.view()); !removed)
-        return removed.error();
-    }
   } else {
     features.ceiling = 0;
+  }
+  // A leader that does not have a checkpoint does not remove it when it renews the lease, and the
+  // next leader would trust it. That is so of the previous release, after a hold, and of a member
+  // that ran it for a moment and skipped a raise: that member proposes the raise again.
+  const bool uses_checkpoints = Level{change.level()} >= Level::lease_checkpoints;
+  if (change.action() ==
+      (uses_checkpoints ? FeatureLevelChange::RAISE : FeatureLevelChange::HOLD)) {
+    if (auto written = commit(before); !written) return written.error();
+    if (auto removed = leases_.remove_checkpoints(*store_.view()); !removed) return removed.error();
   }
   writer_.set_feature_level(features);
   EmptyResponse response;

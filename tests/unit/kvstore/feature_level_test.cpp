@@ -172,6 +172,19 @@ TEST_CASE("A checkpoint begins with the whole TTL, only falls, and goes with 0",
   CHECK(checkpoint_in(machine, 7) == 0);
 }
 
+TEST_CASE("A member that has skipped a raise makes all equal by proposing it again",
+          "[kvstore][level][lease]") {
+  Machine other;
+  must(other.grant(7, 60));
+  other.set_checkpoint(7, 5);
+  change(other, FeatureLevelChange::RAISE, kPrevious);
+  REQUIRE(checkpoint_in(other, 7) == 5);
+
+  change(other, FeatureLevelChange::RAISE, kNewest);
+
+  CHECK(checkpoint_in(other, 7) == 0);
+}
+
 TEST_CASE("After a hold a member has what one has that skipped all checkpoints",
           "[kvstore][level][lease]") {
   Machine older;

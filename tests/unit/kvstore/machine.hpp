@@ -172,8 +172,9 @@ class Machine {
   }
   /// With all that it takes, in term 1; 0 removes it.
   void set_checkpoint(std::int64_t id, std::int64_t seconds) {
-    apply({command_of(level_change(FeatureLevelChange::RAISE, number_of(kNewestLevel))),
-           command_of(checkpoint_of(id, std::numeric_limits<std::int64_t>::max())),
+    if (Level{machine_->feature_level().level} < kNewestLevel)
+      apply({command_of(level_change(FeatureLevelChange::RAISE, number_of(kNewestLevel)))});
+    apply({command_of(checkpoint_of(id, std::numeric_limits<std::int64_t>::max())),
            command_of(checkpoint_of(id, seconds))});
   }
   template <class Request>

@@ -309,7 +309,7 @@ Model::Answer<EmptyResponse> Model::apply(const LeaseCheckpoints& request) {
 Model::Answer<EmptyResponse> Model::apply(const FeatureLevelChange& request) {
   takes_checkpoints_ = request.action() == FeatureLevelChange::RAISE;
   for (auto& [id, lease] : leases_)
-    lease.remaining = takes_checkpoints_ ? lease.remaining : 0;
+    lease.remaining = 0;
   EmptyResponse response;
   response.mutable_header()->set_revision(revision_);
   return response;
