@@ -34,6 +34,10 @@ std::optional<Alarm> full_log_alarm(const raftkit::NodeStatus& status) {
 }
 
 void change(const ServiceContext& context, const std::shared_ptr<AlarmCall>& call) {
+  // The kind is missing from the request: as in etcd, nothing is raised.
+  if (call->request.action() == AlarmRequest::ACTIVATE &&
+      call->request.alarm() == etcdserverpb::NONE)
+    return call->finish_without_header();
   Command command;
   *command.mutable_alarm() = call->request;
   propose(context, command, call, [&context, call] {
@@ -51,12 +55,7 @@ void change(const ServiceContext& context, const std::shared_ptr<AlarmCall>& cal
 
 Alarms alarms_of(const ServiceContext& context) {
   Alarms alarms = context.state_machine.alarms();
-  const raftkit::NodeStatus status = context.replica.status();
-  std::erase_if(alarms, [&](const Alarm& alarm) {
-    return alarm.kind == etcdserverpb::CORRUPT && alarm.member != kNoMemberNamed &&
-           !status.membership->contains(raftkit::NodeId{alarm.member});
-  });
-  if (const auto full = full_log_alarm(status)) alarms.insert(*full);
+  if (const auto full = full_log_alarm(context.replica.status())) alarms.insert(*full);
   return alarms;
 }
 

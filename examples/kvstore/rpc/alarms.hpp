@@ -16,8 +16,7 @@ using AlarmCall = UnaryCall<etcdserverpb::AlarmRequest, etcdserverpb::AlarmRespo
 /// The member ID of a CORRUPT alarm when no majority tells which member's data are wrong.
 inline constexpr std::uint64_t kNoMemberNamed = 0;
 
-/// The alarms in the log, without CORRUPT for members that were removed, and with NOSPACE while
-/// this member's log is full.
+/// The alarms in the log, and NOSPACE while this member's log is full.
 [[nodiscard]] mvcc::Alarms alarms_of(const ServiceContext& context);
 /// Whether the alarm CORRUPT names this member.
 [[nodiscard]] bool is_named_corrupt(const ServiceContext& context);

@@ -11,6 +11,7 @@
 
 #include "grpc/methods.hpp"
 #include "proto/rpc.pb.h"
+#include "rpc/watch_service.hpp"
 
 namespace kvstore {
 
@@ -21,7 +22,7 @@ class LocalCall final : public Call {
   using Done = std::function<void(const Status&, const Response&)>;
 
   LocalCall(Executor executor, Done done)
-      : Call(std::move(executor), "the server itself"), done_(std::move(done)) {}
+      : Call(std::move(executor), kServerAsClient), done_(std::move(done)) {}
 
   [[nodiscard]] std::string_view metadata(std::string_view /*name*/) const override { return {}; }
   void send(const google::protobuf::MessageLite& message) override {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "rpc/alarms.hpp"
+#include "rpc/watch_service.hpp"
 
 namespace kvstore {
 
@@ -23,26 +24,30 @@ void Quarantine::guard(Methods& methods) {
     if (method.open) {
       method.open = [this, open = method.open](Call& call) -> std::unique_ptr<StreamHandler> {
         if (!admit(call)) return nullptr;
-        streams_.push_back(call.weak_from_this());
+        lasting_calls_.push_back(call.weak_from_this());
         return open(call);
       };
     } else {
-      method.answer = [this, serve = method.answer](std::shared_ptr<Call> call,
-                                                    std::string_view message) {
-        if (admit(*call)) serve(std::move(call), message);
+      method.answer = [this, waits = method.waits, serve = method.answer](
+                          std::shared_ptr<Call> call, std::string_view message) {
+        if (!admit(*call)) return;
+        if (waits) lasting_calls_.push_back(call);
+        serve(std::move(call), message);
       };
     }
   });
 }
 
 bool Quarantine::admit(Call& call) const {
-  if (!is_named_corrupt(context_)) return true;
+  // A lock call that is ended here still has to take its key out of the queue.
+  if (!is_named_corrupt(context_) || call.client() == kServerAsClient) return true;
   call.finish(to_status(RequestError::corrupt));
   return false;
 }
 
 void Quarantine::tick() {
-  std::erase_if(streams_, [](const std::weak_ptr<Call>& call) { return call.expired(); });
+  std::erase_if(lasting_calls_, [](const std::weak_ptr<Call>& call) { return call.expired(); });
+  end_alarms_of_removed_members();
   const bool is_named = is_named_corrupt(context_);
   if (std::exchange(is_logged_, is_named) != is_named) {
     context_.log->log(is_named ? raftkit::LogLevel::error : raftkit::LogLevel::info,
@@ -52,10 +57,20 @@ void Quarantine::tick() {
                                : "the alarm CORRUPT has ended, and this member serves data again");
   }
   if (!is_named) return;
-  for (const auto& each : std::exchange(streams_, {})) {
+  for (const auto& each : std::exchange(lasting_calls_, {})) {
     if (const auto call = each.lock()) call->finish(to_status(RequestError::corrupt));
   }
   hand_over_leadership();
+}
+
+void Quarantine::end_alarms_of_removed_members() const {
+  for (const mvcc::Alarm& alarm : context_.state_machine.alarms()) {
+    if (alarm.kind != etcdserverpb::CORRUPT || alarm.member == kNoMemberNamed) continue;
+    const raftkit::NodeStatus status = context_.replica.status();
+    if (status.role == raftkit::Role::leader &&
+        !status.membership->contains(raftkit::NodeId{alarm.member}))
+      propose_alarm(context_, etcdserverpb::AlarmRequest::DEACTIVATE, alarm, [] {});
+  }
 }
 
 /// A leader ends leases by its own data, and sends that data to others as snapshots.

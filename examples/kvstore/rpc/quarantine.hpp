@@ -19,16 +19,17 @@ class Quarantine {
 
   /// From now on it guards those of `methods` that serve data. It must outlive their calls.
   void guard(Methods& methods);
-  /// To be called about once a second.
+  /// To be called about once a second. A leader also ends the alarms of members that were removed.
   void tick();
 
  private:
   /// False: the call was refused.
   [[nodiscard]] bool admit(Call& call) const;
   void hand_over_leadership();
+  void end_alarms_of_removed_members() const;
 
   const ServiceContext& context_;
-  std::vector<std::weak_ptr<Call>> streams_;
+  std::vector<std::weak_ptr<Call>> lasting_calls_;
   bool is_logged_ = false;
   std::size_t transfers_tried_ = 0;
 };

@@ -6,7 +6,8 @@
 
 namespace kvstore {
 
-/// Call::client() of the server's own watchers, which the limits for clients do not apply to.
+/// Call::client() of the server's own calls and watchers, which the limits for clients do not apply
+/// to.
 inline constexpr const char* kServerAsClient = "the server itself";
 
 /// Both must outlive the methods.

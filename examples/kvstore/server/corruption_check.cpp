@@ -4,6 +4,7 @@
 
 #include "rpc/alarms.hpp"
 #include "rpc/hash_kv.hpp"
+#include "state_machine/features.hpp"
 
 namespace kvstore {
 
@@ -30,6 +31,26 @@ mvcc::HashReport report_of(const HashKVResponse& hash) {
 
 std::string name_of(const Member& member) {
   return member.name + " (" + to_string(member.id) + ")";
+}
+
+/// A member that has never started holds no data, and does not count against a majority.
+std::size_t started_count(const raftkit::Membership& membership) {
+  const auto& members = membership.members;
+  return static_cast<std::size_t>(std::count_if(members.begin(), members.end(), has_started));
+}
+
+/// The members that are known to hold what a majority holds.
+std::set<std::uint64_t> sound_members(const std::vector<mvcc::HashReport>& reports,
+                                      const mvcc::Agreement& agreement) {
+  std::set<std::uint64_t> sound;
+  if (!agreement.is_majority) return sound;
+  for (const mvcc::HashReport& report : reports)
+    sound.insert(report.member);
+  for (const auto* others : {&agreement.differing, &agreement.undecided}) {
+    for (const std::uint64_t id : *others)
+      sound.erase(id);
+  }
+  return sound;
 }
 
 }  // namespace
@@ -134,7 +155,7 @@ Result<mvcc::Agreement> CorruptionCheck::judge(Round& round) {
     std::swap(*own, round.reports.front());
     agreement = mvcc::compare({.own = round.reports.front(),
                                .afterwards = context_.state_machine.view()->position(),
-                               .member_count = round.status.membership->members.size()},
+                               .member_count = started_count(*round.status.membership)},
                               std::span(round.reports).subspan(1));
   }
   for (const std::uint64_t id : agreement.differing)
@@ -147,39 +168,34 @@ Result<mvcc::Agreement> CorruptionCheck::judge(Round& round) {
 }
 
 void CorruptionCheck::update_alarms(const Round& round, const mvcc::Agreement& agreement) {
-  const raftkit::Membership& membership = *round.status.membership;
-  std::set<std::uint64_t> suspects(round.unreadable.begin(), round.unreadable.end());
-  if (agreement.is_majority)
-    suspects.insert(agreement.differing.begin(), agreement.differing.end());
-  // The alarm takes the members that it names out of service: never half of the cluster or more.
-  if (2 * suspects.size() >= membership.members.size()) suspects = {kNoMemberNamed};
-  if (!agreement.is_majority && !agreement.differing.empty()) suspects.insert(kNoMemberNamed);
-
-  std::set<std::uint64_t> sound;
-  if (agreement.is_majority) {
-    for (const mvcc::HashReport& report : round.reports)
-      sound.insert(report.member);
-    for (const auto* others : {&agreement.differing, &agreement.undecided}) {
-      for (const std::uint64_t id : *others)
-        sound.erase(id);
-    }
+  const std::size_t members = started_count(*round.status.membership);
+  const std::set<std::uint64_t> sound = sound_members(round.reports, agreement);
+  std::set<std::uint64_t> raised;
+  for (const mvcc::Alarm& alarm : context_.state_machine.alarms()) {
+    if (alarm.kind == etcdserverpb::CORRUPT) raised.insert(alarm.member);
   }
-  // Once the wrong members can be named, or there is none, the alarm without a name has done its
-  // job.
-  if (!suspects.contains(kNoMemberNamed) &&
-      sound.size() + suspects.size() == membership.members.size())
-    sound.insert(kNoMemberNamed);
+  std::set<std::uint64_t> standing = raised;
+  std::erase_if(standing,
+                [&](std::uint64_t id) { return id == kNoMemberNamed || sound.contains(id); });
+
+  std::set<std::uint64_t> wanted = standing;
+  wanted.insert(round.unreadable.begin(), round.unreadable.end());
+  if (agreement.is_majority) wanted.insert(agreement.differing.begin(), agreement.differing.end());
+  // The alarm takes the members that it names out of service: never half of the cluster or more.
+  const bool are_too_many = wanted != standing && 2 * wanted.size() >= members;
+  if (are_too_many) wanted = standing;
+  const bool is_all_known = sound.size() + wanted.size() >= members;
+  if (are_too_many || (!agreement.is_majority && !agreement.differing.empty()) ||
+      (raised.contains(kNoMemberNamed) && !is_all_known))
+    wanted.insert(kNoMemberNamed);
 
   const auto propose = [this](AlarmRequest::AlarmAction action, std::uint64_t id) {
     propose_alarm(context_, action, {id, etcdserverpb::CORRUPT}, [] {});
   };
-  for (const mvcc::Alarm& alarm : context_.state_machine.alarms()) {
-    if (alarm.kind != etcdserverpb::CORRUPT || suspects.erase(alarm.member) > 0) continue;
-    const bool is_removed =
-        alarm.member != kNoMemberNamed && !membership.contains(raftkit::NodeId{alarm.member});
-    if (is_removed || sound.contains(alarm.member)) propose(AlarmRequest::DEACTIVATE, alarm.member);
+  for (const std::uint64_t id : raised) {
+    if (wanted.erase(id) == 0) propose(AlarmRequest::DEACTIVATE, id);
   }
-  for (const std::uint64_t id : suspects)
+  for (const std::uint64_t id : wanted)
     propose(AlarmRequest::ACTIVATE, id);
 }
 

@@ -49,7 +49,7 @@ Level level_of_all_members(const raftkit::Membership& members) {
 Level level_of_started_members(const raftkit::Membership& members) {
   Level lowest = kNewestLevel;
   for (const raftkit::Member& member : members.members) {
-    if (member.store != raftkit::StoreId{}) lowest = std::min(lowest, level_of(member));
+    if (has_started(member)) lowest = std::min(lowest, level_of(member));
   }
   return lowest;
 }

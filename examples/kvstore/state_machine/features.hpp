@@ -39,6 +39,10 @@ inline constexpr const char* kLevelAttribute = "kvstore_limits";
 [[nodiscard]] Level level_of_all_members(const raftkit::Membership& members);
 /// The same, without the members that have never started.
 [[nodiscard]] Level level_of_started_members(const raftkit::Membership& members);
+/// A member publishes itself at its first start.
+[[nodiscard]] inline bool has_started(const raftkit::Member& member) {
+  return member.store != raftkit::StoreId{};
+}
 /// What one member has published.
 [[nodiscard]] Level level_of(const raftkit::Member& member);
 

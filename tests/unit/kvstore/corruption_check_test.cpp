@@ -53,6 +53,7 @@ class Cluster {
       membership->voters.push_back(NodeId{id});
       raftkit::Member member;
       member.id = NodeId{id};
+      member.store = raftkit::StoreId{id};
       member.name = std::string(1, "?abc"[id]);
       member.attributes[kLevelAttribute] = std::to_string(number_of(kNewestLevel));
       membership->members.push_back(member);
@@ -99,10 +100,11 @@ class Cluster {
       named.push_back(alarm.member);
     return named;
   }
-  void remove_last_member() {
+  void add_member_that_has_not_started() {
     auto membership = std::make_shared<raftkit::Membership>(*members_[0].replica.now.membership);
-    membership->voters.pop_back();
-    membership->members.pop_back();
+    membership->learners.emplace_back(4U);
+    membership->members.push_back({NodeId{4}});
+    break_member(4, Errc::peer_unreachable);
     for (Member& member : members_)
       member.replica.now.membership = membership;
   }
@@ -178,6 +180,7 @@ TEST_CASE("A member that holds something else is named in the log and in an alar
   must(cluster.machine(1).put("b", "1"));
   must(cluster.machine(2).put("b", "1"));
   must(cluster.machine(3).put("b", "2"));
+  if (GENERATE(false, true)) cluster.add_member_that_has_not_started();
 
   const auto agreement = cluster.compare();
 
@@ -195,11 +198,11 @@ TEST_CASE("A member that holds something else is named in the log and in an alar
     REQUIRE(cluster.compare());
     CHECK(cluster.alarms() == std::vector<std::uint64_t>{3});
   }
-  SECTION("which ends with that member's removal") {
-    cluster.remove_last_member();
-    CHECK(alarms_of(cluster.context(2)).empty());
+  SECTION("which takes no second member out of service") {
+    cluster.break_member(3, Errc::peer_unreachable);
+    cluster.break_member(2, {Errc::corrupt_data, "too many open files"});
     REQUIRE(cluster.compare());
-    CHECK(cluster.alarms().empty());
+    CHECK(cluster.alarms() == std::vector<std::uint64_t>{kNoMemberNamed, 3});
   }
 }
 

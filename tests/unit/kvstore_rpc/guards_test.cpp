@@ -68,6 +68,13 @@ struct Prepared : LoneServer {
     provide_lease(1);
     must(machine.put("held/2", ""));
     context().leader_absence->set(true, Clock::now());
+    set_voters(4);
+  }
+  void set_voters(std::uint64_t count) {
+    auto members = std::make_shared<raftkit::Membership>();
+    for (std::uint64_t id = 1; id <= count; ++id)
+      members->voters.emplace_back(id);
+    now.membership = members;
   }
   void lose_leader(Clock::time_point when) {
     now.leader.reset();
@@ -155,13 +162,39 @@ TEST_CASE("The member that CORRUPT names serves operators alone, until the alarm
   CHECK(server.range().is_ok());
 }
 
+TEST_CASE("A lock call that the alarm ends leaves no key in the queue", "[kvstore][rpc]") {
+  Prepared server;
+  {
+    const LastingCalls calls(server);
+    server.run_until([&] { return server.watch_count() == 3; });
+    server.set_alarm(pb::AlarmRequest::ACTIVATE, 1);
+  }
+  CHECK(server.machine.read(range_of("held/1"))->kvs().empty());
+}
+
+TEST_CASE("The leader ends the alarm CORRUPT of a member that was removed", "[kvstore][rpc]") {
+  Prepared server;
+  for (const std::uint64_t member : {0U, 3U, 4U})
+    server.set_alarm(pb::AlarmRequest::ACTIVATE, member);
+  server.set_voters(3);
+  server.quarantine.tick();
+  CHECK((*server.machine).alarms() == mvcc::Alarms{{0, pb::CORRUPT}, {3, pb::CORRUPT}});
+}
+
+TEST_CASE("An alarm without a kind is not raised", "[kvstore][rpc]") {
+  Prepared server;
+  pb::AlarmRequest request;
+  request.set_action(pb::AlarmRequest::ACTIVATE);
+  CHECK(server.wait_for(server.ask<pb::AlarmResponse>("/etcdserverpb.Maintenance/Alarm", request))
+            .alarms()
+            .empty());
+  CHECK((*server.machine).alarms().empty());
+}
+
 TEST_CASE("A leader that CORRUPT names offers its place to each sound voter in turn",
           "[kvstore][rpc]") {
   using raftkit::NodeId;
   Prepared server;
-  auto members = std::make_shared<raftkit::Membership>();
-  members->voters = {NodeId{1}, NodeId{2}, NodeId{3}, NodeId{4}};
-  server.now.membership = members;
   server.set_alarm(pb::AlarmRequest::ACTIVATE, 3);
   server.quarantine.tick();
   CHECK(server.transfers.empty());
