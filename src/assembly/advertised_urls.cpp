@@ -19,8 +19,9 @@ std::string advertised_text(const std::vector<std::string>& urls) {
 
 /// An observer may still run when its subscription has ended, but must not use the disk then.
 struct UnsavedUrls {
-  std::mutex mutex;  // guards `urls`, and is held while they are saved
+  std::mutex mutex;  // guards the rest, and is held while the URLs are saved
   std::optional<AdvertisedUrls> urls;
+  std::optional<std::vector<std::string>> recorded_at_start;
 };
 
 Result<void> save_if_recorded(UnsavedUrls& unsaved, const NodeStatus& status) {
@@ -28,7 +29,11 @@ Result<void> save_if_recorded(UnsavedUrls& unsaved, const NodeStatus& status) {
   const Member* const self =
       status.membership == nullptr ? nullptr : status.membership->find(status.id);
   if (!unsaved.urls || self == nullptr) return {};
-  if (!transport::share_a_url(self->peer_urls, unsaved.urls->urls)) return {};
+  // An update after this start is the operator's latest word, whichever URLs it names.
+  if (status.published && !unsaved.recorded_at_start) unsaved.recorded_at_start = self->peer_urls;
+  const bool is_updated =
+      unsaved.recorded_at_start && *unsaved.recorded_at_start != self->peer_urls;
+  if (!is_updated && !transport::share_a_url(self->peer_urls, unsaved.urls->urls)) return {};
   return std::exchange(unsaved.urls, std::nullopt)->save();
 }
 
@@ -48,7 +53,9 @@ Subscription AdvertisedUrls::save_when_recorded(Node& node,
                                                 const boost::asio::any_io_executor& executor,
                                                 std::shared_ptr<LogSink> log) const {
   const auto unsaved = std::make_shared<UnsavedUrls>();
-  unsaved->urls = *this;
+  // An earlier release wrote no file, and its option may be left over from before an update: it
+  // counts for this one start.
+  if (disk->exists(path) || !save()) unsaved->urls = *this;
   Subscription observer =
       node.subscribe(executor, [unsaved, log = std::move(log)](const NodeStatus& status) {
         if (const auto saved = save_if_recorded(*unsaved, status); !saved) {

@@ -25,8 +25,8 @@ struct AdvertisedUrls {
   [[nodiscard]] bool are_new() const;
   /// Writes `urls` to the file; durable on return.
   [[nodiscard]] Result<void> save() const;
-  /// Calls save() on `executor` once the node's membership has one of `urls`. The disk is
-  /// not used after the result has been destroyed.
+  /// Calls save() on `executor` once the node's membership has one of `urls` or is updated, and at
+  /// once if there is no file. The disk is not used after the result has been destroyed.
   Subscription save_when_recorded(Node& node,
                                   const boost::asio::any_io_executor& executor,
                                   std::shared_ptr<LogSink> log) const;
