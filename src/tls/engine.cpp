@@ -79,7 +79,8 @@ struct Engine::Callbacks {
     const SSL* const connection = connection_of(store);
     // There is none when OpenSSL completes this side's own chain from the CA bundle.
     if (connection == nullptr) return is_issued_by(*certificate, *issuer) ? 1 : 0;
-    return engine_of(connection).judge_.links(*certificate, *issuer) ? 1 : 0;
+    const auto* const shown = X509_STORE_CTX_get0_untrusted(store);
+    return engine_of(connection).judge_.links(*certificate, *issuer, shown) ? 1 : 0;
   }
 
   // NOLINTNEXTLINE(readability-function-size): OpenSSL's signature

@@ -16,6 +16,22 @@ bool names_as_issuer(const X509& certificate, const X509& issuer) {
   return X509_NAME_cmp(X509_get_issuer_name(&certificate), X509_get_subject_name(&issuer)) == 0;
 }
 
+bool has_expired(const X509& certificate) {
+  return X509_cmp_current_time(X509_get0_notAfter(&certificate)) < 0;
+}
+
+/// OpenSSL prefers an issuer from the CA bundle, even an expired one, and tries no other.
+bool is_renewed_in(const STACK_OF(X509) * shown, const X509& issuer) {
+  if (!has_expired(issuer)) return false;
+  for (int i = 0; i < sk_X509_num(shown); ++i) {
+    const X509* const other = sk_X509_value(shown, i);
+    if (X509_subject_name_cmp(other, &issuer) == 0 && !has_expired(*other) &&
+        ASN1_STRING_cmp(X509_get0_pubkey_bitstr(other), X509_get0_pubkey_bitstr(&issuer)) == 0)
+      return true;
+  }
+  return false;
+}
+
 /// OpenSSL takes a certificate that has the subject of its CA and no key identifier for a
 /// self-signed one, and ends the chain there. This appends the trusted CA that signed it. OpenSSL
 /// runs all its other checks afterwards, on the longer chain.
@@ -45,9 +61,9 @@ bool is_issued_by(X509& certificate, const X509& issuer) {
   return is_signed;
 }
 
-bool Judge::links(X509& certificate, const X509& issuer) {
-  return names_as_issuer(certificate, issuer) && ++signature_checks_ <= kMaxSignatureChecks &&
-         is_issued_by(certificate, issuer);
+bool Judge::links(X509& certificate, const X509& issuer, const STACK_OF(X509) * shown) {
+  return names_as_issuer(certificate, issuer) && !is_renewed_in(shown, issuer) &&
+         ++signature_checks_ <= kMaxSignatureChecks && is_issued_by(certificate, issuer);
 }
 
 bool Judge::takes(bool is_good, X509_STORE_CTX* store) {

@@ -30,8 +30,8 @@ class Judge {
   void expect_server(std::string host) { server_ = std::move(host); }
 
   /// is_issued_by() while OpenSSL builds the chain, with a limit on the CPU time that one
-  /// connection can cause.
-  [[nodiscard]] bool links(X509& certificate, const X509& issuer);
+  /// connection can cause. An expired `issuer` gives way to a renewed one among the `shown`.
+  [[nodiscard]] bool links(X509& certificate, const X509& issuer, const STACK_OF(X509) * shown);
   /// OpenSSL calls it for each error that it finds, and with `is_good` for each certificate that
   /// has passed, from the CA down.
   [[nodiscard]] bool takes(bool is_good, X509_STORE_CTX* store);

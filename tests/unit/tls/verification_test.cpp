@@ -75,6 +75,20 @@ TEST_CASE("A CA that was renewed with the same key vouches for its earlier certi
   CHECK_THAT(v.verdict(expired, leaf), Contains("expired"));
 }
 
+TEST_CASE("An expired intermediate CA in the bundle gives way to the renewed one that is shown",
+          "[tls]") {
+  Verifier v;
+  const Issued renewed = v.make_ca("CN=middle", {}, &v.ca);
+  const Issued expired =
+      v.make_ca("CN=middle", {.from = -9h, .until = -1h, .key = renewed.key}, &v.ca);
+  const Issued forged = v.make_ca("CN=middle", {.key = renewed.key});
+  const std::string bundle = certificate_text(v.ca) + certificate_text(expired);
+
+  CHECK(v.verdict(bundle, v.leaf(renewed), certificate_text(renewed)) == kAccepted);
+  CHECK_THAT(v.verdict(bundle, v.leaf(renewed), certificate_text(forged)), Contains("is refused"));
+  CHECK_THAT(v.verdict(bundle, v.leaf(renewed)), Contains("expired"));
+}
+
 TEST_CASE("A certificate with the subject of its CA is verified like any other", "[tls]") {
   Verifier v;
   const CertificateForm same = {.subject = "CN=ca"};
