@@ -11,11 +11,17 @@ using State = Watcher::State;
 namespace {
 
 constexpr std::size_t kMaxTogether = 1000;
+constexpr std::size_t kPieceBytes = std::size_t{256} << 10;
+// While clients leave too much of the history unread.
+constexpr std::size_t kSmallPieceBytes = std::size_t{16} << 10;
 
 /// Returns whether the piece could be read.
-bool read_piece(const History& history, std::vector<Seeker>& seekers, Composer& composer) {
+bool read_piece(const History& history,
+                std::vector<Seeker>& seekers,
+                std::size_t bytes,
+                Composer& composer) {
   try {
-    Piece piece(history, seekers);
+    Piece piece(history, seekers, bytes);
     if (!piece.read()) return false;
     piece.compose(composer);
     return true;
@@ -38,15 +44,20 @@ void Registry::read() {
     recent_.begin_at(revision_ + 1);
     seekers = choose(history);
     composer.emplace(header(std::max(revision_, history.view->revision())),
-                     options_.max_message_bytes);
+                     options_.max_message_bytes,
+                     history_bytes_);
   }
-  const bool has_read = read_piece(history, seekers, *composer);
+  const bool is_short_of_room = *history_bytes_ >= options_.held_history_bytes;
+  const auto admission =
+      is_short_of_room ? Outbox::Admission::only_if_empty : Outbox::Admission::unless_full;
+  const bool has_read =
+      read_piece(history, seekers, is_short_of_room ? kSmallPieceBytes : kPieceBytes, *composer);
   history = {};  // end() promises that the store may be closed
   {
     const Turn turn(*this);
     reading_ = Reading::none;
     if (!is_ended_) {
-      has_read ? go_on(seekers) : give_up(seekers);
+      has_read ? go_on(seekers, admission) : give_up(seekers);
       release_history();
     }
     can_end_.notify_all();
@@ -84,12 +95,12 @@ std::vector<Seeker> Registry::choose(History& history) {
   return seekers;
 }
 
-void Registry::go_on(const std::vector<Seeker>& seekers) {
+void Registry::go_on(const std::vector<Seeker>& seekers, Outbox::Admission admission) {
   std::vector<Watcher*> joining;
   for (const Seeker& each : seekers) {
     Watcher& watcher = *each.watcher;
     if (watcher.state == State::gone) continue;
-    if (!each.messages.empty() && !deliver(watcher, each.messages)) {
+    if (!each.messages.empty() && !deliver(watcher, each.messages, admission)) {
       watcher.next < oldest_revision() ? cancel_compacted(watcher)
                                        : wait_for_room(watcher, watcher.next);
     } else if (each.next <= revision_ && each.next >= recent_.begin()) {

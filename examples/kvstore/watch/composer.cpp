@@ -39,6 +39,13 @@ const std::string& fragment_flag() {
   return flag;
 }
 
+EncodedResponse counted(EncodedResponse text, const SharedCount& count) {
+  if (count == nullptr) return text;
+  *count += text->size();
+  const std::string* const bytes = text.get();
+  return {bytes, [text = std::move(text), count](const std::string*) { *count -= text->size(); }};
+}
+
 }  // namespace
 
 EncodedEvent::EncodedEvent(const mvcc::Event& event, const Forms& forms)
@@ -47,8 +54,12 @@ EncodedEvent::EncodedEvent(const mvcc::Event& event, const Forms& forms)
   if (forms.with_previous) with_previous_ = encode(event, true);
 }
 
-Composer::Composer(const etcdserverpb::ResponseHeader& header, std::size_t max_message_bytes)
-    : header_(encode_header(header)), max_message_bytes_(max_message_bytes) {}
+Composer::Composer(const etcdserverpb::ResponseHeader& header,
+                   std::size_t max_message_bytes,
+                   SharedCount live_bytes)
+    : header_(encode_header(header)),
+      max_message_bytes_(max_message_bytes),
+      live_bytes_(std::move(live_bytes)) {}
 
 const Messages& Composer::compose(std::span<const EncodedEvent> events,
                                   std::span<const std::uint32_t> chosen,
@@ -76,7 +87,8 @@ const Messages& Composer::compose(std::span<const EncodedEvent> events,
       text->append(events[*each].bytes(with_previous));
     if (end != chosen.end()) text->append(fragment_flag());
     made_bytes_ += text->size();
-    made.messages.push_back({std::move(text), static_cast<std::uint32_t>(end - first)});
+    made.messages.push_back(
+        {counted(std::move(text), live_bytes_), static_cast<std::uint32_t>(end - first)});
     first = end;
   }
   return made.messages;

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <vector>
@@ -33,10 +35,15 @@ class EncodedEvent {
   std::string with_previous_;
 };
 
+using SharedCount = std::shared_ptr<std::atomic<std::size_t>>;
+
 /// Makes messages that have one header. Owner: one thread at a time.
 class Composer {
  public:
-  Composer(const etcdserverpb::ResponseHeader& header, std::size_t max_message_bytes);
+  /// `live_bytes` counts each message until its last receiver has dropped it; it may be null.
+  Composer(const etcdserverpb::ResponseHeader& header,
+           std::size_t max_message_bytes,
+           SharedCount live_bytes = nullptr);
 
   /// With those of `events` that are `chosen`, one at least. Made anew only if the one before for
   /// such a subscription had others. Valid until the next call.
@@ -54,6 +61,7 @@ class Composer {
 
   std::string header_;
   std::size_t max_message_bytes_;
+  SharedCount live_bytes_;
   std::size_t made_bytes_ = 0;
   std::array<Made, 4> last_;  // by what the subscription wants
 };

@@ -32,6 +32,9 @@ struct HubOptions {
   /// What waits for one client, before its last message. Above it, its watchers fall behind and go
   /// on from the history when there is room again.
   std::size_t held_bytes_per_stream = std::size_t{1} << 20;
+  /// What was read from the history and waits for all clients. Above it, the history is read in
+  /// small pieces, and only for streams for which nothing waits.
+  std::size_t held_history_bytes = std::size_t{128} << 20;
   /// Between notifications of progress; less than 100 ms counts as 100 ms.
   std::chrono::nanoseconds progress_interval = std::chrono::minutes(10);
   /// What the watchers of all clients may take, by watcher_bytes(); those of one stream may take

@@ -15,9 +15,11 @@ constexpr std::size_t kManyTaken = 64;
 
 }  // namespace
 
-Outbox::Outcome Outbox::offer(const Messages& messages, std::int64_t watch_id) {
+Outbox::Outcome Outbox::offer(const Messages& messages,
+                              std::int64_t watch_id,
+                              Admission admission) {
   const std::lock_guard lock(mutex_);
-  if (is_full()) {
+  if (admission == Admission::only_if_empty ? !is_empty() : is_full()) {
     wants_room_ = true;
     return Outcome::refused;
   }

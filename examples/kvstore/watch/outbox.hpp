@@ -26,7 +26,8 @@ class Outbox {
     queued_first,  ///< the client waits for it: call wake(), without locks held
     refused,       ///< enough waits already; take() says when there is room again
   };
-  [[nodiscard]] Outcome offer(const Messages& messages, std::int64_t watch_id);
+  enum class Admission : std::uint8_t { unless_full, only_if_empty };
+  [[nodiscard]] Outcome offer(const Messages& messages, std::int64_t watch_id, Admission admission);
   /// The same for a message that is never refused.
   [[nodiscard]] Outcome push(const Message& message, std::int64_t watch_id);
   /// Whether offer() would queue something; if not, take() says when it will.

@@ -14,8 +14,6 @@ using raftkit::Result;
 
 namespace {
 
-// So much, and the revision at which it is reached.
-constexpr std::size_t kPieceBytes = std::size_t{256} << 10;
 // Of one revision. Clients cannot decode more than 2 GiB.
 constexpr std::size_t kMaxBytes = std::size_t{1} << 30;
 // Different messages for many watchers; the others are for the next piece.
@@ -23,11 +21,12 @@ constexpr std::size_t kMaxComposedBytes = std::size_t{4} << 20;
 
 }  // namespace
 
-Piece::Piece(const History& history, std::vector<Seeker>& seekers)
+Piece::Piece(const History& history, std::vector<Seeker>& seekers, std::size_t bytes)
     : view_(*history.view),
       oldest_(history.oldest),
       seekers_(seekers),
       selection_(index_),
+      wanted_bytes_(bytes),
       begin_(view_.revision() + 1),
       end_(0) {
   for (Seeker& each : seekers_) {
@@ -52,7 +51,7 @@ Result<void> Piece::read() {
     return Error(Errc::not_found, "the changes of the compacted revision");
   for (; next && *next; next = changes.revision()) {
     const std::int64_t revision = **next;
-    if (revision >= begin_ + kMaxRevisions || bytes_ >= kPieceBytes) break;
+    if (revision >= begin_ + kMaxRevisions || bytes_ >= wanted_bytes_) break;
     auto added =
         changes.read(revision, [&](const Change& change) { return add(revision, change); });
     if (!added) return added;

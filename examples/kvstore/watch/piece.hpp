@@ -39,8 +39,8 @@ class Piece {
   /// That many revisions are read at most.
   static constexpr std::int64_t kMaxRevisions = 1000;
 
-  /// Both must outlive it.
-  Piece(const History& history, std::vector<Seeker>& seekers);
+  /// Both must outlive it. It ends with the revision at which `bytes` of events are reached.
+  Piece(const History& history, std::vector<Seeker>& seekers, std::size_t bytes);
 
   /// From the first revision that one of them needs, whole revisions. Errors: io_error ·
   /// corrupt_data · not_found: they are gone · out_of_space: a revision has more events than can be
@@ -65,6 +65,7 @@ class Piece {
   IntervalIndex<Seeker> index_;
   Selection<Seeker> selection_;
   std::vector<EncodedEvent> events_;
+  std::size_t wanted_bytes_;
   std::size_t bytes_ = 0;
   std::int64_t begin_;
   std::int64_t end_;  // everything before it was read

@@ -92,8 +92,8 @@ void Registry::announce(const IntervalIndex<Watcher>& index,
 }
 
 /// Returns false if the client has no room.
-bool Registry::deliver(Watcher& watcher, const Messages& messages) {
-  const Outbox::Outcome outcome = watcher.session.outbox.offer(messages, watcher.id);
+bool Registry::deliver(Watcher& watcher, const Messages& messages, Outbox::Admission admission) {
+  const Outbox::Outcome outcome = watcher.session.outbox.offer(messages, watcher.id, admission);
   if (outcome == Outbox::Outcome::refused) return false;
   note(watcher.session, outcome);
   watcher.has_news = true;

@@ -90,12 +90,14 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
   void announce(const IntervalIndex<Watcher>& index,
                 std::int64_t revision,
                 std::span<const mvcc::Event> events);
-  [[nodiscard]] bool deliver(Watcher& watcher, const Messages& messages);
+  [[nodiscard]] bool deliver(Watcher& watcher,
+                             const Messages& messages,
+                             Outbox::Admission admission = Outbox::Admission::unless_full);
 
   // catching_up.cpp
   void read();
   [[nodiscard]] std::vector<Seeker> choose(History& history);
-  void go_on(const std::vector<Seeker>& seekers);
+  void go_on(const std::vector<Seeker>& seekers, Outbox::Admission admission);
   void give_up(const std::vector<Seeker>& seekers);
   void join(const std::vector<Watcher*>& watchers);
 
@@ -116,6 +118,7 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
 
   KvStateMachine& machine_;
   const HubOptions options_;
+  const SharedCount history_bytes_ = std::make_shared<std::atomic<std::size_t>>(0);  // unread
   mutable std::mutex mutex_;  // guards everything below, and what sessions and watchers say it does
   std::condition_variable can_end_;
   bool is_ended_ = false;

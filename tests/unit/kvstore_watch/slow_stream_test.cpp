@@ -52,6 +52,35 @@ TEST_CASE("What waits for a client is bounded; when it reads again it misses not
   CHECK(watched.hub->counters().slow_watchers == 0);
 }
 
+TEST_CASE("Many streams that do not read hold little of the history, and miss nothing",
+          "[watch][slow]") {
+  constexpr int puts = 100;
+  constexpr std::size_t streams = 20;
+  Watched watched([](HubOptions& options) { options.held_history_bytes = 1'500'000; });
+  for (int i = 0; i < puts; ++i)
+    must(watched.machine.put("a", std::string(10'000, 'v')));
+  const auto unread_events_of_another_stream = [&](std::deque<Client>& clients) {
+    const std::uint64_t before = watched.hub->counters().pending_events;
+    Client& client = clients.emplace_back(*watched.hub);
+    client.create(watch_of("a", "", 2));
+    (void)client.take();
+    watched.reads.run_all();
+    return watched.hub->counters().pending_events - before;
+  };
+  std::deque<Client> clients;
+  CHECK(unread_events_of_another_stream(clients) == puts);
+  CHECK(unread_events_of_another_stream(clients) < puts);
+  while (clients.size() < streams)
+    CHECK(unread_events_of_another_stream(clients) == 2);
+
+  std::vector<std::int64_t> rest(puts - 2);
+  std::iota(rest.begin(), rest.end(), 4);
+  CHECK(catch_up(watched, clients.back()) == rest);
+
+  clients.clear();
+  CHECK(unread_events_of_another_stream(clients) == puts);
+}
+
 TEST_CASE("A message may be larger than what may wait", "[watch][slow]") {
   Watched watched([](HubOptions& options) { options.held_bytes_per_stream = 0; });
   Client client(*watched.hub);
