@@ -79,7 +79,7 @@ JsonCall::Converted JsonCall::convert(std::string_view message) const {
     auto text = json::from_message(message, response_);
     if (!text) return {{}, {StatusCode::internal, text.error().message()}};
     JsonText made{*std::move(text), nullptr};
-    if (made.text.size() > kSmall)
+    if (drop_ && made.text.size() > kSmall)
       made.held = work_.readers.hold(client(), made.text.size(), drop_);
     return {std::move(made), {}};
   } catch (const std::bad_alloc&) {

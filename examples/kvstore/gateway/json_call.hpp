@@ -44,6 +44,7 @@ class JsonOutput {
   /// What the client has not taken.
   [[nodiscard]] virtual std::size_t waiting_bytes() const = 0;
   /// For Readers::hold(): drops what the client has not taken, on any thread, also after end().
+  /// Empty for a stream, which limits its own output and is not counted.
   [[nodiscard]] virtual std::function<void()> dropper() const { return {}; }
 };
 

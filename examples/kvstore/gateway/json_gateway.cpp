@@ -79,10 +79,6 @@ class Lines final : public JsonOutput {
     if (!status.is_ok()) reply->write(json_error_line(status), nullptr);
     reply->end();
   }
-  [[nodiscard]] std::function<void()> dropper() const override {
-    const auto reply = reply_.lock();
-    return reply == nullptr ? nullptr : reply->closer();
-  }
   [[nodiscard]] std::size_t waiting_bytes() const override {
     const auto reply = reply_.lock();
     return reply == nullptr ? 0 : reply->waiting_bytes();

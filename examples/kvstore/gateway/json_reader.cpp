@@ -49,6 +49,14 @@ std::optional<Number> parse_whole(std::string_view text) {
   return error == std::errc() && stop == end ? std::optional(number) : std::nullopt;
 }
 
+/// Also one that no type can hold.
+bool is_number(std::string_view text) {
+  double number = 0;
+  const char* const end = text.data() + text.size();
+  const auto [stop, error] = std::from_chars(text.data(), end, number);
+  return error != std::errc::invalid_argument && stop == end;
+}
+
 /// Also takes 5.0 and 1e3, which languages without integers write. Returns the varint's value.
 template <class Integer>
 std::optional<std::uint64_t> parse_integer(std::string_view text) {
@@ -224,7 +232,7 @@ class RequestReader {
     const auto value = in_.take_scalar();
     const bool is_valid =
         value && (value->is_quoted || value->text == "true" || value->text == "false" ||
-                  value->text == "null" || parse_whole<double>(value->text));
+                  value->text == "null" || is_number(value->text));
     return is_valid || expected("a value");
   }
 

@@ -17,6 +17,10 @@ constexpr std::chrono::seconds kLinger{5};
 // How long a stopping server waits for a client to confirm its GOAWAY. Calls that arrive later are
 // not served, and gRPC clients repeat them elsewhere.
 constexpr std::chrono::milliseconds kDrainGrace{100};
+// A client such as curl sees a ping only when its application has read everything before it.
+constexpr std::chrono::nanoseconds kPlainPingTimeout = std::chrono::minutes(1);
+// A write that took so long has waited for the client to empty the socket's buffer.
+constexpr std::chrono::milliseconds kBlockedWrite{100};
 constexpr std::size_t kBatchBytes = std::size_t{64} << 10;
 // Most connections are idle, or have little to say at a time.
 constexpr std::size_t kSmallBuffer = std::size_t{4} << 10;
@@ -72,7 +76,9 @@ void Connection::keep_alive(Clock::time_point now) {
   if (rules_.ping_interval.count() <= 0 || rules_.ping_timeout.count() <= 0) return;
   if (session_->is_silent()) return;
   if (pinged_at_) {
-    if (now - *pinged_at_ >= rules_.ping_timeout) close();
+    const auto waited = now - *pinged_at_;
+    if (session_->has_plain_request() && waited < kPlainPingTimeout) return;
+    if (waited >= rules_.ping_timeout) close();
   } else if (now - last_read_ >= rules_.ping_interval) {
     pinged_at_ = now;
     session_->ping();
@@ -145,6 +151,7 @@ void Connection::flush() {
     return;
   }
   is_writing_ = true;
+  writing_since_ = now_();
   boost::asio::async_write(
       stream_,
       boost::asio::buffer(out_),
@@ -154,6 +161,8 @@ void Connection::flush() {
 void Connection::on_written(error_code failed) {
   is_writing_ = false;
   if (failed) return close();
+  // The client is reading, and has not come to the ping yet.
+  if (pinged_at_ && now_() - writing_since_ >= kBlockedWrite) pinged_at_ = now_();
   flush();
 }
 

@@ -60,6 +60,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   std::vector<std::uint8_t> out_;
   /// Only a read counts: the kernel of a frozen client accepts writes, too.
   Clock::time_point last_read_;
+  Clock::time_point writing_since_;
   std::optional<Clock::time_point> pinged_at_;
   std::optional<Clock::time_point> draining_since_;
   std::optional<Clock::time_point> ending_since_;

@@ -7,8 +7,6 @@ namespace kvstore::http2 {
 
 namespace {
 
-// Above it a client gets no further answers before it has taken some.
-constexpr std::size_t kMaxUnreadBytes = std::size_t{16} << 20;
 // A stream that has less than that to send is asked for more.
 constexpr std::size_t kRoomBytes = std::size_t{16} << 10;
 // So much may be decompressed for one connection in one turn of the loop, and one message more.
@@ -58,8 +56,8 @@ bool Exchange::start_waiting() {
   return true;
 }
 
-bool Exchange::park() {
-  if (wire_->unread_bytes <= kMaxUnreadBytes) return false;
+bool Exchange::park(std::size_t max_unread_bytes) {
+  if (wire_->unread_bytes <= max_unread_bytes) return false;
   wire_->parked.insert(id_);
   return true;
 }

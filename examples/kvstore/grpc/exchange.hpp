@@ -93,8 +93,8 @@ class Exchange {
 
   /// Makes this a waiting call, before any output. False: the connection has too many of them.
   [[nodiscard]] bool start_waiting();
-  /// True: the client has too many unread answers, and advance() is called when it has taken them.
-  [[nodiscard]] bool park();
+  /// True: the client has more unread answers, and advance() is called when it has taken them.
+  [[nodiscard]] bool park(std::size_t max_unread_bytes);
   /// True: the connection has had its share of this turn of the loop, and advance() is called in
   /// the next. A few kilobytes of compressed requests can take seconds to parse, and the thread
   /// also runs the node.

@@ -8,6 +8,8 @@ namespace kvstore::http2 {
 
 namespace {
 
+// Above it a client gets no further answers before it has taken some.
+constexpr std::size_t kMaxUnreadBytes = std::size_t{16} << 20;
 /// Both texts must be literals: nghttp2 does not copy them.
 nghttp2_nv constant_field(std::string_view name, std::string_view value) {
   nghttp2_nv made = header_field(name, value);
@@ -126,7 +128,7 @@ void Http2Call::deliver() {
 void Http2Call::answer() {
   const std::size_t expected = in_.next_size();
   const bool has_surplus = expected > 0 && in_.size() > expected;
-  if (!has_surplus && (!has_request_ended() || park() || yield())) return;
+  if (!has_surplus && (!has_request_ended() || park(kMaxUnreadBytes) || yield())) return;
   const auto message = next_message();
   if (!in_.failure().is_ok()) return;
   if (!message || has_surplus)

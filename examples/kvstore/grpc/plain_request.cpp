@@ -4,6 +4,14 @@
 
 namespace kvstore::http2 {
 
+namespace {
+
+// Far more than for gRPC, whose clients take each answer whole. An application may read an HTTP
+// body item by item, and wait for another request after each.
+constexpr std::size_t kMaxUnreadPlainBytes = std::size_t{256} << 20;
+
+}  // namespace
+
 PlainRequest::PlainRequest(Wire& wire,
                            std::int32_t id,
                            RequestHead head,
@@ -19,7 +27,7 @@ void PlainRequest::receive(std::string_view bytes) {
 }
 
 void PlainRequest::advance() {
-  if (!is_taken_ && has_request_ended() && !park()) {
+  if (!is_taken_ && has_request_ended() && !park(kMaxUnreadPlainBytes)) {
     is_taken_ = true;
     service_.serve(shared_from_this());
     forget_request();

@@ -69,6 +69,7 @@ class Session {
   /// To be called about once a second: ends calls whose deadline has passed.
   void tick();
 
+  [[nodiscard]] bool has_plain_request() const { return has_plain_request_; }
   [[nodiscard]] std::size_t call_count() const { return exchanges_.size(); }
   /// Whether a request that is not a waiting call has not got its whole answer yet.
   [[nodiscard]] bool owes_answers() const { return exchanges_.size() > wire_.waiting_calls; }

@@ -23,14 +23,17 @@ constexpr char kGoAway = 7;
 /// A client that says nothing unless it is told to.
 class SilentClient {
  public:
-  explicit SilentClient(const ConnectionRules& rules) : socket_(io_) {
+  explicit SilentClient(const ConnectionRules& rules, PlainService plain = {}) : socket_(io_) {
     methods_.set_connection_rules(rules);
     tcp::acceptor acceptor(io_, tcp::endpoint(boost::asio::ip::address_v4::loopback(), 0));
     socket_.connect(acceptor.local_endpoint());
     connection_ = std::make_shared<Connection>(
-        acceptor.accept(), methods_, io_.get_executor(), "1", SessionOptions{.now = [this] {
-          return now_;
-        }});
+        acceptor.accept(),
+        methods_,
+        io_.get_executor(),
+        "1",
+        SessionOptions{
+            .offers_grpc = !plain.serve, .plain = plain, .now = [this] { return now_; }});
     connection_->start();
     const std::string greeting =
         std::string("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n") + std::string("\0\0\0\4\0\0\0\0\0", 9);
@@ -54,6 +57,23 @@ class SilentClient {
         "\0\0"s + static_cast<char>(fields.size()) + "\1\4\0\0\0\1"s + fields;
     const std::string empty_message = "\0\0\5\0\1\0\0\0\1\0\0\0\0\0"s;
     boost::asio::write(socket_, boost::asio::buffer(headers + empty_message));
+  }
+  /// Lets the server send a gigabyte on the first stream without hearing from the client.
+  void open_windows() {
+    using std::string_literals::operator""s;
+    boost::asio::write(
+        socket_,
+        boost::asio::buffer("\0\0\4\10\0\0\0\0\0\100\0\0\0"s + "\0\0\4\10\0\0\0\0\1\100\0\0\0"s));
+  }
+  /// Reads and discards `bytes`, while the server writes until the socket is full again.
+  void discard(std::size_t bytes) {
+    std::vector<char> any(std::size_t{64} << 10);
+    for (std::size_t count = 0; count < bytes;) {
+      io_.poll();
+      if (socket_.available() > 0) count += socket_.read_some(boost::asio::buffer(any));
+      if (io_.stopped()) return;
+    }
+    io_.poll();
   }
   void answer_ping() {
     boost::asio::write(socket_,
@@ -133,6 +153,33 @@ TEST_CASE("A client that answers pings is kept, however late the server asks", "
     REQUIRE(client.types_of_frames().empty());
   }
   CHECK_FALSE(client.is_closed());
+}
+
+TEST_CASE("A client is kept while it reads what stands before the ping", "[kvstore][grpc]") {
+  SilentClient client({.ping_interval = seconds(5), .ping_timeout = seconds(10)});
+  const auto answer = std::make_shared<const std::string>(std::size_t{128} << 20, 'x');
+  client.ask_for(answer);
+  client.open_windows();
+  for (int round = 0; round < 5; ++round) {
+    client.discard(std::size_t{16} << 20);
+    client.pass(seconds(9));
+  }
+  CHECK(answer.use_count() == 3);  // the test, the method and the queue
+  client.pass(seconds(1));
+  CHECK(answer.use_count() == 2);
+}
+
+TEST_CASE("A client of plain HTTP has a minute to answer a ping", "[kvstore][grpc]") {
+  SilentClient client({.ping_interval = seconds(5), .ping_timeout = seconds(10)},
+                      {.serve = [](const std::shared_ptr<PlainRequest>&) {}, .max_body_bytes = 10});
+  client.ask_for(nullptr);
+  (void)client.types_of_frames();
+  client.pass(seconds(5));
+  CHECK(client.types_of_frames() == std::string(1, kPing));
+  client.pass(seconds(59));
+  CHECK_FALSE(client.is_closed());
+  client.pass(seconds(1));
+  CHECK(client.is_closed());
 }
 
 TEST_CASE("The longest ping timeout does not overflow", "[kvstore][grpc]") {

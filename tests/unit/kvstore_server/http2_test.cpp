@@ -1,4 +1,5 @@
 // Pages and the JSON gateway over HTTP/2.
+#include <future>
 #include <memory>
 #include <string>
 #include <vector>
@@ -25,7 +26,7 @@ struct Site {
   Methods methods;
   std::vector<std::shared_ptr<Call>> calls;
   HttpSite site{{{"/health", constant_page({boost::beast::http::status::ok, "text/plain", "ok"})}}};
-  std::shared_ptr<Readers> readers = std::make_shared<Readers>(Readers::Limits{});
+  std::shared_ptr<Readers> readers = std::make_shared<Readers>(Readers::Limits{.held_bytes = 1});
   Client client;
   JsonGateway gateway{client.io.get_executor(), methods, *readers};
 
@@ -49,6 +50,11 @@ struct Site {
     return fields.contains(name) ? fields.at(name) : "";
   }
   std::string status(std::int32_t id) { return field(id, ":status"); }
+  /// A large answer is made on other threads.
+  void run_until_answered(std::int32_t id) {
+    while (status(id).empty())
+      client.run();
+  }
 
  private:
   const Methods& with_methods(const ConnectionRules& rules) {
@@ -150,6 +156,41 @@ TEST_CASE("A large JSON request is answered over HTTP/2", "[kvstore][gateway]") 
   server.calls.front()->finish({});
   server.client.run();
   CHECK(server.client.answer(id).bytes == R"({"header":{"revision":"2"}})");
+}
+
+TEST_CASE("A half-read answer does not hold up the other HTTP/2 requests", "[kvstore][gateway]") {
+  Site server;
+  server.client.set_window(1000);
+  const auto large = server.request("POST", "/v3/kv/put", "{}");
+  etcdserverpb::PutResponse response;
+  response.mutable_prev_kv()->set_value(std::string(std::size_t{20} << 20, 'v'));
+  server.calls.front()->send(response);
+  server.calls.front()->finish({});
+  server.run_until_answered(large);
+
+  CHECK(server.status(server.request("GET", "/health")) == "200");
+}
+
+TEST_CASE("An unread JSON stream does not count among the answers that may be dropped",
+          "[kvstore][gateway]") {
+  Site server;
+  server.client.set_window(1000);
+  const auto stream = server.request("POST", "/v3/watch", "{}");
+  etcdserverpb::WatchResponse response;
+  response.set_cancel_reason(std::string(std::size_t{1} << 20, 'r'));
+  server.calls.front()->send(response);
+  server.run_until_answered(stream);
+
+  std::promise<bool> has_room;
+  server.readers->async_read(Readers::Kind::range,
+                             "other",
+                             [&](raftkit::error_code) { has_room.set_value(true); },
+                             {.is_given_up = {}, .answer_if_small = [&] {
+                                has_room.set_value(false);
+                                return true;
+                              }});
+  CHECK(has_room.get_future().get());
+  server.readers->join();
 }
 
 TEST_CASE("JSON streams over HTTP/2 are waiting calls, and end with their client",

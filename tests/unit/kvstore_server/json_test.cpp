@@ -60,6 +60,12 @@ TEST_CASE("A misspelt value is refused, also beside unknown fields", "[kvstore][
   CHECK_FALSE(json::to_message(object, *etcdserverpb::TxnRequest::descriptor()));
 }
 
+TEST_CASE("An unknown field may hold any number, but only a number", "[kvstore][json]") {
+  const auto& type = *etcdserverpb::TxnRequest::descriptor();
+  CHECK(json::to_message(R"({"small":1e-999,"large":-1e999})", type));
+  CHECK_FALSE(json::to_message(R"({"other":1e})", type));
+}
+
 TEST_CASE("Bytes are understood in each form that Go accepts", "[kvstore][json]") {
   const std::string value = GENERATE(R"("+/9hYg==")",
                                      R"("-_9hYg")",
