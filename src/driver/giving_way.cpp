@@ -61,11 +61,12 @@ bool Driver::follows_departed_leader() const {
 }
 
 void Driver::follow_departure() {
-  constexpr std::uint64_t kHandOverTicks = 3;
+  constexpr std::uint64_t hand_over_ticks = 3;
   if (!departure_) return;
   const std::uint64_t elapsed = now_ - departure_->at;
   // The leader named no successor, as older versions do, or the successor did not take over.
-  if (elapsed == kHandOverTicks && follows_departed_leader() && !lease_.is_used()) begin_failover();
+  if (elapsed == hand_over_ticks && follows_departed_leader() && !lease_.is_used())
+    begin_failover();
   if (elapsed < options_.raft.election_timeout_ticks) return;
   // The transport reports nothing more about a removed peer, so its answers may never come.
   if (!membership()->contains(departure_->leader)) proposals_.on_disconnected(departure_->leader);

@@ -85,12 +85,12 @@ void Driver::tick_resignations() {
 // --- promotions
 
 void Driver::promote(NodeId learner, ProposeHandler handler) {
-  constexpr std::size_t kMostPromotions = 1'000;
+  constexpr std::size_t most_promotions = 1'000;
   when_up_to_date(std::move(handler), [this, learner](ProposeHandler done, Index commit) {
     // If this node is the learner, it has just applied all that was committed.
     if (learner == options_.raft.id || !membership()->is_learner(learner))
       return propose_promotion(learner, std::move(done));
-    if (promotions_.size() >= kMostPromotions)
+    if (promotions_.size() >= most_promotions)
       return proposals_.refuse(std::move(done), Errc::overloaded);
     promotions_.push_back({learner, std::move(done), commit, now_});
     ask_for_progress(learner);

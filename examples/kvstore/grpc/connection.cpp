@@ -33,13 +33,13 @@ Connection::Connection(raftkit::Stream stream,
                        std::string client,
                        SessionOptions options)
     : stream_(std::move(stream)),
-      executor_(executor),
+      executor_(std::move(executor)),
       rules_(methods.connection_rules()),
       now_(options.now),
       in_(kSmallBuffer),
       last_read_(now_()) {
   session_.emplace(
-      methods, executor, std::move(client), [this] { flush_soon(); }, std::move(options));
+      methods, executor_, std::move(client), [this] { flush_soon(); }, std::move(options));
 }
 
 void Connection::start() {

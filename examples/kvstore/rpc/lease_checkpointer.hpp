@@ -11,6 +11,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include "lease/lessor.hpp"
+#include "proto/kvstore.pb.h"
 #include "rpc/service_context.hpp"
 
 namespace kvstore {

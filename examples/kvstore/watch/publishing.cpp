@@ -17,15 +17,16 @@ bool Registry::wants_events() const {
 void Registry::committed(const mvcc::View::Position& position, std::optional<Events> events) {
   const Turn turn(*this);
   const bool is_compaction = position.compacted != compacted_;
-  note_store(position, !events);
-  if (events) {
+  const bool has_events = events.has_value();
+  note_store(position, !has_events);
+  if (has_events) {
     publish(*events, position);
     if (reading_ == Reading::running) recent_.add(*std::move(events), revision_);
   } else {
     skip_to(position.revision);
   }
   // Otherwise the tick and the reader see to it.
-  if (is_compaction || !events) release_history();
+  if (is_compaction || !has_events) release_history();
 }
 
 void Registry::publish(const Events& events, const mvcc::View::Position& position) {

@@ -29,6 +29,8 @@ class Inbound {
   ~Inbound() { close(); }
   Inbound(const Inbound&) = delete;
   Inbound& operator=(const Inbound&) = delete;
+  Inbound(Inbound&&) = delete;
+  Inbound& operator=(Inbound&&) = delete;
 
   [[nodiscard]] Result<void> start();
   void close();

@@ -79,16 +79,17 @@ TEST_CASE("Unix domain sockets are for programs that serve them, and each path i
 }
 
 TEST_CASE("A URL with unix or unixs names the file of a socket", "[config]") {
-  const auto path_of = [](const std::string& text) {
-    const auto url = raftkit::config::Url::parse(text);
-    return url ? url->socket_path() : "refused";
-  };
-  CHECK(path_of("unix://store.sock:0") == "store.sock:0");
-  CHECK(path_of("unix://store.sock") == "store.sock");
-  CHECK(path_of("UNIXS:///run/my%20store/Socket") == "/run/my store/Socket");
-  CHECK(path_of("unix://./run/socket") == "./run/socket");
-  CHECK(path_of("http://a:1").empty());
-  CHECK(path_of("unix://") == "refused");
-  CHECK(path_of("unix:///a%00b") == "refused");
-  CHECK(path_of("unix://a/%zz") == "refused");
+  const auto [text, path] = GENERATE(table<std::string, std::string>({
+      {"unix://store.sock:0", "store.sock:0"},
+      {"unix://store.sock", "store.sock"},
+      {"UNIXS:///run/my%20store/Socket", "/run/my store/Socket"},
+      {"unix://./run/socket", "./run/socket"},
+      {"http://a:1", ""},
+      {"unix://", "refused"},
+      {"unix:///a%00b", "refused"},
+      {"unix://a/%zz", "refused"},
+  }));
+  const auto url = raftkit::config::Url::parse(text);
+  const std::string found = url ? url->socket_path() : "refused";
+  CHECK(found == path);
 }

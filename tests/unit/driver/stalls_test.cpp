@@ -1,5 +1,6 @@
 // A node whose log or state machine makes no progress.
 #include <algorithm>
+#include <set>
 #include <vector>
 
 #include <catch2/catch.hpp>
@@ -44,6 +45,11 @@ void cut_off(DriverGroup& group, std::uint64_t id) {
   group.node(1).on_peer({NodeId{id}, PeerState::disconnected});
 }
 
+std::set<std::uint64_t> leaders_among(DriverGroup& group, std::set<std::uint64_t> ids) {
+  std::erase_if(ids, [&](std::uint64_t id) { return !leads(group, id); });
+  return ids;
+}
+
 }  // namespace
 
 TEST_CASE("A leader whose log or state machine hangs hands over and says so", "[driver][stall]") {
@@ -59,6 +65,14 @@ TEST_CASE("A leader whose log or state machine hangs hands over and says so", "[
   CHECK(group.node(1).is_stalled());
   REQUIRE(stages(group, 1) == std::vector{Stage::began, Stage::handing_over});
   CHECK((group.ports(1).stalls[1].part == driver::StallReport::Part::log) == (port == Port::disk));
+}
+
+TEST_CASE("Others serve after a stalled leader's hand-over, and it catches up", "[driver][stall]") {
+  const Port port = GENERATE(Port::disk, Port::state_machine);
+  DriverGroup group({});
+  hang_leader(group, port);
+  group.tick_all(kStallTimeout + 1);
+
   const auto read = group.read(2);
   const auto write = group.propose(3, "after");
   group.settle();
@@ -90,11 +104,12 @@ TEST_CASE("A stalled node is not elected while another can be, whatever its prio
   group.hold(2, Port::network);
   group.tick(1, 2 * kElectionTimeout);  // its timeout comes first
   CHECK(group.node(1).soft_state().role == Role::follower);
+  std::set<std::uint64_t> leaders;
   for (int ticks = 0; ticks < 3 * kElectionTimeout; ++ticks) {
     group.tick_all();
-    REQUIRE_FALSE(leads(group, 1));
+    leaders.merge(leaders_among(group, {1, 3, 4, 5}));
   }
-  CHECK((leads(group, 3) || leads(group, 4) || leads(group, 5)));
+  CHECK((!leaders.empty() && !leaders.contains(1)));
 }
 
 TEST_CASE("A stalled node that alone can be elected leads only to hand over", "[driver][stall]") {

@@ -158,6 +158,14 @@ void check_differing_without_majority(Cluster& cluster) {
   CHECK_FALSE(may_serve(agreement, 1));
 }
 
+void let_the_third_differ(Cluster& cluster, bool has_unstarted_member) {
+  cluster.put_everywhere("a", "1");
+  must(cluster.machine(1).put("b", "1"));
+  must(cluster.machine(2).put("b", "1"));
+  must(cluster.machine(3).put("b", "2"));
+  if (has_unstarted_member) cluster.add_member_that_has_not_started();
+}
+
 }  // namespace
 
 TEST_CASE("Members that hold the same raise no alarm", "[kvstore][corruption_check]") {
@@ -176,11 +184,7 @@ TEST_CASE("Members that hold the same raise no alarm", "[kvstore][corruption_che
 TEST_CASE("A member that holds something else is named in the log and in an alarm",
           "[kvstore][corruption_check]") {
   Cluster cluster;
-  cluster.put_everywhere("a", "1");
-  must(cluster.machine(1).put("b", "1"));
-  must(cluster.machine(2).put("b", "1"));
-  must(cluster.machine(3).put("b", "2"));
-  if (GENERATE(false, true)) cluster.add_member_that_has_not_started();
+  let_the_third_differ(cluster, GENERATE(false, true));
 
   const auto agreement = cluster.compare();
 
@@ -190,20 +194,23 @@ TEST_CASE("A member that holds something else is named in the log and in an alar
   CHECK_FALSE(may_serve(agreement, 3));
   CHECK(cluster.alarms() == std::vector<std::uint64_t>{3});
   CHECK(cluster.log().contain(kDiffers));
-  CHECK(is_named_corrupt(cluster.context(3)));
-  CHECK_FALSE(is_named_corrupt(cluster.context(1)));
+}
 
-  SECTION("which stays while that member cannot be asked") {
-    cluster.break_member(3, Errc::peer_unreachable);
-    REQUIRE(cluster.compare());
-    CHECK(cluster.alarms() == std::vector<std::uint64_t>{3});
-  }
-  SECTION("which takes no second member out of service") {
-    cluster.break_member(3, Errc::peer_unreachable);
-    cluster.break_member(2, {Errc::corrupt_data, "too many open files"});
-    REQUIRE(cluster.compare());
-    CHECK(cluster.alarms() == std::vector<std::uint64_t>{kNoMemberNamed, 3});
-  }
+TEST_CASE(
+    "The alarm stays while its member cannot be asked, and takes no second one out of service",
+    "[kvstore][corruption_check]") {
+  Cluster cluster;
+  let_the_third_differ(cluster, GENERATE(false, true));
+  REQUIRE(cluster.compare());
+  CHECK((is_named_corrupt(cluster.context(3)) && !is_named_corrupt(cluster.context(1))));
+
+  cluster.break_member(3, Errc::peer_unreachable);
+  REQUIRE(cluster.compare());
+  CHECK(cluster.alarms() == std::vector<std::uint64_t>{3});
+
+  cluster.break_member(2, {Errc::corrupt_data, "too many open files"});
+  REQUIRE(cluster.compare());
+  CHECK(cluster.alarms() == std::vector<std::uint64_t>{kNoMemberNamed, 3});
 }
 
 TEST_CASE("A member that cannot be asked is mentioned once, and the others are compared",

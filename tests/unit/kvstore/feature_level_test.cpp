@@ -162,10 +162,8 @@ TEST_CASE("A checkpoint begins with the whole TTL, only falls, and goes with 0",
   change(machine, FeatureLevelChange::RAISE, kNewest);
 
   CHECK(record(2) == 0);  // meant for an earlier lease with this ID
-  CHECK(record(60) == 60);
-  CHECK(record(20) == 20);
-  CHECK(record(30) == 20);
-  CHECK(record(0) == 0);
+  CHECK(std::vector{record(60), record(20), record(30), record(0)} ==
+        std::vector<decltype(record(0))>{60, 20, 20, 0});
   machine.set_term(2);
   CHECK(refusal(machine.apply_one<EmptyResponse>(checkpoint_of(7, 60))) ==
         RequestError::void_in_term);

@@ -23,7 +23,8 @@ constexpr char kGoAway = 7;
 /// A client that says nothing unless it is told to.
 class SilentClient {
  public:
-  explicit SilentClient(const ConnectionRules& rules, PlainService plain = {}) : socket_(io_) {
+  explicit SilentClient(const ConnectionRules& rules, const PlainService& plain = {})
+      : socket_(io_) {
     methods_.set_connection_rules(rules);
     tcp::acceptor acceptor(io_, tcp::endpoint(boost::asio::ip::address_v4::loopback(), 0));
     socket_.connect(acceptor.local_endpoint());

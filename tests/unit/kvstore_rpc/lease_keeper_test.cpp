@@ -164,15 +164,16 @@ TEST_CASE("A burst of renewals waits at the follower, and none is refused", "[kv
   int rounds = 0;
   members.leader.replica.during_read = [&] { ++rounds; };
   int renewed = 0;
+  const auto count = [&](const auto& answer) { renewed += answer && answer->ttl() == 10 ? 1 : 0; };
   for (int i = 0; i < 20'000; ++i)
-    members.renew(7, [&](const auto& answer) { renewed += answer && answer->ttl() == 10 ? 1 : 0; });
+    members.renew(7, count);
 
   members.io.run();
 
   CHECK(renewed == 20'000);
   CHECK(members.most_in_flight == (is_older ? 1'000 : 16));
   CHECK(rounds <= 20);
-  if (!is_older) CHECK(members.follower.replica.asked.size() < 100);
+  CHECK((is_older || members.follower.replica.asked.size() < 100));
 }
 
 TEST_CASE("A renewal that waits for the log does not hold up its batch", "[kvstore][lease]") {

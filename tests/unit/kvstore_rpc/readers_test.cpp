@@ -251,15 +251,12 @@ TEST_CASE("A call is ended for its answer only if that is late for its size, and
   kvstore::answer(call, answer, *readers);
   REQUIRE(has_answer_at(0));
 
-  SECTION("no range waits") {
-    CHECK(has_answer_at(1000));
-  }
-  SECTION("a range waits") {
-    Read range(*readers, Kind::range, "other");
-    CHECK(has_answer_at(14));
-    CHECK_FALSE(has_answer_at(15));
-    CHECK_FALSE(range.outcome());
-  }
+  const bool does_range_wait = GENERATE(false, true);
+  std::optional<Read> range;
+  if (does_range_wait) range.emplace(*readers, Kind::range, "other");
+  CHECK(has_answer_at(14));
+  CHECK(has_answer_at(does_range_wait ? 15 : 1000) != does_range_wait);
+  CHECK_FALSE((range && range->outcome()));
 }
 
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)  // they have their own malloc

@@ -372,22 +372,30 @@ TEST_CASE("Over a WebSocket a stream takes requests for as long as it is open",
   }
   CHECK(log.ended_requests == 0);
 
-  SECTION("until the client goes") {
-    client.close();
-    server.io.run();
-    CHECK(log.ends == 1);
-  }
-  SECTION("until the server stops") {
+  client.close();
+  server.io.run();
+  CHECK(log.ends == 1);
+}
+
+TEST_CASE("A WebSocket that the server ends is told why", "[kvstore][gateway]") {
+  Echo::Log log;
+  Gateway server;
+  server.methods.add("/etcdserverpb.Watch/Watch", echo(log));
+  SocketClient client(server, "/v3/watch");
+  client.send(from_client(R"({"create_request":{"watch_id":1}})"));
+  client.await(from_server(R"({"result":{"watch_id":"1"}})"));
+
+  SECTION("the server stops") {
     server.gateway.drain({StatusCode::unavailable, "stopped"});
     client.await(kNormalClose);
     CHECK_THAT(client.answer, Catch::Contains(R"("message":"stopped")"));
   }
-  SECTION("until a request cannot be read") {
+  SECTION("a request cannot be read") {
     client.send(from_client("{"));
     client.await(kNormalClose);
     CHECK_THAT(client.answer, Catch::Contains(R"("grpc_code":3)"));
   }
-  SECTION("until a message is too long") {
+  SECTION("a message is too long") {
     client.send(std::string("\x81\xff\0\0\0\0\1\0\0\0\0\0\0\0", 14));
     server.io.run();
     CHECK_THAT(client.answer, EndsWith("\x88\x02\x03\xf1"));

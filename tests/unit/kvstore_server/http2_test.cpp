@@ -106,13 +106,17 @@ TEST_CASE("An HTTP/2 request that cannot be served is told why", "[kvstore][serv
   CHECK(server.status(server.request("GET", "/health")) == "200");
 }
 
-TEST_CASE("The rules for hosts and pages hold over HTTP/2", "[kvstore][server][http]") {
+TEST_CASE("The rules for hosts hold over HTTP/2", "[kvstore][server][http]") {
   Site server;
   server.site.access = HttpAccess({"db"}, raftkit::config::parse_url_list("http://a.b:80").value());
   CHECK(server.status(server.request("GET", "/health")) == "421");
   CHECK(server.status(server.request("POST", "/v3/kv/put", "{}", {{"host", "db"}})) == "421");
   CHECK(server.calls.empty());
+}
 
+TEST_CASE("The rules for origins hold over HTTP/2", "[kvstore][server][http]") {
+  Site server;
+  server.site.access = HttpAccess({"db"}, raftkit::config::parse_url_list("http://a.b:80").value());
   const auto allowed_origin = [&](const std::string& origin) {
     const auto id =
         server.request("GET", "/health", "", {{":authority", "db:2379"}, {"origin", origin}});

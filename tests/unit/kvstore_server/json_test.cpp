@@ -99,6 +99,9 @@ TEST_CASE("An integer is exact, or refused", "[kvstore][json]") {
   for (const char* wrong :
        {"9223372036854775808", "-9223372036854775809", "1e19", "1.5", "true", R"("")", "[1]"})
     CHECK_FALSE(complaint_about<RangeRequest>(limit(wrong)).empty());
+}
+
+TEST_CASE("An unsigned field takes no negative number", "[kvstore][json]") {
   CHECK_FALSE(complaint_about<etcdserverpb::MemberRemoveRequest>(R"({"ID":-1})").empty());
 }
 
@@ -148,7 +151,7 @@ TEST_CASE("The deepest transaction that is accepted can be answered", "[kvstore]
   etcdserverpb::TxnResponse response;
   etcdserverpb::TxnResponse* innermost = &response;
   for (int level = 0; level < 30; ++level) {
-    request = around(R"({"request_txn":)" + request + "}");
+    request = around(request.insert(0, R"({"request_txn":)").append("}"));
     innermost = innermost->add_responses()->mutable_response_txn();
   }
   innermost->add_responses()->mutable_response_range()->add_kvs()->set_key("a");

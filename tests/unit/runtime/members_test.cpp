@@ -57,12 +57,36 @@ class Launched {
   std::thread thread_;
 };
 
+/// Three voters, and the learner 4, which has not started.
+struct WithLearner {
+  WithLearner() {
+    cluster.start_all();
+    follower = &cluster.node(cluster.somebody_else(cluster.await_leader()));
+    // The loopback transport takes any text for an address.
+    REQUIRE_FALSE(change_one(
+        *follower, MemberOperation::make_learner, {.id = NodeId{4}, .peer_urls = {"four"}}));
+  }
+
+  /// The learner's, as the leader shows it.
+  auto progress() {
+    const std::uint64_t leader = cluster.await_leader();
+    cluster.barrier(leader);
+    const NodeStatus status = cluster.node(leader).status();
+    CHECK(cluster.node(leader % 3 + 1).status().followers.empty());
+    REQUIRE(status.followers.size() == 3);
+    REQUIRE(status.followers.back().node == NodeId{4});
+    return status.followers.back();
+  }
+
+  Cluster cluster{3, [](NodeOptions& options) { options.promote_learners = false; }};
+  Node* follower = nullptr;
+};
+
 }  // namespace
 
-TEST_CASE("Over TCP a new peer URL must be usable and not in use", "[runtime]") {
+TEST_CASE("Over TCP a new peer URL must be usable", "[runtime]") {
   Launched launched;
   Node& node = launched.node();
-  const std::string own = node.status().membership->members.front().peer_urls.front();
 
   for (const char* bad : {"notaurl",
                           "127.0.0.1:17003",
@@ -72,47 +96,43 @@ TEST_CASE("Over TCP a new peer URL must be usable and not in use", "[runtime]") 
     CAPTURE(bad);
     CHECK(add_learner(node, bad).code == Errc::invalid_argument);
   }
-  CHECK(add_learner(node, own).code == Errc::already_exists);
-  CHECK(add_learner(node, own + "/").code == Errc::already_exists);
   CHECK(change_one(node, MemberOperation::make_voter, {.id = NodeId{9}}) == Errc::invalid_argument);
   CHECK(change_one(node, MemberOperation::update, {.id = node.status().id, .peer_urls = {"x"}}) ==
         Errc::invalid_argument);
   CHECK(node.status().membership->members.size() == 1);
+}
 
+TEST_CASE("Over TCP a new peer URL must not be in use, however it is spelt", "[runtime]") {
+  Launched launched;
+  Node& node = launched.node();
+  const std::string own = node.status().membership->members.front().peer_urls.front();
+
+  CHECK(add_learner(node, own).code == Errc::already_exists);
+  CHECK(add_learner(node, own + "/").code == Errc::already_exists);
   CHECK_FALSE(add_learner(node, "http://localhost:1").code);
   CHECK(add_learner(node, "HTTP://LocalHost:1").code == Errc::already_exists);
 }
 
-TEST_CASE("A learner is promoted only once it runs, and the leader shows its progress",
-          "[runtime]") {
-  Cluster cluster(3, [](NodeOptions& options) { options.promote_learners = false; });
-  cluster.start_all();
-  Node& node = cluster.node(cluster.somebody_else(cluster.await_leader()));
-  const auto progress_of = [&](NodeId learner) {
-    const std::uint64_t leader = cluster.await_leader();
-    cluster.barrier(leader);
-    const NodeStatus status = cluster.node(leader).status();
-    CHECK(cluster.node(leader % 3 + 1).status().followers.empty());
-    REQUIRE(status.followers.size() == 3);
-    REQUIRE(status.followers.back().node == learner);
-    return status.followers.back();
-  };
+TEST_CASE("A learner that has not started is not promoted, and the leader shows why", "[runtime]") {
+  WithLearner with;
 
-  // The loopback transport takes any text for an address.
-  REQUIRE_FALSE(
-      change_one(node, MemberOperation::make_learner, {.id = NodeId{4}, .peer_urls = {"four"}}));
-  CHECK(add_learner(node, "four").code == Errc::already_exists);
-  CHECK(promote(node, NodeId{4}) == Errc::not_caught_up);
-  CHECK(progress_of(NodeId{4}).match == Index{0});
-  CHECK_FALSE(progress_of(NodeId{4}).connected);
+  CHECK(add_learner(*with.follower, "four").code == Errc::already_exists);
+  CHECK(promote(*with.follower, NodeId{4}) == Errc::not_caught_up);
+  CHECK(with.progress().match == Index{0});
+  CHECK_FALSE(with.progress().connected);
+}
 
-  const Index commit = node.status().commit;
-  cluster.add(4);
-  cluster.start(4);
-  REQUIRE(cluster.await([](const auto& all) { return all.contains(4) && all.at(4).published; }));
-  CHECK_FALSE(promote(node, NodeId{4}));
-  CHECK(progress_of(NodeId{4}).match >= commit);
-  CHECK(progress_of(NodeId{4}).connected);
+TEST_CASE("A learner is promoted once it runs, and the leader shows its progress", "[runtime]") {
+  WithLearner with;
+  const Index commit = with.follower->status().commit;
+  with.cluster.add(4);
+  with.cluster.start(4);
+  REQUIRE(
+      with.cluster.await([](const auto& all) { return all.contains(4) && all.at(4).published; }));
+
+  CHECK_FALSE(promote(*with.follower, NodeId{4}));
+  CHECK(with.progress().match >= commit);
+  CHECK(with.progress().connected);
 }
 
 TEST_CASE("A leader whose log hangs reports the stall and gives way", "[runtime]") {
@@ -121,12 +141,12 @@ TEST_CASE("A leader whose log hangs reports the stall and gives way", "[runtime]
                   [](NodeOptions& options) { options.stall_timeout = options.election_timeout; });
   std::promise<void> release;  // its destruction frees the disk's thread before the nodes end
   const auto released = release.get_future().share();
-  for (const std::uint64_t id : {1U, 2U, 3U}) {
-    cluster.before_log(id, [&hung, id, released] {
-      if (hung == id) released.wait();
-      return Result<void>();
-    });
-  }
+  const auto hang = [&hung, released](std::uint64_t id) {
+    if (hung == id) released.wait();
+    return Result<void>();
+  };
+  for (const std::uint64_t id : {1U, 2U, 3U})
+    cluster.before_log(id, [hang, id] { return hang(id); });
   cluster.start_all();
   const std::uint64_t old = cluster.await_leader();
   const std::uint64_t other = cluster.somebody_else(old);

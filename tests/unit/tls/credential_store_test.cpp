@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <fstream>
 #include <map>
+#include <tuple>
 
 #include <catch2/catch.hpp>
 #include <openssl/rsa.h>
@@ -67,6 +68,17 @@ struct Store : test::Pki {
   TlsOptions options = showing(make({.subject = "CN=first"}));
   std::optional<CredentialStore> store;
 };
+
+/// `s` has two pairs.
+void take_away_and_put_back(Store& s, const std::string& path) {
+  std::filesystem::rename(path, path + ".away");
+  CHECK(s.refresh() == Events{"certificates_kept"});
+  CHECK_THAT(s.seen->fields["error"], Contains(path));
+  CHECK(s.refresh().empty());
+  std::filesystem::rename(path + ".away", path);
+  CHECK(s.refresh() == Events{"certificate_read", "certificate_read"});
+  CHECK(s.refresh().empty());
+}
 
 }  // namespace
 
@@ -146,7 +158,6 @@ TEST_CASE("Each file is read again when it changes, and a failure is logged once
   s.options.trusted_ca_file = s.save(certificate_text(ca));
   s.options.crl_file = s.save(test::crl_text(ca, ca, test::Encoding::pem));
   s.options.cipher_suites = {"TLS_AES_128_GCM_SHA256", "TLS_RSA_WITH_RC4_128_SHA"};
-  const Events both = {"certificate_read", "certificate_read"};
   REQUIRE(s.open() == "accepted");
   CHECK(s.seen->events.back() == "weak_cipher_suite");
 
@@ -156,15 +167,8 @@ TEST_CASE("Each file is read again when it changes, and a failure is logged once
                                   client.key_file,
                                   s.options.trusted_ca_file,
                                   s.options.crl_file,
-                                  s.options.crl_file}) {
-    std::filesystem::rename(path, path + ".away");
-    CHECK(s.refresh() == Events{"certificates_kept"});
-    CHECK_THAT(s.seen->fields["error"], Contains(path));
-    CHECK(s.refresh().empty());
-    std::filesystem::rename(path + ".away", path);
-    CHECK(s.refresh() == both);
-    CHECK(s.refresh().empty());
-  }
+                                  s.options.crl_file})
+    take_away_and_put_back(s, path);
 }
 
 TEST_CASE("A replacement that is not valid yet is taken when it is, without a change of its files",
@@ -269,12 +273,13 @@ TEST_CASE("The CA that counts for expiry is the first to expire of those in use"
   REQUIRE(s.open() == "accepted");
 
   CHECK(s.seen->events == Events{"certificate_read", "certificate_read"});
-  CHECK(s.days_left(CertificateRole::server) == 100);
-  CHECK(s.days_left(CertificateRole::client) == 50);
-  CHECK(s.days_left(CertificateRole::ca) == std::min(middle_days, days(300)).count());
+  CHECK(std::tuple(s.days_left(CertificateRole::server),
+                   s.days_left(CertificateRole::client),
+                   s.days_left(CertificateRole::ca)) ==
+        std::tuple(100, 50, std::min(middle_days, days(300)).count()));
   CHECK(s.refresh(days(301)).size() == 3);
-  CHECK(s.seen->fields["file"] ==
-        (middle_days < days(300) ? client.cert_file : s.options.trusted_ca_file));
+  const std::string& first = middle_days < days(300) ? client.cert_file : s.options.trusted_ca_file;
+  CHECK(s.seen->fields["file"] == first);
 }
 
 }  // namespace raftkit::tls::credential_store_test

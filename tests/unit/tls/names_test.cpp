@@ -35,6 +35,9 @@ TEST_CASE("A wildcard stands for the whole first label", "[tls]") {
   for (const char* host :
        {"store", ".store", "a.b.store", "a.store.example", "-a.store", "a b.store"})
     CHECK_FALSE(covers("DNS:*.store", host));
+}
+
+TEST_CASE("No other wildcard or name stands for a host", "[tls]") {
   CHECK_FALSE(covers("DNS:store-*.a.example", "store-1.a.example"));
   CHECK_FALSE(covers("DNS:*.*.example", "a.b.example"));
   CHECK_FALSE(covers("DNS:b.example", "a.example"));

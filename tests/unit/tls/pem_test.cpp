@@ -1,6 +1,7 @@
 // Certificates and keys as people save them.
 #include "tls/pem.hpp"
 
+#include <array>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -103,7 +104,8 @@ TEST_CASE("A key is found beside certificates and EC parameters, under any label
   const std::string parameters =
       "-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n";
 
-  for (const std::string& both : {key + certificate, certificate + parameters + key}) {
+  const std::array orders = {key + certificate, certificate + parameters + key};
+  for (const std::string& both : orders) {
     CHECK(refusal(read_key, files.save(both)) == "accepted");
     CHECK(refusal(read_certificates, files.save(both)) == "accepted");
   }

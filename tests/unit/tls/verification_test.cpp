@@ -155,7 +155,12 @@ TEST_CASE("The extended key usage counts, and the key usage does not", "[tls]") 
   CHECK_THAT(with("extendedKeyUsage", other), Contains("lacks " + own));
   CHECK_THAT(v.verdict(narrow, v.leaf(narrow)),
              Contains("(CN=narrow)") && Contains("lacks " + own));
-  CHECK_THAT(with("1.2.3.4", "critical,DER:05:00"), Contains("critical extension"));
+}
+
+TEST_CASE("A certificate with an unknown critical extension is refused", "[tls]") {
+  Verifier v;
+  CHECK_THAT(v.verdict(v.ca, v.leaf(v.ca, {.extensions = {{"1.2.3.4", "critical,DER:05:00"}}})),
+             Contains("critical extension"));
 }
 
 TEST_CASE("A certificate is refused before and after its dates", "[tls]") {
