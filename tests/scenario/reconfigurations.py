@@ -4,6 +4,7 @@
 Exit status: 0 all cases hold, 1 not, 77 etcdctl is not installed.
 """
 import json
+import os
 import shutil
 import sys
 import threading
@@ -249,7 +250,27 @@ def update_that_stands(cluster):
     wait_until("gamma is recorded at its first address again", lambda: peer_urls(cluster, 2) == [old])
 
 
-CASES = [member_behind_a_relay_that_is_down, update_that_stands,
+def update_that_stands_after_an_upgrade(cluster):
+    """An earlier release kept no record of the option, which may be left over from before the update."""
+    cluster.start()
+    new = cluster.peer(3)
+    must(["member", "update", f"{members(cluster)['gamma']['ID']:x}", f"--peer-urls={new}"], cluster.client(0))
+    wait_until("gamma knows its new URL", lambda: members(cluster, 2)["gamma"]["peerURLs"] == [new])
+    cluster.kill(2)
+    os.remove(f"{cluster.data(2)}/member/advertised")
+    cluster.start_member(2, listen_peer_urls=new)
+    cluster.wait_until_healthy(2)
+
+    moves = cluster.log(0).count("peer_moved")
+    restart(cluster, 2)
+    await_line(cluster, "peer_moved", moves)
+    time.sleep(1.5)
+    put(cluster, 2, "served")
+    if peer_urls(cluster, 2) != [new]:
+        raise Failed(f"the update has become {peer_urls(cluster, 2)}")
+
+
+CASES = [member_behind_a_relay_that_is_down, update_that_stands, update_that_stands_after_an_upgrade,
          member_lost_with_its_disk, majority_that_is_gone_for_good, all_are_replaced_under_load, from_one_to_five_and_back, learner_that_is_promoted,
          member_that_nobody_expects, removed_member_that_is_started_again]
 
