@@ -128,6 +128,15 @@ TEST_CASE("A member that is gone is removed at once, one that is there only if t
   CHECK(removal_from(Group(3).with_absent(2).with_learner(4, Index{1}), 4) == kOk);
 }
 
+TEST_CASE("A learner is not promoted while a voter is away", "[kvstore][members]") {
+  const Group group = Group(3).with_absent(2).with_learner(4, Index{1000});
+  CHECK(promote_member(group.now(), NodeId{4}, Index{1000}).refusal == kUnhealthy);
+}
+
+TEST_CASE("Only a member gets new URLs", "[kvstore][members]") {
+  CHECK(update_member(Group(3).now(), kNew, kUrls).refusal == kNotFound);
+}
+
 TEST_CASE("A learner that has nine tenths of the log may vote", "[kvstore][members]") {
   const auto promotion = [](Index applied, std::uint64_t id = 4) {
     return promote_member(Group(3).with_learner(4, applied).now(), NodeId{id}, Index{1000});
