@@ -159,8 +159,9 @@ TEST_CASE("A leader that was replaced while it answered promises nothing", "[kvs
 }
 
 TEST_CASE("A burst of renewals waits at the follower, and none is refused", "[kvstore][lease]") {
-  const bool is_older = GENERATE(false, true);
-  Pair members(is_older ? "3" : "4");
+  const auto [level, in_flight, most_requests] =
+      GENERATE(table<const char*, int, std::size_t>({{"3", 1'000, 20'000}, {"4", 16, 99}}));
+  Pair members(level);
   int rounds = 0;
   members.leader.replica.during_read = [&] { ++rounds; };
   int renewed = 0;
@@ -171,9 +172,9 @@ TEST_CASE("A burst of renewals waits at the follower, and none is refused", "[kv
   members.io.run();
 
   CHECK(renewed == 20'000);
-  CHECK(members.most_in_flight == (is_older ? 1'000 : 16));
+  CHECK(members.most_in_flight == in_flight);
   CHECK(rounds <= 20);
-  CHECK((is_older || members.follower.replica.asked.size() < 100));
+  CHECK(members.follower.replica.asked.size() <= most_requests);
 }
 
 TEST_CASE("A renewal that waits for the log does not hold up its batch", "[kvstore][lease]") {
