@@ -1,7 +1,7 @@
 // A Prometheus gauge for the dates on which TLS certificates expire.
 //
-//   options.member.peer_tls.options.expiry_sink = raftkit::make_expiry_sink(metrics, "jobs",
-//   "peer");
+//   options.member.peer_tls.options.expiry_sink =
+//       raftkit::make_expiry_sink(metrics, "jobs", "peer");
 #pragma once
 
 #include <memory>

@@ -258,7 +258,7 @@ def from_first_release(upgrade):
         upgrade.keep_older_out()
     lease = upgrade.ask(0, "lease", "grant", "600").split()[1]
     upgrade.ask(1, "put", "leased", "now", f"--lease={lease}")
-    for member in range(len(NAMES)):  # those that do not lead ask the leader beside the log
+    for member in range(len(NAMES)):  # followers forward renewals to the leader, without a log entry
         upgrade.ask(member, "lease", "keep-alive", "--once", lease)
     check_writes(upgrade, writers)
     check_hashes(upgrade.cluster)
