@@ -62,8 +62,8 @@ kvstore_layer(server
           metrics/raft_metrics.cpp
           rpc/alarms.cpp rpc/auth_service.cpp rpc/cluster_service.cpp rpc/contest.cpp rpc/election_service.cpp
           rpc/feature_level.cpp rpc/hash_exchange.cpp rpc/hash_kv.cpp rpc/health_service.cpp rpc/kv_service.cpp
-          rpc/leader_observer.cpp rpc/lease_checkpointer.cpp rpc/lease_expiry.cpp rpc/lease_keeper.cpp rpc/lease_service.cpp
-          rpc/local_watch.cpp rpc/lock_service.cpp rpc/maintenance_service.cpp rpc/propose.cpp rpc/quarantine.cpp
+          rpc/late_answers.cpp rpc/leader_observer.cpp rpc/lease_checkpointer.cpp rpc/lease_expiry.cpp rpc/lease_keeper.cpp
+          rpc/lease_service.cpp rpc/local_watch.cpp rpc/lock_service.cpp rpc/maintenance_service.cpp rpc/propose.cpp rpc/quarantine.cpp
           rpc/readers.cpp rpc/reconfiguration.cpp rpc/required_leader.cpp rpc/roll_call.cpp rpc/room.cpp rpc/status.cpp
           rpc/unary_call.cpp rpc/version.cpp rpc/watch_service.cpp
           server/auto_compaction.cpp server/checks.cpp server/client_gate.cpp server/client_listener.cpp

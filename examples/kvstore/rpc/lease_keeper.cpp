@@ -1,6 +1,7 @@
 #include "rpc/lease_keeper.hpp"
 
 #include <iterator>
+#include <random>
 #include <utility>
 
 #include <boost/asio/dispatch.hpp>
@@ -37,30 +38,58 @@ LeaseAnswer no_such_lease() {
   return answer_of(-1, 0);
 }
 
+/// So that other members, and this one after a restart, use other tickets.
+std::uint64_t random_ticket() {
+  std::random_device random;
+  return std::uniform_int_distribution<std::uint64_t>()(random);
+}
+
 bool takes_batches(const raftkit::NodeStatus& status, raftkit::NodeId leader) {
   const raftkit::Member* member =
       status.membership == nullptr ? nullptr : status.membership->find(leader);
   return member != nullptr && level_of(*member) >= Level::lease_checkpoints;
 }
 
+}  // namespace
+
 /// The leader's reply to a batch, sent when it is complete or its caller is about to give up.
-struct BatchReply {
-  LeaseKeeper::Reply reply;
+struct LeaseKeeper::BatchReply {
+  Reply reply;
   boost::asio::steady_timer timer;
+  LeaseQuestions questions;
   int missing = 0;
   LeaseAnswers answers = {};
+  std::vector<std::shared_ptr<PendingAnswer>> unfinished = {};  // by question; null when finished
 
+  void fill(int question, const Result<LeaseAnswer>& answer) {
+    if (reply == nullptr) return;
+    if (answer) *answers.mutable_answers(question) = *answer;
+    unfinished[static_cast<std::size_t>(question)] = nullptr;
+    if (--missing == 0) send();
+  }
   void send() {
     timer.cancel();
+    unfinished.clear();
     if (const auto once = std::exchange(reply, nullptr)) once(encode(answers));
   }
 };
 
-}  // namespace
+LeaseKeeper::LeaseKeeper(boost::asio::io_context& io,
+                         Replica& replica,
+                         std::shared_ptr<lease::Lessor> lessor,
+                         Options options)
+    : io_(io),
+      replica_(replica),
+      lessor_(std::move(lessor)),
+      options_(std::move(options)),
+      last_ticket_(random_ticket()),
+      pause_(io),
+      late_(options_.patience) {}
 
 void LeaseKeeper::ask(const LeaseQuestion& question, Done done) {
   unsent_.push_back(
       {question, std::move(done), std::chrono::steady_clock::now() + options_.patience});
+  unsent_.back().question.set_ticket(++last_ticket_);
   send_soon();
 }
 
@@ -166,16 +195,37 @@ void LeaseKeeper::answer(const LeaseQuestions& questions, const Reply& reply) {
   const auto batch = std::make_shared<BatchReply>(
       BatchReply{.reply = reply,
                  .timer = boost::asio::steady_timer(io_, options_.election_timeout * 3 / 4),
+                 .questions = questions,
                  .missing = questions.questions_size()});
-  batch->timer.async_wait([batch](error_code) { batch->send(); });
-  for (int i = 0; i < questions.questions_size(); ++i)
+  batch->timer.async_wait([this, batch](error_code cancelled) {
+    if (!cancelled) reply_in_part(*batch);
+  });
+  for (const LeaseQuestion& question : questions.questions()) {
     batch->answers.add_answers()->set_ask_again(true);
+    batch->unfinished.push_back(work_on(question));
+  }
   for (int i = 0; i < questions.questions_size(); ++i) {
-    answer_as_leader(questions.questions(i), [batch, i](const Result<LeaseAnswer>& answer) {
-      if (answer) *batch->answers.mutable_answers(i) = *answer;
-      if (--batch->missing == 0) batch->send();
+    const auto pending = batch->unfinished[static_cast<std::size_t>(i)];
+    pending->await([weak = std::weak_ptr(batch), i](const Result<LeaseAnswer>& answer) {
+      if (const auto unsent = weak.lock()) unsent->fill(i, answer);
     });
   }
+}
+
+std::shared_ptr<PendingAnswer> LeaseKeeper::work_on(const LeaseQuestion& question) {
+  if (auto begun = late_.take(question)) return begun;
+  auto pending = std::make_shared<PendingAnswer>();
+  answer_as_leader(question, [pending](const auto& answer) { pending->finish(answer); });
+  return pending;
+}
+
+void LeaseKeeper::reply_in_part(BatchReply& batch) {
+  int next = 0;
+  for (std::shared_ptr<PendingAnswer>& pending : batch.unfinished) {
+    if (pending != nullptr) late_.keep(batch.questions.questions(next), std::move(pending));
+    ++next;
+  }
+  batch.send();
 }
 
 void LeaseKeeper::answer_as_leader(const LeaseQuestion& question, Done done) {

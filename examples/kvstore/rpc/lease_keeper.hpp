@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -19,6 +20,7 @@
 #include "lease/lessor.hpp"
 #include "lease/renewal.hpp"
 #include "proto/kvstore.pb.h"
+#include "rpc/late_answers.hpp"
 #include "rpc/replica.hpp"
 
 namespace kvstore {
@@ -40,12 +42,7 @@ class LeaseKeeper {
   LeaseKeeper(boost::asio::io_context& io,
               Replica& replica,
               std::shared_ptr<lease::Lessor> lessor,
-              Options options)
-      : io_(io),
-        replica_(replica),
-        lessor_(std::move(lessor)),
-        options_(std::move(options)),
-        pause_(io) {}
+              Options options);
 
   /// Asks the leader, and those after it, until one has answered or the patience is over. The
   /// caller bounds how many questions wait. Errors: no_leader · timed_out · overloaded · stopped ·
@@ -68,6 +65,8 @@ class LeaseKeeper {
     std::function<void(raftkit::error_code)> done;
   };
 
+  struct BatchReply;
+
   void send_soon();
   void send();
   void forward_batch(raftkit::NodeId leader);
@@ -76,6 +75,9 @@ class LeaseKeeper {
   void finish(Inquiry inquiry, const raftkit::Result<LeaseAnswer>& answer);
   /// Errors: not_leader · those of a read round.
   void answer_as_leader(const LeaseQuestion& question, Done done);
+  /// Goes on with the answer if the question is a repetition, and begins it otherwise.
+  std::shared_ptr<PendingAnswer> work_on(const LeaseQuestion& question);
+  void reply_in_part(BatchReply& batch);
   void confirm(raftkit::Term term, std::function<void(raftkit::error_code)> done);
 
   boost::asio::io_context& io_;
@@ -83,12 +85,14 @@ class LeaseKeeper {
   const std::shared_ptr<lease::Lessor> lessor_;
   const Options options_;
 
+  std::uint64_t last_ticket_;
   std::deque<Inquiry> unsent_;
   std::size_t requests_in_flight_ = 0;
   bool is_send_posted_ = false;
   std::vector<Inquiry> paused_;  // until pause_ expires
   boost::asio::steady_timer pause_;
   std::vector<Confirmation> unconfirmed_;  // until their read round begins
+  LateAnswers late_;
 };
 
 }  // namespace kvstore

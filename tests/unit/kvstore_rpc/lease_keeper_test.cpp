@@ -17,6 +17,7 @@ using raftkit::Term;
 
 constexpr NodeId kFollower{1};
 constexpr NodeId kLeader{2};
+constexpr std::chrono::milliseconds kElectionTimeout{200};
 
 /// A member as the test says.
 class TestReplica final : public Replica {
@@ -26,6 +27,7 @@ class TestReplica final : public Replica {
   void propose(Bytes /*command*/, ProposeDone done) override { done(Errc::not_supported, {}); }
   void read_index(ReadDone done) override {
     if (during_read) during_read();
+    if (is_slow) return reads.push_back(std::move(done));
     done({});
   }
   void request(NodeId to, Bytes request, RequestDone done) override {
@@ -36,6 +38,8 @@ class TestReplica final : public Replica {
 
   raftkit::NodeStatus now;
   std::function<void()> during_read;
+  bool is_slow = false;  // reads wait in `reads`
+  std::vector<ReadDone> reads;
   std::function<void(const Bytes&, RequestDone)> answer;
   std::vector<NodeId> asked;
 };
@@ -43,8 +47,8 @@ class TestReplica final : public Replica {
 /// With a lease, of which all members know.
 class LeaseMember {
  public:
-  LeaseMember(boost::asio::io_context& io, NodeId id)
-      : replica(id), keeper(io, replica, lessor_, {kPatience, kPatience, nullptr}) {
+  LeaseMember(boost::asio::io_context& io, NodeId id, std::chrono::milliseconds patience)
+      : replica(id), keeper(io, replica, lessor_, {patience, kElectionTimeout, nullptr}) {
     must(machine_.grant(7, 10));
   }
 
@@ -63,8 +67,6 @@ class LeaseMember {
   }
 
  private:
-  static constexpr std::chrono::milliseconds kPatience{200};
-
   Machine machine_;
   lease::Clock::time_point now_;
   std::shared_ptr<lease::Lessor> lessor_ =
@@ -77,7 +79,8 @@ class LeaseMember {
 
 /// A follower that a client asks, and the leader that it knows.
 struct Pair {
-  explicit Pair(const char* level_of_leader) {
+  explicit Pair(const char* level_of_leader, std::chrono::milliseconds patience = kElectionTimeout)
+      : follower(io, kFollower, patience), leader(io, kLeader, patience) {
     auto members = std::make_shared<raftkit::Membership>();
     members->members.push_back({kLeader, "", {}, {}, {{kLevelAttribute, level_of_leader}}});
     follower.replica.now.membership = members;
@@ -113,8 +116,8 @@ struct Pair {
   int in_flight = 0;
   int most_in_flight = 0;
   boost::asio::io_context io{1};
-  LeaseMember follower{io, kFollower};
-  LeaseMember leader{io, kLeader};
+  LeaseMember follower;
+  LeaseMember leader;
 };
 
 }  // namespace
@@ -185,6 +188,32 @@ TEST_CASE("A renewal that waits for the log does not hold up its batch", "[kvsto
   CHECK(members.ask(7)->ttl() == 10);
   CHECK_FALSE(is_told);
   members.leader.resign();
+}
+
+TEST_CASE("A leader that is slower than a request goes on with its answer", "[kvstore][lease]") {
+  Pair members("4", std::chrono::seconds(5));
+  TestReplica& leader = members.leader.replica;
+  leader.is_slow = true;
+  const bool ends_before_repetition = GENERATE(true, false);
+  const auto answer = members.follower.replica.answer;
+  // Only the first read ever ends, and only when its question comes for the third time.
+  members.follower.replica.answer = [&](const Bytes& request, const Replica::RequestDone& done) {
+    const bool is_third = members.follower.replica.asked.size() == 3;
+    if (is_third && ends_before_repetition) leader.reads.front()({});
+    answer(request, done);
+    if (is_third && !ends_before_repetition) leader.reads.front()({});
+  };
+  CHECK(members.ask(7).value().ttl() == 10);
+  CHECK(leader.reads.size() == 1);
+}
+
+TEST_CASE("A late answer is not given to a later renewal of the same lease", "[kvstore][lease]") {
+  Pair members("4");
+  TestReplica& leader = members.leader.replica;
+  leader.is_slow = true;
+  CHECK(members.ask(7).error() == Errc::timed_out);
+  leader.reads.front()({});
+  CHECK(members.ask(7).error() == Errc::timed_out);
 }
 
 }  // namespace kvstore::test
