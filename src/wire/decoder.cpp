@@ -218,7 +218,7 @@ Result<Envelope> Decoder::decode(const ReceivedMessage& received) {
   if (received.head.size() > max_head_bytes(max_message_bytes_))
     return Error(Errc::message_too_large,
                  "a head of " + std::to_string(received.head.size()) + " bytes");
-  auto* head = google::protobuf::Arena::CreateMessage<proto::Envelope>(&scratch_->arena);
+  auto* head = proto::Envelope::default_instance().New(&scratch_->arena);
   if (!head->ParseFromArray(received.head.data(), static_cast<int>(received.head.size())))
     return malformed("a head that is no protocol buffer");
   if (head->from() == 0 || head->to() == 0) return malformed("a message without addresses");

@@ -165,12 +165,12 @@ Result<void> Encoder::encode(Envelope envelope, EncodedMessage& encoded) {
   if (size > max_message_bytes_) return too_large(envelope, size, max_message_bytes_);
   if (auto checked = check(envelope); !checked) return checked;
 
-  auto* out = google::protobuf::Arena::CreateMessage<proto::Envelope>(&scratch_->arena);
+  auto* out = proto::Envelope::default_instance().New(&scratch_->arena);
   out->set_from(envelope.from.value);
   out->set_to(envelope.to.value);
   out->set_term(envelope.term.value);
   std::visit(Filler{*out, encoded}, envelope.message);
-  out->AppendToString(&encoded.head);
+  (void)out->AppendToString(&encoded.head);  // fails only beyond 2 GiB
   scratch_->arena.Reset();
 
   encoded.bytes = encoded.head.size();

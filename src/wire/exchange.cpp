@@ -41,7 +41,7 @@ void encode(const Exchange& exchange, EncodedMessage& encoded) {
     head.set_is_reply(true);
     if (!reply->outcome) head.set_error(number_of(reply->outcome.error()));
   }
-  head.AppendToString(&encoded.head);
+  (void)head.AppendToString(&encoded.head);  // fails only beyond 2 GiB
   const Bytes* body = body_of(exchange);
   if (body != nullptr && !body->empty()) encoded.payloads.push_back(*body);
   encoded.bytes = encoded.head.size() + (body == nullptr ? 0 : body->size());

@@ -31,7 +31,7 @@ std::size_t utf8_length(std::string_view text) {
   return length;
 }
 
-std::string quoted(std::string_view text) {
+std::string in_quotes(std::string_view text) {
   static constexpr std::string_view kNames = "\"\"\\\\\nn\tt\rr\aa\bb\ff\vv";
   std::string out = "\"";
   while (!text.empty()) {
@@ -150,7 +150,8 @@ std::string show(Role role) {
 std::string show(const Entry& entry) {
   std::string text =
       std::to_string(entry.id.term.value) + "/" + std::to_string(entry.id.index.value) + " ";
-  if (entry.type == EntryType::normal) return text + "EntryNormal " + quoted(entry.payload.view());
+  if (entry.type == EntryType::normal)
+    return text + "EntryNormal " + in_quotes(entry.payload.view());
   const auto change = decode_membership_change(entry.payload);
   if (!change) throw BadCommand("an entry of the log is not a membership change");
   text += change->context.view() == kFirstVersion ? "EntryConfChange" : "EntryConfChangeV2";

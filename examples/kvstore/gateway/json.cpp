@@ -27,7 +27,7 @@ pb::util::TypeResolver& types() {
 }
 
 std::string url_of(const pb::Descriptor& type) {
-  return kTypes + "/" + type.full_name();
+  return kTypes + "/" + std::string(type.full_name());
 }
 
 }  // namespace
@@ -67,7 +67,7 @@ Result<std::string> from_message(std::string_view message, const pb::Descriptor&
   return object;
 }
 
-std::string quoted(const std::string& text) {
+std::string string_literal(const std::string& text) {
   constexpr std::string_view digits = "0123456789abcdef";
   std::string made = "\"";
   for (const char character : valid_utf8(text)) {

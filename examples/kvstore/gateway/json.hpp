@@ -30,6 +30,6 @@ inline constexpr int kMaxDepth = 96;
                                                         const google::protobuf::Descriptor& type);
 
 /// As a JSON string. Bytes that are not UTF-8 become U+FFFD.
-[[nodiscard]] std::string quoted(const std::string& text);
+[[nodiscard]] std::string string_literal(const std::string& text);
 
 }  // namespace kvstore::json

@@ -43,7 +43,7 @@ http::status http_status(StatusCode code) {
 }
 
 HttpAnswer json_error(const Status& status) {
-  const std::string text = json::quoted(status.text);
+  const std::string text = json::string_literal(status.text);
   return {http_status(status.code),
           kJsonType,
           R"({"error":)" + text + R"(,"message":)" + text + R"(,"code":)" +
@@ -54,8 +54,8 @@ std::string json_error_line(const Status& status) {
   const http::status as_http = http_status(status.code);
   return R"({"error":{"grpc_code":)" + std::to_string(static_cast<int>(status.code)) +
          R"(,"http_code":)" + std::to_string(static_cast<unsigned>(as_http)) + R"(,"message":)" +
-         json::quoted(status.text) + R"(,"http_status":)" +
-         json::quoted(std::string(http::obsolete_reason(as_http))) + "}}\n";
+         json::string_literal(status.text) + R"(,"http_status":)" +
+         json::string_literal(std::string(http::obsolete_reason(as_http))) + "}}\n";
 }
 
 }  // namespace kvstore

@@ -104,7 +104,7 @@ const FieldDescriptor* field_named(const Descriptor& type, const std::string& na
 /// The client's text in an error message, which should not be as long as the request.
 std::string excerpt(const std::string& text) {
   constexpr std::size_t most = 40;
-  return quoted(text.size() <= most ? text : text.substr(0, most) + "...");
+  return string_literal(text.size() <= most ? text : text.substr(0, most) + "...");
 }
 
 /// Each function returns false after the first error, which error() describes. `depth` is the

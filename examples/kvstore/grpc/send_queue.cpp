@@ -23,7 +23,7 @@ void SendQueue::add(const google::protobuf::MessageLite& message) {
   const std::size_t length = message.ByteSizeLong();
   std::string bytes(kPrefixBytes + length, '\0');
   write_prefix(length, bytes.data());
-  message.SerializeWithCachedSizesToArray(
+  (void)message.SerializeWithCachedSizesToArray(
       reinterpret_cast<std::uint8_t*>(bytes.data() + kPrefixBytes));
   size_ += bytes.size();
   pieces_.push_back({std::move(bytes)});

@@ -8,11 +8,11 @@
 #include <utility>  // Boost 1.74 needs it before Asio on g++ 12
 
 #include <boost/asio/steady_timer.hpp>
-#include <google/protobuf/stubs/common.h>
 
 #include "raftkit/config_cluster.hpp"
 #include "raftkit/tcp_transport.hpp"
 
+#include "gateway/json_scanner.hpp"
 #include "rpc/reconfiguration.hpp"
 #include "rpc/unary_call.hpp"
 
@@ -38,7 +38,7 @@ namespace {
 /// Clients refuse a whole answer for one text that is not UTF-8; a name may have been given in some
 /// older encoding.
 std::string readable(std::string text) {
-  if (google::protobuf::internal::IsStructurallyValidUTF8(text)) return text;
+  if (json::valid_utf8(text) == text) return text;
   std::replace_if(
       text.begin(), text.end(), [](char byte) { return static_cast<signed char>(byte) < 0; }, '?');
   return text;

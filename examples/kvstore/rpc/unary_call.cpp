@@ -37,7 +37,7 @@ std::shared_ptr<const Encoded> encode(const google::protobuf::MessageLite& messa
           });
         });
   }
-  message.SerializeWithCachedSizesToArray(encoded->bytes.get());
+  (void)message.SerializeWithCachedSizesToArray(encoded->bytes.get());
   return encoded;
 }
 

@@ -91,7 +91,7 @@ void Probes::check_health(const std::string& query, const std::function<void(Htt
     if (reason.empty()) return done({http::status::ok, kTextType, R"({"health":"true"})"});
     done({http::status::service_unavailable,
           kTextType,
-          R"({"health":"false","reason":)" + json::quoted(reason) + "}"});
+          R"({"health":"false","reason":)" + json::string_literal(reason) + "}"});
   };
   const std::string raised = raised_alarm(context_, query_values(query, "exclude"));
   if (!raised.empty()) return answer(raised);

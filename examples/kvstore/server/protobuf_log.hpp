@@ -3,8 +3,6 @@
 
 #include <memory>
 
-#include <google/protobuf/stubs/logging.h>
-
 #include "raftkit/log_sink.hpp"
 
 namespace kvstore {
@@ -20,10 +18,11 @@ class ProtobufLog {
   ProtobufLog& operator=(const ProtobufLog&) = delete;
   ProtobufLog(ProtobufLog&&) = delete;
   ProtobufLog& operator=(ProtobufLog&&) = delete;
-  ~ProtobufLog();  // restores the previous handler
+  ~ProtobufLog();  // protobuf writes to standard error again
 
  private:
-  google::protobuf::LogHandler* previous_ = nullptr;
+  class Hook;
+  std::unique_ptr<Hook> hook_;
 };
 
 }  // namespace kvstore

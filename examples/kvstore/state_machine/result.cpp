@@ -31,7 +31,7 @@ bool parse(std::span<const std::byte> bytes, google::protobuf::Message& message)
 Bytes encode_response(const google::protobuf::Message& response) {
   return Bytes::build(1 + response.ByteSizeLong(), [&](std::span<std::byte> memory) {
     memory[0] = kResponse;
-    response.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(&memory[1]));
+    (void)response.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(&memory[1]));
   });
 }
 

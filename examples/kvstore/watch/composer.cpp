@@ -101,7 +101,7 @@ EncodedResponse address(const EncodedResponse& bytes, std::int64_t watch_id) {
   auto text = std::make_shared<std::string>();
   text->reserve(bytes->size() + part.ByteSizeLong());
   text->append(*bytes);
-  part.AppendToString(text.get());
+  (void)part.AppendToString(text.get());  // fails only beyond 2 GiB
   return text;
 }
 

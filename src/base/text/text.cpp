@@ -65,7 +65,7 @@ std::string join(std::span<const std::string> pieces) {
   return joined;
 }
 
-std::string quoted(std::string_view text) {
+std::string Quoted::operator()(std::string_view text) const {
   constexpr std::string_view digits = "0123456789abcdef";
   std::string result = "\"";
   while (!text.empty()) {

@@ -23,7 +23,10 @@ namespace raftkit::config {
 [[nodiscard]] std::string join(std::span<const std::string> pieces);
 
 /// In double quotes, with escapes for what would break a line or a terminal, or cannot be seen.
-[[nodiscard]] std::string quoted(std::string_view text);
+/// An object, because argument-dependent lookup would prefer std::quoted to a function.
+inline constexpr struct Quoted {
+  [[nodiscard]] std::string operator()(std::string_view text) const;
+} quoted;
 
 /// ASCII letters only; other bytes stay.
 [[nodiscard]] std::string lower_case(std::string_view text);

@@ -35,8 +35,7 @@ void ConnectRace::start(OnEnd on_end) {
 
 void ConnectRace::cancel() {
   on_end_ = nullptr;
-  boost::system::error_code ignored;
-  timer_.cancel(ignored);
+  timer_.cancel();
   sockets_.clear();
 }
 

@@ -33,10 +33,9 @@ void HttpCall::start(Resolver& resolver,
 
 void HttpCall::cancel() {
   callbacks_.reset();
-  boost::system::error_code ignored;
   query_.reset();
   if (race_ != nullptr) std::exchange(race_, nullptr)->cancel();
-  timer_.cancel(ignored);
+  timer_.cancel();
   stream_.close();
 }
 

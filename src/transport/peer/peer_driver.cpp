@@ -33,8 +33,7 @@ void PeerDriver::nudge(const CallbackUrls& callback) {
 
 void PeerDriver::close() {
   hang_up();
-  boost::system::error_code ignored;
-  timer_.cancel(ignored);
+  timer_.cancel();
 }
 
 void PeerDriver::fail(PeerState why, const Error& error, PeerReport::By by) {
@@ -68,8 +67,7 @@ void PeerDriver::publish() {
 void PeerDriver::arm() {
   const auto deadline = link_.deadline();
   if (!deadline) {
-    boost::system::error_code ignored;
-    timer_.cancel(ignored);
+    timer_.cancel();
     return;
   }
   timer_.expires_at(*deadline);

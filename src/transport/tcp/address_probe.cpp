@@ -16,8 +16,7 @@ void AddressProbe::start() {
 
 void AddressProbe::cancel() {
   is_cancelled_ = true;
-  boost::system::error_code ignored;
-  timer_.cancel(ignored);
+  timer_.cancel();
   if (call_ != nullptr) std::exchange(call_, nullptr)->cancel();
 }
 

@@ -34,8 +34,7 @@ void InboundRequest::encrypt() {
 void InboundRequest::close() {
   callbacks_.reset();
   take_over_ = nullptr;
-  boost::system::error_code ignored;
-  timer_.cancel(ignored);
+  timer_.cancel();
   stream_.close();
 }
 

@@ -36,8 +36,7 @@ void InboundStream::start(std::span<const std::byte> received) {
 
 void InboundStream::close() {
   on_closed_ = nullptr;
-  boost::system::error_code ignored;
-  timer_.cancel(ignored);
+  timer_.cancel();
   stream_.close();
 }
 

@@ -41,7 +41,7 @@ void Listener::close() {
   boost::system::error_code ignored;
   for (const auto& address : addresses_) {
     address->acceptor.close(ignored);
-    address->retry.cancel(ignored);
+    address->retry.cancel();
   }
 }
 

@@ -35,8 +35,7 @@ void OutboundStream::start() {
 
 void OutboundStream::close() {
   owner_ = nullptr;
-  boost::system::error_code ignored;
-  timer_.cancel(ignored);
+  timer_.cancel();
   stream_.close();
 }
 

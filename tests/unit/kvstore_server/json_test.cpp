@@ -112,8 +112,8 @@ TEST_CASE("Strings become valid UTF-8, in requests and in errors", "[kvstore][js
                                            R"("]})");
   CHECK(request.peerurls(0) == "\u00e4\U0001F600\uFFFD\t");
   CHECK(request.peerurls(1) == "\u00e4\uFFFD\uFFFD\uFFFD");
-  CHECK(json::quoted("\"\\\n\xfc") == R"("\"\\\u000a)"
-                                      "\uFFFD\"");
+  CHECK(json::string_literal("\"\\\n\xfc") == R"("\"\\\u000a)"
+                                              "\uFFFD\"");
 }
 
 TEST_CASE("A request that is cut off anywhere, or malformed, is refused", "[kvstore][json]") {
