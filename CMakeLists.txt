@@ -30,12 +30,10 @@ if(PROJECT_IS_TOP_LEVEL)
 endif()
 
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/src/cmake)
+include(RaftkitLibraries)
 include(RaftkitTargets)
 include(RaftkitBatches)
 include(RaftkitPrecompiled)
-
-find_package(Threads REQUIRED)
-find_package(Boost 1.74 REQUIRED)
 
 if(RAFTKIT_INSTALL)
   add_subdirectory(src)

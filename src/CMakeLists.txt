@@ -10,23 +10,31 @@ add_subdirectory(sessions)
 add_subdirectory(runtime)
 add_subdirectory(storage)
 add_subdirectory(transport)
-add_subdirectory(testing)
-add_subdirectory(config)
-add_subdirectory(logging)
-add_subdirectory(prometheus)
-add_subdirectory(assembly)
-add_subdirectory(inspect)
+raftkit_optional_component(storage storage/leveldb leveldb)
+raftkit_optional_component(testing testing leveldb)
+raftkit_optional_component(config config yaml-cpp)
+raftkit_optional_component(logging logging spdlog)
+raftkit_optional_component(prometheus prometheus prometheus-cpp)
+raftkit_optional_component(assembly assembly leveldb spdlog yaml-cpp)
+raftkit_optional_component(inspect inspect leveldb spdlog yaml-cpp)
 
 raftkit_precompile(raftkit_precompiled)
 # Not the layers that do without Asio: its static objects would get into them.
-raftkit_use_precompiled(raftkit_precompiled raftkit_tls raftkit_runtime raftkit_transport raftkit_testing raftkit_assembly
-                        raftkit_inspect raftkit-inspect)
+foreach(target IN ITEMS raftkit_tls raftkit_runtime raftkit_transport raftkit_testing raftkit_assembly raftkit_inspect
+                        raftkit-inspect)
+  if(TARGET ${target})
+    raftkit_use_precompiled(raftkit_precompiled ${target})
+  endif()
+endforeach()
 
 # All of the above but the testing tools.
-add_library(raftkit INTERFACE)
-add_library(raftkit::raftkit ALIAS raftkit)
-target_link_libraries(raftkit INTERFACE raftkit_assembly raftkit_runtime raftkit_sessions raftkit_transport
-                                        raftkit_storage raftkit_config raftkit_logging raftkit_prometheus)
+raftkit_can_build(has_all raftkit leveldb spdlog yaml-cpp prometheus-cpp)
+if(has_all)
+  add_library(raftkit INTERFACE)
+  add_library(raftkit::raftkit ALIAS raftkit)
+  target_link_libraries(raftkit INTERFACE raftkit_assembly raftkit_runtime raftkit_sessions raftkit_transport
+                                          raftkit_storage raftkit_config raftkit_logging raftkit_prometheus)
+endif()
 
 if(RAFTKIT_INSTALL)
   include(RaftkitInstall)

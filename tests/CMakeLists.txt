@@ -1,5 +1,10 @@
 # Every test program has one label: unit, conformance, property, scenario, tidy, package or cluster. `ctest -L unit`.
-find_package(Catch2 2.13 REQUIRED)
+find_package(Catch2 CONFIG REQUIRED)
+if(Catch2_VERSION VERSION_LESS 2.13)
+  message(FATAL_ERROR "The tests need Catch2 2.13 or newer, but CMake found ${Catch2_VERSION}.")
+elseif(Catch2_VERSION VERSION_GREATER_EQUAL 3)
+  include_directories(support/catch2_v3)
+endif()
 
 # Not among those that the system gives to clients.
 set(RAFTKIT_TEST_PORT 24790 CACHE STRING "The first of 500 ports on the loopback device for tests with real servers")
@@ -63,7 +68,10 @@ if(RAFTKIT_BUILD_EXAMPLES)
 endif()
 
 find_library(RAFTKIT_CATCH_MAIN Catch2WithMain DOC "Catch2's main as the system has compiled it; OFF: support/main.cpp")
-if(RAFTKIT_CATCH_MAIN AND NOT RAFTKIT_SANITIZE)
+if(Catch2_VERSION VERSION_GREATER_EQUAL 3)
+  add_library(raftkit_test_main INTERFACE)
+  target_link_libraries(raftkit_test_main INTERFACE Catch2::Catch2WithMain)
+elseif(RAFTKIT_CATCH_MAIN AND NOT RAFTKIT_SANITIZE)
   add_library(raftkit_test_main INTERFACE)
   target_link_libraries(raftkit_test_main INTERFACE ${RAFTKIT_CATCH_MAIN} Catch2::Catch2)
 else()
@@ -79,7 +87,6 @@ raftkit_test_code(raftkit_test_support)
 
 if(RAFTKIT_BUILD_EXAMPLES)
   # gRPC's own client for kvstore: an independent judge of its server.
-  find_package(Protobuf REQUIRED)
   find_package(gRPC CONFIG REQUIRED)  # pkg-config takes 15 s for Abseil's many modules
   find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
   set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)

@@ -1,11 +1,7 @@
 # The example server: raftkit with etcd's v3 API. Layers, each knowing only those before it:
 # kvstore_proto, kvstore_mvcc, kvstore_state_machine, kvstore_lease, kvstore_watch, kvstore_grpc, kvstore_server (rpc,
 # gateway, metrics and server).
-find_package(Protobuf REQUIRED)
 find_package(PkgConfig REQUIRED)
-find_package(leveldb REQUIRED)
-include(RaftkitLevelDb)
-pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
 find_package(ZLIB REQUIRED)
@@ -36,7 +32,7 @@ kvstore_layer(mvcc
           mvcc/hasher.cpp mvcc/history_hash.cpp mvcc/lease_records.cpp mvcc/leases.cpp mvcc/reclaimer.cpp mvcc/records.cpp
           mvcc/recent_keys.cpp mvcc/stage.cpp mvcc/staged_db.cpp mvcc/staged_snapshot.cpp mvcc/store.cpp
           mvcc/verified_db.cpp mvcc/view.cpp mvcc/writer.cpp mvcc/writer_leases.cpp
-  LIBRARIES raftkit::raftkit leveldb::leveldb PkgConfig::ISAL)
+  LIBRARIES raftkit::raftkit leveldb::leveldb)
 kvstore_layer(state_machine
   SOURCES state_machine/applier.cpp state_machine/changes.cpp state_machine/compare.cpp state_machine/features.cpp
           state_machine/kv_state_machine.cpp state_machine/lease_commands.cpp
@@ -78,6 +74,9 @@ set_target_properties(kvstore_server PROPERTIES UNITY_BUILD_BATCH_SIZE 22)  # ea
 raftkit_private_names(rpc/election_service.cpp transact)
 raftkit_private_names(server/probes.cpp contains)
 raftkit_private_names(server/services.cpp kPatience)
+if(TARGET absl::log_initialize)  # server/protobuf_log.cpp
+  target_link_libraries(kvstore_server PRIVATE absl::log_entry absl::log_globals absl::log_initialize absl::log_sink_registry)
+endif()
 target_compile_definitions(kvstore_server PRIVATE RAFTKIT_VERSION="${PROJECT_VERSION}")
 
 add_executable(kvstore main.cpp)

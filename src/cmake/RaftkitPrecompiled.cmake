@@ -4,6 +4,13 @@ if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   set(RAFTKIT_PRECOMPILE OFF)
 endif()
 
+# raftkit_compile_as_for_protobuf(<target>): protobuf's macros and headers, without linking it. g++ refuses a precompiled
+# header that has seen other macros.
+function(raftkit_compile_as_for_protobuf target)
+  target_compile_definitions(${target} PRIVATE $<TARGET_PROPERTY:protobuf::libprotobuf,INTERFACE_COMPILE_DEFINITIONS>)
+  target_include_directories(${target} SYSTEM PRIVATE $<TARGET_PROPERTY:protobuf::libprotobuf,INTERFACE_INCLUDE_DIRECTORIES>)
+endfunction()
+
 # raftkit_precompile(<name> <header>...): the standard library, Asio, protobuf and these, with the options of this directory.
 # Each takes 200 MB.
 function(raftkit_precompile name)
@@ -14,13 +21,14 @@ function(raftkit_precompile name)
     algorithm array atomic charconv chrono condition_variable deque filesystem fstream functional future list map memory mutex
     optional random set span sstream string thread unordered_map utility variant vector
     boost/asio/io_context.hpp boost/asio/ip/tcp.hpp boost/asio/post.hpp boost/asio/steady_timer.hpp boost/asio/strand.hpp
-    boost/asio/write.hpp google/protobuf/extension_set.h google/protobuf/generated_message_bases.h ${ARGN})
+    boost/asio/write.hpp google/protobuf/message.h ${ARGN})
   list(TRANSFORM headers REPLACE ".+" "<\\0>")
   file(CONFIGURE OUTPUT ${name}.cpp CONTENT "")
   add_library(${name} OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/${name}.cpp)
   target_precompile_headers(${name} PRIVATE ${headers})
   target_link_libraries(${name} PRIVATE raftkit_warnings Boost::headers)
   set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)
+  raftkit_compile_as_for_protobuf(${name})
 endfunction()
 
 # raftkit_use_precompiled(<name> <target>...)
@@ -35,5 +43,6 @@ function(raftkit_use_precompiled name)
     set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE OFF)
     target_compile_options(${target} PRIVATE -fPIC -Wpedantic)
     target_compile_definitions(${target} PRIVATE BOOST_ALL_NO_LIB)
+    raftkit_compile_as_for_protobuf(${target})
   endforeach()
 endfunction()

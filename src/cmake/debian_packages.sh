@@ -6,7 +6,7 @@
 build_packages=(
   g++ cmake ninja-build ccache pkg-config
   libboost-dev libprotobuf-dev protobuf-compiler libleveldb-dev libspdlog-dev libyaml-cpp-dev libssl-dev
-  libisal-dev prometheus-cpp-dev
+  prometheus-cpp-dev
 )
 # examples/kvstore, and etcd's client to talk to it.
 kvstore_packages=(libnghttp2-dev libsystemd-dev zlib1g-dev etcd-client)

@@ -1,5 +1,3 @@
-find_package(spdlog REQUIRED)
-
 raftkit_layer(logging
   SOURCES format.cpp output.cpp settings.cpp spdlog_sink.cpp
   PUBLIC raftkit::base

@@ -1,5 +1,3 @@
-find_package(OpenSSL REQUIRED COMPONENTS Crypto SSL)
-
 raftkit_layer(tls
   SOURCES channel.cpp ciphers.cpp credential_store.cpp credentials.cpp engine.cpp expiry.cpp judge.cpp names.cpp pem.cpp
           self_signed.cpp stream.cpp tls.cpp trial.cpp

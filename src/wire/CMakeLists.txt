@@ -1,12 +1,8 @@
-find_package(PkgConfig REQUIRED)
-pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)
-find_package(Protobuf REQUIRED)
-
 raftkit_layer(wire
-  SOURCES codec_checks.cpp crc32c.cpp decoder.cpp encoder.cpp exchange.cpp frame_parser.cpp frame_writer.cpp framing.cpp
-          snapshot_records.cpp
+  SOURCES codec_checks.cpp crc32c.cpp crc32c_cpu.cpp decoder.cpp encoder.cpp exchange.cpp frame_parser.cpp frame_writer.cpp
+          framing.cpp snapshot_records.cpp
   PUBLIC raftkit::base
-  PRIVATE PkgConfig::ISAL protobuf::libprotobuf-lite)
+  PRIVATE protobuf::libprotobuf-lite)
 
 # The generated code is private to this layer: "wire/raftkit.pb.h" as if it stood beside its source, without
 # our warnings, and on nobody's include path but that of this layer and of its tests.

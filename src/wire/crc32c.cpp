@@ -1,8 +1,10 @@
 #include "wire/crc32c.hpp"
 
-#include <algorithm>
 #include <array>
-#include <isa-l/crc.h>
+
+#include <boost/crc.hpp>
+
+#include "wire/crc32c_cpu.hpp"
 
 namespace raftkit::wire {
 
@@ -36,18 +38,14 @@ constexpr auto kShifts = [] {
 
 }  // namespace
 
-std::uint32_t crc32c(std::span<const std::byte> bytes, std::uint32_t seed) {
-  // The library takes an int for the length, does not invert, and does not write through its
-  // pointer.
-  constexpr std::size_t kMaxStep = std::size_t{1} << 30;
-  std::uint32_t crc = ~seed;
-  while (!bytes.empty()) {
-    const auto step = bytes.first(std::min(bytes.size(), kMaxStep));
-    auto* data = const_cast<unsigned char*>(reinterpret_cast<const unsigned char*>(step.data()));
-    crc = crc32_iscsi(data, static_cast<int>(step.size()), crc);
-    bytes = bytes.subspan(step.size());
-  }
-  return ~crc;
+std::uint32_t crc32c_by_table(std::span<const std::byte> bytes, std::uint32_t seed) {
+  // Boost takes the polynomial and the first remainder with their bits in the opposite order.
+  std::uint32_t remainder = 0;
+  for (unsigned bit = 0; bit < 32; ++bit)
+    remainder = (remainder << 1U) | ((~seed >> bit) & 1U);
+  boost::crc_optimal<32, 0x1EDC6F41, 0xFFFFFFFF, 0xFFFFFFFF, true, true> crc(remainder);
+  crc.process_bytes(bytes.data(), bytes.size());
+  return crc.checksum();
 }
 
 std::uint32_t crc32c_shift(std::uint32_t difference, std::uint64_t size) {
@@ -60,3 +58,11 @@ std::uint32_t crc32c_shift(std::uint32_t difference, std::uint64_t size) {
 }
 
 }  // namespace raftkit::wire
+
+std::uint32_t raftkit::crc32c(std::span<const std::byte> bytes, std::uint32_t seed) {
+  static const wire::Crc32cFunction fastest = [] {
+    const wire::Crc32cFunction of_cpu = wire::crc32c_of_cpu();
+    return of_cpu != nullptr ? of_cpu : wire::crc32c_by_table;
+  }();
+  return fastest(bytes, seed);
+}

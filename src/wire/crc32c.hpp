@@ -5,11 +5,14 @@
 #include <cstdint>
 #include <span>
 
+#include "raftkit/crc32c.hpp"
+
 namespace raftkit::wire {
 
-/// CRC-32C (Castagnoli) of `bytes`; `seed` continues an earlier checksum: crc(a ‖ b) == crc32c(b,
-/// crc32c(a)).
-[[nodiscard]] std::uint32_t crc32c(std::span<const std::byte> bytes, std::uint32_t seed = 0);
+using raftkit::crc32c;
+
+/// crc32c() for a CPU without an instruction for it.
+[[nodiscard]] std::uint32_t crc32c_by_table(std::span<const std::byte> bytes, std::uint32_t seed);
 
 /// What `size` bytes make of a difference between two seeds: crc32c(a, x) ^ crc32c(a, y) ==
 /// crc32c_shift(x ^ y, a.size()), whatever `a` is.

@@ -34,7 +34,6 @@ raftkit_fuzz_target(metadata RUNS 50000 LIBRARIES raftkit::assembly raftkit::tes
 raftkit_fuzz_target(messages RUNS 50000 LIBRARIES raftkit::wire)
 raftkit_fuzz_target(requests RUNS 50000 LIBRARIES raftkit::sessions raftkit::wire)
 raftkit_fuzz_target(text RUNS 10000 LIBRARIES raftkit::config raftkit::transport)
-find_package(OpenSSL REQUIRED COMPONENTS Crypto SSL)
 raftkit_fuzz_target(tls RUNS 800 LIBRARIES raftkit::tls OpenSSL::SSL OpenSSL::Crypto)
 raftkit_uses_asio(raftkit_fuzz_tls fuzz_tls)
 if(RAFTKIT_BUILD_EXAMPLES)

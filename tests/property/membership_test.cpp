@@ -4,10 +4,11 @@
 #include <set>
 
 #include <catch2/catch.hpp>
-#include <rapidcheck/catch.h>
+#include <rapidcheck.h>
 
 #include "core/membership_changer.hpp"
 #include "support/core_group.hpp"
+#include "support/property.hpp"
 
 namespace raftkit::test {
 
@@ -105,7 +106,7 @@ RawNode leader_of(const MembershipPtr& membership) {
 }  // namespace
 
 TEST_CASE("Simple changes agree with a model of sets", "[property][membership]") {
-  rc::prop("the same lists, and refused for the same reasons", [] {
+  raftkit::test::check_property("the same lists, and refused for the same reasons", [] {
     const Membership before = some_membership();
     const auto steps = some_steps();
     Model model = model_of(before);
@@ -124,7 +125,7 @@ TEST_CASE("Simple changes agree with a model of sets", "[property][membership]")
 
 TEST_CASE("Joint changes agree with a model of sets, and end like one step after the other",
           "[property][membership]") {
-  rc::prop("entered, left, and the same as without a joint phase", [] {
+  raftkit::test::check_property("entered, left, and the same as without a joint phase", [] {
     const Membership before = some_membership();
     const auto steps = some_steps();
     Model joint = model_of(before);
@@ -152,7 +153,7 @@ TEST_CASE("Joint changes agree with a model of sets, and end like one step after
 TEST_CASE(
     "A membership comes back as it was given, from the disk, a snapshot or a leader's progress",
     "[property][membership]") {
-  rc::prop("nobody is lost, and nobody changes sides", [] {
+  raftkit::test::check_property("nobody is lost, and nobody changes sides", [] {
     const auto entered =
         core::enter_joint(some_membership(), some_steps(), *rc::gen::arbitrary<bool>());
     if (!entered) return;
@@ -178,7 +179,7 @@ TEST_CASE(
 }
 
 TEST_CASE("Everybody who takes part is described, and nobody else", "[property][membership]") {
-  rc::prop("the descriptions follow the lists", [] {
+  raftkit::test::check_property("the descriptions follow the lists", [] {
     const auto entered = core::enter_joint(some_membership(), some_steps(), true);
     if (!entered) return;
     for (const Membership& membership :
@@ -193,7 +194,7 @@ TEST_CASE("Everybody who takes part is described, and nobody else", "[property][
 
 TEST_CASE("One simple change keeps a member in common between any majorities",
           "[property][membership][thesis:4.1]") {
-  rc::prop("no majority of before is apart from one of after", [] {
+  raftkit::test::check_property("no majority of before is apart from one of after", [] {
     const Membership before = some_membership();
     const auto changed = core::change_simply(before, some_steps());
     if (!changed) return;

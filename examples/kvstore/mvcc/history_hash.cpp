@@ -1,9 +1,11 @@
 #include "mvcc/history_hash.hpp"
 
 #include <algorithm>
-#include <isa-l/crc.h>
+#include <span>
 #include <string_view>
 #include <utility>
+
+#include "raftkit/crc32c.hpp"
 
 #include "mvcc/lease_records.hpp"
 #include "mvcc/mixed.hpp"
@@ -16,9 +18,8 @@ using raftkit::Result;
 namespace {
 
 std::uint32_t checksum(std::string_view bytes) {
-  // The library does not write through its pointer. A record is far shorter than 2 GiB.
-  auto* data = const_cast<unsigned char*>(reinterpret_cast<const unsigned char*>(bytes.data()));
-  return crc32_iscsi(data, static_cast<int>(bytes.size()), ~0U);
+  // Inverted, as all releases have it: members compare these hashes.
+  return ~raftkit::crc32c(std::as_bytes(std::span(bytes)));
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
 #include "testing/checks/log_image.hpp"
 
 #include <algorithm>
-#include <isa-l/crc64.h>
+#include <cstring>
 #include <string_view>
 
 #include "testing/check.hpp"
@@ -19,8 +19,13 @@ HistoryHash after(HistoryHash before, const Entry& entry) {
   mix(entry.id.index.value);
   mix(entry.payload.size());
   // Not the checksum under test, which need not notice its own mistakes.
-  const std::string_view payload = entry.payload.view();
-  mix(crc64_ecma_refl(0, reinterpret_cast<const unsigned char*>(payload.data()), payload.size()));
+  std::string_view payload = entry.payload.view();
+  for (std::uint64_t word = 0; payload.size() >= sizeof word; payload.remove_prefix(sizeof word)) {
+    std::memcpy(&word, payload.data(), sizeof word);
+    mix(word);
+  }
+  for (const char byte : payload)
+    mix(static_cast<unsigned char>(byte));
   return hash;
 }
 

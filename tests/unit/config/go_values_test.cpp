@@ -4,7 +4,9 @@
 #include <string>
 
 #include <catch2/catch.hpp>
-#include <rapidcheck/catch.h>
+#include <rapidcheck.h>
+
+#include "support/property.hpp"
 
 using raftkit::Errc;
 using raftkit::config::format_duration;
@@ -99,7 +101,7 @@ TEST_CASE("Whole numbers go up to 64 bits", "[config]") {
 }
 
 TEST_CASE("Every spelling of a number gives the number back", "[config]") {
-  rc::prop("in all bases, with underscores", [](std::uint64_t number) {
+  raftkit::test::check_property("in all bases, with underscores", [](std::uint64_t number) {
     RC_ASSERT(*parse_unsigned(spelled(number, 10)) == number);
     RC_ASSERT(*parse_unsigned("0x" + spelled(number, 16)) == number);
     RC_ASSERT(*parse_unsigned("0b" + spelled(number, 2)) == number);
@@ -109,7 +111,7 @@ TEST_CASE("Every spelling of a number gives the number back", "[config]") {
 }
 
 TEST_CASE("Exactly the texts that Go takes for numbers are numbers", "[config]") {
-  rc::prop("short texts of digits, prefixes and underscores", [] {
+  raftkit::test::check_property("short texts of digits, prefixes and underscores", [] {
     std::string text = *rc::gen::element<std::string>("", "0", "0x", "0b", "0o");
     for (auto length = *rc::gen::inRange(0, 6); length > 0; --length)
       text += *rc::gen::elementOf(std::string("01789_aefgx"));
@@ -162,7 +164,7 @@ TEST_CASE("A duration is written with the largest unit that fits", "[config]") {
 }
 
 TEST_CASE("A written duration can be read again", "[config]") {
-  rc::prop("any number of nanoseconds", [](std::int64_t count) {
+  raftkit::test::check_property("any number of nanoseconds", [](std::int64_t count) {
     RC_ASSERT(*parse_duration(format_duration(nanoseconds(count))) == nanoseconds(count));
   });
 }

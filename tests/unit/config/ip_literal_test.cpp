@@ -3,9 +3,11 @@
 #include <string>
 
 #include <catch2/catch.hpp>
-#include <rapidcheck/catch.h>
+#include <rapidcheck.h>
 
 #include "raftkit/config_url.hpp"
+
+#include "support/property.hpp"
 
 using raftkit::config::is_ip_literal;
 
@@ -33,7 +35,7 @@ TEST_CASE("Only plain addresses are IP literals", "[config]") {
 }
 
 TEST_CASE("IP literals are what the operating system takes for addresses", "[config]") {
-  rc::prop("a few groups and separators", [] {
+  raftkit::test::check_property("a few groups and separators", [] {
     std::string text;
     for (auto pieces = *rc::gen::inRange(1, 6); pieces > 0; --pieces) {
       text += *rc::gen::element<std::string>(
@@ -42,7 +44,7 @@ TEST_CASE("IP literals are what the operating system takes for addresses", "[con
     RC_CLASSIFY(is_address_of_the_system(text), "an address");
     RC_ASSERT(is_ip_literal(text) == is_address_of_the_system(text));
   });
-  rc::prop("eight numbers with some left out", [] {
+  raftkit::test::check_property("eight numbers with some left out", [] {
     std::string text;
     const auto count = *rc::gen::inRange(4, 10);
     for (int part = 0; part < count; ++part) {

@@ -5,7 +5,9 @@
 #include <vector>
 
 #include <catch2/catch.hpp>
-#include <rapidcheck/catch.h>
+#include <rapidcheck.h>
+
+#include "support/property.hpp"
 
 using raftkit::config::count_slips;
 using raftkit::config::nearest_name;
@@ -61,7 +63,7 @@ TEST_CASE("What resembles no name finds none", "[config]") {
 }
 
 TEST_CASE("Slips are counted as their definition says", "[config]") {
-  rc::prop("short texts over a small alphabet", [] {
+  raftkit::test::check_property("short texts over a small alphabet", [] {
     const auto left = short_text();
     const auto right = short_text();
     RC_ASSERT(count_slips(left, right) == naive_slips(left, right));
@@ -70,7 +72,7 @@ TEST_CASE("Slips are counted as their definition says", "[config]") {
 }
 
 TEST_CASE("Any single slip in a name still finds a name that is one slip away", "[config]") {
-  rc::prop("one character inserted, removed or exchanged", [] {
+  raftkit::test::check_property("one character inserted, removed or exchanged", [] {
     auto word = *rc::gen::elementOf(kNames);
     const auto at = *rc::gen::inRange<std::size_t>(0, word.size() - 1);
     switch (*rc::gen::inRange(0, 3)) {

@@ -1,7 +1,6 @@
 set(sources descriptors_test.cpp gateway_test.cpp http_test.cpp json_test.cpp listener_test.cpp
             metrics_test.cpp options_test.cpp probes_test.cpp compaction_plan_test.cpp slowness_test.cpp
             http2_test.cpp ../kvstore_grpc/client.cpp protobuf_log_test.cpp)
-find_package(OpenSSL REQUIRED COMPONENTS Crypto SSL)
 raftkit_unit_test(kvstore_server
   SOURCES ${sources}
   LIBRARIES kvstore_server raftkit::testing OpenSSL::SSL OpenSSL::Crypto)

@@ -1,6 +1,5 @@
 find_package(rapidcheck REQUIRED)
-find_package(yaml-cpp REQUIRED)
 
 raftkit_unit_test(logging
   SOURCES format_test.cpp settings_test.cpp sink_test.cpp
-  LIBRARIES raftkit::logging rapidcheck_catch yaml-cpp)
+  LIBRARIES raftkit::logging rapidcheck_catch RaftkitDependency::yaml-cpp)

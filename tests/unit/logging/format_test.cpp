@@ -5,7 +5,9 @@
 #include <yaml-cpp/yaml.h>
 
 #include <catch2/catch.hpp>
-#include <rapidcheck/catch.h>
+#include <rapidcheck.h>
+
+#include "support/property.hpp"
 
 using raftkit::LogField;
 using raftkit::LogLevel;
@@ -78,7 +80,7 @@ TEST_CASE("Bytes that are no UTF-8 are replaced one by one", "[logging]") {
 }
 
 TEST_CASE("Whatever is logged is one line, and JSON gives it back", "[logging]") {
-  rc::prop("texts of awkward characters", [] {
+  raftkit::test::check_property("texts of awkward characters", [] {
     std::string text = ".";
     for (auto length = *rc::gen::inRange(0, 12); length > 0; --length)
       text += *rc::gen::element<std::string>(

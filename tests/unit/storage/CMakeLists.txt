@@ -1,5 +1,3 @@
-find_package(leveldb REQUIRED)
-include(RaftkitLevelDb)
 find_package(rapidcheck REQUIRED)
 
 raftkit_unit_test(storage

@@ -1,5 +1,3 @@
-find_package(OpenSSL REQUIRED COMPONENTS Crypto SSL)
-
 raftkit_unit_test(tls
   SOURCES ciphers_test.cpp credential_store_test.cpp engine_test.cpp handshake_test.cpp names_test.cpp pem_test.cpp
           verification_test.cpp

@@ -1,7 +1,9 @@
 #include "transport/http/http.hpp"
 
 #include <catch2/catch.hpp>
-#include <rapidcheck/catch.h>
+#include <rapidcheck.h>
+
+#include "support/property.hpp"
 
 using namespace raftkit;             // NOLINT(google-build-using-namespace): its value types
 using namespace raftkit::transport;  // NOLINT(google-build-using-namespace)
@@ -118,7 +120,7 @@ TEST_CASE("A header that never ends is refused at the limit", "[transport][http]
 }
 
 TEST_CASE("Random bytes never harm the readers", "[transport][http]") {
-  rc::prop("an error, a message, or a wish for more", [] {
+  raftkit::test::check_property("an error, a message, or a wish for more", [] {
     const auto text = *rc::gen::container<std::string>(rc::gen::weightedOneOf<char>(
         {{3, rc::gen::arbitrary<char>()}, {1, rc::gen::element('\r', '\n', ':', ' ')}}));
     HttpRequestReader request;

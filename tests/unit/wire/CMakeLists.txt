@@ -1,4 +1,3 @@
-find_package(Protobuf REQUIRED)
 find_package(rapidcheck REQUIRED)
 
 raftkit_unit_test(wire

@@ -1,8 +1,9 @@
 #include "wire/codec.hpp"
 
 #include <catch2/catch.hpp>
-#include <rapidcheck/catch.h>
+#include <rapidcheck.h>
 
+#include "support/property.hpp"
 #include "unit/wire/random_messages.hpp"
 #include "wire/raftkit.pb.h"
 
@@ -55,21 +56,22 @@ TEST_CASE("Every message survives encoding and decoding", "[wire]") {
   Encoder encoder(kLimit);
   Decoder decoder(kLimit);
   EncodedMessage encoded;
-  rc::prop("decoded equals encoded, with copied and with shared payloads", [&] {
-    const Envelope envelope = *test::any_envelope();
-    RC_ASSERT(encoder.encode(envelope, encoded).has_value());
-    const auto payloads = joined_payloads(encoded);
-    RC_ASSERT(encoded.bytes == encoded.head.size() + payloads->size());
+  raftkit::test::check_property(
+      "decoded equals encoded, with copied and with shared payloads", [&] {
+        const Envelope envelope = *test::any_envelope();
+        RC_ASSERT(encoder.encode(envelope, encoded).has_value());
+        const auto payloads = joined_payloads(encoded);
+        RC_ASSERT(encoded.bytes == encoded.head.size() + payloads->size());
 
-    const auto copied =
-        decoder.decode({encoded.group, bytes_of(encoded.head), bytes_of(*payloads), nullptr});
-    RC_ASSERT(copied.has_value());
-    RC_ASSERT(*copied == envelope);
-    const auto shared =
-        decoder.decode({encoded.group, bytes_of(encoded.head), bytes_of(*payloads), payloads});
-    RC_ASSERT(shared.has_value());
-    RC_ASSERT(*shared == envelope);
-  });
+        const auto copied =
+            decoder.decode({encoded.group, bytes_of(encoded.head), bytes_of(*payloads), nullptr});
+        RC_ASSERT(copied.has_value());
+        RC_ASSERT(*copied == envelope);
+        const auto shared =
+            decoder.decode({encoded.group, bytes_of(encoded.head), bytes_of(*payloads), payloads});
+        RC_ASSERT(shared.has_value());
+        RC_ASSERT(*shared == envelope);
+      });
 }
 
 TEST_CASE("The payloads of an encoded message are those of its entries, not copies", "[wire]") {
@@ -212,7 +214,7 @@ TEST_CASE("Each truncation and each flipped bit of a head is refused or decodes 
 }
 
 TEST_CASE("Random bytes never decode to something harmful", "[wire]") {
-  rc::prop("an error or a message, no crash", [] {
+  raftkit::test::check_property("an error or a message, no crash", [] {
     const auto head = *rc::gen::container<std::string>(rc::gen::arbitrary<char>());
     const auto payloads = *rc::gen::container<std::string>(rc::gen::arbitrary<char>());
     const auto decoded =

@@ -30,6 +30,21 @@ TEST_CASE("CRC-32C can be continued", "[wire]") {
   CHECK(crc("6789", crc("12345")) == crc("123456789"));
 }
 
+TEST_CASE("CRC-32C by table equals that of the CPU at each length and alignment", "[wire]") {
+  std::string text;
+  for (int i = 0; i < 80; ++i)
+    text += static_cast<char>(i * 37 + 11);
+  const std::uint32_t seed = GENERATE(0U, 1U, 0xE3069283U);
+
+  for (std::size_t begin = 0; begin < 9; ++begin) {
+    for (std::size_t size = 0; begin + size <= text.size(); ++size) {
+      const std::string_view part = std::string_view(text).substr(begin, size);
+      REQUIRE(raftkit::wire::crc32c_by_table(std::as_bytes(std::span(part)), seed) ==
+              crc(part, seed));
+    }
+  }
+}
+
 TEST_CASE("What bytes make of a difference between seeds depends on their number alone", "[wire]") {
   const std::size_t size = GENERATE(0U, 1U, 2U, 3U, 511U, 4096U, 1'000'003U);
   const std::uint32_t left = GENERATE(0U, 1U, 0x80000000U, 0xE3069283U);

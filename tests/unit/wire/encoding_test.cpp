@@ -1,9 +1,10 @@
 // The values that src/base encodes by hand, against what raftkit.proto says.
 #include <catch2/catch.hpp>
-#include <rapidcheck/catch.h>
+#include <rapidcheck.h>
 
 #include "raftkit/membership_change.hpp"
 
+#include "support/property.hpp"
 #include "unit/wire/random_messages.hpp"
 #include "wire/raftkit.pb.h"
 
@@ -108,44 +109,47 @@ rc::Gen<MembershipChange> any_change() {
 }  // namespace
 
 TEST_CASE("Membership changes are encoded by hand exactly as protobuf encodes them", "[wire]") {
-  rc::prop("both encoders give the same bytes, and what is decoded is the value", [] {
-    const MembershipChange change = *any_change();
-    const std::string generated = to_proto(change).SerializeAsString();
-    RC_ASSERT(raftkit::encode(change).view() == generated);
-    const auto decoded = raftkit::decode_membership_change(Bytes::copy_of(generated));
-    RC_ASSERT(decoded.has_value());
-    RC_ASSERT(*decoded == change);
-  });
+  raftkit::test::check_property(
+      "both encoders give the same bytes, and what is decoded is the value", [] {
+        const MembershipChange change = *any_change();
+        const std::string generated = to_proto(change).SerializeAsString();
+        RC_ASSERT(raftkit::encode(change).view() == generated);
+        const auto decoded = raftkit::decode_membership_change(Bytes::copy_of(generated));
+        RC_ASSERT(decoded.has_value());
+        RC_ASSERT(*decoded == change);
+      });
 }
 
 TEST_CASE("Members are encoded by hand exactly as protobuf encodes them", "[wire]") {
-  rc::prop("both encoders give the same bytes, both decoders the same value", [] {
-    const Member member = *raftkit::test::any_member();
-    const Bytes by_hand = raftkit::encode(member);
-    const std::string generated = to_proto(member).SerializeAsString();
-    RC_ASSERT(by_hand.view() == generated);
+  raftkit::test::check_property(
+      "both encoders give the same bytes, both decoders the same value", [] {
+        const Member member = *raftkit::test::any_member();
+        const Bytes by_hand = raftkit::encode(member);
+        const std::string generated = to_proto(member).SerializeAsString();
+        RC_ASSERT(by_hand.view() == generated);
 
-    proto::Member parsed;
-    RC_ASSERT(parsed.ParseFromString(generated));
-    RC_ASSERT(from_proto(parsed) == member);
-    const auto decoded = raftkit::decode_member(Bytes::copy_of(generated));
-    RC_ASSERT(decoded.has_value());
-    RC_ASSERT(*decoded == member);
-  });
+        proto::Member parsed;
+        RC_ASSERT(parsed.ParseFromString(generated));
+        RC_ASSERT(from_proto(parsed) == member);
+        const auto decoded = raftkit::decode_member(Bytes::copy_of(generated));
+        RC_ASSERT(decoded.has_value());
+        RC_ASSERT(*decoded == member);
+      });
 }
 
 TEST_CASE("Memberships are encoded by hand exactly as protobuf encodes them", "[wire]") {
-  rc::prop("both encoders give the same bytes, both decoders the same value", [] {
-    const Membership membership = *raftkit::test::any_membership();
-    const Bytes by_hand = raftkit::encode(membership);
-    const std::string generated = to_proto(membership).SerializeAsString();
-    RC_ASSERT(by_hand.view() == generated);
+  raftkit::test::check_property(
+      "both encoders give the same bytes, both decoders the same value", [] {
+        const Membership membership = *raftkit::test::any_membership();
+        const Bytes by_hand = raftkit::encode(membership);
+        const std::string generated = to_proto(membership).SerializeAsString();
+        RC_ASSERT(by_hand.view() == generated);
 
-    proto::Membership parsed;
-    RC_ASSERT(parsed.ParseFromString(generated));
-    RC_ASSERT(from_proto(parsed) == membership);
-    const auto decoded = raftkit::decode_membership(Bytes::copy_of(generated));
-    RC_ASSERT(decoded.has_value());
-    RC_ASSERT(*decoded == membership);
-  });
+        proto::Membership parsed;
+        RC_ASSERT(parsed.ParseFromString(generated));
+        RC_ASSERT(from_proto(parsed) == membership);
+        const auto decoded = raftkit::decode_membership(Bytes::copy_of(generated));
+        RC_ASSERT(decoded.has_value());
+        RC_ASSERT(*decoded == membership);
+      });
 }

@@ -3,8 +3,9 @@
 #include <optional>
 
 #include <catch2/catch.hpp>
-#include <rapidcheck/catch.h>
+#include <rapidcheck.h>
 
+#include "support/property.hpp"
 #include "unit/wire/random_messages.hpp"
 #include "wire/crc32c.hpp"
 #include "wire/frame_parser.hpp"
@@ -115,7 +116,7 @@ std::vector<std::byte> forged(FrameHeader header, std::span<const std::byte> bod
 }  // namespace
 
 TEST_CASE("Messages come out of a stream as they went in, however it is cut", "[wire]") {
-  rc::prop("any messages, any segments", [] {
+  raftkit::test::check_property("any messages, any segments", [] {
     const auto envelopes = *rc::gen::container<std::vector<Envelope>>(
         *rc::gen::inRange<std::size_t>(0, 6), test::any_envelope());
     const auto stream = framed(envelopes);
@@ -373,7 +374,7 @@ TEST_CASE("The frames of a message must follow each other without gap", "[wire]"
 }
 
 TEST_CASE("Random bytes are no frames", "[wire]") {
-  rc::prop("an error, or too short to tell", [] {
+  raftkit::test::check_property("an error, or too short to tell", [] {
     const auto bytes =
         *rc::gen::container<std::vector<std::uint8_t>>(rc::gen::arbitrary<std::uint8_t>());
     Receiver receiver;
