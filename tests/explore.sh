@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs many simulations in a build of raftkit-sim made to be fast: optimised across files, for this machine, after a
 # profile of itself, with mimalloc. What happens in a simulation is the same in every build. Installs what is missing
-# (Debian 12, as root) and says what; building takes about seven minutes, and again after a change.
+# (Debian 12 or 13, as root) and says what; building takes about seven minutes, and again after a change.
 #
 # usage: tests/explore.sh [RAFTKIT-SIM-ARGUMENT...]     (default: --fresh --seeds 10000 --marks, about ten minutes)
 # example: tests/explore.sh --first 8900000000 --seeds 100000 --marks

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs what is missing (Debian 12, as root) and says what, builds raftkit, and runs its tests.
+# Installs what is missing (Debian 12 or 13, as root) and says what, builds raftkit, and runs its tests.
 #
 # usage: tests/run.sh [PRESET [CTEST-ARGUMENT...]]
 #   PRESET  release (default), debug, asan or tsan
@@ -24,6 +24,7 @@ esac
 
 ensure_packages "${build_packages[@]}" "${kvstore_packages[@]}" "${test_packages[@]}"
 ensure_etcd
+ensure_clang_format
 lock_build "$preset"
 configure_build "$preset" -DRAFTKIT_BUILD_TESTS=ON -DRAFTKIT_BUILD_EXAMPLES=ON
 echo "building (progress in brackets; the first time takes minutes)"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the same simulations as g++, clang++ and the sanitizers compile them, and twice as g++ does: what happens in a
-# simulation must follow from its seed, and from nothing else. Installs what is missing (Debian 12, as root).
+# simulation must follow from its seed, and from nothing else. Installs what is missing (Debian 12 or 13, as root).
 #
 # usage: tests/traces.sh [SEEDS]     (default: 200; with 1000 half an hour, and building as long)
 # shellcheck disable=SC1091,SC2154 # what debian_packages.sh defines

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds kvstore, runs a cluster of three nodes on this machine, and shows that etcdctl can use it.
-# Installs what is missing (Debian 12, as root) and says what. Ctrl-C stops the nodes.
+# Installs what is missing (Debian 12 or 13, as root) and says what. Ctrl-C stops the nodes.
 #
 # usage: examples/kvstore/quickstart.sh [OPTION]...
 #   --data DIR        where data and logs are kept, and found again next time (default: ./kvstore-quickstart)

@@ -14,7 +14,7 @@ kvstore_packages=(libnghttp2-dev libsystemd-dev zlib1g-dev etcd-client)
 test_packages=(
   libgrpc++-dev protobuf-compiler-grpc golang-go golang-etcd-server-dev
   catch2 librapidcheck-dev clang-format clang-tidy python3 systemd systemd-container git curl jq shellcheck e2fsprogs iproute2
-  faketime nftables strace
+  faketime nftables strace patch make file dpkg-dev mount openssl
 )
 
 fail() {
@@ -62,6 +62,43 @@ ensure_etcd() {
       >"$folder/log" 2>&1 || echo "that failed, see $folder/log; what compares kvstore with etcd is skipped"
   fi
   PATH=$PATH:$folder/usr/bin
+}
+
+# ensure_clang_format: clang-format 14, because each version formats a little differently. Debian 13 does not have it, so
+# Debian 12's packages are unpacked where tests/tidy/check_format.sh looks for them.
+ensure_clang_format() {
+  local folder=${XDG_CACHE_HOME:-$HOME/.cache}/raftkit/clang-format-14
+  if command -v clang-format-14 >/dev/null || [ -x "$folder/clang-format-14" ] || ! command -v apt-get >/dev/null; then
+    return 0
+  fi
+  echo "unpacking clang-format 14 of Debian 12 in $folder"
+  mkdir -p "$folder"
+  if ! (cd "$folder" && unpack_from_debian_12 clang-format-14 libclang-cpp14 libllvm14) >"$folder/log" 2>&1; then
+    echo "that failed, see $folder/log; the test tidy/format will fail"
+    return 0
+  fi
+  cat >"$folder/clang-format-14" <<'END'
+#!/bin/sh
+usr=$(dirname "$0")/usr
+LD_LIBRARY_PATH=$(echo "$usr"/lib/*-linux-*) exec "$usr/bin/clang-format-14" "$@"
+END
+  chmod +x "$folder/clang-format-14"
+}
+
+# unpack_from_debian_12 PACKAGE...: unpacks packages in the working directory. They come from the machine's Debian mirror,
+# through package lists of their own, so that the machine's sources and lists stay as they are.
+unpack_from_debian_12() {
+  local mirror package apt=$PWD/apt
+  # shellcheck disable=SC2016 # apt expands it
+  mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' 'Identifier: Packages' | sed -n 1p)
+  mkdir -p "$apt/lists/partial"
+  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] ${mirror:-http://deb.debian.org/debian} bookworm main" \
+    >"$apt/sources.list"
+  local options=(-o "Dir::Etc::SourceList=$apt/sources.list" -o Dir::Etc::SourceParts=- -o "Dir::State::Lists=$apt/lists"
+    -o "Dir::Cache=$apt" -o Acquire::Languages=none -o Acquire::Retries=2)
+  apt-get "${options[@]}" update && (cd "$apt" && apt-get "${options[@]}" download "$@") || return
+  for package in "$@"; do dpkg --extract "$apt/$package"_*.deb . || return; done
+  rm -r "$apt"
 }
 
 # lock_build PRESET: two builds in one directory would spoil each other; the second one waits.

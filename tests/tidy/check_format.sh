@@ -3,15 +3,17 @@
 # usage: check_format.sh ROOT
 set -euo pipefail
 cd "$1"
-if ! command -v clang-format >/dev/null; then
-  echo "clang-format is not installed; tests/run.sh installs it" >&2
+# Other versions format differently. Where the system lacks this one, tests/run.sh unpacks it in the cache.
+PATH=$PATH:${XDG_CACHE_HOME:-$HOME/.cache}/raftkit/clang-format-14
+if ! clang_format=$(command -v clang-format-14); then
+  echo "clang-format-14 is not installed; tests/run.sh installs it" >&2
   exit 1
 fi
 mapfile -t files < <(find include src tests examples -name '*.[ch]pp' | sort)
-if ! clang-format --dry-run --Werror "${files[@]}" 2>/tmp/raftkit-format.$$; then
-  grep -oE '^[^ :]+:[0-9]+' /tmp/raftkit-format.$$ | sort -u | head -50
+if ! "$clang_format" --dry-run --Werror "${files[@]}" 2>/tmp/raftkit-format.$$; then
+  grep -oE '^[^ :]+:[0-9]+' /tmp/raftkit-format.$$ | sort -u | sed -n 1,50p || cat /tmp/raftkit-format.$$
   rm -f /tmp/raftkit-format.$$
-  echo "mend with: clang-format -i FILE"
+  echo "mend with: $clang_format -i FILE"
   exit 1
 fi
 rm -f /tmp/raftkit-format.$$
