@@ -19,9 +19,12 @@ import sys
 import time
 import zlib
 
+sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../scenario"))
+
 import by_hand
 import generated
 from invocation import Place
+from members import etcd_version
 
 NOT_INSTALLED = 77
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -50,13 +53,15 @@ class Reason:
         return bool(matching)
 
 
-def read_reasons():
+def read_reasons(release):
+    """With the titles that hold for a release of etcd, such as 3.4."""
     with open(os.path.join(HERE, "differences.txt"), encoding="utf-8") as file:
         text = "\n".join(line for line in file.read().splitlines() if not line.startswith("#"))
     reasons = []
     for paragraph in re.split(r"\n\s*\n", text.strip()):
         sentence, _, patterns = paragraph.partition("\n  ")
-        reasons.append(Reason(" ".join(sentence.split()), [line.strip() for line in patterns.splitlines()]))
+        titles = [line.strip().removeprefix(f"[{release}] ") for line in patterns.splitlines()]
+        reasons.append(Reason(" ".join(sentence.split()), [title for title in titles if not re.match(r"\[\d+\.\d+\] ", title)]))
     return reasons
 
 
@@ -139,7 +144,7 @@ def main():
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
         results = list(pool.map(lambda each: compared(options, options.etcd, places, each), chosen))
 
-    reasons = read_reasons()
+    reasons = read_reasons(etcd_version(options.etcd).rpartition(".")[0])
     counts = judge(results, reasons, options.verbose)
     show_table(counts, reasons)
     complaints = [f"docs/configuration.md does not say: {sentence}" for sentence in missing_on_page(reasons)]

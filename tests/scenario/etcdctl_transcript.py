@@ -17,7 +17,7 @@ import shlex
 import shutil
 import sys
 
-from members import NAMES, Cluster, etcdctl
+from members import NAMES, Cluster, etcd_version, etcdctl
 
 NOT_INSTALLED = 77
 SHOWN_LINES = 20
@@ -320,6 +320,7 @@ BLANKS = [
         (r"(attached keys\(\[)([^\]]*)", lambda found: found[1] + " ".join(sorted(found[2].split()))),
         (r'("keys":\[)([^\]]*)', lambda found: found[1] + ",".join(sorted(found[2].split(",")))),
         (r"endpoint://client-[0-9a-f-]+/[0-9.:]+", "endpoint://client-X"),
+        (r"etcd-endpoints://0x[0-9a-f]+/[0-9.:]+", "etcd-endpoints://X"),  # as etcdctl 3.5 says it
         (r"passthrough:///", ""),
         (r"took = [0-9.]+(µs|ms|s)", "took = T"),
         (r'"took":"[^"]*"', '"took":"T"'),
@@ -429,7 +430,7 @@ def main():
 
     answers = {}
     for name, program in (("etcd", "etcd"), ("kvstore", os.path.abspath(options.kvstore))):
-        flags = ["--reported-version=3.4.23"] if name == "kvstore" else []
+        flags = [f"--reported-version={etcd_version()}"] if name == "kvstore" else []
         cluster = Cluster(program, os.path.abspath(f"{options.directory}/{name}"), options.port, flags)
         try:
             cluster.start()

@@ -28,6 +28,12 @@ def etcdctl(arguments, endpoints, stdin=b""):
                           env=environment(), timeout=STEP_SECONDS, check=False)
 
 
+def etcd_version(program="etcd"):
+    """Such as 3.4.23, which Debian 12 has, or 3.5.16, which Debian 13 has."""
+    shown = subprocess.run([program, "--version"], capture_output=True, text=True, env=environment(), check=True).stdout
+    return shown.splitlines()[0].removeprefix("etcd Version: ")
+
+
 def wait_until(what, condition, seconds=START_SECONDS):
     """Polls; raises RuntimeError with `what` when the time is over."""
     deadline = time.monotonic() + seconds
