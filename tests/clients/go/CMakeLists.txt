@@ -4,8 +4,14 @@ find_program(GO go)
 set(go_path /usr/share/gocode)
 set(go_clients ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/go-clients)
 set(RAFTKIT_GO_CLIENTS ${go_clients} PARENT_SCOPE)  # its path
-if(NOT GO OR NOT EXISTS ${go_path}/src/go.etcd.io/etcd/clientv3)
+set(etcd_sources ${go_path}/src/go.etcd.io/etcd)
+if(NOT GO OR NOT (EXISTS ${etcd_sources}/clientv3 OR EXISTS ${etcd_sources}/client/v3))
   return()
+endif()
+
+# The sources import the packages of etcd 3.4 (Debian 12). etcd 3.5 (Debian 13) has moved them.
+if(EXISTS ${etcd_sources}/client/v3)
+  set(import_script ${CMAKE_CURRENT_SOURCE_DIR}/imports_of_etcd_3.5.sed)
 endif()
 
 # Beside what the linter remembers: a new clone need not compile etcd's client again.
@@ -18,12 +24,18 @@ endif()
 function(go_program name directory)
   set(program ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/${name})
   file(GLOB sources CONFIGURE_DEPENDS ${directory}/*.go)
+  if(import_script)
+    set(directory ${CMAKE_CURRENT_BINARY_DIR}/${name})
+    file(MAKE_DIRECTORY ${directory})
+    set(rewrite_imports COMMAND sh -c [[rm -f ./*.go && cp "$@" . && sed -i -f "$0" ./*.go]] ${import_script} ${sources})
+  endif()
   add_custom_command(
     OUTPUT ${program}
+    ${rewrite_imports}
     COMMAND ${CMAKE_COMMAND} -E env GO111MODULE=off GOPATH=${go_path} GOCACHE=${cache}/raftkit/go GOFLAGS= GOGC=400
             CGO_ENABLED=0 ${GO} build -trimpath "-gcflags=all=-N -l" "-ldflags=-s -w" -o ${program} .
     WORKING_DIRECTORY ${directory}
-    DEPENDS ${sources}
+    DEPENDS ${sources} ${import_script}
     VERBATIM)
   add_custom_target(${name} ALL DEPENDS ${program})
 endfunction()

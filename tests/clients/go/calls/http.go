@@ -57,9 +57,12 @@ type envelope struct {
 
 type streamError struct {
 	Code    int    `json:"grpc_code"`
+	CodeV2  int    `json:"code"`
 	Message string `json:"message"`
 }
 
+// readGateway also reads the errors of grpc-gateway 2, with which Debian 13 builds etcd: that of a unary call has no field
+// "error", and that of a stream has "code" in place of "grpc_code".
 func readGateway(response *http.Response, receive func([]byte)) ending {
 	decoder := json.NewDecoder(response.Body)
 	for {
@@ -76,10 +79,10 @@ func readGateway(response *http.Response, receive func([]byte)) ending {
 			return ending{Code: int(codes.Unknown), Text: "malformed: " + string(text), HTTP: response.StatusCode}
 		case outer.Result != nil:
 			receive(outer.Result)
-		case outer.Error == nil:
+		case outer.Error == nil && outer.Code == 0:
 			receive(text)
 		case json.Unmarshal(outer.Error, &failure) == nil:
-			return ending{Code: failure.Code, Text: failure.Message, HTTP: response.StatusCode}
+			return ending{Code: failure.Code | failure.CodeV2, Text: failure.Message, HTTP: response.StatusCode}
 		default:
 			return ending{Code: outer.Code, Text: outer.Message, HTTP: response.StatusCode}
 		}

@@ -19,8 +19,8 @@ var services = map[string]interface{}{
 	"etcdserverpb.Watch":       (*pb.WatchServer)(nil),
 	"etcdserverpb.Lease":       (*pb.LeaseServer)(nil),
 	"etcdserverpb.Cluster":     (*pb.ClusterServer)(nil),
-	"etcdserverpb.Maintenance": (*maintenanceServer)(nil),
-	"etcdserverpb.Auth":        (*authServer)(nil),
+	"etcdserverpb.Maintenance": (*pb.MaintenanceServer)(nil),
+	"etcdserverpb.Auth":        (*pb.AuthServer)(nil),
 	"v3lockpb.Lock":            (*v3lockpb.LockServer)(nil),
 	"v3electionpb.Election":    (*v3electionpb.ElectionServer)(nil),
 	"grpc.health.v1.Health":    (*grpc_health_v1.HealthServer)(nil),
@@ -40,6 +40,9 @@ func describe(name string) methodTypes {
 	}
 	method, known := reflect.TypeOf(service).Elem().MethodByName(methodName)
 	if !known {
+		method, known = reflect.TypeOf((*laterMethods)(nil)).Elem().MethodByName(methodName)
+	}
+	if !known {
 		die(fmt.Errorf("the method %s is unknown; add it in methods.go", name))
 	}
 	signature := method.Type
@@ -54,15 +57,10 @@ func describe(name string) methodTypes {
 	return methodTypes{signature.In(0).Elem(), send.Type.In(0).Elem(), false}
 }
 
-// The rest of this file declares the methods of etcd 3.5 that Debian's client, 3.4, lacks.
+// The rest of this file declares the methods of etcd 3.5 that Debian 12's client, 3.4, lacks.
 
-type maintenanceServer interface {
-	pb.MaintenanceServer
+type laterMethods interface {
 	Downgrade(context.Context, *downgradeRequest) (*downgradeResponse, error)
-}
-
-type authServer interface {
-	pb.AuthServer
 	AuthStatus(context.Context, *authStatusRequest) (*authStatusResponse, error)
 }
 
