@@ -14,7 +14,7 @@ CODES = [("OK", 200), ("Canceled", 408), ("Unknown", 500), ("InvalidArgument", 4
          ("Unavailable", 503), ("DataLoss", 500), ("Unauthenticated", 401)]
 NO_ANSWER = "no answer in time"
 NO_CONNECTION = "no connection"
-BROKEN = re.compile(r"connection error|connection closed|transport is closing")
+BROKEN = re.compile(r"connection error|connection closed|transport is closing|error reading from server")
 # Fields of which only the presence counts; protobuf leaves out a field that is 0.
 PRESENT = {"create_revision", "mod_revision", "rev", "hash", "dbSize", "dbSizeInUse", "raftIndex", "raftTerm",
            "raftAppliedIndex", "remaining_bytes", "blob", "hash_revision", "compact_revision"}
@@ -30,7 +30,7 @@ def answer(row: Row, client: Client, outcome: Outcome) -> str:
     if outcome.ending is None:
         parts.append(NO_ANSWER)
     elif outcome.ending.code != 0:
-        parts.append(failure(outcome.ending, has_begun=bool(parts)))
+        parts.append(failure(outcome.ending, client.bed.programs.statuses, has_begun=bool(parts)))
     elif row.request is None or not parts and outcome.ending.text:
         parts.append(f"HTTP {outcome.ending.http} {page(row.path, outcome.ending.text)}")
     elif row.messages is not None:
@@ -38,11 +38,11 @@ def answer(row: Row, client: Client, outcome: Outcome) -> str:
     return ", then ".join(parts)
 
 
-def failure(ending: Ending, *, has_begun: bool) -> str:
+def failure(ending: Ending, statuses: dict[str, int], *, has_begun: bool) -> str:
     if BROKEN.match(ending.text):
         return NO_CONNECTION
     name, http = CODES[ending.code]
-    is_usual = ending.http in (0, 200 if has_begun else http)
+    is_usual = ending.http in (0, 200 if has_begun else statuses.get(name, http))
     return f"{name}: {ending.text}" + ("" if is_usual else f" (HTTP {ending.http})")
 
 

@@ -50,14 +50,21 @@ class Entry:
                 and any(fits(self.kvstore, " or ", text) for text in (found.kvstore, *found.likenesses)))
 
 
-def read_entries(path: pathlib.Path) -> list[Entry]:
-    """Raises ValueError for a line that is neither a comment, a definition, a reason nor an entry."""
+def read_entries(path: pathlib.Path, release: str) -> list[Entry]:
+    """The entries that hold for a release of etcd, such as 3.4.
+
+    Raises ValueError for a line that is neither a comment, a definition, a reason nor an entry.
+    """
     entries = []
     names: dict[str, str] = {}
     reason = ""
     for number, line in enumerate(path.read_text(encoding="utf-8").splitlines(), 1):
         if line.startswith("#") or not line.strip():
             continue
+        if marked := re.fullmatch(r" +\[(\d+\.\d+)\]( .*)", line):
+            if marked[1] != release:
+                continue
+            line = marked[2]
         line = re.sub(r"(?<=.)\$\w+", lambda name: names.get(name[0], name[0]), line)
         if line.startswith("$"):
             name, _, names[name] = line.partition(" = ")

@@ -29,18 +29,21 @@ from asking import Answers, Survey
 from calls import PATIENCE_SECONDS
 from differences import Difference, Entry, compare, read_entries, undocumented
 from judges import NOT_INSTALLED
+from members import etcd_version
 from methods import ROWS
 from states import HEALTHY, STATES, State, with_older_program
 from testbed import Programs, Testbed
 
 SERVERS = ("etcd", "kvstore")
+# Where the gateway of a later etcd gives a gRPC code another HTTP status than those of etcd 3.4 and kvstore do.
+ETCD_STATUSES = {"3.5": {"FailedPrecondition": 400}}
 
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--kvstore", required=True, help="the program under test")
     parser.add_argument("--older", help="kvstore's last release, for the states of an upgrade")
-    parser.add_argument("--etcd", default="etcd", help="etcd 3.4.23")
+    parser.add_argument("--etcd", default="etcd", help="etcd 3.4 or 3.5")
     parser.add_argument("--calls", help="go-calls; by default the one beside kvstore")
     parser.add_argument("--directory", default="states.data", help="for data, logs and answers.json; removed first")
     parser.add_argument("--port", type=int, default=24300, help="the first of eight, on addresses in 127.1.0.0/16")
@@ -79,10 +82,11 @@ def choose_states(options: argparse.Namespace) -> list[State]:
 class Table:
     """The answers of both servers, of each try of each state."""
 
-    def __init__(self, options: argparse.Namespace, entries: list[Entry]) -> None:
+    def __init__(self, options: argparse.Namespace, release: str) -> None:
+        """`release` is etcd's, such as 3.4."""
         self.options = options
-        self.entries = entries
-        self.programs = {"etcd": Programs(options.etcd, options.etcd, options.calls),
+        self.entries = read_entries(HERE / "differences.txt", release)
+        self.programs = {"etcd": Programs(options.etcd, options.etcd, options.calls, ETCD_STATUSES.get(release, {})),
                          "kvstore": Programs(options.kvstore, options.older, options.calls)}
         self.networks = itertools.count(1)
         self.tries: dict[str, list[dict[str, Answers]]] = collections.defaultdict(list)  # those that both completed
@@ -180,7 +184,7 @@ def main() -> int:
         return NOT_INSTALLED
     faults.enter_namespaces()
     shutil.rmtree(options.directory, ignore_errors=True)
-    table = Table(options, read_entries(HERE / "differences.txt"))
+    table = Table(options, etcd_version(options.etcd).rpartition(".")[0])
     states = choose_states(options)
     for number in range(options.tries):
         table.fill([state for state in states if not table.is_settled(state)], number)

@@ -26,6 +26,8 @@ class Programs:
     server: str
     older: str | None  # what runs before an upgrade
     calls: str  # go-calls
+    # The HTTP statuses of the gRPC codes for which the server's gateway does not follow answers.CODES.
+    statuses: dict[str, int] = dataclasses.field(default_factory=dict)
 
 
 class Testbed(Cluster):
