@@ -17,7 +17,9 @@ if [ ! -x "$program" ]; then
   echo "building kvstore of $commit in $folder" >&2
   mkdir -p "$folder"
   git archive "$commit" | tar -x -C "$folder"
-  if ! (cd "$folder" && cmake --preset release -DRAFTKIT_BUILD_TESTS=OFF &&
+  # Up to 0.2.0 the sources were written for g++ 12. Later compilers have more warnings, and take their quoted() for std's.
+  find "$folder"/{include,src,examples} -name '*.[ch]pp' -exec sed -i 's/\bquoted(/quoted_text(/g' {} +
+  if ! (cd "$folder" && cmake --preset release -DRAFTKIT_BUILD_TESTS=OFF -DRAFTKIT_WARNINGS_AS_ERRORS=OFF &&
     cmake --build --preset release --target kvstore --parallel "$(nproc)") >"$folder/build.log" 2>&1; then
     tail -n 30 "$folder/build.log" >&2
     exit 1
