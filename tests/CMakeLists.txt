@@ -68,7 +68,7 @@ if(RAFTKIT_BUILD_EXAMPLES)
 endif()
 
 find_library(RAFTKIT_CATCH_MAIN Catch2WithMain DOC "Catch2's main as the system has compiled it; OFF: support/main.cpp")
-if(Catch2_VERSION VERSION_GREATER_EQUAL 3)
+if(Catch2_VERSION VERSION_GREATER_EQUAL 3 AND NOT RAFTKIT_CATCH_MAIN STREQUAL "OFF")
   add_library(raftkit_test_main INTERFACE)
   target_link_libraries(raftkit_test_main INTERFACE Catch2::Catch2WithMain)
 elseif(RAFTKIT_CATCH_MAIN AND NOT RAFTKIT_SANITIZE)
