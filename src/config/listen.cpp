@@ -54,7 +54,7 @@ std::optional<Address> address_of(const Url& url) {
   const auto last = groups_in(std::string_view(host).substr(std::min(gap + 2, host.size())));
   Address address{};
   std::copy(first.begin(), first.end(), address.begin());
-  std::copy_backward(last.begin(), last.end(), address.end());
+  std::copy(last.rbegin(), last.rend(), address.rbegin());
   return address;
 }
 

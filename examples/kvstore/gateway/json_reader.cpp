@@ -20,6 +20,12 @@ namespace kvstore::json {
 
 namespace {
 
+/// Older releases of protobuf return a std::string, newer ones a view.
+template <class Descriptor>
+std::string name_of(const Descriptor& described) {
+  return std::string(described.name());
+}
+
 using google::protobuf::Descriptor;
 using google::protobuf::FieldDescriptor;
 
@@ -155,7 +161,7 @@ class RequestReader {
   }
 
   bool read_object(const Descriptor& type, int depth, std::string& out) {
-    if (!in_.take("{")) return expected("an object for " + type.name());
+    if (!in_.take("{")) return expected("an object for " + name_of(type));
     std::vector<const FieldDescriptor*> chosen(static_cast<std::size_t>(type.oneof_decl_count()));
     return read_members(depth, [&](const std::string& name) {
       const FieldDescriptor* field = field_named(type, name);
@@ -164,7 +170,8 @@ class RequestReader {
       if (const auto* oneof = field->containing_oneof()) {
         const auto* other = std::exchange(chosen[static_cast<std::size_t>(oneof->index())], field);
         if (other != nullptr)
-          return fail(type.name() + " has both " + other->name() + " and " + name + "; give one");
+          return fail(name_of(type) + " has both " + name_of(*other) + " and " + name +
+                      "; give one");
       }
       return read_field(*field, depth + 1, out);
     });
@@ -202,26 +209,27 @@ class RequestReader {
 
   bool read_scalar(const FieldDescriptor& field, std::string& out) {
     const auto value = in_.take_scalar();
-    if (!value) return expected("a value for " + field.name());
+    if (!value) return expected("a value for " + name_of(field));
     if (field.cpp_type() != FieldDescriptor::CPPTYPE_STRING) {
       const auto number = varint_of(field, value->text);
       if (!number) return wrong_value(field, value->text);
       put_number(field, *number, out);
       return true;
     }
-    if (!value->is_quoted) return expected("a string for " + field.name());
+    if (!value->is_quoted) return expected("a string for " + name_of(field));
     const auto bytes = field.type() == FieldDescriptor::TYPE_BYTES ? decode_base64(value->text)
                                                                    : valid_utf8(value->text);
     if (!bytes)
-      return fail(field.name() + " must be in base64, which " + excerpt(value->text) + " is not");
+      return fail(name_of(field) + " must be in base64, which " + excerpt(value->text) + " is not");
     put_bytes(field, *bytes, out);
     return true;
   }
 
   bool wrong_value(const FieldDescriptor& field, const std::string& text) {
     if (field.enum_type() != nullptr)
-      return fail("unknown value " + excerpt(text) + " for enum " + field.enum_type()->full_name());
-    return fail(field.name() + " must be of type " + field.type_name() + ", which " +
+      return fail("unknown value " + excerpt(text) + " for enum " +
+                  std::string(field.enum_type()->full_name()));
+    return fail(name_of(field) + " must be of type " + std::string(field.type_name()) + ", which " +
                 excerpt(text) + " is not");
   }
 
