@@ -86,7 +86,7 @@ raftkit_uses_asio(kvstore)
 if(RAFTKIT_INSTALL)
   set(component COMPONENT raftkit_server)
   install(TARGETS kvstore DESTINATION ${CMAKE_INSTALL_BINDIR} ${component})
-  install(FILES package/kvstore.1 package/raftkit-inspect.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 ${component})
+  install(FILES package/kvstore.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 ${component})
   install(FILES package/kvstore.bash RENAME kvstore
           DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions ${component})
   # Only in the Debian package, whose prefix is /usr.

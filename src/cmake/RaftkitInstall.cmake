@@ -135,3 +135,9 @@ install(FILES ${PROJECT_BINARY_DIR}/raftkit-config.cmake ${PROJECT_BINARY_DIR}/r
         DESTINATION ${package_directory} COMPONENT raftkit_library)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/include/raftkit DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT raftkit_library)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR})
+# The manual, laid out as in the sources so that its pages link to each other.
+install(FILES ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/CHANGELOG.md DESTINATION ${CMAKE_INSTALL_DOCDIR}
+        COMPONENT raftkit_library)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT raftkit_library)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/examples DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT raftkit_library
+        REGEX "/examples/(kvstore|CMakeLists.txt)$" EXCLUDE)

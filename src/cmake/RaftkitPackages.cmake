@@ -14,9 +14,25 @@ set(CPACK_DEBIAN_RAFTKIT_LIBRARY_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_RAFTKIT_LIBRARY_DESCRIPTION "Raft consensus for C++20, embeddable
 Headers, static libraries, a CMake package and files for pkg-config: a
 replicated state machine that is configured like etcd, the protocol alone,
-and simulated clusters to test state machines in.")
-string(JOIN ", " CPACK_DEBIAN_RAFTKIT_LIBRARY_PACKAGE_DEPENDS "libboost-dev (>= 1.74)" libisal-dev libleveldb-dev
-       libprotobuf-dev libspdlog-dev libssl-dev libyaml-cpp-dev prometheus-cpp-dev "pkg-config | pkgconf")
+and simulated clusters to test state machines in. With the manual, and with
+raftkit-inspect, which checks a stopped member's data.")
+# The static libraries work only with the Boost and the protobuf that they were built with.
+string(REGEX MATCH "^(.*\\.)([0-9]+)$" ignored ${Protobuf_VERSION})
+math(EXPR next_patch "${CMAKE_MATCH_2} + 1")
+set(depends libboost-dev libboost${raftkit_version_of_Boost}-dev "libprotobuf-dev (>= ${Protobuf_VERSION})"
+            "libprotobuf-dev (<< ${CMAKE_MATCH_1}${next_patch}~)" libssl-dev)
+foreach(library IN ITEMS leveldb spdlog yaml-cpp prometheus-cpp)
+  if(raftkit_has_${library})
+    list(APPEND depends ${raftkit_debian_package_of_${library}})
+  endif()
+endforeach()
+list(TRANSFORM depends REPLACE "^pkg-config$" "pkg-config | pkgconf")
+list(JOIN depends ", " CPACK_DEBIAN_RAFTKIT_LIBRARY_PACKAGE_DEPENDS)
+if(TARGET raftkit-inspect)
+  set(CPACK_DEBIAN_RAFTKIT_LIBRARY_PACKAGE_SHLIBDEPS ON)
+  set(CPACK_DEBIAN_RAFTKIT_LIBRARY_PACKAGE_CONTROL_EXTRA
+      ${CMAKE_CURRENT_LIST_DIR}/libraftkit-dev/preinst ${CMAKE_CURRENT_LIST_DIR}/libraftkit-dev/postrm)
+endif()
 
 if(RAFTKIT_BUILD_EXAMPLES)
   set(server ${PROJECT_SOURCE_DIR}/examples/kvstore/package)

@@ -35,20 +35,37 @@ END
 dpkg-deb --info "${server[0]}" conffiles >"$scratch/found"
 compare "files that an operator edits" <<</etc/default/kvstore
 
-# Headers as in the sources, and an archive for each layer.
+# Headers and manual as in the sources, and an archive for each layer.
 files_of "${library[0]}" | grep -v /cmake/ >"$scratch/found"
 {
-  (cd "$root/include" && find raftkit -type f -printf './usr/include/%p\n')
-  sed -n 's|^add_subdirectory(\(.*\))|./usr/lib/libraftkit_\1.a|p' "$root/src/CMakeLists.txt" | grep -v inspect
-  printf './usr/lib/pkgconfig/%s.pc\n' raftkit raftkit-core raftkit-testing
-  echo ./usr/share/doc/libraftkit-dev/copyright
+  cd "$root"
+  find include/raftkit -type f -printf './usr/%p\n'
+  grep -rhoP --include=CMakeLists.txt '^raftkit_layer\(\K\w+' src | sed 's|.*|./usr/lib/libraftkit_&.a|'
+  printf './usr/lib/pkgconfig/%s.pc\n' raftkit raftkit-core raftkit-node raftkit-testing
+  printf '%s\n' ./usr/bin/raftkit-inspect ./usr/share/man/man1/raftkit-inspect.1.gz
+  printf './usr/share/doc/libraftkit-dev/%s\n' copyright README.md CHANGELOG.md include/raftkit
+  find docs examples/*/ -type f ! -path 'examples/kvstore/*' -printf './usr/share/doc/libraftkit-dev/%p\n'
 } | LC_ALL=C sort | compare "files of the library"
 
-# Who links the library needs what it was built with.
-dpkg-deb --field "${library[0]}" Depends | grep -oE 'lib[a-z0-9+-]+-dev' | sort >"$scratch/found"
-# shellcheck disable=SC1091,SC2154 # what is sourced has the list
-(. "$root/src/cmake/debian_packages.sh" && printf '%s\n' "${build_packages[@]}") | grep -- '^lib.*-dev$' | sort |
-  compare "packages that the library needs"
+# A program that links the library needs what the library was built with: Boost and protobuf in just that release.
+dpkg-deb --field "${library[0]}" Depends | sed 's/, /\n/g' >"$scratch/depends"
+grep -oE '^[a-z0-9.+-]+-dev' "$scratch/depends" | sort --unique >"$scratch/found"
+{
+  # shellcheck disable=SC1091,SC2154 # what is sourced has the list
+  (. "$root/src/cmake/debian_packages.sh" && printf '%s\n' "${build_packages[@]}") | grep -E -- '^(lib|prometheus).*-dev$'
+  dpkg-query --search /usr/include/boost/version.hpp | cut -d: -f1
+} | sort | compare "packages that the library needs"
+accepts_protobuf() {
+  local relation bound
+  while read -r relation bound; do
+    dpkg --compare-versions "$1" "$relation" "$bound" || return 1
+  done < <(sed -n 's/^libprotobuf-dev (\(.*\))$/\1/p' "$scratch/depends")
+}
+protobuf=$(dpkg-query --show --showformat='${Version}' libprotobuf-dev)
+if ! accepts_protobuf "$protobuf+deb99u1" || accepts_protobuf 3.20.3-1 || accepts_protobuf 3.99.0-1; then
+  echo "the library does not depend on just protobuf $protobuf: $(grep protobuf "$scratch/depends")"
+  exit 1
+fi
 # One for each library that the programs load.
 dpkg-deb --field "${server[0]}" Depends | tr ',' '\n' | sed 's/^ *//; s/ .*//' | sort >"$scratch/named"
 mkdir "$scratch/files"

@@ -82,6 +82,11 @@ def try_server(host):
 def try_library(host):
     """A project outside links it in three ways: tests/consumer does, with the installed files."""
     host.expect(f"{APT} ./packages/libraftkit-dev_*.deb {' '.join(TOOLS)}", seconds=INSTALL_SECONDS)
+    # Both packages have raftkit-inspect, and it stays while one of them is installed.
+    host.expect(f"raftkit-inspect --version && {APT} ./packages/kvstore_*.deb", seconds=INSTALL_SECONDS)
+    host.expect("apt-get remove --yes libraftkit-dev && raftkit-inspect --version")
+    host.expect(f"{APT} ./packages/libraftkit-dev_*.deb && apt-get purge --yes kvstore </dev/null && raftkit-inspect --version")
+    host.expect("cd /usr/share/doc/libraftkit-dev/docs && ls embedding.md ../include/raftkit/node.hpp")
     host.expect("tests/consumer/run.sh --installed /tmp/consumer", "all consumers work", seconds=INSTALL_SECONDS)
 
 

@@ -44,7 +44,7 @@ def main():
     if len(arguments) not in (0, 2):
         sys.exit(__doc__)
     program, inspect = arguments or (ROOT / "build/release/bin" / name for name in ("configuration_page", "raftkit-inspect"))
-    manual, inspect_manual = KVSTORE / "package/kvstore.1", KVSTORE / "package/raftkit-inspect.1"
+    manual, inspect_manual = KVSTORE / "package/kvstore.1", KVSTORE.parents[1] / "src/inspect/raftkit-inspect.1"
     tables = output_of(program)
     wanted = {
         PAGE: with_part(PAGE, f"\n{tables}\n"),
