@@ -10,24 +10,22 @@ here=$(realpath "$(dirname "${BASH_SOURCE[0]}")")
 root=$(realpath "$here/../..")
 port=${3:-24680}
 
-export LDFLAGS=-Wl,--strip-debug # the libraries' line numbers are most of a link
-launcher=()
-compiler=(g++)
+export LDFLAGS="${LDFLAGS:-} -Wl,--strip-debug" # the libraries' line numbers are most of a link
+compiler=("${CXX:-g++}")
 if command -v ccache >/dev/null; then
-  launcher=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
-  compiler=(ccache g++)
+  export CMAKE_CXX_COMPILER_LAUNCHER=ccache
+  compiler=(ccache "${compiler[@]}")
   # So that what was compiled elsewhere is found.
   export CCACHE_BASEDIR=$scratch CCACHE_NOHASHDIR=1
 fi
 # configure NAME SOURCE [CMAKE-ARGUMENT...]: not optimised, which would take twice the time.
 configure() {
-  cmake -G Ninja -S "$2" -B "$scratch/$1" "${launcher[@]}" "${@:3}" >"$scratch/$1.log" 2>&1 || {
+  cmake -G Ninja -S "$2" -B "$scratch/$1" "${@:3}" >"$scratch/$1.log" 2>&1 || {
     cat "$scratch/$1.log"
     exit 1
   }
 }
 
-prefix=()
 if [ "$1" != --installed ]; then
   build=$(realpath "$1")
   cmake --install "$build" --prefix "$scratch/installed" >"$scratch/install.log"
@@ -41,59 +39,57 @@ if [ "$1" != --installed ]; then
     echo "generated headers were installed"
     exit 1
   fi
-  prefix=(-DCMAKE_PREFIX_PATH="$installed")
-  PKG_CONFIG_PATH=$(dirname "$(find "$installed" -name raftkit.pc)")
+  export CMAKE_PREFIX_PATH=$installed${CMAKE_PREFIX_PATH:+:$CMAKE_PREFIX_PATH}
+  PKG_CONFIG_PATH=$(dirname "$(find "$installed" -name raftkit.pc)")${PKG_CONFIG_PATH:+:$PKG_CONFIG_PATH}
   export PKG_CONFIG_PATH
 fi
 
 echo "--- find_package"
-for project in core full raw_node; do
+for project in core node full raw_node; do
   source=$here/$project
   [ -d "$source" ] || source=$root/examples/$project
-  configure "$project" "$source" "${prefix[@]}"
+  configure "$project" "$source"
   cmake --build "$scratch/$project"
 done
 "$scratch/core/consumer"
+"$scratch/node/consumer" "$scratch/node_data" "$port"
 "$scratch/full/consumer" "$scratch/data" "$port"
 "$scratch/raw_node/raw_node" | diff "$root/examples/raw_node/expected.txt" -
 
 echo "--- docs/embedding.md, step by step"
-# guide BLOCK: what the page shows under that name.
-guide() {
-  awk -v mark="<!-- test: guide: $1 -->" '$0 == mark { found = 1 } /^```/ && found { if (inside++) exit; next } inside' \
-    "$root/docs/embedding.md"
-}
-mkdir "$scratch/guide"
-guide CMakeLists.txt >"$scratch/guide/CMakeLists.txt"
-guide main.cpp >"$scratch/guide/main.cpp"
-{
-  echo 'set -e'
-  # shellcheck disable=SC2016 # for the commands to expand
-  echo 'trap "kill \$(jobs -p)" EXIT'
-  guide commands | sed "s/:700/:$((port / 10 + 1))/g; s/:800/:$((port / 10 + 2))/g; s|/800|/$((port / 10 + 2))|g"
-} >"$scratch/guide/commands.sh"
-(
-  cd "$scratch/guide"
-  [ ${#prefix[@]} -eq 0 ] || export CMAKE_PREFIX_PATH=$installed
-  [ ${#launcher[@]} -eq 0 ] || export CMAKE_CXX_COMPILER_LAUNCHER=ccache
-  bash commands.sh >output 2>&1 || true
-  [ "$(grep -xE 'kept|hello' output)" = "$(printf 'kept\nhello')" ] || { cat output ./*.log; exit 1; }
-)
+"$here/guide.sh" "$scratch/guide" "$port"
 
 # A program that was written for the first release, where it lies beside the project.
 released=$root/../shared/findings/embedding/src
 if [ -d "$released" ]; then
-  configure released "$released" "${prefix[@]}"
+  configure released "$released"
   cmake --build "$scratch/released" --target jobq
   python3 "$root/tests/scenario/jobs.py" --program "$scratch/released/jobq" --directory "$scratch/jobs" --port "$port"
 fi
 # Each layer asks for no more than it needs.
 for layer in "driver Threads;Protobuf;PkgConfig;leveldb;spdlog;yaml-cpp;OpenSSL" "storage spdlog;yaml-cpp;OpenSSL" \
-  "transport leveldb;spdlog;yaml-cpp" "config Protobuf;leveldb;spdlog" "testing spdlog;yaml-cpp"; do
+  "wal leveldb;spdlog;yaml-cpp;OpenSSL;PkgConfig" "transport leveldb;spdlog;yaml-cpp" "config Protobuf;leveldb;spdlog" "testing spdlog;yaml-cpp"; do
   name=layer_${layer%% *}
-  configure "$name" "$here/layer" "${prefix[@]}" -DLAYER="${layer%% *}" -DABSENT="${layer#* }"
+  configure "$name" "$here/layer" -DLAYER="${layer%% *}" -DABSENT="${layer#* }"
   cmake --build "$scratch/$name"
 done
+
+echo "--- what the package refuses"
+# refused SENTENCE CMAKE-ARGUMENT...: configuring fails with these words.
+refused() {
+  rm -rf "$scratch/refused"
+  if cmake -G Ninja -S "$here/layer" -B "$scratch/refused" "${@:2}" >"$scratch/refused.log" 2>&1 ||
+    ! tr -s ' \n' ' ' <"$scratch/refused.log" | grep -qE "$1"; then
+    cat "$scratch/refused.log"
+    echo "wanted a refusal with: $1"
+    exit 1
+  fi
+}
+refused 'built with Boost 1\.[0-9]+, and does not work with the Boost 1\.999 ' -DLAYER=core -DBoost_DIR="$here/others"
+refused 'built with protobuf [0-9.]+, and does not work with the protobuf 999\.1 ' -DLAYER=wal -DProtobuf_DIR="$here/others"
+refused 'did not find leveldb; on Debian run: apt install libleveldb-dev' -DLAYER=storage -DABSENT=leveldb
+refused 'raftkit has no component stroage\. It has: base, core' -DLAYER=stroage
+configure other_protobuf "$here/layer" -DLAYER=core -DProtobuf_DIR="$here/others" # core does not use it
 
 echo "--- pkg-config"
 # compile PROGRAM MODULE SOURCE: as a Makefile would.
@@ -102,11 +98,14 @@ compile() {
   read -ra flags <<<"$(pkg-config --cflags "$2")"
   read -ra libraries <<<"$(pkg-config --libs "$2")"
   "${compiler[@]}" -std=c++20 -c -o "$scratch/$1.o" "${flags[@]}" "$3"
-  g++ "$LDFLAGS" -o "$scratch/$1" "$scratch/$1.o" "${libraries[@]}"
+  read -ra flags <<<"$LDFLAGS"
+  "${CXX:-g++}" "${flags[@]}" -o "$scratch/$1" "$scratch/$1.o" "${libraries[@]}"
 }
 compile by_pkg_config raftkit "$here/full/main.cpp"
 rm -r "$scratch/data"
 "$scratch/by_pkg_config" "$scratch/data" "$port"
+compile node_by_pkg_config raftkit-node "$here/node/main.cpp"
+"$scratch/node_by_pkg_config" "$scratch/node_data" "$port" # as a restart
 compile core_by_pkg_config raftkit-core "$here/core/main.cpp"
 "$scratch/core_by_pkg_config"
 compile simulated_by_pkg_config raftkit-testing "$root/examples/simulated/main.cpp"
@@ -122,7 +121,7 @@ git=(git -C "$scratch/repository" -c user.name=test -c user.email=test@localhost
 batches=(-DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=40)
 [ "$1" != --installed ] || batches=()
 configure fetched "$here/core" "${batches[@]}" -DCMAKE_PROJECT_TOP_LEVEL_INCLUDES="$here/fetch.cmake" \
-  -DREPOSITORY="file://$scratch/repository"
+  -DREPOSITORY="file://$scratch/repository" -DCOMMIT=main -DRAFTKIT_CORE_ONLY=ON
 cmake --build "$scratch/fetched"
 cmake --install "$scratch/fetched" --prefix "$scratch/program" >"$scratch/install.log"
 "$scratch/program/bin/consumer"

@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 project(consumer_core LANGUAGES CXX)
-find_package(raftkit REQUIRED COMPONENTS core)
+find_package(raftkit 0.1 REQUIRED COMPONENTS core)  # later releases do for a program of the first one
 # What must not come along.
 foreach(unwanted IN ITEMS raftkit::runtime raftkit::storage protobuf::libprotobuf leveldb::leveldb)
   if(TARGET ${unwanted})

@@ -1,0 +1,34 @@
+#!/usr/bin/env bash
+# Follows the guide of docs/embedding.md word for word, in a new directory.
+# usage: guide.sh DIRECTORY PORT [GIT-URL COMMIT]
+# Without a URL, CMake must find an installed raftkit. With one, the guide's lines for FetchContent replace find_package.
+set -euo pipefail
+page=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../../docs/embedding.md")
+port=$2
+mkdir "$1"
+cd "$1"
+
+# block NAME: what the page shows under that name.
+block() {
+  awk -v mark="<!-- test: guide: $1 -->" '$0 == mark { found = 1 } /^```/ && found { if (inside++) exit; next } inside' "$page"
+}
+for file in CMakeLists.txt main.cpp; do
+  text=$(block "$file")
+  echo "$text" >"$file"
+done
+if [ $# -gt 2 ]; then
+  block FetchContent | sed "s|GIT_REPOSITORY URL|GIT_REPOSITORY $3|; s|GIT_TAG COMMIT|GIT_TAG $4|" >fetch.txt
+  sed -i -e '/^find_package(raftkit/{r fetch.txt' -e 'd}' CMakeLists.txt
+  grep -q FetchContent_MakeAvailable CMakeLists.txt
+fi
+{
+  echo 'set -e'
+  # shellcheck disable=SC2016 # for the commands to expand
+  echo 'trap "kill \$(jobs -p)" EXIT'
+  block commands | sed "s/:700/:$((port / 10 + 1))/g; s/:800/:$((port / 10 + 2))/g; s|/800|/$((port / 10 + 2))|g"
+} >commands.sh
+bash commands.sh >output 2>&1 || true
+if [ "$(grep -xE 'kept|hello' output)" != "$(printf 'kept\nhello')" ] || grep -iE 'warning:|CMake Warning' output; then
+  cat output ./*.log
+  exit 1
+fi

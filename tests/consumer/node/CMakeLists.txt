@@ -1,0 +1,8 @@
+cmake_minimum_required(VERSION 3.25)
+project(consumer_node LANGUAGES CXX)
+foreach(package IN ITEMS leveldb spdlog yaml-cpp prometheus-cpp PkgConfig)
+  set(CMAKE_DISABLE_FIND_PACKAGE_${package} ON)
+endforeach()
+find_package(raftkit REQUIRED COMPONENTS runtime transport wal)
+add_executable(consumer main.cpp)
+target_link_libraries(consumer PRIVATE raftkit::runtime raftkit::transport raftkit::wal)
