@@ -15,55 +15,35 @@ import argparse
 import json
 import os
 import shutil
-import signal
 import subprocess
 import sys
 import time
 
 import pages
-from catch_up import status
-from hardship import hashes
-from members import NAMES, START_SECONDS, STOP_SECONDS, Cluster, environment, etcdctl, wait_until
+from members import NAMES, START_SECONDS, Cluster, environment, etcdctl, wait_until
+from mixed_cluster import KEYS, SMALL_LOG, TRIES, MixedCluster, check_hashes, check_writes
 from refusals import NOT_INSTALLED, Failed
-from traffic import ABANDONED, Services, Watcher, Writers, encoded
+from traffic import ABANDONED, Services, Watcher, Writers
 
 PREVIOUS_RELEASE = "a66942f"
 RUNBOOK = pages.blocks("docs/upgrade.md")
-KEYS = 3000  # of each prefix
-PUTS_PER_WRITE = 120
-SMALL_LOG = ["--snapshot-count=100", "--snapshot-catchup-entries=10"]
-# The first release does not know these.
-COMPARISONS = ["--experimental-initial-corrupt-check", "--experimental-corrupt-check-time=2s"]
-# Well beyond what the log keeps with these flags.
-ENTRIES_AWAY = 300
-TRIES = 20
 IDLE_TTL = 3000
 
 
-class Upgrade:
-    """A cluster whose members each have a program of their own."""
+class Upgrade(MixedCluster):
+    """A cluster whose members each run the older or the newer program."""
 
     def __init__(self, cluster, older, newer):
-        self.cluster = cluster
+        super().__init__(cluster, [older] * len(NAMES))
         self.older = older
         self.newer = newer
         help_text = subprocess.run([older, "--help"], capture_output=True, check=False)
         self.is_first_release = b"--max-learners" not in help_text.stdout + help_text.stderr
         self.watcher = None
-        self.programs = [older] * len(NAMES)
-        self.fills = 0
 
-    def start(self, member):
-        self.cluster.program = self.programs[member]
-        compares = self.programs[member] == self.newer or not self.is_first_release
-        self.cluster.flags = SMALL_LOG + (COMPARISONS if compares else [])
-        self.cluster.start_member(member)
-
-    def stop(self, member):
-        process = self.cluster.processes[member]
-        process.send_signal(signal.SIGTERM)
-        if process.wait(STOP_SECONDS) not in (0, -signal.SIGTERM):
-            raise Failed(f"{NAMES[member]} stops with {process.returncode}")
+    def flags(self, member):
+        is_too_old_to_compare = self.programs[member] == self.older and self.is_first_release
+        return SMALL_LOG if is_too_old_to_compare else super().flags(member)
 
     def replace(self, member, program):
         """As operators do it: stop, exchange the program, start."""
@@ -86,78 +66,6 @@ class Upgrade:
 
     def seconds_left(self, lease):
         return json.loads(self.ask(0, "lease", "timetolive", lease, "-w", "json"))["ttl"]
-
-    def ask(self, member, *arguments, stdin=""):
-        """Again while it is refused, as clients do while leaders change."""
-        deadline = time.monotonic() + START_SECONDS
-        while (result := etcdctl([*arguments], self.cluster.client(member), stdin.encode())).returncode != 0:
-            if time.monotonic() > deadline:
-                raise Failed(f"{NAMES[member]} refuses {arguments}: {result.stderr.decode()}")
-            time.sleep(0.1)
-        return result.stdout.decode()
-
-    def fill(self, prefix):
-        """Each member takes a third of the writes."""
-        for first in range(0, KEYS, PUTS_PER_WRITE):
-            self.fills += 1
-            puts = "".join(f"put {prefix}{key:05} {self.fills}\n" for key in range(first, first + PUTS_PER_WRITE))
-            self.ask(self.fills % len(NAMES), "txn", stdin=f"\n{puts}\n\n")
-
-    def delete(self, member, prefix, expected, *flags):
-        answer = self.ask(member, "del", prefix, "--prefix", *flags).split("\n")[0]
-        if answer != str(expected):
-            raise Failed(f"{NAMES[member]} deleted {answer} keys of {prefix}, and not {expected}")
-
-    def revision(self, member):
-        return json.loads(self.ask(member, "get", "none", "--consistency=s", "-w", "json"))["header"]["revision"]
-
-    def contents(self, member, revision):
-        answer = self.ask(member, "get", "", "--prefix", "--consistency=s", f"--rev={revision}", "-w", "json")
-        return json.loads(answer).get("kvs", [])
-
-    def compare(self, what, *older):
-        """At the newest revision, and at `older` ones that are there still. Returns the newest one."""
-        for member, process in enumerate(self.cluster.processes):
-            if process.poll() is not None:
-                raise Failed(f"{what}: {NAMES[member]} ended with {process.returncode}")
-        newest = max(self.revision(member) for member in range(len(NAMES)))
-        for member in range(len(NAMES)):
-            wait_until(f"{NAMES[member]} is at revision {newest}", lambda m=member: self.revision(m) >= newest)
-        for revision in (*older, newest):
-            first, *others = (self.contents(member, revision) for member in range(len(NAMES)))
-            if any(other != first for other in others):
-                raise Failed(f"{what}: members differ at revision {revision}")
-        print(f"{what}: {len(first)} keys at revision {newest}, the same at all members", flush=True)
-        return newest
-
-    def leader(self):
-        seen = [status(self.cluster, member) for member in range(len(NAMES))]
-        return next((member for member, of in enumerate(seen) if of and of["header"]["member_id"] == of["leader"]), None)
-
-    def lead(self, member):
-        """Another one that leads is killed and started again, until it is this one."""
-        for _ in range(TRIES):
-            wait_until("a member leads", lambda: self.leader() is not None)
-            if (leader := self.leader()) == member:
-                return
-            if leader is not None:
-                self.cluster.kill(leader)
-                self.ask(member, "put", "last", "another leads")
-                self.start(leader)
-                self.cluster.wait_until_healthy(leader)
-        raise Failed(f"{NAMES[member]} does not come to lead")
-
-    def send_snapshot(self, leader, away):
-        self.lead(leader)
-        self.cluster.kill(away)
-        before = self.cluster.log(away).count("snapshot_restore")
-        enough = self.revision(leader) + ENTRIES_AWAY
-        wait_until("clients write", lambda: self.revision(leader) >= enough)
-        if self.leader() != leader:
-            raise Failed(f"{NAMES[leader]} does not lead any more: nothing was shown")
-        self.start(away)
-        wait_until(f"{NAMES[away]} restores a snapshot", lambda: self.cluster.log(away).count("snapshot_restore") > before)
-        self.compare(f"snapshot from {NAMES[leader]} to {NAMES[away]}")
 
     def live_mixed(self):
         """While there are members of both versions."""
@@ -232,24 +140,6 @@ class Upgrade:
         self.lead(1 if self.leader() == 0 else 0)
         if self.seconds_left(lease) < IDLE_TTL - 1 - (time.monotonic() - before):
             raise Failed("the older program has met a checkpoint, which its renewals would not remove")
-
-
-def check_hashes(cluster):
-    wait_until(f"all members have one hash: {hashes(cluster)}", lambda: len(set(hashes(cluster))) == 1)
-    for member, name in enumerate(NAMES):
-        if "members_differ" in cluster.log(member):
-            raise Failed(f"{name} says that members differ")
-
-
-def check_writes(upgrade, writers):
-    """Returns all keys with their values, encoded."""
-    held = {entry["key"]: entry.get("value", "") for entry in upgrade.contents(0, upgrade.compare("in the end"))}
-    missing = [key for key, value in writers.acknowledged.items() if held.get(encoded(key)) != encoded(value)]
-    print(f"{len(writers.acknowledged)} writes acknowledged, {writers.refused} tries not, {len(missing)} lost; "
-          f"{writers.transactions} transactions")
-    if missing or not writers.acknowledged or not writers.transactions:
-        raise Failed(f"lost: {missing[:5]}")
-    return held
 
 
 def from_first_release(upgrade):
