@@ -4,9 +4,11 @@
 usage: check_lint.py ROOT BUILD-DIRECTORY [MINUTES]
 
 A file that passed is remembered by its content, that of the project's headers it includes, and the settings, in
-$XDG_CACHE_HOME/raftkit/clang-tidy (~/.cache/raftkit/clang-tidy), so that only what changed is looked at. All of them take
-half an hour on two cores: after MINUTES none is begun any more, and the next run goes on. Nothing is looked at without
-the history that says which files are new.
+$XDG_CACHE_HOME/raftkit/clang-tidy (~/.cache/raftkit/clang-tidy), and is not checked again. All files take half an hour on two
+cores. MINUTES limits the time for files that have not changed, and the next run goes on with them.
+
+Files that differ from the commit LINTED are always checked, however long it takes. Nothing is checked without the history
+that says which files are new.
 """
 import collections
 import concurrent.futures
@@ -24,6 +26,9 @@ import tempfile
 import time
 
 FIRST_RELEASE = "249cfec"
+# All files of this commit have passed. Move it forward after a run that leaves no file waiting: that keeps a run with an
+# empty cache short.
+LINTED = "a43a89d"
 # In a batch all files are included: these two would take sources for headers, and misc-unused-using-decls is silent.
 # found_in_text() does their work.
 NOT_IN_BATCHES = "-bugprone-suspicious-include,-google-global-names-in-headers"
@@ -45,6 +50,15 @@ def new_files(root):
     untracked = git(root, "ls-files", "--others", "--exclude-standard", "--", "*.[ch]pp")
     names = (added.stdout + untracked.stdout).splitlines()
     return sorted({root / name for name in names if (root / name).is_file()})
+
+
+def changed_files(root):
+    """Those that differ from LINTED, committed or not."""
+    differing = git(root, "diff", "--name-only", LINTED, "--")
+    if differing.returncode != 0:
+        sys.exit(f"LINTED in {__file__} must name a commit of this history: {differing.stderr.strip()}")
+    untracked = git(root, "ls-files", "--others", "--exclude-standard")
+    return {root / name for name in (differing.stdout + untracked.stdout).splitlines()}
 
 
 class Compilation:
@@ -141,7 +155,7 @@ def main():
         return 0
     compilation = Compilation(root, build)
     version = subprocess.run(["clang-tidy", "--version"], capture_output=True, check=True).stdout
-    settings = version + read(root / ".clang-tidy") + read(pathlib.Path(__file__))
+    settings = version + read(root / ".clang-tidy") + NOT_IN_BATCHES.encode()
     cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "raftkit/clang-tidy"
     cache.mkdir(parents=True, exist_ok=True)
 
@@ -151,14 +165,15 @@ def main():
             digest.update(f"{os.path.relpath(path, root)} {len(read(path))}\n".encode() + read(path))
         return cache / digest.hexdigest()
 
-    changed = {file: memory(file) for file in files if not memory(file).exists()}
+    unchecked = {file: memory(file) for file in files if not memory(file).exists()}
+    changed = changed_files(root)
     batches = collections.defaultdict(list)
-    for file in changed:
+    for file in sorted(unchecked, key=lambda file: file not in changed):
         batches[compilation.batch(file)].append(file)
 
     def check(batch):
         """Most of the time goes into the headers that they have in common. None: there was no time."""
-        if time.monotonic() > end:
+        if time.monotonic() > end and changed.isdisjoint(batch):
             return None
         with tempfile.NamedTemporaryFile("w", suffix=".cpp") as main_file:
             main_file.writelines(compilation.inclusion(file) for file in batch)
@@ -179,11 +194,11 @@ def main():
             is_unclear = "clang-diagnostic-error" in result.stdout
             for file in batch:
                 if result.returncode == 0 or not (is_unclear or str(file) in result.stdout):
-                    changed[file].touch()
+                    unchecked[file].touch()
             if result.returncode != 0:
                 failed += 1
                 print(result.stdout + result.stderr)
-    print(f"{len(files)} files are new, {len(changed) - left} of them were looked at now, {left} wait for the next run, "
+    print(f"{len(files)} files are new, {len(unchecked) - left} of them were looked at now, {left} wait for the next run, "
           f"{failed} batches have findings")
     return 1 if failed or mistakes else 0
 
