@@ -1,0 +1,162 @@
+#!/usr/bin/env bash
+# Builds and tests raftkit on each supported toolchain. Every step starts from a clean clone of HEAD, and those on Debian
+# from a bare system. Needs root, a network and micromamba. On two cores all steps take about two hours the first time.
+#
+# usage: tests/toolchains/run.sh [STEP...]     (default: all, in this order)
+#   debian-12, debian-13  the README's two commands, and the guide by FetchContent
+#   three-libraries       a program with Node, TCP and the write-ahead log, on a Debian 13 that has only their libraries
+#   conda-forge           today's g++ and libraries: all is built; the unit tests, the package and the guide are run
+#   libc++                today's clang with libc++: library and kvstore are compiled, and the core is run
+#   aarch64               kvstore and the tests of core and storage, cross-compiled and run under qemu-user
+#   together              what the steps before have built forms one cluster, and simulates alike
+#
+# Systems, clones, logs and compiler caches stay in $RAFTKIT_TOOLCHAINS (default: ~/.cache/raftkit/toolchains).
+# shellcheck disable=SC1091 # they are checked by themselves
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+. src/cmake/debian_packages.sh
+. tests/toolchains/conda_forge.sh
+. tests/toolchains/tree.sh
+
+root=$PWD
+home=${RAFTKIT_TOOLCHAINS:-${XDG_CACHE_HOME:-$HOME/.cache}/raftkit/toolchains}
+all_steps=(debian-12 debian-13 three-libraries conda-forge libc++ aarch64 together)
+simulated_seeds=20
+
+# clone STEP: sets $checkout.
+clone() {
+  checkout=$home/$1/raftkit
+  rm -rf "$checkout"
+  git clone --quiet "$root" "$checkout"
+  [ ! -d "$root/../shared" ] || ln -sfn "$(realpath "$root/../shared")" "$home/$1/shared"
+}
+
+# bare_debian STEP SUITE [MMDEBSTRAP-ARGUMENT...]: sets $tree and $checkout. Only the compiler cache is kept from before.
+bare_debian() {
+  tree=$home/$1/system
+  clone "$1"
+  if [ -d "$tree/root/.cache/ccache" ]; then
+    rm -rf "$home/$1/ccache"
+    mv "$tree/root/.cache/ccache" "$home/$1/ccache"
+  fi
+  rm -rf --one-file-system "$tree"
+  mmdebstrap --quiet --variant=apt "${@:3}" "$2" "$tree"
+  mkdir -p "$tree/root/.cache" "$home/$1/ccache"
+  mv "$home/$1/ccache" "$tree/root/.cache/ccache"
+}
+
+inside() { in_tree "$tree" "$checkout" "$@"; }
+
+# offer STEP DIRECTORY [LOADER-ARGUMENT...]: makes the programs in DIRECTORY callable from this system, for `together`.
+offer() {
+  local program
+  mkdir -p "$home/programs/$1"
+  for program in kvstore raftkit-sim; do
+    printf '#!/bin/sh\nexec %s"$@"\n' "$(printf '%q ' "${@:3}" "$2/$program")" >"$home/programs/$1/$program"
+    chmod +x "$home/programs/$1/$program"
+  done
+}
+
+try_debian() { # STEP SUITE
+  bare_debian "$1" "$2"
+  inside examples/kvstore/quickstart.sh --once
+  inside tests/run.sh
+  inside tests/toolchains/fetch_guide.sh
+  local libraries=$tree/usr/lib/x86_64-linux-gnu
+  offer "$1" "$checkout/build/release/bin" "$libraries/ld-linux-x86-64.so.2" --library-path "$libraries"
+}
+
+try_three_libraries() {
+  bare_debian three-libraries trixie \
+    --include=g++,cmake,ninja-build,ccache,git,libboost-dev,libprotobuf-dev,protobuf-compiler,libssl-dev
+  inside tests/toolchains/three_libraries.sh
+}
+
+try_conda_forge() {
+  clone conda-forge
+  use_conda_forge "$home/conda" catch2 rapidcheck libgrpc clangxx libcxx-devel
+  cd "$checkout"
+  cmake --preset release
+  cmake --build --preset release
+  ctest --preset release --parallel 2 --label-regex '^(unit|conformance)$'
+  ctest --preset release --tests-regex '^package/consumer$'
+  tests/toolchains/fetch_guide.sh
+  offer conda-forge "$checkout/build/release/bin"
+}
+
+# conda-forge builds protobuf and the other C++ libraries with libstdc++, so only the core can be linked.
+try_libcxx() {
+  clone libc++
+  use_conda_forge "$home/conda" catch2 rapidcheck libgrpc clangxx libcxx-devel
+  cd "$checkout"
+  CXX=clang++ cmake --preset debug -DCMAKE_UNITY_BUILD=ON -DRAFTKIT_BUILD_TESTS=OFF -DCMAKE_CXX_FLAGS=-stdlib=libc++ \
+    -DCMAKE_CXX_FLAGS_DEBUG=-O0 -DCMAKE_EXE_LINKER_FLAGS="-L$home/conda/lib -Wl,-rpath,$home/conda/lib"
+  cmake --build --preset debug --target raftkit_testing raftkit_inspect kvstore_server raw_node
+  build/debug/bin/raw_node | diff examples/raw_node/expected.txt -
+}
+
+try_aarch64() {
+  local library packages=g++-aarch64-linux-gnu,qemu-user-static,cmake,ninja-build,ccache,patch,python3,protobuf-compiler,catch2
+  for library in pkgconf libboost-dev libprotobuf-dev libssl-dev libleveldb-dev libspdlog-dev libyaml-cpp-dev \
+    prometheus-cpp-dev libnghttp2-dev zlib1g-dev librapidcheck-dev; do
+    packages+=,$library:arm64
+  done
+  bare_debian aarch64 bookworm --architectures=amd64,arm64 --include="$packages"
+  inside tests/toolchains/aarch64.sh
+  offer aarch64 "$checkout/build/release/bin" "$tree/usr/bin/qemu-aarch64-static" -L "$tree"
+}
+
+try_together() {
+  local step trace first='' servers=()
+  for step in debian-12 conda-forge aarch64 debian-13; do
+    [ -x "$home/programs/$step/kvstore" ] || fail "the step $step has not passed yet; run it first"
+    servers+=("$home/programs/$step/kvstore")
+    trace=$("$home/programs/$step/raftkit-sim" --seeds "$simulated_seeds" --jobs 2 | sed -n 's/^traces //p')
+    echo "$step: traces $trace"
+    [ -n "$trace" ] || fail "the simulator of $step did not print its traces"
+    [ "$trace" = "${first:=$trace}" ] || fail "the traces differ; compare 'raftkit-sim --seed S --verbose' seed by seed"
+  done
+  python3 tests/toolchains/one_cluster.py --directory "$home/together/data" "${servers[@]}"
+}
+
+try() {
+  rm -rf "${home:?}/programs/$1"
+  case $1 in
+    debian-12) try_debian "$1" bookworm ;;
+    debian-13) try_debian "$1" trixie ;;
+    three-libraries) try_three_libraries ;;
+    conda-forge) try_conda_forge ;;
+    libc++) try_libcxx ;;
+    aarch64) try_aarch64 ;;
+    together) try_together ;;
+  esac
+}
+
+[ $# -gt 0 ] || set -- "${all_steps[@]}"
+for step in "$@"; do
+  if [[ " ${all_steps[*]} " != *" $step "* ]]; then
+    sed -n '2,/^# shellcheck/{/^# shellcheck/d;s/^# \{0,1\}//p}' tests/toolchains/run.sh
+    [[ $step = -h || $step = --help ]] || fail "unknown step '$step'"
+    exit 0
+  fi
+done
+[ "$(id -u)" -eq 0 ] || fail "making and entering Debian systems needs root"
+[[ " $* " != *" conda-forge "* && " $* " != *" libc++ "* ]] || command -v micromamba >/dev/null ||
+  fail "micromamba is not on the PATH; the steps conda-forge and libc++ need it"
+ensure_packages mmdebstrap git python3 etcd-client curl ccache make
+
+failed=()
+for step in "$@"; do
+  mkdir -p "$home/$step"
+  echo "$step: running; the log is $home/$step/log"
+  SECONDS=0
+  # In the background, since a subshell in a condition would go on after an error.
+  try "$step" >"$home/$step/log" 2>&1 &
+  if wait $! && ! grep -E -A 5 'warning:|CMake (Deprecation )?Warning' "$home/$step/log"; then
+    echo "$step: passed in $SECONDS s"
+  else
+    tail -n 30 "$home/$step/log"
+    failed+=("$step")
+  fi
+done
+[ ${#failed[@]} -eq 0 ] || fail "failed: ${failed[*]}"
