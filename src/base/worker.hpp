@@ -1,5 +1,4 @@
-// A thread that does blocking work in order. The one file of base that the pure layers must not
-// include.
+// A thread that does blocking work in order. The pure layers must not include it.
 #pragma once
 
 #include <atomic>
@@ -8,7 +7,6 @@
 #include <cstdint>
 #include <functional>
 #include <mutex>
-#include <pthread.h>
 #include <string>
 #include <system_error>
 #include <thread>
@@ -16,6 +14,8 @@
 #include <vector>
 
 #include "raftkit/result.hpp"
+
+#include "base/thread_name_linux.hpp"
 
 namespace raftkit::base {
 
@@ -34,7 +34,7 @@ class Worker {
       : work_(std::move(work)), spin_(spin) {
     try {
       thread_ = std::thread([this] { run(); });
-      (void)::pthread_setname_np(thread_.native_handle(), name);
+      set_thread_name(thread_, name);
     } catch (const std::system_error& error) {
       started_ = Error(Errc::overloaded, std::string("cannot start a thread: ") + error.what());
     }

@@ -1,7 +1,6 @@
 #include "config/environment.hpp"
 
 #include <set>
-#include <unistd.h>
 
 #include "base/text/text.hpp"
 #include "config/assign.hpp"
@@ -93,15 +92,6 @@ Result<void> apply_environment(const OptionTable& table,
       run.notices.push_back(unrecognized(table, variable));
   }
   return {};
-}
-
-Environment process_environment() {
-  Environment result;
-  for (char** entry = environ; entry != nullptr && *entry != nullptr; ++entry) {
-    const auto [name, value] = cut(*entry, '=');
-    result.emplace(name, value);  // of repetitions the first counts, as for getenv
-  }
-  return result;
 }
 
 }  // namespace raftkit::config

@@ -1,6 +1,6 @@
 find_package(spdlog REQUIRED)
 
 raftkit_layer(logging
-  SOURCES format.cpp output.cpp settings.cpp spdlog_sink.cpp
+  SOURCES format.cpp output.cpp settings.cpp spdlog_sink.cpp write_without_signal_linux.cpp
   PUBLIC raftkit::base
   PRIVATE spdlog::spdlog)

@@ -2,8 +2,6 @@
 
 #include <cerrno>
 #include <climits>
-#include <csignal>
-#include <ctime>
 #include <fcntl.h>
 #include <filesystem>
 #include <poll.h>
@@ -12,36 +10,14 @@
 #include <unistd.h>
 #include <utility>
 
+#include "logging/write_without_signal.hpp"
+
 namespace raftkit::logging {
 
 namespace {
 
 // Long enough for a reader that is merely slow, and short beside an election timeout.
 constexpr int kPatienceMilliseconds = 50;
-
-// write(2) without the signals that come with a closed pipe and with a file at its limit: what they
-// do is for the program to decide, and a log line is no reason to end it.
-ssize_t write_without_signal(int descriptor, std::string_view text) {
-  sigset_t signals;
-  sigemptyset(&signals);
-  sigaddset(&signals, SIGPIPE);
-  sigaddset(&signals, SIGXFSZ);
-  sigset_t pending;
-  sigpending(&pending);
-  const bool was_pending =
-      sigismember(&pending, SIGPIPE) == 1 || sigismember(&pending, SIGXFSZ) == 1;
-  sigset_t before;
-  pthread_sigmask(SIG_BLOCK, &signals, &before);
-  const ssize_t written = ::write(descriptor, text.data(), text.size());
-  const int reason = errno;
-  if (written < 0 && !was_pending) {
-    constexpr timespec at_once{};
-    (void)sigtimedwait(&signals, nullptr, &at_once);
-  }
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
-  errno = reason;
-  return written;
-}
 
 ssize_t write_some(int descriptor, std::string_view text) {
   const ssize_t sent =

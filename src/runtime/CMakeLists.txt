@@ -1,4 +1,4 @@
 raftkit_layer(runtime
   SOURCES answers.cpp apply_worker.cpp disk_worker.cpp node.cpp node_log.cpp node_options.cpp node_ports.cpp requests.cpp
-          session_client.cpp
+          boot_clock_linux.cpp session_client.cpp
   PUBLIC raftkit::driver raftkit::sessions Threads::Threads)

@@ -1,11 +1,11 @@
 #include "raftkit/node.hpp"
 
-#include <ctime>
 #include <random>
 #include <sstream>
 
 #include "base/no_throw.hpp"
 #include "driver/recovery.hpp"
+#include "runtime/boot_clock.hpp"
 #include "runtime/driver_options.hpp"
 #include "runtime/node_impl.hpp"
 
@@ -355,10 +355,7 @@ void Node::Impl::shorten_first_wait(const PeerReport& report) {
 }
 
 std::uint64_t Node::Impl::now() const {
-  timespec time{};
-  ::clock_gettime(CLOCK_BOOTTIME, &time);  // goes on while the machine sleeps, unlike steady_clock
-  return static_cast<std::uint64_t>(time.tv_sec) * 1'000'000'000 +
-         static_cast<std::uint64_t>(time.tv_nsec);
+  return runtime::boot_clock_nanoseconds();
 }
 
 void Node::Impl::set_alarm(std::uint32_t milliseconds) {

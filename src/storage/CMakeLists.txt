@@ -4,7 +4,7 @@ include(RaftkitLevelDb)
 raftkit_layer(storage
   SOURCES log_shape.cpp memory_log.cpp memory_log_storage.cpp
           disk/counting_disk.cpp disk/disk.cpp disk/overlay_disk.cpp disk/posix_disk.cpp disk/posix_file.cpp
-          disk/unsynced_disk.cpp
+          disk/file_calls_linux.cpp disk/unsynced_disk.cpp
           leveldb/framed_stream.cpp leveldb/leveldb_env.cpp leveldb/leveldb_file.cpp leveldb/leveldb_log_reader.cpp
           leveldb/leveldb_log_storage.cpp leveldb/log_records.cpp
           snapshots/file_snapshot_store.cpp snapshots/memory_snapshot_store.cpp snapshots/snapshot_format.cpp

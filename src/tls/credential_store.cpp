@@ -1,7 +1,5 @@
 #include "tls/credential_store.hpp"
 
-#include <sys/stat.h>
-
 #include "tls/pem.hpp"
 
 namespace raftkit::tls {
@@ -33,19 +31,15 @@ void CredentialStore::refresh(WallTime now) {
   warnings_.check(now, *log_);
 }
 
-std::vector<CredentialStore::Stamp> CredentialStore::look() const {
-  std::vector<Stamp> stamps;
+std::vector<FileStamp> CredentialStore::look() const {
+  std::vector<FileStamp> stamps;
   for (const auto* path : {&options_.cert_file,
                            &options_.key_file,
                            &options_.client_cert_file,
                            &options_.client_key_file,
                            &options_.trusted_ca_file,
                            &options_.crl_file}) {
-    struct stat found {};
-    if (::stat(path->c_str(), &found) != 0) found = {};
-    // Not the time of modification, which `cp -p` and reproducible builds keep.
-    stamps.emplace_back(
-        found.st_dev, found.st_ino, found.st_size, found.st_ctim.tv_sec, found.st_ctim.tv_nsec);
+    stamps.push_back(file_stamp(*path));
   }
   return stamps;
 }

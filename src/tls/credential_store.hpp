@@ -4,14 +4,13 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <sys/types.h>
-#include <tuple>
 #include <vector>
 
 #include "raftkit/log_sink.hpp"
 
 #include "tls/credentials.hpp"
 #include "tls/expiry.hpp"
+#include "tls/file_stamp.hpp"
 
 namespace raftkit::tls {
 
@@ -32,17 +31,14 @@ class CredentialStore {
   [[nodiscard]] const Credentials* current() const { return credentials_.get(); }
 
  private:
-  /// Device, inode, size and the time of the last change; all zero if the file is missing.
-  using Stamp = std::tuple<dev_t, ino_t, off_t, time_t, long>;
-
-  [[nodiscard]] std::vector<Stamp> look() const;
+  [[nodiscard]] std::vector<FileStamp> look() const;
   [[nodiscard]] Result<void> reload();
   [[nodiscard]] Result<void> check_dates_of_replacements(WallTime now) const;
 
   TlsOptions options_;
   std::shared_ptr<LogSink> log_;
   std::shared_ptr<Credentials> credentials_;
-  std::vector<Stamp> stamps_;  ///< of the files that credentials_ came from
+  std::vector<FileStamp> stamps_;  ///< of the files that credentials_ came from
   ExpiryWarnings warnings_;
   std::optional<std::string> failure_;  ///< why the last attempt has failed, as it was logged
 };

@@ -8,6 +8,8 @@
 #include <system_error>
 #include <unistd.h>
 
+#include "storage/disk/file_calls.hpp"
+
 namespace raftkit::storage::posix {
 
 namespace {
@@ -79,7 +81,7 @@ class PosixWritableFile final : public WritableFile {
 
   Result<void> sync() override {
     write_ahead();
-    const int result = without_interruption([&] { return ::fdatasync(file_.number()); });
+    const int result = without_interruption([&] { return sync_data(file_.number()); });
     if (result != 0) return system_error("sync", path_, errno);
     return {};
   }
@@ -93,8 +95,7 @@ class PosixWritableFile final : public WritableFile {
   void note_unsynced(std::size_t bytes) {
     constexpr std::uint64_t kStepBytes = 512 << 10;
     const std::uint64_t before = std::exchange(unsynced_bytes_, unsynced_bytes_ + bytes);
-    if (before / kStepBytes != unsynced_bytes_ / kStepBytes)
-      (void)::sync_file_range(file_.number(), 0, 0, SYNC_FILE_RANGE_WRITE);
+    if (before / kStepBytes != unsynced_bytes_ / kStepBytes) start_writeback(file_.number());
   }
 
   /// The first write to a reserved block changes the file system's own data, which costs the sync
@@ -116,11 +117,8 @@ class PosixWritableFile final : public WritableFile {
     struct statvfs status {};
     if (::fstatvfs(file_.number(), &status) == 0 && size - size_ > free_bytes(status))
       return ENOSPC;
-    // Not posix_fallocate: where the file system cannot allocate, it writes one byte per block.
-    const int result = without_interruption([&] {
-      return ::fallocate(
-          file_.number(), 0, static_cast<off_t>(size_), static_cast<off_t>(size - size_));
-    });
+    const int result =
+        without_interruption([&] { return reserve_space(file_.number(), size_, size - size_); });
     if (result == 0) return 0;
     return errno == EOPNOTSUPP ? write_zeros(size_, size) : errno;
   }

@@ -1,10 +1,6 @@
 #include "transport/loopback/loopback_node.hpp"
 
-#include <array>
-#include <cerrno>
-#include <sys/socket.h>
-#include <system_error>
-
+#include "transport/loopback/socket_pair.hpp"
 #include "wire/codec.hpp"
 
 namespace raftkit::transport {
@@ -26,9 +22,8 @@ PeerLinkOptions link_options(const LoopbackOptions& options) {
 /// Two ends of one connection.
 Result<std::pair<SnapshotConnection, SnapshotConnection>> socket_pair(
     const LoopbackAnswer& answer) {
-  std::array<int, 2> ends{};
-  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0)
-    return Error(Errc::peer_unreachable, std::system_category().message(errno));
+  const auto ends = open_socket_pair();
+  if (!ends) return ends.error();
   const auto seed = seed_of(answer.hello, answer.welcome);
   const auto end = [&](int descriptor, StoreId other) {
     return SnapshotConnection{
@@ -37,7 +32,7 @@ Result<std::pair<SnapshotConnection, SnapshotConnection>> socket_pair(
         other,
         nullptr};
   };
-  return std::pair(end(ends[0], answer.welcome.store), end(ends[1], answer.hello.store));
+  return std::pair(end(ends->front(), answer.welcome.store), end(ends->back(), answer.hello.store));
 }
 
 /// Our end of a connection for a snapshot to whoever gave the answer, who gets the other end.
