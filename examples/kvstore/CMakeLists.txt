@@ -1,6 +1,6 @@
 # The example server: raftkit with etcd's v3 API. Layers, each knowing only those before it:
-# kvstore_proto, kvstore_mvcc, kvstore_state_machine, kvstore_lease, kvstore_watch, kvstore_grpc, kvstore_server (rpc,
-# gateway, metrics and server).
+# kvstore_proto, kvstore_platform, kvstore_mvcc, kvstore_state_machine, kvstore_lease, kvstore_watch, kvstore_grpc,
+# kvstore_server (rpc, gateway, metrics and server).
 find_package(Protobuf REQUIRED)
 find_package(PkgConfig REQUIRED)
 find_package(leveldb REQUIRED)
@@ -31,12 +31,16 @@ function(kvstore_layer name)
   raftkit_uses_asio(kvstore_${name})
 endfunction()
 
+kvstore_layer(platform
+  SOURCES platform/heap_linux.cpp platform/process_usage_linux.cpp platform/tcp_socket_linux.cpp
+          platform/thread_name_linux.cpp platform/unix_socket_linux.cpp
+  LIBRARIES raftkit::raftkit)
 kvstore_layer(mvcc
   SOURCES mvcc/agreement.cpp mvcc/alarms.cpp mvcc/census.cpp mvcc/change_cursor.cpp mvcc/compactor.cpp mvcc/cursors.cpp mvcc/database.cpp mvcc/deletions.cpp
           mvcc/hasher.cpp mvcc/history_hash.cpp mvcc/lease_records.cpp mvcc/leases.cpp mvcc/reclaimer.cpp mvcc/records.cpp
           mvcc/recent_keys.cpp mvcc/stage.cpp mvcc/staged_db.cpp mvcc/staged_snapshot.cpp mvcc/store.cpp
           mvcc/verified_db.cpp mvcc/view.cpp mvcc/writer.cpp mvcc/writer_leases.cpp
-  LIBRARIES raftkit::raftkit leveldb::leveldb PkgConfig::ISAL)
+  LIBRARIES kvstore_platform raftkit::raftkit leveldb::leveldb PkgConfig::ISAL)
 kvstore_layer(state_machine
   SOURCES state_machine/applier.cpp state_machine/changes.cpp state_machine/compare.cpp state_machine/features.cpp
           state_machine/kv_state_machine.cpp state_machine/lease_commands.cpp
@@ -47,7 +51,7 @@ kvstore_layer(state_machine
 kvstore_layer(grpc
   SOURCES grpc/connection.cpp grpc/connections.cpp grpc/exchange.cpp grpc/http2_call.cpp grpc/message_reader.cpp
           grpc/plain_request.cpp grpc/request_budget.cpp grpc/request_head.cpp grpc/send_queue.cpp grpc/session.cpp
-  LIBRARIES raftkit::raftkit PkgConfig::NGHTTP2 ZLIB::ZLIB protobuf::libprotobuf)
+  LIBRARIES kvstore_platform raftkit::raftkit PkgConfig::NGHTTP2 ZLIB::ZLIB protobuf::libprotobuf)
 kvstore_layer(lease
   SOURCES lease/deadlines.cpp lease/lessor.cpp lease/renewal.cpp lease/request.cpp
   LIBRARIES kvstore_state_machine)

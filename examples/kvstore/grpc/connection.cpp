@@ -1,11 +1,11 @@
 #include "grpc/connection.hpp"
 
 #include <algorithm>
-#include <linux/sockios.h>
-#include <sys/ioctl.h>
 
 #include <boost/asio/post.hpp>
 #include <boost/asio/write.hpp>
+
+#include "platform/tcp_socket.hpp"
 
 namespace kvstore::http2 {
 
@@ -99,10 +99,7 @@ bool Connection::is_delivering_answers() {
   if (session_ && session_->owes_answers()) return true;
   if (!has_answered_while_draining_) return false;
   // What the client sends to a closed socket resets it, which drops the unacknowledged bytes.
-  int unacknowledged = 0;
-  return is_writing_ ||
-         (::ioctl(stream_.lowest_layer().native_handle(), SIOCOUTQ, &unacknowledged) == 0 &&
-          unacknowledged > 0);
+  return is_writing_ || platform::has_unacknowledged_bytes(stream_.lowest_layer().native_handle());
 }
 
 void Connection::read() {

@@ -2,7 +2,8 @@
 
 #include <array>
 #include <bit>
-#include <endian.h>
+
+#include <boost/endian/conversion.hpp>
 
 namespace kvstore::mvcc {
 
@@ -15,7 +16,8 @@ constexpr std::string_view kZeroInKey("\x00\xff", 2);
 
 // Big-endian, so that numbers sort.
 void append_number(std::string& out, std::uint64_t number) {
-  const auto bytes = std::bit_cast<std::array<char, kNumberBytes>>(htobe64(number));
+  const auto bytes =
+      std::bit_cast<std::array<char, kNumberBytes>>(boost::endian::native_to_big(number));
   out.append(bytes.data(), bytes.size());
 }
 

@@ -2,7 +2,8 @@
 
 #include <algorithm>
 #include <bit>
-#include <endian.h>
+
+#include <boost/endian/conversion.hpp>
 
 #include "mvcc/slice.hpp"
 
@@ -13,7 +14,7 @@ Stage::Key::Key(std::string_view all) : bytes(all) {
   all.copy(first.data(), first.size());
   head = std::bit_cast<decltype(head)>(first);
   for (std::uint64_t& part : head)
-    part = be64toh(part);
+    part = boost::endian::big_to_native(part);
 }
 
 /// Adds the records of one batch, with the mutex held.

@@ -1,8 +1,9 @@
 #include "mvcc/staged_db.hpp"
 
 #include <new>
-#include <pthread.h>
 #include <utility>
+
+#include "platform/thread_name.hpp"
 
 namespace kvstore::mvcc {
 
@@ -13,7 +14,7 @@ StagedDb::StagedDb(std::unique_ptr<leveldb::DB> inner, const Limits& limits)
       limits_(limits),
       layers_(std::make_shared<Layers>(Layers{std::make_shared<Stage>(), {}, snapshot_of_inner()})),
       thread_([this] { run(); }) {
-  (void)::pthread_setname_np(thread_.native_handle(), "kvstore-stages");
+  platform::set_thread_name(thread_, "kvstore-stages");
 }
 
 StagedDb::~StagedDb() {

@@ -2,10 +2,11 @@
 
 #include <algorithm>
 #include <iterator>
-#include <malloc.h>
 #include <vector>
 
 #include <boost/asio/post.hpp>
+
+#include "platform/heap.hpp"
 
 namespace kvstore {
 
@@ -232,7 +233,7 @@ void Readers::release(const std::string& client, std::size_t bytes, const Deadli
     wake(*lane);
   if (held_bytes_ > 0 || released_bytes_ < kWorthGivingBack) return;
   released_bytes_ = 0;
-  boost::asio::post(ranges_.pool, [] { ::malloc_trim(0); });
+  boost::asio::post(ranges_.pool, [] { platform::trim_heap(); });
 }
 
 }  // namespace kvstore

@@ -2,13 +2,14 @@
 
 #include <array>
 #include <limits>
-#include <netinet/tcp.h>
 #include <sstream>
 #include <string_view>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "raftkit/program.hpp"
+
+#include "platform/tcp_socket.hpp"
 
 namespace kvstore {
 
@@ -28,26 +29,6 @@ constexpr std::chrono::seconds kGreetingTimeout{60};
 // As etcd's: a client that only connects must not hold a descriptor for long.
 constexpr std::chrono::seconds kHandshakeTimeout{10};
 constexpr std::chrono::milliseconds kAcceptRetry{100};
-
-// A host that vanished is noticed within a minute, whether or not it was being sent anything. It is
-// also how long a client may leave its receive window closed.
-constexpr int kKeepAliveIdleSeconds = 30;
-constexpr int kKeepAliveIntervalSeconds = 10;
-constexpr int kKeepAliveProbes = 3;
-constexpr int kUnansweredMilliseconds = 60'000;
-
-void set(tcp::socket& socket, int level, int name, int value) {
-  (void)::setsockopt(socket.native_handle(), level, name, &value, sizeof value);
-}
-
-void tune(tcp::socket& socket) {
-  set(socket, IPPROTO_TCP, TCP_NODELAY, 1);
-  set(socket, SOL_SOCKET, SO_KEEPALIVE, 1);
-  set(socket, IPPROTO_TCP, TCP_KEEPIDLE, kKeepAliveIdleSeconds);
-  set(socket, IPPROTO_TCP, TCP_KEEPINTVL, kKeepAliveIntervalSeconds);
-  set(socket, IPPROTO_TCP, TCP_KEEPCNT, kKeepAliveProbes);
-  set(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, kUnansweredMilliseconds);
-}
 
 int lowest_free_descriptor(tcp::socket& socket) {
   const int lowest = ::dup(socket.native_handle());
@@ -141,7 +122,7 @@ void ClientListener::later(std::function<void()> then) {
 }
 
 void ClientListener::greet(tcp::socket socket) {
-  if (!url_->is_unix()) tune(socket);
+  if (!url_->is_unix()) platform::tune_client_socket(socket.native_handle());
   if (!serves_plain_) return encrypt(std::move(socket));
   const auto stream = std::make_shared<TimedStream>(std::move(socket));
   stream->expires_after(kGreetingTimeout);

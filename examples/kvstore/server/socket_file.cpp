@@ -8,6 +8,8 @@
 
 #include <boost/asio/local/stream_protocol.hpp>
 
+#include "platform/unix_socket.hpp"
+
 namespace kvstore {
 
 namespace {
@@ -31,12 +33,9 @@ raftkit::Result<void> remove_stale_socket(const LocalProtocol::endpoint& endpoin
   if (::lstat(path.c_str(), &found) != 0) return {};
   if (!S_ISSOCK(found.st_mode))
     return socket_unavailable("a file that is no socket is in the way: choose another path");
-  // Without blocking, since the queue of a frozen process may be full.
-  const int probe = ::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   const int error =
-      ::connect(probe, endpoint.data(), static_cast<socklen_t>(endpoint.size())) == 0 ? 0 : errno;
-  ::close(probe);
-  if (error == 0 || error == EAGAIN)
+      platform::probe_unix_socket(*endpoint.data(), static_cast<socklen_t>(endpoint.size()));
+  if (error == 0)
     return socket_unavailable("another process listens there ('ss -xlp' shows which)");
   if (error == ECONNREFUSED && ::unlink(path.c_str()) == 0) return {};
   return socket_unavailable("the socket that is there cannot be replaced: remove it");
