@@ -7,7 +7,6 @@ find_package(leveldb REQUIRED)
 include(RaftkitLevelDb)
 pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
-pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
 find_package(ZLIB REQUIRED)
 
 # Generated code: without our warnings, "proto/rpc.pb.h" as if it stood beside its source.
@@ -32,8 +31,8 @@ function(kvstore_layer name)
 endfunction()
 
 kvstore_layer(platform
-  SOURCES platform/heap_linux.cpp platform/process_usage_linux.cpp platform/tcp_socket_linux.cpp
-          platform/thread_name_linux.cpp platform/unix_socket_linux.cpp
+  SOURCES platform/heap_linux.cpp platform/process_usage_linux.cpp platform/service_manager_linux.cpp
+          platform/tcp_socket_linux.cpp platform/thread_name_linux.cpp platform/unix_socket_linux.cpp
   LIBRARIES raftkit::raftkit)
 kvstore_layer(mvcc
   SOURCES mvcc/agreement.cpp mvcc/alarms.cpp mvcc/census.cpp mvcc/change_cursor.cpp mvcc/compactor.cpp mvcc/cursors.cpp mvcc/database.cpp mvcc/deletions.cpp
@@ -77,7 +76,7 @@ kvstore_layer(server
           server/peer_programs.cpp server/probes.cpp server/process_end.cpp server/protobuf_log.cpp server/server.cpp
           server/server_main.cpp server/services.cpp server/slowness.cpp server/socket_file.cpp server/sparing_disk.cpp
           server/timed_stream.cpp server/unused_options.cpp server/websocket.cpp
-  LIBRARIES kvstore_lease kvstore_watch kvstore_grpc PkgConfig::SYSTEMD)
+  LIBRARIES kvstore_lease kvstore_watch kvstore_grpc)
 set_target_properties(kvstore_server PROPERTIES UNITY_BUILD_BATCH_SIZE 22)  # each takes about a minute
 raftkit_private_names(rpc/election_service.cpp transact)
 raftkit_private_names(server/probes.cpp contains)

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <array>
-#include <systemd/sd-daemon.h>
+#include <cstdlib>
 #include <thread>
 #include <vector>
 
@@ -15,6 +15,7 @@
 #include "gateway/json_gateway.hpp"
 #include "grpc/connections.hpp"
 #include "metrics/raft_metrics.hpp"
+#include "platform/service_manager.hpp"
 #include "rpc/hash_exchange.hpp"
 #include "rpc/status.hpp"
 #include "rpc/version.hpp"
@@ -301,7 +302,11 @@ class Server {
               "ready",
               "serving clients at " + raftkit::config::to_string(options_.listen_client_urls) +
                   ": ready to serve client requests");
-    sd_notify(0, "READY=1");
+    notify("READY=1");
+  }
+
+  void notify(std::string_view state) {
+    platform::notify_service_manager(std::getenv("NOTIFY_SOCKET"), state, *log_);
   }
 
   /// The clients go first, while the node still answers the requests under way. But a client that
@@ -321,7 +326,7 @@ class Server {
     monitoring_->set_serving(false);
     check_->stop();
     compaction_->stop();
-    sd_notify(0, "STOPPING=1");
+    notify("STOPPING=1");
     state_machine_->stop_waiting();
     const auto on_drained = [this] {
       if (--undrained_ == 0) stop_node();

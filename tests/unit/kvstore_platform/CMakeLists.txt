@@ -1,0 +1,3 @@
+raftkit_unit_test(kvstore_platform
+  SOURCES service_manager_test.cpp
+  LIBRARIES kvstore_platform)
