@@ -78,9 +78,6 @@ kvstore_layer(server
           server/timed_stream.cpp server/unused_options.cpp server/websocket.cpp
   LIBRARIES kvstore_lease kvstore_watch kvstore_grpc)
 set_target_properties(kvstore_server PROPERTIES UNITY_BUILD_BATCH_SIZE 22)  # each takes about a minute
-raftkit_private_names(rpc/election_service.cpp transact)
-raftkit_private_names(server/probes.cpp contains)
-raftkit_private_names(server/services.cpp kPatience)
 target_compile_definitions(kvstore_server PRIVATE RAFTKIT_VERSION="${PROJECT_VERSION}")
 
 add_executable(kvstore main.cpp)

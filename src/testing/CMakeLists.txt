@@ -24,7 +24,6 @@ target_include_directories(raftkit_testing PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/g
 raftkit_private_names(history/history_page.cpp or_null)
 raftkit_private_names(simulation/scenario.cpp kMost)
 raftkit_private_names(simulation/sim_checks.cpp is_pre_vote)
-raftkit_private_names(simulation/sim_limits.cpp Outcome)
 
 # The conformance suites are test cases: what has to be fast is what they call.
 add_library(raftkit_suites OBJECT

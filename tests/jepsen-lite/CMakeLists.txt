@@ -14,8 +14,6 @@ add_executable(jepsen-lite
 target_include_directories(jepsen-lite PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(jepsen-lite PRIVATE raftkit::testing kvstore_client raftkit_warnings)
 raftkit_test_code(jepsen-lite)
-raftkit_private_names(lists.cpp kPatience)
-raftkit_private_names(transfers.cpp kClients kPatience key_of)
 if(NOT RAFTKIT_SANITIZE)  # a sanitizer wants to be loaded first
   add_library(slow_disk MODULE slow_disk.cpp)
   add_dependencies(jepsen-lite slow_disk)

@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::size_t kClients = 3;
 constexpr std::size_t kLongest = 200;  // then the next list grows
-constexpr std::chrono::seconds kPatience{30};
+constexpr std::chrono::seconds kLastListReadTimeout{30};
 
 std::string key_of(std::size_t list) {
   return "lists/" + std::to_string(list);
@@ -179,7 +179,7 @@ std::string Lists::summary() const {
 std::vector<std::string> Lists::finish() {
   end();
   Client reader(*this, 0);
-  const auto latest = std::chrono::steady_clock::now() + kPatience;
+  const auto latest = std::chrono::steady_clock::now() + kLastListReadTimeout;
   for (std::size_t list = 0; list < judges_.size(); ++list) {
     while (!reader.read(list)) {
       if (std::chrono::steady_clock::now() > latest)

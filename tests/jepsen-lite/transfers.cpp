@@ -12,18 +12,18 @@ namespace raftkit::jepsen {
 
 namespace {
 
-constexpr std::size_t kClients = 3;
+constexpr std::size_t kTransferClients = 3;
 constexpr std::size_t kAccounts = 5;
 constexpr std::int64_t kFirstBalance = 100;
-constexpr std::chrono::seconds kPatience{30};
+constexpr std::chrono::seconds kLastBalanceReadTimeout{30};
 
-std::string key_of(std::size_t account) {
+std::string account_key(std::size_t account) {
   return "accounts/" + std::to_string(account);
 }
 
 void put(etcdserverpb::TxnRequest& request, std::size_t account, std::int64_t balance) {
   auto& put = *request.add_success()->mutable_request_put();
-  put.set_key(key_of(account));
+  put.set_key(account_key(account));
   put.set_value(std::to_string(balance));
 }
 
@@ -31,7 +31,7 @@ void require_revision(etcdserverpb::TxnRequest& request,
                       std::size_t account,
                       std::int64_t revision) {
   auto& compare = *request.add_compare();
-  compare.set_key(key_of(account));
+  compare.set_key(account_key(account));
   compare.set_target(etcdserverpb::Compare::MOD);
   compare.set_mod_revision(revision);
 }
@@ -47,7 +47,7 @@ etcdserverpb::TxnRequest open_accounts() {
 etcdserverpb::TxnRequest read_accounts() {
   etcdserverpb::TxnRequest request;
   for (std::size_t account = 0; account < kAccounts; ++account)
-    request.add_success()->mutable_request_range()->set_key(key_of(account));
+    request.add_success()->mutable_request_range()->set_key(account_key(account));
   return request;
 }
 
@@ -149,7 +149,7 @@ class Transfers::Client {
 
 Transfers::Transfers(std::vector<std::string> endpoints, std::uint64_t seed)
     : endpoints_(std::move(endpoints)), known_(kAccounts) {
-  for (std::size_t i = 0; i < kClients; ++i)
+  for (std::size_t i = 0; i < kTransferClients; ++i)
     threads_.emplace_back([this, i, seed] { Client(*this, seed + i).run(); });
 }
 
@@ -195,7 +195,7 @@ std::string Transfers::summary() const {
 std::vector<std::string> Transfers::finish() {
   end();
   Client reader(*this, 0);
-  const auto latest = std::chrono::steady_clock::now() + kPatience;
+  const auto latest = std::chrono::steady_clock::now() + kLastBalanceReadTimeout;
   while (!reader.read()) {
     if (std::chrono::steady_clock::now() > latest)
       throw std::runtime_error("cannot read the accounts at the end");

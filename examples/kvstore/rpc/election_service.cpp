@@ -54,10 +54,10 @@ void campaign(const Methods& methods,
 /// Carries out `request` and answers with its header, also if its condition does not hold and
 /// `otherwise` is ok.
 template <class Call>
-void transact(const Methods& methods,
-              const std::shared_ptr<Call>& call,
-              const TxnRequest& request,
-              const Status& otherwise) {
+void finish_with_txn(const Methods& methods,
+                     const std::shared_ptr<Call>& call,
+                     const TxnRequest& request,
+                     const Status& otherwise) {
   LocalClient(methods, call->executor())
       .template call<TxnResponse>(
           "/etcdserverpb.KV/Txn",
@@ -79,7 +79,7 @@ void proclaim(const Methods& methods, const std::shared_ptr<ProclaimCall>& call)
   put.set_value(call->request.value());
   put.set_lease(leader.lease());
   put.set_ignore_lease(leader.lease() == 0);  // it keeps the one that it has
-  transact(methods, call, request, kNotLeader);
+  finish_with_txn(methods, call, request, kNotLeader);
 }
 
 void resign(const Methods& methods, const std::shared_ptr<ResignCall>& call) {
@@ -87,7 +87,7 @@ void resign(const Methods& methods, const std::shared_ptr<ResignCall>& call) {
   const v3electionpb::LeaderKey& leader = call->request.leader();
   TxnRequest request = if_created_at(leader.key(), leader.rev());
   request.add_success()->mutable_request_delete_range()->set_key(leader.key());
-  transact(methods, call, request, {});
+  finish_with_txn(methods, call, request, {});
 }
 
 void tell_leader(const Methods& methods, const std::shared_ptr<LeaderCall>& call) {

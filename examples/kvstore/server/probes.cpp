@@ -19,7 +19,7 @@ constexpr std::chrono::seconds kHealthLimit{1};
 // An orchestrator starts a member again that does not answer: under load that makes things worse.
 constexpr std::chrono::seconds kProbeLimit{7};
 
-bool contains(const std::vector<std::string>& values, const std::string& value) {
+bool has_value(const std::vector<std::string>& values, const std::string& value) {
   return std::find(values.begin(), values.end(), value) != values.end();
 }
 
@@ -32,7 +32,7 @@ std::string raised_alarm(const ServiceContext& context, const std::vector<std::s
     if (alarm.kind == etcdserverpb::CORRUPT && names_another) continue;
     const std::string name =
         etcdserverpb::AlarmType_Name(static_cast<etcdserverpb::AlarmType>(alarm.kind));
-    if (!contains(excluded, name)) return "ALARM " + name;
+    if (!has_value(excluded, name)) return "ALARM " + name;
   }
   return {};
 }
@@ -95,7 +95,7 @@ void Probes::check_health(const std::string& query, const std::function<void(Htt
   };
   const std::string raised = raised_alarm(context_, query_values(query, "exclude"));
   if (!raised.empty()) return answer(raised);
-  const bool is_local = contains(query_values(query, "serializable"), "true");
+  const bool is_local = has_value(query_values(query, "serializable"), "true");
   if (!is_local && !context_.replica.status().leader) return answer("RAFT NO LEADER");
   const Check read = is_local ? serializable_read(context_) : serves_clients();
   within(kHealthLimit, io_, read)([answer](const std::string& failure) {
@@ -112,7 +112,7 @@ void Probes::add_checks(std::map<std::string, HttpPage>& pages,
       auto round = std::make_shared<Round>();
       std::copy_if(
           all.begin(), all.end(), std::back_inserter(round->checks), [&](const auto& each) {
-            return !contains(excluded, each.first);
+            return !has_value(excluded, each.first);
           });
       round->is_verbose = !query_values(query, "verbose").empty();
       round->done = done;

@@ -23,7 +23,7 @@ namespace {
 
 constexpr std::chrono::seconds kTick{1};
 // How long a client waits for a leader, beside two election timeouts, as with etcd.
-constexpr std::chrono::seconds kPatience{5};
+constexpr std::chrono::seconds kLeaderWait{5};
 // Of a message beside the largest request, as with etcd.
 constexpr std::size_t kMessageOverhead = std::size_t{512} << 10;
 
@@ -62,7 +62,7 @@ Services::Services(boost::asio::io_context& io,
           io,
           context_.replica,
           lessor_,
-          {.patience = kPatience + 2 * context_.election_timeout,
+          {.patience = kLeaderWait + 2 * context_.election_timeout,
            .election_timeout = context_.election_timeout,
            .remove_checkpoint = std::bind_front(&LeaseCheckpointer::remove, &checkpointer_)}),
       lease_expiry_(io, context_, lessor_),

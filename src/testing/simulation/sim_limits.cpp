@@ -15,14 +15,14 @@ constexpr std::size_t kMostBytes = 50'000;
 constexpr std::size_t kMostReads = 100;
 
 /// One request, and what became of it.
-using Outcome = std::shared_ptr<std::optional<error_code>>;
+using PendingAnswer = std::shared_ptr<std::optional<error_code>>;
 
 template <class Answer>
-auto answer_to(const Outcome& outcome) {
+auto answer_to(const PendingAnswer& outcome) {
   return [outcome](error_code code, const Answer&) { *outcome = code; };
 }
 
-bool is_refused(const Outcome& outcome) {
+bool is_refused(const PendingAnswer& outcome) {
   return *outcome && **outcome == Errc::overloaded;
 }
 
@@ -42,7 +42,7 @@ class Filling {
         const Bytes payload = command(node, padding);
         const auto expected = std::make_shared<std::optional<error_code>>();
         twin.add({EntryType::normal, payload}, answer_to<driver::Proposed>(expected));
-        const Outcome outcome = begin();
+        const PendingAnswer outcome = begin();
         node.propose(payload, answer_to<driver::Proposed>(outcome));
         is_taken = !is_refused(expected);
         compare(node, "proposals", is_taken, !is_refused(outcome));
@@ -55,7 +55,7 @@ class Filling {
     const std::size_t limit = node.driver_options().max_pending_reads;
     if (limit > kMostReads) return;
     for (std::size_t count = 0; count <= limit; ++count) {
-      const Outcome outcome = begin();
+      const PendingAnswer outcome = begin();
       node.read_index(answer_to<Index>(outcome));
       compare(node, "reads", count < limit, !is_refused(outcome));
     }
@@ -64,13 +64,15 @@ class Filling {
   void await_answers() {
     within(cluster_, seconds(16), "a request is not answered", [this] {
       return std::all_of(
-          open_.begin(), open_.end(), [](const Outcome& each) { return each->has_value(); });
+          open_.begin(), open_.end(), [](const PendingAnswer& each) { return each->has_value(); });
     });
     open_.clear();
   }
 
  private:
-  Outcome begin() { return open_.emplace_back(std::make_shared<std::optional<error_code>>()); }
+  PendingAnswer begin() {
+    return open_.emplace_back(std::make_shared<std::optional<error_code>>());
+  }
 
   static void compare(const SimNode& node, const char* what, bool expected, bool is_taken) {
     require(expected == is_taken,
@@ -82,7 +84,7 @@ class Filling {
   }
 
   SimCluster& cluster_;
-  std::vector<Outcome> open_;
+  std::vector<PendingAnswer> open_;
 };
 
 /// A leader takes a command as large as its limit only if it counts nothing else.
