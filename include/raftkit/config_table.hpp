@@ -50,6 +50,9 @@ struct Program {
   /// Headings that come before all others in help and documentation, in this order; the others
   /// follow as the table first names them.
   std::vector<std::string> groups = {};
+  /// The program's page for operators, to which the help of --force-new-cluster refers; empty:
+  /// none.
+  std::string operations_page = {};
 };
 
 struct Run;

@@ -65,6 +65,7 @@ struct LaunchOptions {
   LogFactory log = {};                ///< in place of --log-storage, for members that begin with it
   std::uint32_t program_version = 0;  ///< as in TcpTransportOptions
   AdmitProgram admit_program = {};    ///< as in TcpTransportOptions
+  std::string admin_tool = {};        ///< as in TcpTransportOptions
 };
 
 /// A running member and what it stands on. Destroying it ends the node abruptly; stop it first with

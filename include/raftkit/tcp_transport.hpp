@@ -31,7 +31,7 @@ using NameLookup = std::function<Result<std::vector<std::string>>(const std::str
 struct PeerProgram {
   NodeId node;
   std::uint32_t version = 0;  ///< its TcpTransportOptions::program_version; 0: it tells none
-  std::uint32_t protocol_version = 0;  ///< of raftkit's peer protocol: 1 in the first release
+  std::uint32_t protocol_version = 0;  ///< of raftkit's peer protocol: 1 in raftkit 0.1.0
 };
 
 /// Returns an error to refuse the peer; both sides log its message. It is called on the transport's
@@ -108,6 +108,10 @@ struct TcpTransportOptions {
   std::uint32_t program_version = 0;
   /// Keeps out programs that could not apply what the log holds; empty: all are admitted.
   AdmitProgram admit_program = {};
+
+  /// The name of a command-line tool that manages this program's cluster with etcdctl's commands.
+  /// Errors and log lines then end with the command to run. Empty: they only say what to do.
+  std::string admin_tool = {};
 
   /// Errors: invalid_option, naming the field and the value.
   [[nodiscard]] Result<void> validate() const;

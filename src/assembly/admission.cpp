@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "assembly/listen_probe.hpp"
+#include "base/admin_command.hpp"
 
 namespace raftkit::assembly {
 
@@ -41,7 +42,9 @@ Result<RemoteCluster> ask_the_others(const config::InitialCluster& described,
                                 : "no other member of --initial-cluster answers" + failures);
 }
 
-Result<Admission> find_admission(const RemoteCluster& cluster, const config::ClusterMember& self) {
+Result<Admission> find_admission(const RemoteCluster& cluster,
+                                 const config::ClusterMember& self,
+                                 const std::string& admin_tool) {
   const auto& members = cluster.membership.members;
   const auto found = std::find_if(members.begin(), members.end(), [&](const Member& member) {
     return member.peer_urls == self.peer_urls;
@@ -55,11 +58,13 @@ Result<Admission> find_admission(const RemoteCluster& cluster, const config::Clu
   }
   if (alike.size() == 1) return Admission{cluster.cluster, alike.front()};
   const std::string urls = joined(self.peer_urls);
-  return Error(Errc::invalid_option,
-               "--initial-cluster-state existing: cluster " + to_string(cluster.cluster) +
-                   " expects no member at " + urls + ", which --initial-cluster gives " +
-                   self.name + ". Add it first: etcdctl member add " + self.name + " --peer-urls=" +
-                   urls + " (the members are " + described(cluster.membership) + ")");
+  return Error(
+      Errc::invalid_option,
+      "--initial-cluster-state existing: cluster " + to_string(cluster.cluster) +
+          " expects no member at " + urls + ", which --initial-cluster gives " + self.name +
+          ". Add it to the cluster first" +
+          base::admin_command(admin_tool, "member add " + self.name + " --peer-urls=" + urls) +
+          " (the members are " + described(cluster.membership) + ")");
 }
 
 Result<void> check_never_started(const RemoteCluster& cluster,

@@ -28,7 +28,8 @@ struct Admission {
 
 /// Which member of `cluster` is expected at the URLs of `self`. Errors: invalid_option: none.
 [[nodiscard]] Result<Admission> find_admission(const RemoteCluster& cluster,
-                                               const config::ClusterMember& self);
+                                               const config::ClusterMember& self,
+                                               const std::string& admin_tool = {});
 
 /// Whether member `id` may begin without data: `cluster` has not heard of it yet. Otherwise it
 /// would vote again for terms in which it has voted. `missing` is what it should have. If it has,

@@ -110,7 +110,10 @@ Result<Identity> read_identity(storage::Disk& disk, const std::string& path) {
   return identity;
 }
 
-Result<void> check_directory(storage::Disk& disk, const std::string& directory, LogSink& log) {
+Result<void> check_directory(storage::Disk& disk,
+                             const std::string& directory,
+                             LogSink& log,
+                             const std::string& admin_tool) {
   const std::string member = directory + "/member";
   if (disk.exists(member + "/identity")) return {};
   const std::string where = "--data-dir " + directory;
@@ -118,8 +121,11 @@ Result<void> check_directory(storage::Disk& disk, const std::string& directory, 
     return Error(Errc::invalid_option,
                  where +
                      " holds the data of etcd, which cannot be read here and were left as they "
-                     "are. Choose another --data-dir; to take the keys along, run both side by "
-                     "side and copy them with 'etcdctl make-mirror'");
+                     "are. Choose another --data-dir" +
+                     (admin_tool.empty()
+                          ? ""
+                          : "; to take the keys along, run both side by side and copy them with '" +
+                                admin_tool + " make-mirror'"));
   if (disk.exists(directory + "/identity") && disk.exists(directory + "/snapshots"))
     return Error(Errc::invalid_option,
                  where + " is the inside of a data directory: leave out its last part");

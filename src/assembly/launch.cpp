@@ -135,8 +135,8 @@ class Launcher {
   Result<void> take_directory() {
     instance_->data_directory_ = options_.member.data_dir;
     const std::string where = "--data-dir " + instance_->data_directory_;
-    if (auto checked =
-            assembly::check_directory(disk_, instance_->data_directory_, *options_.log_sink);
+    if (auto checked = assembly::check_directory(
+            disk_, instance_->data_directory_, *options_.log_sink, options_.admin_tool);
         !checked)
       return checked;
     if (auto made = disk_.create_directories(instance_->data_directory_ + "/member"); !made) {
@@ -263,7 +263,7 @@ class Launcher {
                             const config::ClusterMember& self) {
     const auto known = assembly::ask_the_others(described, self, kJoinTimeout, tls_);
     if (!known) return in_context("--initial-cluster-state existing", known.error());
-    const auto admission = assembly::find_admission(*known, self);
+    const auto admission = assembly::find_admission(*known, self, options_.admin_tool);
     if (!admission) return admission.error();
     first_start_ =
         FirstStart{{admission->cluster, admission->member, assembly::draw_store_id(), {}}, nullptr};
@@ -444,6 +444,7 @@ class Launcher {
     transport.tls = tls_;
     transport.program_version = options_.program_version;
     transport.admit_program = options_.admit_program;
+    transport.admin_tool = options_.admin_tool;
     const assembly::AdvertisedUrls advertised = advertised_urls();
     transport.announces_move = !advertised.urls.empty() && advertised.are_new();
     transport.checks_certificate_hosts = !options_.member.skip_peer_san_verification;

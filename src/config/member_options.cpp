@@ -166,11 +166,13 @@ void add_security_group(OptionTable& table, MemberOptions& options) {
 }
 
 void add_unsafe_group(OptionTable& table, MemberOptions& options) {
+  const std::string& page = table.program().operations_page;
   table.add({.name = "force-new-cluster",
              .group = "Unsafe",
              .help = "Go on as the only member of a new cluster, with the data that is here: for "
-                     "when most members are gone for good. See operations.md, and leave it out "
-                     "at the next start."},
+                     "when most members are gone for good. " +
+                     (page.empty() ? "Leave" : "See " + page + ", and leave") +
+                     " it out at the next start."},
             bind(options.force_new_cluster));
   table.add({.name = "unsafe-no-fsync",
              .group = "Unsafe",

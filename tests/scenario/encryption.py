@@ -261,6 +261,8 @@ def member_with_the_certificate_of_another(cluster):
     cluster.wait_until_healthy(0)
     start(2, 1)
     wait_until("a member says why it refuses", lambda: "is for none of the peer URLs" in cluster.log(0))
+    if "in the membership first: etcdctl member update " not in cluster.log(0):
+        raise Failed("the refusal does not show the command that records a new address")
     if cluster.is_healthy(cluster.client(2)):
         raise Failed("a member with another one's certificate serves")
     cluster.kill(2)

@@ -227,6 +227,7 @@ def member_behind_a_relay_that_is_down(cluster):
         cluster.start_member(member, initial_cluster=founders)
     cluster.start_member(2, initial_cluster=founders, initial_advertise_peer_urls=relay)
     await_line(cluster, "peer_not_reached")
+    await_line(cluster, "in the membership: etcdctl member update ")
     if cluster.peer(2) in cluster.log(0):
         raise Failed(f"alpha has tried {cluster.peer(2)}")
 
@@ -237,6 +238,7 @@ def update_that_stands(cluster):
     old, new = cluster.peer(2), cluster.peer(3)
     must(["member", "update", f"{members(cluster)['gamma']['ID']:x}", f"--peer-urls={new}"], cluster.client(0))
     await_line(cluster, "peer_moved")
+    await_line(cluster, "update its peer URLs there: etcdctl member update ")
     restart(cluster, 2)
     await_line(cluster, "peer_moved", 1)
     time.sleep(1.5)  # a move is proposed within an election timeout of that line

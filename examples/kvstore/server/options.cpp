@@ -190,7 +190,8 @@ config::Program program() {
                      "Experimental",
                      "Unsafe",
                      "Deprecated",
-                     "Ignored"}};
+                     "Ignored"},
+          .operations_page = "operations.md"};
 }
 
 }  // namespace

@@ -191,6 +191,7 @@ class Server {
     launch.admit_program = [this](const raftkit::PeerProgram& peer) {
       return admit_program(peer, *state_machine_);
     };
+    launch.admin_tool = "etcdctl";
     launch.version_json = version_json(options_.reported_version);
     launch.max_command_bytes =
         std::max<std::size_t>(1, options_.max_request_bytes);  // none is that short

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/admin_command.hpp"
 #include "transport/http/peer_pages.hpp"
 #include "transport/tcp/callback_urls.hpp"
 #include "transport/tcp/tcp_snapshot_connector.hpp"
@@ -143,11 +144,13 @@ Result<void> Inbound::check_certificate(const Stream& stream, NodeId from) const
         return url && stream.is_certified_for(url->host);
       });
   if (is_its_own) return {};
-  return Error(Errc::member_mismatch,
-               "the certificate of the caller is for none of the peer URLs of member " +
-                   to_string(from) + ", which it says it is: " + joined(member->peer_urls) +
-                   ". If that member has a new address, record it first: etcdctl member update " +
-                   to_string(from) + " --peer-urls=URL");
+  return Error(
+      Errc::member_mismatch,
+      "the certificate of the caller is for none of the peer URLs of member " + to_string(from) +
+          ", which it says it is: " + joined(member->peer_urls) +
+          ". If that member has a new address, update its peer URLs in the membership first" +
+          base::admin_command(context_->options.admin_tool,
+                              "member update " + to_string(from) + " --peer-urls=URL"));
 }
 
 Result<Welcome> Inbound::admit(const Hello& hello, const Stream& stream) {

@@ -1,5 +1,7 @@
 #include "transport/tcp/tcp_peer.hpp"
 
+#include "base/admin_command.hpp"
+
 namespace raftkit::transport {
 
 namespace {
@@ -49,7 +51,10 @@ void TcpPeer::call(const std::string& url) {
         LogLevel::warn,
         "peer_not_reached",
         "a member calls this one, but cannot be called: if it has a new address, or has gone "
-        "from https to http, record that with 'etcdctl member update'",
+        "from https to http, update its peer URLs in the membership" +
+            base::admin_command(
+                tcp_->options.admin_tool,
+                "member update " + to_string(link().address().node) + " --peer-urls=URL"),
         {{"peer", to_string(link().address().node)}, {"tried", joined(link().urls())}});
   }
   auto parsed = parse_url(url);
@@ -125,8 +130,11 @@ void TcpPeer::on_address_failed(std::size_t rounds) {
   tcp_->log->log(LogLevel::warn,
                  "peer_moved",
                  "a member does not answer at its recorded peer URLs, and is reached at one that "
-                 "it was started with; if the member list should follow and does not, use "
-                 "'etcdctl member update'",
+                 "it was started with; if the member list should follow and does not, update its "
+                 "peer URLs there" +
+                     base::admin_command(
+                         tcp_->options.admin_tool,
+                         "member update " + to_string(link().address().node) + " --peer-urls=URL"),
                  {{"peer", to_string(link().address().node)},
                   {"url", link().url()},
                   {"known", joined(link().address().peer_urls)}});

@@ -21,4 +21,19 @@ TEST_CASE("A member that was added by its host name may join by its address", "[
   CHECK(admission("http://LOCALHOST:2380").value().member.value == 3);
 }
 
+TEST_CASE("A member that was not added is shown a command only if the program has a tool",
+          "[assembly]") {
+  RemoteCluster cluster;
+  cluster.membership.members = {{NodeId{1}, "a", {"http://127.0.0.1:1"}}};
+  const auto refusal = [&](const std::string& tool) {
+    return find_admission(cluster, {"b", {"http://127.0.0.1:2"}, NodeId{9}}, tool)
+        .error()
+        .message();
+  };
+
+  CHECK_THAT(refusal(""), Catch::Contains("Add it to the cluster first (the members are a="));
+  CHECK_THAT(refusal("etcdctl"),
+             Catch::Contains("first: etcdctl member add b --peer-urls=http://127.0.0.1:2 (the"));
+}
+
 }  // namespace raftkit::assembly::admission_test

@@ -2,12 +2,25 @@
 
 #include <catch2/catch.hpp>
 
+#include "raftkit/config_member.hpp"
 #include "raftkit/config_table.hpp"
 
 #include "unit/config/server_options.hpp"
 
 using raftkit::config::usage_text;
 using raftkit::config::test::ServerOptions;
+
+TEST_CASE("Help refers to a page for operators only if the program has one", "[config]") {
+  const auto help = [](const std::string& page) {
+    raftkit::config::MemberOptions options;
+    raftkit::config::OptionTable table({.name = "p", .version_text = "", .operations_page = page});
+    add_member_options(table, options);
+    return table.find("force-new-cluster")->option.help;
+  };
+
+  CHECK(help("").ends_with("gone for good. Leave it out at the next start."));
+  CHECK(help("runbook.md").ends_with("good. See runbook.md, and leave it out at the next start."));
+}
 
 TEST_CASE("Usage names every way to call the program", "[config]") {
   const std::string usage = usage_text({"server", ""});
