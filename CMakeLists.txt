@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(raftkit VERSION 0.1.0 LANGUAGES CXX
+project(raftkit VERSION 0.3.0 LANGUAGES CXX
         DESCRIPTION "Raft consensus for C++20 with etcd's configuration semantics")
 
 option(RAFTKIT_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})

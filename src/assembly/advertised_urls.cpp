@@ -53,7 +53,7 @@ Subscription AdvertisedUrls::save_when_recorded(Node& node,
                                                 const boost::asio::any_io_executor& executor,
                                                 std::shared_ptr<LogSink> log) const {
   const auto unsaved = std::make_shared<UnsavedUrls>();
-  // An earlier release wrote no file, and its option may be left over from before an update: it
+  // Version 0.2.0 wrote no file, and its option may be left over from before an update: it
   // counts for this one start.
   if (disk->exists(path) || !save()) unsaved->urls = *this;
   Subscription observer =

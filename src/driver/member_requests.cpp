@@ -130,7 +130,7 @@ void Driver::tick_promotions() {
 /// A leader hears from the learner anyway. Any other node sends it a pre-vote request of a past
 /// term: nodes of every version refuse that once their pending writes are durable, and the refusal
 /// carries their commit index. So the check needs no help from the leader or the transport. Only
-/// a66942f with lease reads drops the request: its promotion has to be asked of the leader.
+/// 0.2.0 with lease reads drops the request: its promotion has to be asked of the leader.
 void Driver::ask_for_progress(NodeId learner) {
   if (soft_state().role != Role::follower || !soft_state().leader) return;
   const Term past{node_.term().value - 1};

@@ -14,7 +14,7 @@ using etcdserverpb::DowngradeRequest;
 
 namespace {
 
-/// The version of etcd that the previous release reports, and by which an operator names it.
+/// The version of etcd that kvstore 0.2.0 reports, and by which an operator names it.
 constexpr std::string_view kPreviousClusterVersion = "3.4.0";
 
 Status downgrade_refusal(const DowngradeRequest& request, const mvcc::FeatureLevel& now) {
@@ -89,8 +89,8 @@ void LevelRaiser::log_change() {
   context_.log->log(
       is_held ? raftkit::LogLevel::warn : raftkit::LogLevel::info,
       is_held ? "feature_level_held" : "feature_level",
-      is_held ? "the cluster is ready for a rollback, and uses no feature that the previous "
-                "release lacks until the downgrade is cancelled"
+      is_held ? "the cluster is ready for a rollback, and uses no feature that kvstore "
+                "0.2.0 lacks until the downgrade is cancelled"
               : "the cluster uses the features of this level",
       {{"level", std::to_string(now.level)}, {"newest", std::to_string(number_of(kNewestLevel))}});
 }

@@ -10,7 +10,7 @@
 
 namespace kvstore {
 
-/// Proposes a higher level as soon as all members have published it (up to the previous release's,
+/// Proposes a higher level as soon as all members have published it (up to that of 0.2.0,
 /// all that have started), and logs each change. Owner: the thread on which the replica completes
 /// reads and proposals.
 class LevelRaiser {
@@ -33,7 +33,7 @@ class LevelRaiser {
 
 using DowngradeCall = UnaryCall<etcdserverpb::DowngradeRequest, etcdserverpb::DowngradeResponse>;
 
-/// Maintenance.Downgrade. ENABLE lowers the level to that of the previous release and holds it
+/// Maintenance.Downgrade. ENABLE lowers the level to that of 0.2.0 and holds it
 /// there until CANCEL.
 void serve_downgrade(const ServiceContext& context, const std::shared_ptr<DowngradeCall>& call);
 

@@ -24,7 +24,7 @@ namespace {
 constexpr std::chrono::milliseconds kRetryAfter{50};
 constexpr std::size_t kQuestionsPerBatch = 1'000;
 constexpr std::size_t kMaxBatchesInFlight = 16;
-// For a leader of the previous release, which takes one question in a request.
+// For a leader of kvstore 0.2.0, which takes one question in a request.
 constexpr std::size_t kMaxQuestionsInFlight = 1'000;
 
 LeaseAnswer answer_of(std::int64_t seconds, std::int64_t granted) {

@@ -20,7 +20,7 @@ void submit(const ServiceContext& context, Command& command, Replica::ProposeDon
   if (needed == Level::first_release && !has_limits)
     return replica.propose(encode(command), std::move(done));
 
-  // What the previous release knows needs no record in the log: its members propose it without one.
+  // What kvstore 0.2.0 knows needs no record in the log: its members propose it without one.
   const raftkit::MembershipPtr members = replica.status().membership;
   const auto unrecorded = [&](auto level_of_members) {
     if (members == nullptr) return Level::first_release;

@@ -1,4 +1,4 @@
-// The page at which a leader of the previous release asks this member for the hash of its data.
+// The page at which a leader of kvstore 0.2.0 asks this member for the hash of its data.
 #pragma once
 
 #include "rpc/service_context.hpp"

@@ -166,7 +166,7 @@ Result<EmptyResponse> Applier::change_level(const FeatureLevelChange& change,
     features.ceiling = 0;
   }
   // A leader that does not have a checkpoint does not remove it when it renews the lease, and the
-  // next leader would trust it. That is so of the previous release, after a hold, and of a member
+  // next leader would trust it. That is so of kvstore 0.2.0, after a hold, and of a member
   // that ran it for a moment and skipped a raise: that member proposes the raise again.
   const bool uses_checkpoints = Level{change.level()} >= Level::lease_checkpoints;
   if (change.action() ==

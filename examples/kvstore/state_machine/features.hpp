@@ -21,7 +21,7 @@ enum class Level : std::uint32_t {
 
 /// What this program understands.
 inline constexpr Level kNewestLevel = Level::lease_checkpoints;
-/// What the previous release understands: a rollback lowers the cluster to it.
+/// What kvstore 0.2.0 understands: a rollback lowers the cluster to it.
 inline constexpr Level kPreviousReleaseLevel = Level::alarms;
 
 /// The member attribute in which each program publishes its kNewestLevel.

@@ -35,7 +35,7 @@ namespace raftkit::transport {
 enum class StreamKind : std::uint8_t { messages, snapshot };
 
 /// Versions of the protocol: of the handshake's meaning, of frames and of messages. 1 is that of
-/// the first release, 2 adds frames of kind exchange.
+/// raftkit 0.1.0, 2 adds frames of kind exchange.
 struct VersionRange {
   std::uint32_t min = 1;
   std::uint32_t max = 1;
@@ -59,7 +59,7 @@ struct Hello {
   Index knows_up_to = {};
   std::vector<std::string> peer_urls = {};
   /// True: `peer_urls` are what the caller's membership records. False: they are what the caller
-  /// was started with, and it may have moved there. Earlier releases always send the latter.
+  /// was started with, and it may have moved there. Versions up to 0.2.0 always send the latter.
   bool are_urls_recorded = false;
   /// Only with recorded URLs: what the caller was started with.
   std::vector<std::string> fallback_urls = {};

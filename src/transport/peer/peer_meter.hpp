@@ -37,7 +37,7 @@ class PeerMeter {
   [[nodiscard]] wire::PingTimes next_ping(Time now);
   void on_ping(wire::PingTimes times, Time now);
 
-  /// True for an active peer whose pings have no times, because it runs an earlier release.
+  /// True for an active peer whose pings have no times, because it runs 0.2.0 or older.
   [[nodiscard]] bool needs_estimate() const {
     return sink_ != nullptr && is_active_ && !has_times_;
   }
