@@ -13,7 +13,7 @@ if(NOT RAFTKIT_SANITIZE)  # sanitizers bring symbols of their own
                                      $<TARGET_FILE:raftkit_sessions>)
   set_tests_properties(tidy/symbols PROPERTIES LABELS tidy)
 endif()
-foreach(rule IN ITEMS citations links mutants mutexes)
+foreach(rule IN ITEMS citations links mutants mutexes platform)
   add_test(NAME tidy/${rule}
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/check_${rule}.py ${PROJECT_SOURCE_DIR})
   set_tests_properties(tidy/${rule} PROPERTIES LABELS tidy)
