@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <array>
-#include <systemd/sd-daemon.h>
+#include <cstdlib>
 #include <thread>
 #include <vector>
 
@@ -15,6 +15,7 @@
 #include "gateway/json_gateway.hpp"
 #include "grpc/connections.hpp"
 #include "metrics/raft_metrics.hpp"
+#include "platform/service_manager.hpp"
 #include "rpc/hash_exchange.hpp"
 #include "rpc/status.hpp"
 #include "rpc/version.hpp"
@@ -190,6 +191,7 @@ class Server {
     launch.admit_program = [this](const raftkit::PeerProgram& peer) {
       return admit_program(peer, *state_machine_);
     };
+    launch.admin_tool = "etcdctl";
     launch.version_json = version_json(options_.reported_version);
     launch.max_command_bytes =
         std::max<std::size_t>(1, options_.max_request_bytes);  // none is that short
@@ -301,7 +303,11 @@ class Server {
               "ready",
               "serving clients at " + raftkit::config::to_string(options_.listen_client_urls) +
                   ": ready to serve client requests");
-    sd_notify(0, "READY=1");
+    notify("READY=1");
+  }
+
+  void notify(std::string_view state) {
+    platform::notify_service_manager(std::getenv("NOTIFY_SOCKET"), state, *log_);
   }
 
   /// The clients go first, while the node still answers the requests under way. But a client that
@@ -321,7 +327,7 @@ class Server {
     monitoring_->set_serving(false);
     check_->stop();
     compaction_->stop();
-    sd_notify(0, "STOPPING=1");
+    notify("STOPPING=1");
     state_machine_->stop_waiting();
     const auto on_drained = [this] {
       if (--undrained_ == 0) stop_node();
