@@ -16,7 +16,7 @@ NAMES = (
     r"(posix_)?fallocate|posix_fadvise|sync_file_range|fdatasync|syncfs|renameat2|copy_file_range|sendfile|statx|statfs",
     r"p(read|write)v2|memfd_create|inotify_\w+|io_uring_\w+|st_[acm]tim|O_(DIRECT|TMPFILE|PATH|NOATIME)|F_OFD_\w+",
     # clocks, signals, threads and processes
-    r"CLOCK_(BOOTTIME|\w+_COARSE|MONOTONIC_RAW)|timerfd_\w+|sigtimedwait|sigwaitinfo|signalfd|pthread_\w+_np",
+    r"CLOCK_(BOOTTIME|\w+_COARSE|MONOTONIC_RAW)|getauxval|timerfd_\w+|sigtimedwait|sigwaitinfo|signalfd|pthread_\w+_np",
     r"sched_[gs]etaffinity|sched_getcpu|gettid|prctl|syscall|environ|secure_getenv|program_invocation_\w+|RUSAGE_THREAD",
     # sockets
     r"SOCK_(CLOEXEC|NONBLOCK)|accept4|pipe2|dup3|ppoll|eventfd|epoll_\w+|POLLRDHUP|MSG_MORE|SO_PEERCRED|SIOC[A-Z]+",
