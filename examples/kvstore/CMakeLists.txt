@@ -1,9 +1,8 @@
 # The example server: raftkit with etcd's v3 API. Layers, each knowing only those before it:
-# kvstore_proto, kvstore_mvcc, kvstore_state_machine, kvstore_lease, kvstore_watch, kvstore_grpc, kvstore_server (rpc,
-# gateway, metrics and server).
+# kvstore_proto, kvstore_platform, kvstore_mvcc, kvstore_state_machine, kvstore_lease, kvstore_watch, kvstore_grpc,
+# kvstore_server (rpc, gateway, metrics and server).
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
-pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
 find_package(ZLIB REQUIRED)
 
 # Generated code: without our warnings, "proto/rpc.pb.h" as if it stood beside its source.
@@ -27,12 +26,16 @@ function(kvstore_layer name)
   raftkit_uses_asio(kvstore_${name})
 endfunction()
 
+kvstore_layer(platform
+  SOURCES platform/heap_linux.cpp platform/process_usage_linux.cpp platform/service_manager_linux.cpp
+          platform/tcp_socket_linux.cpp platform/thread_name_linux.cpp platform/unix_socket_linux.cpp
+  LIBRARIES raftkit::raftkit)
 kvstore_layer(mvcc
   SOURCES mvcc/agreement.cpp mvcc/alarms.cpp mvcc/census.cpp mvcc/change_cursor.cpp mvcc/compactor.cpp mvcc/cursors.cpp mvcc/database.cpp mvcc/deletions.cpp
           mvcc/hasher.cpp mvcc/history_hash.cpp mvcc/lease_records.cpp mvcc/leases.cpp mvcc/reclaimer.cpp mvcc/records.cpp
           mvcc/recent_keys.cpp mvcc/stage.cpp mvcc/staged_db.cpp mvcc/staged_snapshot.cpp mvcc/store.cpp
           mvcc/verified_db.cpp mvcc/view.cpp mvcc/writer.cpp mvcc/writer_leases.cpp
-  LIBRARIES raftkit::raftkit leveldb::leveldb)
+  LIBRARIES kvstore_platform raftkit::raftkit leveldb::leveldb)
 kvstore_layer(state_machine
   SOURCES state_machine/applier.cpp state_machine/changes.cpp state_machine/compare.cpp state_machine/features.cpp
           state_machine/kv_state_machine.cpp state_machine/lease_commands.cpp
@@ -43,7 +46,7 @@ kvstore_layer(state_machine
 kvstore_layer(grpc
   SOURCES grpc/connection.cpp grpc/connections.cpp grpc/exchange.cpp grpc/http2_call.cpp grpc/message_reader.cpp
           grpc/plain_request.cpp grpc/request_budget.cpp grpc/request_head.cpp grpc/send_queue.cpp grpc/session.cpp
-  LIBRARIES raftkit::raftkit PkgConfig::NGHTTP2 ZLIB::ZLIB protobuf::libprotobuf)
+  LIBRARIES kvstore_platform raftkit::raftkit PkgConfig::NGHTTP2 ZLIB::ZLIB protobuf::libprotobuf)
 kvstore_layer(lease
   SOURCES lease/deadlines.cpp lease/lessor.cpp lease/renewal.cpp lease/request.cpp
   LIBRARIES kvstore_state_machine)
@@ -69,11 +72,8 @@ kvstore_layer(server
           server/peer_programs.cpp server/probes.cpp server/process_end.cpp server/protobuf_log.cpp server/server.cpp
           server/server_main.cpp server/services.cpp server/slowness.cpp server/socket_file.cpp server/sparing_disk.cpp
           server/timed_stream.cpp server/unused_options.cpp server/websocket.cpp
-  LIBRARIES kvstore_lease kvstore_watch kvstore_grpc PkgConfig::SYSTEMD)
+  LIBRARIES kvstore_lease kvstore_watch kvstore_grpc)
 set_target_properties(kvstore_server PROPERTIES UNITY_BUILD_BATCH_SIZE 22)  # each takes about a minute
-raftkit_private_names(rpc/election_service.cpp transact)
-raftkit_private_names(server/probes.cpp contains)
-raftkit_private_names(server/services.cpp kPatience)
 if(TARGET absl::log_initialize)  # server/protobuf_log.cpp
   target_link_libraries(kvstore_server PRIVATE absl::log_entry absl::log_globals absl::log_initialize absl::log_sink_registry)
 endif()
@@ -86,7 +86,7 @@ raftkit_uses_asio(kvstore)
 if(RAFTKIT_INSTALL)
   set(component COMPONENT raftkit_server)
   install(TARGETS kvstore DESTINATION ${CMAKE_INSTALL_BINDIR} ${component})
-  install(FILES package/kvstore.1 package/raftkit-inspect.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 ${component})
+  install(FILES package/kvstore.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 ${component})
   install(FILES package/kvstore.bash RENAME kvstore
           DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions ${component})
   # Only in the Debian package, whose prefix is /usr.
