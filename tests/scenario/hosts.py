@@ -10,6 +10,7 @@ import argparse
 import concurrent.futures
 import os
 import pathlib
+import platform
 import re
 import shutil
 import signal
@@ -209,7 +210,7 @@ def inside(options):
     text = pages.blocks(PAGE)
     hosts = {name: Host(name, options.directory, checkout, cgroup) for name in ADDRESSES}
     try:
-        check_packages(options.kvstore, text["packages of a host"])
+        check_packages(options.kvstore, text[f"packages of Debian {platform.freedesktop_os_release()['VERSION_ID']}"])
         with concurrent.futures.ThreadPoolExecutor(len(hosts)) as pool:
             list(pool.map(Host.boot, hosts.values()))
         set_up(hosts, text["install on a host"])
