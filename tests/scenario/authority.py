@@ -33,7 +33,8 @@ class Authority:
         for name, content in (("index.txt", ""), ("serial", "1000\n"), ("openssl.cnf", CONFIGURATION)):
             with open(self.path(name), "w", encoding="utf-8") as file:
                 file.write(content)
-        self._openssl("req", "-x509", *self._new_key("ca"), "-subj", "/CN=test authority", "-days", "30", "-out", "ca.pem")
+        self._openssl("req", "-x509", *self._new_key("ca"), "-subj", "/CN=test authority", "-days", "30", "-out", "ca.pem",
+                      "-addext", "keyUsage=critical,keyCertSign,cRLSign")  # Python 3.13 refuses a CA without it
 
     def path(self, name):
         return f"{self.directory}/{name}"
