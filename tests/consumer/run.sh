@@ -59,12 +59,14 @@ done
 echo "--- docs/embedding.md, step by step"
 "$here/guide.sh" "$scratch/guide" "$port"
 
-# A program that was written for the first release, where it lies beside the project.
+echo "--- a program that was written for 0.1.0"
 released=$root/../shared/findings/embedding/src
 if [ -d "$released" ]; then
   configure released "$released"
   cmake --build "$scratch/released" --target jobq
   python3 "$root/tests/scenario/jobs.py" --program "$scratch/released/jobq" --directory "$scratch/jobs" --port "$port"
+else
+  echo "SKIPPED: there is no $released"
 fi
 # Each layer asks for no more than it needs.
 for layer in "driver Threads;Protobuf;PkgConfig;leveldb;spdlog;yaml-cpp;OpenSSL" "storage spdlog;yaml-cpp;OpenSSL" \
