@@ -44,7 +44,8 @@ class Asked final : public Call {
     responses.emplace_back().CheckTypeAndMergeFrom(message);
   }
   void send(std::string_view message, std::shared_ptr<const void> /*owner*/) override {
-    responses.emplace_back().ParseFromArray(message.data(), static_cast<int>(message.size()));
+    if (!responses.emplace_back().ParseFromArray(message.data(), static_cast<int>(message.size())))
+      throw std::runtime_error("a service has sent a response that does not parse");
   }
   void finish(Status how) override { status = std::move(how); }
   [[nodiscard]] std::size_t waiting_bytes() const override { return 0; }
