@@ -70,7 +70,8 @@ else
 fi
 # Each layer asks for no more than it needs.
 for layer in "driver Threads;Protobuf;PkgConfig;leveldb;spdlog;yaml-cpp;OpenSSL" "storage spdlog;yaml-cpp;OpenSSL" \
-  "wal leveldb;spdlog;yaml-cpp;OpenSSL;PkgConfig" "transport leveldb;spdlog;yaml-cpp" "config Protobuf;leveldb;spdlog" "testing spdlog;yaml-cpp"; do
+  "wal leveldb;spdlog;yaml-cpp;OpenSSL;PkgConfig" "transport leveldb;spdlog;yaml-cpp" \
+  "config Protobuf;leveldb;spdlog" "testing spdlog;yaml-cpp"; do
   name=layer_${layer%% *}
   configure "$name" "$here/layer" -DLAYER="${layer%% *}" -DABSENT="${layer#* }"
   cmake --build "$scratch/$name"

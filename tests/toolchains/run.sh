@@ -91,7 +91,7 @@ try_libcxx() {
   cd "$checkout"
   CXX=clang++ cmake --preset debug -DCMAKE_UNITY_BUILD=ON -DRAFTKIT_BUILD_TESTS=OFF -DCMAKE_CXX_FLAGS=-stdlib=libc++ \
     -DCMAKE_CXX_FLAGS_DEBUG=-O0 -DCMAKE_EXE_LINKER_FLAGS="-L$home/conda/lib -Wl,-rpath,$home/conda/lib"
-  cmake --build --preset debug --target raftkit_testing raftkit_inspect kvstore_server raw_node
+  cmake --build --preset debug --target raftkit_testing raftkit_inspect kvstore_server raw_node -- -k 0
   build/debug/bin/raw_node | diff examples/raw_node/expected.txt -
 }
 
