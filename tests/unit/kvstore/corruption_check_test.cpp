@@ -83,7 +83,7 @@ class Cluster {
 
   Result<mvcc::Agreement> compare() {
     Result<mvcc::Agreement> outcome = Errc::unavailable;
-    boost::asio::executor_work_guard work(io_.get_executor());
+    auto work = boost::asio::make_work_guard(io_);
     check_.compare([&](const Result<mvcc::Agreement>& agreement) {
       outcome = agreement;
       work.reset();
