@@ -105,6 +105,12 @@ if(RAFTKIT_BUILD_EXAMPLES)
   target_link_libraries(kvstore_client PUBLIC kvstore_proto gRPC::grpc++)
   # gRPC's -pthread defines it, and g++ would refuse the precompiled header. glibc does not need it.
   target_compile_options(kvstore_client PUBLIC -U_REENTRANT)
+  # On Debian 13, gRPC's RE2 brings a macro for Windows with the same effect. Its options come last, so -U would not do.
+  if(TARGET re2::re2)
+    get_property(options TARGET re2::re2 PROPERTY INTERFACE_COMPILE_OPTIONS)
+    list(REMOVE_ITEM options -DNOMINMAX)
+    set_property(TARGET re2::re2 PROPERTY INTERFACE_COMPILE_OPTIONS ${options})
+  endif()
   raftkit_test_code(kvstore_client)
 endif()
 
