@@ -109,7 +109,7 @@ class Host:
             check=False)
 
     def reboot(self):
-        self.run("reboot")
+        self.run("systemctl reboot")  # the name "reboot" is in systemd-sysv, which would change the machine's init
         if (status := self.container.wait(STEP_SECONDS)) != REBOOTS:
             raise Failed(f"{self.name} does not reboot: systemd-nspawn ends with status {status}")
         self.boot()
