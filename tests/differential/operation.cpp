@@ -182,7 +182,8 @@ rc::Seq<Operation> simpler(const Operation& operation) {
 std::string Operation::text() const {
   return std::visit(
       [](const auto& message) {
-        return message.GetDescriptor()->name() + " { " + message.ShortDebugString() + " }";
+        return std::string(message.GetDescriptor()->name()) + " { " + message.ShortDebugString() +
+               " }";
       },
       request);
 }
