@@ -1,10 +1,12 @@
 #include "tls/credentials.hpp"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <span>
 
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 
 #include "tls/ciphers.hpp"
 #include "tls/engine.hpp"
@@ -90,10 +92,24 @@ Result<std::vector<KeyPair>> read_pairs(const TlsOptions& options) {
   return pairs;
 }
 
+/// Whether the signature is below the context's security level, so that peers would refuse it.
+/// OpenSSL 3.0 checks this when it is given the certificate, but 3.5 does not.
+bool has_weak_signature(const SSL_CTX& context, X509& certificate) {
+  constexpr std::array bits_of_level = {0, 80, 112, 128, 192, 256};
+  if ((X509_get_extension_flags(&certificate) & EXFLAG_SS) != 0) return false;  // nobody checks it
+  const auto level = static_cast<std::size_t>(SSL_CTX_get_security_level(&context));
+  int bits = 0;
+  X509_get_signature_info(&certificate, nullptr, nullptr, &bits, nullptr);
+  return level > 0 && bits < bits_of_level[std::min(level, bits_of_level.size() - 1)];
+}
+
 Result<void> set_pair(SSL_CTX& context, const KeyPair& pair) {
   if (SSL_CTX_use_certificate(&context, pair.chain.front().get()) != 1 ||
       SSL_CTX_use_PrivateKey(&context, pair.key.get()) != 1)
     return refused(pair.file + " cannot be used: " + last_error());
+  if (has_weak_signature(context, *pair.chain.front()))
+    return refused(pair.file +
+                   " cannot be used: ca md too weak; have it signed with a stronger digest");
   // OpenSSL leaves out a CA that it finds too weak. The other side may not need that one.
   for (const CertificatePtr& issuer : std::span(pair.chain).subspan(1))
     SSL_CTX_add1_chain_cert(&context, issuer.get());

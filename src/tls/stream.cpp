@@ -100,7 +100,8 @@ std::string describe(const error_code& failed) {
     return std::string("the other side refuses: ") +
            SSL_alert_desc_string_long(reason - SSL_AD_REASON_OFFSET);
   if (reason == SSL_R_HTTP_REQUEST) return "the other side speaks HTTP without encryption";
-  if (reason == SSL_R_WRONG_VERSION_NUMBER || reason == SSL_R_UNKNOWN_PROTOCOL)
+  if (reason == SSL_R_WRONG_VERSION_NUMBER || reason == SSL_R_UNKNOWN_PROTOCOL ||
+      reason == SSL_R_BAD_RECORD_TYPE)
     return "the other side does not speak TLS";
   return failed.message();
 }
