@@ -1,6 +1,6 @@
-#include "wire/crc32c_cpu.hpp"
-
 #include <cstring>
+
+#include "wire/crc32c_cpu.hpp"
 
 #if defined(__x86_64__)
 #include <nmmintrin.h>

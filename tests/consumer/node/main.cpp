@@ -5,11 +5,11 @@
 #include <span>
 #include <string>
 
+#include <boost/asio/io_context.hpp>
+
 #include "raftkit/node.hpp"
 #include "raftkit/storage.hpp"
 #include "raftkit/tcp_transport.hpp"
-
-#include <boost/asio/io_context.hpp>
 
 namespace {
 
