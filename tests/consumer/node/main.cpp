@@ -4,6 +4,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
 
 #include <boost/asio/io_context.hpp>
 

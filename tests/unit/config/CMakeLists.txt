@@ -7,7 +7,7 @@ raftkit_unit_test(config
           go_values_test.cpp ip_literal_test.cpp listen_test.cpp member_test.cpp misplaced_key_test.cpp nearest_name_test.cpp parse_test.cpp
           sample_file_test.cpp
           table_test.cpp url_test.cpp usage_test.cpp value_test.cpp
-  LIBRARIES raftkit::config rapidcheck_catch yaml-cpp)
+  LIBRARIES raftkit::config rapidcheck RaftkitDependency::yaml-cpp)
 target_compile_definitions(unit_config PRIVATE RAFTKIT_SHARED_DIR="${RAFTKIT_SHARED_DIR}")
 
 # Once more by itself, so that ctest's summary shows it when it is skipped.

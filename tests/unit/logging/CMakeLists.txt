@@ -2,4 +2,4 @@ find_package(rapidcheck REQUIRED)
 
 raftkit_unit_test(logging
   SOURCES format_test.cpp settings_test.cpp sink_test.cpp
-  LIBRARIES raftkit::logging rapidcheck_catch RaftkitDependency::yaml-cpp)
+  LIBRARIES raftkit::logging rapidcheck RaftkitDependency::yaml-cpp)

@@ -5,6 +5,6 @@ set(sources
   own_urls_test.cpp peer_metrics_test.cpp requests_test.cpp resolver_test.cpp snapshot_stream_test.cpp tcp_stranger_test.cpp tcp_test.cpp url_test.cpp)
 raftkit_unit_test(transport
   SOURCES ${sources}
-  LIBRARIES raftkit::transport raftkit::testing rapidcheck_catch)
+  LIBRARIES raftkit::transport raftkit::testing rapidcheck)
 raftkit_uses_asio(unit_transport)
 raftkit_waiting_tests(unit/transport)
