@@ -173,6 +173,9 @@ if(RAFTKIT_BUILD_EXAMPLES)
   add_subdirectory(states)
   add_subdirectory(clients/kubernetes)
 endif()
+# package/consumer builds it against the installation. This target tells clang-tidy how to compile it.
+add_executable(consumer_node EXCLUDE_FROM_ALL consumer/node/main.cpp)
+target_link_libraries(consumer_node PRIVATE raftkit::runtime raftkit::transport raftkit::wal)
 if(NOT RAFTKIT_SANITIZE)  # who uses the package would have to sanitize, too
   raftkit_test_ports(port)
   add_test(NAME package/consumer
