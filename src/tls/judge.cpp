@@ -1,6 +1,7 @@
 #include "tls/judge.hpp"
 
 #include <algorithm>
+#include <cstdint>
 
 #include <openssl/err.h>
 #include <openssl/x509v3.h>

@@ -1,5 +1,6 @@
 #include "mvcc/verified_db.hpp"
 
+#include <cstdint>
 #include <string>
 #include <utility>
 
