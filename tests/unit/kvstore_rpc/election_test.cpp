@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "lone_server.hpp"
+#include "one_line.hpp"
 #include "proto/election.pb.h"
 
 namespace kvstore::test {
@@ -50,7 +51,7 @@ TEST_CASE("The first client that campaigns leads until it resigns", "[kvstore][e
   LoneServer server;
   CHECK(server.refusal_of(ask_for_leader(server, "Leader")).text == "election: no leader");
   const LeaderKey first = server.wait_for(campaign(server, 0xa, "one")).leader();
-  CHECK(first.ShortDebugString() == R"(name: "post" key: "post/a" rev: 2 lease: 10)");
+  CHECK(one_line(first) == R"(name: "post" key: "post/a" rev: 2 lease: 10)");
   const auto second = campaign(server, 0xb, "two");
   server.run_until([&] { return server.watch_count() == 1; });
   CHECK(server.wait_for(ask_for_leader(server, "Leader")).kv().value() == "one");

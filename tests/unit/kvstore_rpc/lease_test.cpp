@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "lone_server.hpp"
+#include "one_line.hpp"
 
 namespace kvstore::test {
 
@@ -26,7 +27,7 @@ auto grant(LoneServer& server, std::int64_t id, std::int64_t ttl) {
 template <class Response>
 std::string text_of(Response response) {
   response.clear_header();
-  return response.ShortDebugString();
+  return one_line(response);
 }
 
 std::string time_to_live(LoneServer& server, std::int64_t id) {
