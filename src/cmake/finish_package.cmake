@@ -1,4 +1,5 @@
 # CPack runs this between the installation and the packages: what Debian expects of files.
+cmake_policy(SET CMP0009 NEW)  # GLOB_RECURSE does not follow the link that is made below
 set(root ${CPACK_TEMPORARY_INSTALL_DIRECTORY})
 foreach(component IN LISTS CPACK_COMPONENTS_ALL)
   string(TOUPPER ${component} upper)
