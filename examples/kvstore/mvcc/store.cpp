@@ -297,7 +297,6 @@ void Store::async_defragment(Compactor::Done done) {
 }
 
 void Store::stop_waiting() {
-  hasher_.stop();
   compactor()->stop_waiting();
 }
 

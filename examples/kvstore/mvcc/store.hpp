@@ -19,7 +19,6 @@
 
 #include "mvcc/compactor.hpp"
 #include "mvcc/database.hpp"
-#include "mvcc/hasher.hpp"
 #include "mvcc/observer.hpp"
 #include "mvcc/turns.hpp"
 #include "mvcc/view.hpp"
@@ -91,16 +90,9 @@ class Store {
   /// Completes, on any thread, when everything that was removed has given its space back, but for
   /// what old views hold. Threads: any.
   void async_defragment(Compactor::Done done);
-  /// Completes with the HistoryHash of a view of this store: Hasher::start(). Threads: any.
-  void async_hash(std::shared_ptr<const View> view,
-                  std::int64_t revision,
-                  Hasher::Pace pace,
-                  Hasher::Done done) {
-    hasher_.start(std::move(view), revision, pace, std::move(done));
-  }
 
-  /// Callers that wait for async_compacted(), async_defragment() or async_hash() are told
-  /// `stopped`. Threads: any.
+  /// Callers that wait for async_compacted() or async_defragment() are told `stopped`. Threads:
+  /// any.
   void stop_waiting();
 
   /// Threads: any. Asks the file system.
@@ -158,7 +150,6 @@ class Store {
   mutable std::mutex mutex_;  // guards view_ and compactor_: that both belong to one database
   std::shared_ptr<const View> view_;
   boost::asio::thread_pool syncs_{1};
-  Hasher hasher_;
 };
 
 }  // namespace kvstore::mvcc

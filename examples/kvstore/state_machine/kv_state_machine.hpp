@@ -8,6 +8,7 @@
 
 #include "raftkit/state_machine.hpp"
 
+#include "mvcc/hasher.hpp"
 #include "mvcc/store.hpp"
 #include "state_machine/lease_observer.hpp"
 #include "state_machine/operation_counts.hpp"
@@ -50,7 +51,7 @@ class KvStateMachine final : public raftkit::StateMachine {
                   std::int64_t revision,
                   mvcc::Hasher::Pace pace,
                   mvcc::Hasher::Done done) {
-    store_->async_hash(std::move(view), revision, pace, std::move(done));
+    hasher_.start(std::move(view), revision, pace, std::move(done));
   }
 
   /// `observer` is told of what happens to leases from now on, perhaps once more of what view()
@@ -58,7 +59,10 @@ class KvStateMachine final : public raftkit::StateMachine {
   void observe_leases(std::shared_ptr<LeaseObserver> observer);
 
   /// Callers that wait for async_compacted() or async_hash() are told `stopped`.
-  void stop_waiting() { store_->stop_waiting(); }
+  void stop_waiting() {
+    hasher_.stop();
+    store_->stop_waiting();
+  }
 
   /// Throws std::runtime_error when the store fails, or at a command or feature level that this
   /// program does not know: the node stops.
@@ -81,6 +85,7 @@ class KvStateMachine final : public raftkit::StateMachine {
   [[nodiscard]] std::shared_ptr<LeaseObserver> lease_observer() const;
 
   std::unique_ptr<mvcc::Store> store_;
+  mvcc::Hasher hasher_;  // after store_, whose views it reads
   OperationCounts operation_counts_;
   mutable std::mutex mutex_;  // guards lease_observer_
   std::shared_ptr<LeaseObserver> lease_observer_;
