@@ -4,7 +4,7 @@
 #include <string>
 
 #include "grpc/status.hpp"
-#include "server/http.hpp"
+#include "http/page.hpp"
 
 namespace kvstore {
 

@@ -15,6 +15,8 @@
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/thread_pool.hpp>
 
+#include "raftkit/result.hpp"
+
 #include "gateway/json_call.hpp"
 #include "gateway/json_stream.hpp"
 #include "grpc/methods.hpp"

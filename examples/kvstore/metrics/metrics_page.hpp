@@ -3,8 +3,8 @@
 
 #include "raftkit/prometheus.hpp"
 
+#include "http/page.hpp"
 #include "rpc/readers.hpp"
-#include "server/http.hpp"
 
 namespace kvstore {
 

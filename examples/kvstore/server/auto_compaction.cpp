@@ -3,6 +3,8 @@
 #include <string>
 #include <utility>
 
+#include <boost/asio/post.hpp>
+
 #include "rpc/propose.hpp"
 #include "state_machine/result.hpp"
 

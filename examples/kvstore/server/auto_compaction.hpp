@@ -3,11 +3,14 @@
 
 #include <cstdint>
 #include <memory>
+#include <utility>
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
 
 #include "raftkit/log_sink.hpp"
 
 #include "rpc/service_context.hpp"
-#include "server/asio.hpp"
 #include "server/compaction_plan.hpp"
 
 namespace kvstore {

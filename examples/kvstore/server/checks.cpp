@@ -4,6 +4,9 @@
 #include <memory>
 #include <utility>
 
+#include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
+
 #include "rpc/alarms.hpp"
 #include "rpc/status.hpp"
 #include "state_machine/reads.hpp"

@@ -4,9 +4,11 @@
 #include <chrono>
 #include <functional>
 #include <string>
+#include <utility>
+
+#include <boost/asio/io_context.hpp>
 
 #include "rpc/service_context.hpp"
-#include "server/asio.hpp"
 
 namespace kvstore {
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <boost/asio/post.hpp>
+
 #include "rpc/alarms.hpp"
 #include "rpc/hash_kv.hpp"
 #include "state_machine/features.hpp"

@@ -9,11 +9,13 @@
 #include <utility>
 #include <vector>
 
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
+
 #include "raftkit/log_sink.hpp"
 
 #include "mvcc/agreement.hpp"
 #include "rpc/service_context.hpp"
-#include "server/asio.hpp"
 
 namespace kvstore {
 

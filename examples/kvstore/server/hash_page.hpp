@@ -1,8 +1,8 @@
 // The page at which a leader of kvstore 0.2.0 asks this member for the hash of its data.
 #pragma once
 
+#include "http/page.hpp"
 #include "rpc/service_context.hpp"
-#include "server/http.hpp"
 
 namespace kvstore {
 

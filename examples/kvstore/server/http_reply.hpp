@@ -10,7 +10,7 @@
 #include <boost/beast/http/message.hpp>
 #include <boost/beast/http/string_body.hpp>
 
-#include "server/http.hpp"
+#include "http/page.hpp"
 
 namespace kvstore {
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "grpc/request_head.hpp"
+#include "server/http.hpp"
 #include "server/http_reply.hpp"
 
 namespace kvstore {

@@ -5,10 +5,13 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include <boost/asio/io_context.hpp>
+
+#include "http/page.hpp"
 #include "server/checks.hpp"
-#include "server/http.hpp"
 
 namespace kvstore {
 

@@ -43,8 +43,8 @@ raftkit::Result<void> remove_stale_socket(const LocalProtocol::endpoint& endpoin
 
 }  // namespace
 
-raftkit::Result<std::unique_ptr<SocketFile>> SocketFile::listen(const std::string& path,
-                                                                tcp::acceptor& acceptor) {
+raftkit::Result<std::unique_ptr<SocketFile>> SocketFile::listen(
+    const std::string& path, boost::asio::ip::tcp::acceptor& acceptor) {
   if (path.size() > kMaxSocketPathBytes)
     return socket_unavailable("the path of a socket can have at most " +
                               std::to_string(kMaxSocketPathBytes) + " bytes: choose a shorter one");
@@ -59,7 +59,7 @@ raftkit::Result<std::unique_ptr<SocketFile>> SocketFile::listen(const std::strin
                               ": its directory must exist and be writable for this process");
   auto file = std::make_unique<SocketFile>(path);
   local.listen(LocalProtocol::acceptor::max_listen_connections, failed);
-  if (!failed) acceptor.assign(tcp::v4(), local.release(), failed);
+  if (!failed) acceptor.assign(boost::asio::ip::tcp::v4(), local.release(), failed);
   if (failed) return socket_unavailable(failed.message());
   return file;
 }

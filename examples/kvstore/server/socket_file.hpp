@@ -4,10 +4,11 @@
 #include <memory>
 #include <string>
 #include <sys/types.h>
+#include <utility>
+
+#include <boost/asio/ip/tcp.hpp>
 
 #include "raftkit/result.hpp"
-
-#include "server/asio.hpp"
 
 namespace kvstore {
 
@@ -17,8 +18,8 @@ class SocketFile {
   /// Makes `acceptor` listen at `path`. Its connections have the type of TCP sockets, which read
   /// and write alike, but no endpoints. A socket that a killed process has left is replaced; any
   /// other file is not. Errors: address_unavailable, with the reason and the remedy.
-  [[nodiscard]] static raftkit::Result<std::unique_ptr<SocketFile>> listen(const std::string& path,
-                                                                           tcp::acceptor& acceptor);
+  [[nodiscard]] static raftkit::Result<std::unique_ptr<SocketFile>> listen(
+      const std::string& path, boost::asio::ip::tcp::acceptor& acceptor);
 
   /// `path` exists.
   explicit SocketFile(std::string path);

@@ -3,10 +3,11 @@
 
 #include <chrono>
 #include <memory>
+#include <utility>
+
+#include <boost/asio/steady_timer.hpp>
 
 #include "raftkit/stream.hpp"
-
-#include "server/asio.hpp"
 
 namespace kvstore {
 
