@@ -31,10 +31,10 @@ kvstore_layer(platform
           platform/tcp_socket_linux.cpp platform/thread_name_linux.cpp platform/unix_socket_linux.cpp
   LIBRARIES raftkit::raftkit)
 kvstore_layer(mvcc
-  SOURCES mvcc/agreement.cpp mvcc/alarms.cpp mvcc/census.cpp mvcc/change_cursor.cpp mvcc/compactor.cpp mvcc/cursors.cpp mvcc/database.cpp mvcc/deletions.cpp
-          mvcc/hasher.cpp mvcc/history_hash.cpp mvcc/lease_records.cpp mvcc/leases.cpp mvcc/reclaimer.cpp mvcc/records.cpp
-          mvcc/recent_keys.cpp mvcc/stage.cpp mvcc/staged_db.cpp mvcc/staged_snapshot.cpp mvcc/store.cpp
-          mvcc/verified_db.cpp mvcc/view.cpp mvcc/writer.cpp mvcc/writer_leases.cpp
+  SOURCES mvcc/hash/agreement.cpp mvcc/alarms.cpp mvcc/census.cpp mvcc/change_cursor.cpp mvcc/compactor.cpp mvcc/cursors.cpp mvcc/database.cpp mvcc/deletions.cpp
+          mvcc/hash/hasher.cpp mvcc/hash/history_hash.cpp mvcc/lease_records.cpp mvcc/leases.cpp mvcc/reclaimer.cpp mvcc/records.cpp
+          mvcc/recent_keys.cpp mvcc/db/stage.cpp mvcc/db/staged_db.cpp mvcc/db/staged_snapshot.cpp mvcc/store.cpp
+          mvcc/db/verified_db.cpp mvcc/view.cpp mvcc/writer.cpp mvcc/writer_leases.cpp
   LIBRARIES kvstore_platform raftkit::raftkit leveldb::leveldb)
 kvstore_layer(state_machine
   SOURCES state_machine/applier.cpp state_machine/changes.cpp state_machine/compare.cpp state_machine/features.cpp

@@ -8,7 +8,7 @@
 
 #include "raftkit/storage.hpp"
 
-#include "mvcc/verified_db.hpp"
+#include "mvcc/db/verified_db.hpp"
 
 namespace kvstore::mvcc {
 

@@ -16,9 +16,9 @@
 #include "raftkit/disk.hpp"
 #include "raftkit/result.hpp"
 
-#include "mvcc/slice.hpp"
-#include "mvcc/staged_db.hpp"
-#include "mvcc/turns.hpp"
+#include "mvcc/db/slice.hpp"
+#include "mvcc/db/staged_db.hpp"
+#include "mvcc/db/turns.hpp"
 
 namespace kvstore::mvcc {
 

@@ -1,6 +1,6 @@
 #include "mvcc/lease_records.hpp"
 
-#include "mvcc/mixed.hpp"
+#include "mvcc/db/mixed.hpp"
 #include "mvcc/records.hpp"
 
 namespace kvstore::mvcc {

@@ -19,8 +19,8 @@
 
 #include "mvcc/compactor.hpp"
 #include "mvcc/database.hpp"
+#include "mvcc/db/turns.hpp"
 #include "mvcc/observer.hpp"
-#include "mvcc/turns.hpp"
 #include "mvcc/view.hpp"
 #include "mvcc/writer.hpp"
 

@@ -14,7 +14,7 @@
 
 #include "raftkit/log_sink.hpp"
 
-#include "mvcc/agreement.hpp"
+#include "mvcc/hash/agreement.hpp"
 #include "rpc/service_context.hpp"
 
 namespace kvstore {

@@ -8,7 +8,7 @@
 
 #include "raftkit/state_machine.hpp"
 
-#include "mvcc/hasher.hpp"
+#include "mvcc/hash/hasher.hpp"
 #include "mvcc/store.hpp"
 #include "state_machine/lease_observer.hpp"
 #include "state_machine/operation_counts.hpp"

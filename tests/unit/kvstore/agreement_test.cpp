@@ -1,5 +1,5 @@
 // Who is told to hold something else than the others.
-#include "mvcc/agreement.hpp"
+#include "mvcc/hash/agreement.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,5 +1,5 @@
 // The number by which members tell whether they hold the same.
-#include "mvcc/history_hash.hpp"
+#include "mvcc/hash/history_hash.hpp"
 
 #include <algorithm>
 #include <future>
@@ -9,7 +9,7 @@
 #include <catch2/catch.hpp>
 
 #include "machine.hpp"
-#include "mvcc/hasher.hpp"
+#include "mvcc/hash/hasher.hpp"
 #include "mvcc/lease_records.hpp"
 #include "random_requests.hpp"
 #include "state_machine/snapshot_stream.hpp"

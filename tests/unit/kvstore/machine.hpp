@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "mvcc/history_hash.hpp"
+#include "mvcc/hash/history_hash.hpp"
 #include "proto/kvstore.pb.h"
 #include "requests.hpp"
 #include "state_machine/kv_state_machine.hpp"

@@ -1,4 +1,4 @@
-#include "mvcc/verified_db.hpp"
+#include "mvcc/db/verified_db.hpp"
 
 #include <cstdint>
 #include <string>

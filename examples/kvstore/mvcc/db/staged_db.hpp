@@ -12,7 +12,7 @@
 
 #include <leveldb/db.h>
 
-#include "mvcc/staged_snapshot.hpp"
+#include "mvcc/db/staged_snapshot.hpp"
 
 namespace kvstore::mvcc {
 

@@ -1,11 +1,11 @@
-#include "mvcc/stage.hpp"
+#include "mvcc/db/stage.hpp"
 
 #include <algorithm>
 #include <bit>
 
 #include <boost/endian/conversion.hpp>
 
-#include "mvcc/slice.hpp"
+#include "mvcc/db/slice.hpp"
 
 namespace kvstore::mvcc {
 

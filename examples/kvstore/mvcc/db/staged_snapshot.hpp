@@ -8,7 +8,7 @@
 
 #include <leveldb/db.h>
 
-#include "mvcc/stage.hpp"
+#include "mvcc/db/stage.hpp"
 
 namespace kvstore::mvcc {
 

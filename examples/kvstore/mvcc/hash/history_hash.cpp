@@ -1,4 +1,4 @@
-#include "mvcc/history_hash.hpp"
+#include "mvcc/hash/history_hash.hpp"
 
 #include <algorithm>
 #include <span>
@@ -7,8 +7,8 @@
 
 #include "raftkit/crc32c.hpp"
 
+#include "mvcc/db/mixed.hpp"
 #include "mvcc/lease_records.hpp"
-#include "mvcc/mixed.hpp"
 #include "mvcc/records.hpp"
 
 namespace kvstore::mvcc {

@@ -8,7 +8,7 @@
 
 #include <boost/asio/thread_pool.hpp>
 
-#include "mvcc/history_hash.hpp"
+#include "mvcc/hash/history_hash.hpp"
 
 namespace kvstore::mvcc {
 

@@ -1,4 +1,4 @@
-#include "mvcc/staged_db.hpp"
+#include "mvcc/db/staged_db.hpp"
 
 #include <new>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "mvcc/hasher.hpp"
+#include "mvcc/hash/hasher.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -1,4 +1,4 @@
-#include "mvcc/agreement.hpp"
+#include "mvcc/hash/agreement.hpp"
 
 #include <algorithm>
 #include <map>

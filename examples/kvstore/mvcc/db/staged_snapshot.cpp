@@ -1,9 +1,9 @@
-#include "mvcc/staged_snapshot.hpp"
+#include "mvcc/db/staged_snapshot.hpp"
 
 #include <optional>
 #include <vector>
 
-#include "mvcc/slice.hpp"
+#include "mvcc/db/slice.hpp"
 
 namespace kvstore::mvcc {
 
