@@ -55,19 +55,19 @@ kvstore_layer(watch
           watch/publishing.cpp watch/receiving.cpp watch/registry.cpp watch/retaining.cpp watch/roster.cpp watch/subscription.cpp
   LIBRARIES kvstore_state_machine)
 kvstore_layer(server
-  SOURCES gateway/base64.cpp gateway/json.cpp gateway/json_call.cpp gateway/json_error.cpp gateway/json_gateway.cpp
-          gateway/json_reader.cpp gateway/json_scanner.cpp gateway/json_stream.cpp gateway/paths.cpp
+  SOURCES json/base64.cpp json/json.cpp gateway/json_call.cpp gateway/json_error.cpp gateway/json_gateway.cpp
+          json/json_reader.cpp json/json_scanner.cpp gateway/json_stream.cpp gateway/paths.cpp
           metrics/call_metrics.cpp metrics/member_metrics.cpp metrics/metrics_page.cpp metrics/process_metrics.cpp
           metrics/raft_metrics.cpp
-          rpc/alarms.cpp rpc/auth_service.cpp rpc/cluster_service.cpp rpc/contest.cpp rpc/election_service.cpp
-          rpc/feature_level.cpp rpc/hash_exchange.cpp rpc/hash_kv.cpp rpc/health_service.cpp rpc/kv_service.cpp
-          rpc/late_answers.cpp rpc/leader_observer.cpp rpc/lease_checkpointer.cpp rpc/lease_expiry.cpp rpc/lease_keeper.cpp
-          rpc/lease_service.cpp rpc/local_watch.cpp rpc/lock_service.cpp rpc/maintenance_service.cpp rpc/propose.cpp rpc/quarantine.cpp
+          rpc/alarms.cpp rpc/auth_service.cpp rpc/cluster_service.cpp rpc/locks/contest.cpp rpc/locks/election_service.cpp
+          maintenance/feature_level.cpp maintenance/hash_exchange.cpp maintenance/hash_kv.cpp rpc/health_service.cpp rpc/kv_service.cpp
+          rpc/leases/late_answers.cpp rpc/locks/leader_observer.cpp rpc/leases/lease_checkpointer.cpp rpc/leases/lease_expiry.cpp rpc/leases/lease_keeper.cpp
+          rpc/leases/lease_service.cpp rpc/locks/local_watch.cpp rpc/locks/lock_service.cpp maintenance/maintenance_service.cpp rpc/propose.cpp maintenance/quarantine.cpp
           rpc/readers.cpp rpc/reconfiguration.cpp rpc/required_leader.cpp rpc/roll_call.cpp rpc/room.cpp rpc/status.cpp
           rpc/unary_call.cpp rpc/version.cpp rpc/watch_service.cpp
-          server/auto_compaction.cpp server/checks.cpp server/client_gate.cpp server/client_listener.cpp
-          server/client_options.cpp server/compaction_plan.cpp server/corruption_check.cpp server/descriptors.cpp
-          server/hash_page.cpp server/http.cpp server/http1_reply.cpp server/http2_site.cpp server/http_access.cpp
+          maintenance/auto_compaction.cpp server/checks.cpp server/client_gate.cpp server/client_listener.cpp
+          server/client_options.cpp maintenance/compaction_plan.cpp maintenance/corruption_check.cpp server/descriptors.cpp
+          maintenance/hash_page.cpp server/http.cpp server/http1_reply.cpp server/http2_site.cpp server/http_access.cpp
           server/http_routes.cpp server/http_target.cpp server/monitoring.cpp server/options.cpp server/other_names.cpp
           server/peer_programs.cpp server/probes.cpp server/process_end.cpp server/protobuf_log.cpp server/server.cpp
           server/server_main.cpp server/services.cpp server/slowness.cpp server/socket_file.cpp server/sparing_disk.cpp

@@ -5,7 +5,7 @@
 
 #include <boost/asio/post.hpp>
 
-#include "gateway/json.hpp"
+#include "json/json.hpp"
 #include "rpc/status.hpp"
 
 namespace kvstore {

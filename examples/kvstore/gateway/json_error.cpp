@@ -1,6 +1,6 @@
 #include "gateway/json_error.hpp"
 
-#include "gateway/json.hpp"
+#include "json/json.hpp"
 
 namespace kvstore {
 

@@ -6,9 +6,9 @@
 #include <boost/algorithm/string/case_conv.hpp>
 #include <boost/asio/post.hpp>
 
-#include "gateway/json.hpp"
 #include "gateway/json_error.hpp"
 #include "gateway/paths.hpp"
+#include "json/json.hpp"
 
 namespace kvstore {
 

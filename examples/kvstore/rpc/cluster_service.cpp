@@ -12,7 +12,7 @@
 #include "raftkit/config_cluster.hpp"
 #include "raftkit/tcp_transport.hpp"
 
-#include "gateway/json_scanner.hpp"
+#include "json/json_scanner.hpp"
 #include "rpc/reconfiguration.hpp"
 #include "rpc/unary_call.hpp"
 

@@ -10,7 +10,7 @@
 #include "raftkit/config.hpp"
 
 #include "grpc/methods.hpp"
-#include "server/compaction_plan.hpp"
+#include "maintenance/compaction_plan.hpp"
 
 namespace kvstore {
 

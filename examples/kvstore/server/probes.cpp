@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "gateway/json.hpp"
+#include "json/json.hpp"
 #include "rpc/alarms.hpp"
 #include "server/http_target.hpp"
 

@@ -4,14 +4,14 @@
 #include <functional>
 #include <utility>
 
+#include "maintenance/maintenance_service.hpp"
 #include "rpc/auth_service.hpp"
 #include "rpc/cluster_service.hpp"
-#include "rpc/election_service.hpp"
 #include "rpc/health_service.hpp"
 #include "rpc/kv_service.hpp"
-#include "rpc/lease_service.hpp"
-#include "rpc/lock_service.hpp"
-#include "rpc/maintenance_service.hpp"
+#include "rpc/leases/lease_service.hpp"
+#include "rpc/locks/election_service.hpp"
+#include "rpc/locks/lock_service.hpp"
 #include "rpc/propose.hpp"
 #include "rpc/roll_call.hpp"
 #include "rpc/watch_service.hpp"

@@ -4,12 +4,12 @@
 #include <memory>
 
 #include "grpc/methods.hpp"
-#include "rpc/feature_level.hpp"
-#include "rpc/hash_exchange.hpp"
-#include "rpc/lease_checkpointer.hpp"
-#include "rpc/lease_expiry.hpp"
-#include "rpc/lease_keeper.hpp"
-#include "rpc/quarantine.hpp"
+#include "maintenance/feature_level.hpp"
+#include "maintenance/hash_exchange.hpp"
+#include "maintenance/quarantine.hpp"
+#include "rpc/leases/lease_checkpointer.hpp"
+#include "rpc/leases/lease_expiry.hpp"
+#include "rpc/leases/lease_keeper.hpp"
 #include "rpc/required_leader.hpp"
 #include "rpc/room.hpp"
 #include "rpc/service_context.hpp"

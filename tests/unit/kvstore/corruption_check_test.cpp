@@ -1,5 +1,5 @@
 // Members that compare what they hold, without a network between them.
-#include "server/corruption_check.hpp"
+#include "maintenance/corruption_check.hpp"
 
 #include <deque>
 #include <map>
@@ -7,10 +7,10 @@
 #include <catch2/catch.hpp>
 
 #include "machine.hpp"
+#include "maintenance/hash_exchange.hpp"
+#include "maintenance/hash_page.hpp"
 #include "rpc/alarms.hpp"
-#include "rpc/hash_exchange.hpp"
 #include "rpc/propose.hpp"
-#include "server/hash_page.hpp"
 #include "support/log_lines.hpp"
 
 namespace kvstore::test {

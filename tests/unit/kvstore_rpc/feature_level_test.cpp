@@ -1,5 +1,5 @@
 // What clients can do while members are late or older, and how an operator prepares a rollback.
-#include "rpc/feature_level.hpp"
+#include "maintenance/feature_level.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,5 +1,5 @@
 // Questions about leases, and which member answers them.
-#include "rpc/lease_keeper.hpp"
+#include "rpc/leases/lease_keeper.hpp"
 
 #include <catch2/catch.hpp>
 

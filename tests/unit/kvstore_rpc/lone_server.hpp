@@ -16,16 +16,16 @@
 #include <boost/asio/post.hpp>
 
 #include "../kvstore/machine.hpp"
+#include "maintenance/maintenance_service.hpp"
+#include "maintenance/quarantine.hpp"
 #include "rpc/auth_service.hpp"
 #include "rpc/cluster_service.hpp"
-#include "rpc/election_service.hpp"
 #include "rpc/kv_service.hpp"
-#include "rpc/lease_checkpointer.hpp"
-#include "rpc/lease_expiry.hpp"
-#include "rpc/lease_service.hpp"
-#include "rpc/lock_service.hpp"
-#include "rpc/maintenance_service.hpp"
-#include "rpc/quarantine.hpp"
+#include "rpc/leases/lease_checkpointer.hpp"
+#include "rpc/leases/lease_expiry.hpp"
+#include "rpc/leases/lease_service.hpp"
+#include "rpc/locks/election_service.hpp"
+#include "rpc/locks/lock_service.hpp"
 #include "rpc/required_leader.hpp"
 #include "rpc/watch_service.hpp"
 

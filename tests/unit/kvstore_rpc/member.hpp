@@ -18,10 +18,10 @@
 
 #include "../kvstore/machine.hpp"
 #include "grpc/connections.hpp"
+#include "maintenance/maintenance_service.hpp"
 #include "proto/rpc.grpc.pb.h"
 #include "rpc/cluster_service.hpp"
 #include "rpc/kv_service.hpp"
-#include "rpc/maintenance_service.hpp"
 
 namespace kvstore::test {
 

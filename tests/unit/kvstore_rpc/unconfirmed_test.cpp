@@ -2,10 +2,10 @@
 #include <catch2/catch.hpp>
 
 #include "lone_server.hpp"
+#include "maintenance/hash_page.hpp"
 #include "proto/election.pb.h"
 #include "proto/lock.pb.h"
 #include "rpc/status.hpp"
-#include "server/hash_page.hpp"
 
 namespace kvstore::test::unconfirmed_test {
 

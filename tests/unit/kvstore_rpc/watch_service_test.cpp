@@ -4,7 +4,7 @@
 #include <catch2/catch.hpp>
 
 #include "member.hpp"
-#include "rpc/local_client.hpp"
+#include "rpc/locks/local_client.hpp"
 
 namespace kvstore::test {
 

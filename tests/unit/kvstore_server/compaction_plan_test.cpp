@@ -1,5 +1,5 @@
 // When history goes by itself, and which.
-#include "server/compaction_plan.hpp"
+#include "maintenance/compaction_plan.hpp"
 
 #include <map>
 

@@ -1,5 +1,5 @@
 // Messages in JSON, as etcd's gateway reads and writes them.
-#include "gateway/json.hpp"
+#include "json/json.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "rpc/quarantine.hpp"
+#include "maintenance/quarantine.hpp"
 
 #include <utility>
 

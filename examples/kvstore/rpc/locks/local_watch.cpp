@@ -1,4 +1,4 @@
-#include "rpc/local_client.hpp"
+#include "rpc/locks/local_client.hpp"
 #include "rpc/watch_service.hpp"
 
 namespace kvstore {

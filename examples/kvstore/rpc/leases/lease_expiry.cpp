@@ -1,4 +1,4 @@
-#include "rpc/lease_expiry.hpp"
+#include "rpc/leases/lease_expiry.hpp"
 
 #include <boost/asio/post.hpp>
 

@@ -10,8 +10,8 @@
 
 #include "raftkit/log_sink.hpp"
 
+#include "maintenance/compaction_plan.hpp"
 #include "rpc/service_context.hpp"
-#include "server/compaction_plan.hpp"
 
 namespace kvstore {
 

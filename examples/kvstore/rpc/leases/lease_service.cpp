@@ -1,4 +1,4 @@
-#include "rpc/lease_service.hpp"
+#include "rpc/leases/lease_service.hpp"
 
 #include <cstddef>
 #include <memory>

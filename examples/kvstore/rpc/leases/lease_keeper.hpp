@@ -20,7 +20,7 @@
 #include "lease/lessor.hpp"
 #include "lease/renewal.hpp"
 #include "proto/kvstore.pb.h"
-#include "rpc/late_answers.hpp"
+#include "rpc/leases/late_answers.hpp"
 #include "rpc/replica.hpp"
 
 namespace kvstore {

@@ -1,4 +1,4 @@
-#include "gateway/json_scanner.hpp"
+#include "json/json_scanner.hpp"
 
 #include <algorithm>
 #include <bit>

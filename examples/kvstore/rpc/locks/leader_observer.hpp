@@ -6,7 +6,7 @@
 #include <string>
 
 #include "proto/election.pb.h"
-#include "rpc/local_client.hpp"
+#include "rpc/locks/local_client.hpp"
 
 namespace kvstore {
 

@@ -7,8 +7,8 @@
 
 #include <boost/asio/io_context.hpp>
 
+#include "maintenance/hash_kv.hpp"
 #include "proto/kvstore.pb.h"
-#include "rpc/hash_kv.hpp"
 
 namespace kvstore {
 

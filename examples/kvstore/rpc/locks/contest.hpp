@@ -14,7 +14,7 @@
 #include <string>
 
 #include "proto/rpc.pb.h"
-#include "rpc/local_client.hpp"
+#include "rpc/locks/local_client.hpp"
 
 namespace kvstore {
 

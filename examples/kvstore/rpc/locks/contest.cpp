@@ -1,4 +1,4 @@
-#include "rpc/contest.hpp"
+#include "rpc/locks/contest.hpp"
 
 #include <array>
 #include <charconv>

@@ -1,4 +1,4 @@
-#include "server/compaction_plan.hpp"
+#include "maintenance/compaction_plan.hpp"
 
 #include <algorithm>
 #include <charconv>

@@ -1,4 +1,4 @@
-#include "server/hash_page.hpp"
+#include "maintenance/hash_page.hpp"
 
 #include <charconv>
 #include <optional>
@@ -8,7 +8,7 @@
 
 #include <google/protobuf/util/json_util.h>
 
-#include "rpc/hash_kv.hpp"
+#include "maintenance/hash_kv.hpp"
 
 namespace kvstore {
 

@@ -1,4 +1,4 @@
-#include "gateway/base64.hpp"
+#include "json/base64.hpp"
 
 #include <array>
 #include <cstddef>

@@ -1,4 +1,4 @@
-#include "rpc/hash_kv.hpp"
+#include "maintenance/hash_kv.hpp"
 
 #include <utility>
 

@@ -1,8 +1,8 @@
-#include "rpc/maintenance_service.hpp"
+#include "maintenance/maintenance_service.hpp"
 
+#include "maintenance/feature_level.hpp"
+#include "maintenance/hash_kv.hpp"
 #include "rpc/alarms.hpp"
-#include "rpc/feature_level.hpp"
-#include "rpc/hash_kv.hpp"
 #include "rpc/unary_call.hpp"
 
 namespace kvstore {

@@ -1,4 +1,4 @@
-#include "rpc/late_answers.hpp"
+#include "rpc/leases/late_answers.hpp"
 
 namespace kvstore {
 

@@ -1,4 +1,4 @@
-#include "rpc/feature_level.hpp"
+#include "maintenance/feature_level.hpp"
 
 #include <algorithm>
 #include <string>

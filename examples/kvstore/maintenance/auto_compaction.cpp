@@ -1,4 +1,4 @@
-#include "server/auto_compaction.hpp"
+#include "maintenance/auto_compaction.hpp"
 
 #include <string>
 #include <utility>

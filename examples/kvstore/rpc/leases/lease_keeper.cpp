@@ -1,4 +1,4 @@
-#include "rpc/lease_keeper.hpp"
+#include "rpc/leases/lease_keeper.hpp"
 
 #include <iterator>
 #include <random>

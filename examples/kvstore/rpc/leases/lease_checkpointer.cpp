@@ -1,4 +1,4 @@
-#include "rpc/lease_checkpointer.hpp"
+#include "rpc/leases/lease_checkpointer.hpp"
 
 #include <algorithm>
 #include <vector>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "grpc/methods.hpp"
-#include "rpc/lease_keeper.hpp"
+#include "rpc/leases/lease_keeper.hpp"
 #include "rpc/service_context.hpp"
 
 namespace kvstore {

@@ -1,9 +1,9 @@
-#include "rpc/leader_observer.hpp"
+#include "rpc/locks/leader_observer.hpp"
 
 #include <cstddef>
 #include <utility>
 
-#include "rpc/contest.hpp"
+#include "rpc/locks/contest.hpp"
 
 namespace kvstore {
 

@@ -1,7 +1,7 @@
-#include "rpc/lock_service.hpp"
+#include "rpc/locks/lock_service.hpp"
 
 #include "proto/lock.pb.h"
-#include "rpc/contest.hpp"
+#include "rpc/locks/contest.hpp"
 #include "rpc/unary_call.hpp"
 
 namespace kvstore {

@@ -1,4 +1,4 @@
-#include "gateway/json.hpp"
+#include "json/json.hpp"
 
 #include <memory>
 #include <utility>
@@ -7,7 +7,7 @@
 #include <google/protobuf/util/json_util.h>
 #include <google/protobuf/util/type_resolver_util.h>
 
-#include "gateway/json_scanner.hpp"
+#include "json/json_scanner.hpp"
 
 namespace kvstore::json {
 

@@ -1,11 +1,11 @@
-#include "server/corruption_check.hpp"
+#include "maintenance/corruption_check.hpp"
 
 #include <algorithm>
 
 #include <boost/asio/post.hpp>
 
+#include "maintenance/hash_kv.hpp"
 #include "rpc/alarms.hpp"
-#include "rpc/hash_kv.hpp"
 #include "state_machine/features.hpp"
 
 namespace kvstore {

@@ -1,8 +1,8 @@
-#include "rpc/election_service.hpp"
+#include "rpc/locks/election_service.hpp"
 
 #include "proto/election.pb.h"
-#include "rpc/contest.hpp"
-#include "rpc/leader_observer.hpp"
+#include "rpc/locks/contest.hpp"
+#include "rpc/locks/leader_observer.hpp"
 #include "rpc/unary_call.hpp"
 
 namespace kvstore {

@@ -12,9 +12,9 @@
 #include <utility>
 #include <vector>
 
-#include "gateway/base64.hpp"
-#include "gateway/json.hpp"
-#include "gateway/json_scanner.hpp"
+#include "json/base64.hpp"
+#include "json/json.hpp"
+#include "json/json_scanner.hpp"
 
 namespace kvstore::json {
 

@@ -1,4 +1,4 @@
-#include "rpc/hash_exchange.hpp"
+#include "maintenance/hash_exchange.hpp"
 
 #include <algorithm>
 #include <chrono>
