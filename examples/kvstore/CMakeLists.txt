@@ -65,16 +65,16 @@ kvstore_layer(server
           rpc/leases/lease_service.cpp rpc/locks/local_watch.cpp rpc/locks/lock_service.cpp maintenance/maintenance_service.cpp rpc/propose.cpp maintenance/quarantine.cpp
           rpc/readers.cpp rpc/reconfiguration.cpp rpc/required_leader.cpp rpc/roll_call.cpp rpc/room.cpp rpc/status.cpp
           rpc/unary_call.cpp rpc/version.cpp rpc/watch_service.cpp
-          maintenance/auto_compaction.cpp server/checks.cpp server/client_gate.cpp server/client_listener.cpp
-          server/client_options.cpp maintenance/compaction_plan.cpp maintenance/corruption_check.cpp server/descriptors.cpp
-          maintenance/hash_page.cpp server/http.cpp server/http1_reply.cpp server/http2_site.cpp server/http_access.cpp
-          server/http_routes.cpp server/http_target.cpp server/monitoring.cpp server/options.cpp server/other_names.cpp
-          server/peer_programs.cpp server/probes.cpp server/process_end.cpp server/protobuf_log.cpp server/server.cpp
-          server/server_main.cpp server/services.cpp server/slowness.cpp server/socket_file.cpp server/sparing_disk.cpp
-          server/timed_stream.cpp server/unused_options.cpp server/websocket.cpp
+          maintenance/auto_compaction.cpp metrics/checks.cpp server/client_gate.cpp server/client_listener.cpp
+          server/client_options.cpp maintenance/compaction_plan.cpp maintenance/corruption_check.cpp process/descriptors.cpp
+          maintenance/hash_page.cpp server/http.cpp server/http1_reply.cpp server/http2_site.cpp http/access.cpp
+          server/http_routes.cpp http/target.cpp server/monitoring.cpp server/options.cpp server/other_names.cpp
+          server/peer_programs.cpp metrics/probes.cpp process/process_end.cpp process/protobuf_log.cpp server/server.cpp
+          server/server_main.cpp server/services.cpp metrics/slowness.cpp process/socket_file.cpp process/sparing_disk.cpp
+          http/timed_stream.cpp server/unused_options.cpp http/websocket.cpp
   LIBRARIES kvstore_lease kvstore_watch kvstore_grpc)
 set_target_properties(kvstore_server PROPERTIES UNITY_BUILD_BATCH_SIZE 22)  # each takes about a minute
-if(TARGET absl::log_initialize)  # server/protobuf_log.cpp
+if(TARGET absl::log_initialize)  # process/protobuf_log.cpp
   target_link_libraries(kvstore_server PRIVATE absl::log_entry absl::log_globals absl::log_initialize absl::log_sink_registry)
 endif()
 target_compile_definitions(kvstore_server PRIVATE RAFTKIT_VERSION="${PROJECT_VERSION}")

@@ -20,7 +20,7 @@
 #include "gateway/json_call.hpp"
 #include "gateway/json_stream.hpp"
 #include "grpc/methods.hpp"
-#include "server/http_reply.hpp"
+#include "http/reply.hpp"
 
 namespace kvstore {
 

@@ -12,7 +12,7 @@
 
 #include "gateway/json_call.hpp"
 #include "grpc/methods.hpp"
-#include "server/http_reply.hpp"
+#include "http/reply.hpp"
 
 namespace kvstore {
 

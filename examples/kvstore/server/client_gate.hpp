@@ -9,7 +9,7 @@
 
 #include "raftkit/log_sink.hpp"
 
-#include "server/descriptors.hpp"
+#include "process/descriptors.hpp"
 
 namespace kvstore {
 

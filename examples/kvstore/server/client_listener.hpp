@@ -10,10 +10,10 @@
 #include "raftkit/result.hpp"
 #include "raftkit/stream.hpp"
 
+#include "http/timed_stream.hpp"
+#include "process/socket_file.hpp"
 #include "server/asio.hpp"
 #include "server/client_gate.hpp"
-#include "server/socket_file.hpp"
-#include "server/timed_stream.hpp"
 
 namespace kvstore {
 

@@ -11,11 +11,11 @@
 
 #include "gateway/json_gateway.hpp"
 #include "gateway/paths.hpp"
+#include "http/target.hpp"
+#include "http/timed_stream.hpp"
+#include "http/websocket.hpp"
 #include "server/http1_reply.hpp"
 #include "server/http_routes.hpp"
-#include "server/http_target.hpp"
-#include "server/timed_stream.hpp"
-#include "server/websocket.hpp"
 
 namespace kvstore {
 

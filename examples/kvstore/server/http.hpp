@@ -6,9 +6,9 @@
 
 #include "raftkit/stream.hpp"
 
+#include "http/access.hpp"
 #include "http/page.hpp"
 #include "server/asio.hpp"
-#include "server/http_access.hpp"
 
 namespace kvstore {
 

@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "server/http_reply.hpp"
-#include "server/timed_stream.hpp"
+#include "http/reply.hpp"
+#include "http/timed_stream.hpp"
 
 namespace kvstore {
 

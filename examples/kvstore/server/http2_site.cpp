@@ -7,8 +7,8 @@
 
 #include <boost/algorithm/string/case_conv.hpp>
 
+#include "http/target.hpp"
 #include "server/http_routes.hpp"
-#include "server/http_target.hpp"
 
 namespace kvstore {
 

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "grpc/request_head.hpp"
+#include "http/reply.hpp"
 #include "server/http.hpp"
-#include "server/http_reply.hpp"
 
 namespace kvstore {
 

@@ -6,8 +6,8 @@
 
 #include "raftkit/prometheus.hpp"
 
+#include "metrics/probes.hpp"
 #include "server/http.hpp"
-#include "server/probes.hpp"
 #include "server/services.hpp"
 
 namespace kvstore {

@@ -1,6 +1,6 @@
 #include "raftkit/program.hpp"
 
-#include "server/protobuf_log.hpp"
+#include "process/protobuf_log.hpp"
 #include "server/server.hpp"
 
 namespace kvstore {

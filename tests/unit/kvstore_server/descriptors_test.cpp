@@ -1,8 +1,8 @@
 // How clients and files share the file descriptors.
 #include <catch2/catch.hpp>
 
+#include "process/sparing_disk.hpp"
 #include "server/client_gate.hpp"
-#include "server/sparing_disk.hpp"
 #include "support/watched_disk.hpp"
 #include "testing/disk/memory_disk.hpp"
 

@@ -1,8 +1,8 @@
 // What load balancers, browsers and proxies ask of the client port.
 #include <catch2/catch.hpp>
 
+#include "http/target.hpp"
 #include "http_client.hpp"
-#include "server/http_target.hpp"
 
 namespace kvstore::test {
 

@@ -1,5 +1,5 @@
 // What monitoring and orchestrators learn of a member.
-#include "server/probes.hpp"
+#include "metrics/probes.hpp"
 
 #include <optional>
 

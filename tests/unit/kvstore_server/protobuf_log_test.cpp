@@ -1,5 +1,5 @@
 // What the protobuf library writes about a client's request.
-#include "server/protobuf_log.hpp"
+#include "process/protobuf_log.hpp"
 
 #include <memory>
 

@@ -1,5 +1,5 @@
 // What took long is said in the log.
-#include "server/slowness.hpp"
+#include "metrics/slowness.hpp"
 
 #include <catch2/catch.hpp>
 

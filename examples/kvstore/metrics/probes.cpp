@@ -1,12 +1,12 @@
-#include "server/probes.hpp"
+#include "metrics/probes.hpp"
 
 #include <algorithm>
 #include <memory>
 #include <utility>
 
+#include "http/target.hpp"
 #include "json/json.hpp"
 #include "rpc/alarms.hpp"
-#include "server/http_target.hpp"
 
 namespace kvstore {
 

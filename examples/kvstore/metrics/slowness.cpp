@@ -1,4 +1,4 @@
-#include "server/slowness.hpp"
+#include "metrics/slowness.hpp"
 
 #include <string>
 #include <utility>

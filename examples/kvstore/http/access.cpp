@@ -1,4 +1,4 @@
-#include "server/http_access.hpp"
+#include "http/access.hpp"
 
 #include <algorithm>
 

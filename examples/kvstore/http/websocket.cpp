@@ -1,4 +1,4 @@
-#include "server/websocket.hpp"
+#include "http/websocket.hpp"
 
 #include <chrono>
 #include <deque>

@@ -11,7 +11,7 @@
 #include <boost/asio/io_context.hpp>
 
 #include "http/page.hpp"
-#include "server/checks.hpp"
+#include "metrics/checks.hpp"
 
 namespace kvstore {
 

@@ -1,4 +1,4 @@
-#include "server/descriptors.hpp"
+#include "process/descriptors.hpp"
 
 #include <algorithm>
 #include <limits>

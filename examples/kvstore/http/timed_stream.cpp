@@ -1,4 +1,4 @@
-#include "server/timed_stream.hpp"
+#include "http/timed_stream.hpp"
 
 namespace kvstore {
 

@@ -1,4 +1,4 @@
-#include "server/checks.hpp"
+#include "metrics/checks.hpp"
 
 #include <atomic>
 #include <memory>

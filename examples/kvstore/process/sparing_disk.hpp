@@ -5,7 +5,7 @@
 
 #include "raftkit/disk.hpp"
 
-#include "server/descriptors.hpp"
+#include "process/descriptors.hpp"
 
 namespace kvstore {
 

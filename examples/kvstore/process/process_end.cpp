@@ -1,4 +1,4 @@
-#include "server/process_end.hpp"
+#include "process/process_end.hpp"
 
 #include <csignal>
 #include <unistd.h>

@@ -5,8 +5,8 @@
 #include <functional>
 #include <memory>
 
-#include "server/http_reply.hpp"
-#include "server/timed_stream.hpp"
+#include "http/reply.hpp"
+#include "http/timed_stream.hpp"
 
 namespace kvstore {
 

@@ -1,4 +1,4 @@
-#include "server/protobuf_log.hpp"
+#include "process/protobuf_log.hpp"
 
 #include <string>
 #include <string_view>

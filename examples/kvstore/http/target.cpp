@@ -1,4 +1,4 @@
-#include "server/http_target.hpp"
+#include "http/target.hpp"
 
 #include <algorithm>
 #include <charconv>

@@ -1,4 +1,4 @@
-#include "server/sparing_disk.hpp"
+#include "process/sparing_disk.hpp"
 
 #include <string>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "server/socket_file.hpp"
+#include "process/socket_file.hpp"
 
 #include <cerrno>
 #include <sys/socket.h>
