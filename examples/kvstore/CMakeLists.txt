@@ -1,6 +1,6 @@
 # The example server: raftkit with etcd's v3 API. Layers, each knowing only those before it:
 # kvstore_proto, kvstore_platform, kvstore_mvcc, kvstore_state_machine, kvstore_lease, kvstore_watch, kvstore_grpc,
-# kvstore_server (rpc, gateway, metrics and server).
+# kvstore_server (all other folders). README.md lists the folders.
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 find_package(ZLIB REQUIRED)
@@ -31,10 +31,11 @@ kvstore_layer(platform
           platform/tcp_socket_linux.cpp platform/thread_name_linux.cpp platform/unix_socket_linux.cpp
   LIBRARIES raftkit::raftkit)
 kvstore_layer(mvcc
-  SOURCES mvcc/hash/agreement.cpp mvcc/alarms.cpp mvcc/census.cpp mvcc/change_cursor.cpp mvcc/compactor.cpp mvcc/cursors.cpp mvcc/database.cpp mvcc/deletions.cpp
-          mvcc/hash/hasher.cpp mvcc/hash/history_hash.cpp mvcc/lease_records.cpp mvcc/leases.cpp mvcc/reclaimer.cpp mvcc/records.cpp
-          mvcc/recent_keys.cpp mvcc/db/stage.cpp mvcc/db/staged_db.cpp mvcc/db/staged_snapshot.cpp mvcc/store.cpp
-          mvcc/db/verified_db.cpp mvcc/view.cpp mvcc/writer.cpp mvcc/writer_leases.cpp
+  SOURCES mvcc/db/stage.cpp mvcc/db/staged_db.cpp mvcc/db/staged_snapshot.cpp mvcc/db/verified_db.cpp
+          mvcc/alarms.cpp mvcc/census.cpp mvcc/change_cursor.cpp mvcc/compactor.cpp mvcc/cursors.cpp mvcc/database.cpp
+          mvcc/deletions.cpp mvcc/lease_records.cpp mvcc/leases.cpp mvcc/recent_keys.cpp mvcc/reclaimer.cpp mvcc/records.cpp
+          mvcc/store.cpp mvcc/view.cpp mvcc/writer.cpp mvcc/writer_leases.cpp
+          mvcc/hash/agreement.cpp mvcc/hash/hasher.cpp mvcc/hash/history_hash.cpp
   LIBRARIES kvstore_platform raftkit::raftkit leveldb::leveldb)
 kvstore_layer(state_machine
   SOURCES state_machine/applier.cpp state_machine/changes.cpp state_machine/compare.cpp state_machine/features.cpp
@@ -55,23 +56,26 @@ kvstore_layer(watch
           watch/publishing.cpp watch/receiving.cpp watch/registry.cpp watch/retaining.cpp watch/roster.cpp watch/subscription.cpp
   LIBRARIES kvstore_state_machine)
 kvstore_layer(server
-  SOURCES json/base64.cpp json/json.cpp gateway/json_call.cpp gateway/json_error.cpp gateway/json_gateway.cpp
-          json/json_reader.cpp json/json_scanner.cpp gateway/json_stream.cpp gateway/paths.cpp
-          metrics/call_metrics.cpp metrics/member_metrics.cpp metrics/metrics_page.cpp metrics/process_metrics.cpp
-          metrics/raft_metrics.cpp
-          rpc/alarms.cpp rpc/auth_service.cpp rpc/cluster_service.cpp rpc/locks/contest.cpp rpc/locks/election_service.cpp
-          maintenance/feature_level.cpp maintenance/hash_exchange.cpp maintenance/hash_kv.cpp rpc/health_service.cpp rpc/kv_service.cpp
-          rpc/leases/late_answers.cpp rpc/locks/leader_observer.cpp rpc/leases/lease_checkpointer.cpp rpc/leases/lease_expiry.cpp rpc/leases/lease_keeper.cpp
-          rpc/leases/lease_service.cpp rpc/locks/local_watch.cpp rpc/locks/lock_service.cpp maintenance/maintenance_service.cpp rpc/propose.cpp maintenance/quarantine.cpp
+  SOURCES json/base64.cpp json/json.cpp json/json_reader.cpp json/json_scanner.cpp
+          rpc/alarms.cpp rpc/auth_service.cpp rpc/cluster_service.cpp rpc/health_service.cpp rpc/kv_service.cpp rpc/propose.cpp
           rpc/readers.cpp rpc/reconfiguration.cpp rpc/required_leader.cpp rpc/roll_call.cpp rpc/room.cpp rpc/status.cpp
           rpc/unary_call.cpp rpc/version.cpp rpc/watch_service.cpp
-          maintenance/auto_compaction.cpp metrics/checks.cpp server/client_gate.cpp server/client_listener.cpp
-          server/client_options.cpp maintenance/compaction_plan.cpp maintenance/corruption_check.cpp process/descriptors.cpp
-          maintenance/hash_page.cpp server/http.cpp server/http1_reply.cpp server/http2_site.cpp http/access.cpp
-          server/http_routes.cpp http/target.cpp server/monitoring.cpp server/options.cpp server/other_names.cpp
-          server/peer_programs.cpp metrics/probes.cpp process/process_end.cpp process/protobuf_log.cpp server/server.cpp
-          server/server_main.cpp server/services.cpp metrics/slowness.cpp process/socket_file.cpp process/sparing_disk.cpp
-          http/timed_stream.cpp server/unused_options.cpp http/websocket.cpp
+          rpc/leases/late_answers.cpp rpc/leases/lease_checkpointer.cpp rpc/leases/lease_expiry.cpp rpc/leases/lease_keeper.cpp
+          rpc/leases/lease_service.cpp
+          rpc/locks/contest.cpp rpc/locks/election_service.cpp rpc/locks/leader_observer.cpp rpc/locks/local_watch.cpp
+          rpc/locks/lock_service.cpp
+          http/access.cpp http/target.cpp http/timed_stream.cpp http/websocket.cpp
+          gateway/json_call.cpp gateway/json_error.cpp gateway/json_gateway.cpp gateway/json_stream.cpp gateway/paths.cpp
+          metrics/call_metrics.cpp metrics/checks.cpp metrics/member_metrics.cpp metrics/metrics_page.cpp metrics/probes.cpp
+          metrics/process_metrics.cpp metrics/raft_metrics.cpp metrics/slowness.cpp
+          maintenance/auto_compaction.cpp maintenance/compaction_plan.cpp maintenance/corruption_check.cpp
+          maintenance/feature_level.cpp maintenance/hash_exchange.cpp maintenance/hash_kv.cpp maintenance/hash_page.cpp
+          maintenance/maintenance_service.cpp maintenance/quarantine.cpp
+          process/descriptors.cpp process/process_end.cpp process/protobuf_log.cpp process/socket_file.cpp
+          process/sparing_disk.cpp
+          server/client_gate.cpp server/client_listener.cpp server/client_options.cpp server/http.cpp server/http1_reply.cpp
+          server/http2_site.cpp server/http_routes.cpp server/monitoring.cpp server/options.cpp server/other_names.cpp
+          server/peer_programs.cpp server/server.cpp server/server_main.cpp server/services.cpp server/unused_options.cpp
   LIBRARIES kvstore_lease kvstore_watch kvstore_grpc)
 set_target_properties(kvstore_server PROPERTIES UNITY_BUILD_BATCH_SIZE 22)  # each takes about a minute
 if(TARGET absl::log_initialize)  # process/protobuf_log.cpp

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Fails when a function under src/ has more than 70 lines, from the line of its opening brace to that of the closing one.
+"""Fails when a function of the library or of kvstore has more than 70 lines, from its opening brace to its closing one.
 
 usage: check_functions.py ROOT
 
@@ -47,7 +47,7 @@ def main():
     root = pathlib.Path(sys.argv[1])
     counted = 0
     longest = 0
-    for file in sorted((root / "src").rglob("*.[ch]pp")):
+    for file in sorted([*(root / "src").rglob("*.[ch]pp"), *(root / "examples" / "kvstore").rglob("*.[ch]pp")]):
         for line, length in functions(file.read_text()):
             counted += 1
             longest = max(longest, length)
