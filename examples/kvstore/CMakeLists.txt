@@ -28,7 +28,7 @@ endfunction()
 
 kvstore_layer(platform
   SOURCES platform/heap_linux.cpp platform/process_usage_linux.cpp platform/service_manager_linux.cpp
-          platform/tcp_socket_linux.cpp platform/thread_name_linux.cpp platform/unix_socket_linux.cpp
+          platform/tcp_socket_linux.cpp platform/thread_name_linux.cpp platform/thread_pool.cpp platform/unix_socket_linux.cpp
   LIBRARIES raftkit::raftkit)
 kvstore_layer(mvcc
   SOURCES mvcc/db/stage.cpp mvcc/db/staged_db.cpp mvcc/db/staged_snapshot.cpp mvcc/db/verified_db.cpp

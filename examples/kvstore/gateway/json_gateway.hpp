@@ -13,7 +13,6 @@
 #include <variant>
 
 #include <boost/asio/steady_timer.hpp>
-#include <boost/asio/thread_pool.hpp>
 
 #include "raftkit/result.hpp"
 
@@ -21,6 +20,7 @@
 #include "gateway/json_stream.hpp"
 #include "grpc/methods.hpp"
 #include "http/reply.hpp"
+#include "platform/thread_pool.hpp"
 
 namespace kvstore {
 
@@ -106,7 +106,7 @@ class JsonGateway {
   boost::asio::steady_timer timer_{executor_};
   std::optional<Status> draining_;
   bool is_open_ = false;
-  boost::asio::thread_pool workers_{2};
+  platform::ThreadPool workers_{"kvstore-json", 2};
 };
 
 }  // namespace kvstore

@@ -15,12 +15,12 @@
 #include <vector>
 
 #include <boost/asio/steady_timer.hpp>
-#include <boost/asio/thread_pool.hpp>
 
 #include "raftkit/log_sink.hpp"
 
 #include "mvcc/database.hpp"
 #include "mvcc/reclaimer.hpp"
+#include "platform/thread_pool.hpp"
 
 namespace kvstore::mvcc {
 
@@ -105,7 +105,7 @@ class Compactor {
   std::int64_t reached_ = 0;
   std::multimap<std::int64_t, Done> waiting_;
   std::vector<Done> defragmenting_;
-  boost::asio::thread_pool pool_{1};
+  platform::ThreadPool pool_{"kvstore-compact"};
   boost::asio::steady_timer merge_timer_{pool_};  // the pool's
 };
 

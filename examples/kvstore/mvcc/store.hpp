@@ -11,8 +11,6 @@
 #include <string_view>
 #include <utility>
 
-#include <boost/asio/thread_pool.hpp>
-
 #include "raftkit/disk.hpp"
 #include "raftkit/log_sink.hpp"
 #include "raftkit/result.hpp"
@@ -23,6 +21,7 @@
 #include "mvcc/observer.hpp"
 #include "mvcc/view.hpp"
 #include "mvcc/writer.hpp"
+#include "platform/thread_pool.hpp"
 
 namespace kvstore::mvcc {
 
@@ -149,7 +148,7 @@ class Store {
   std::shared_ptr<Compactor> compactor_;
   mutable std::mutex mutex_;  // guards view_ and compactor_: that both belong to one database
   std::shared_ptr<const View> view_;
-  boost::asio::thread_pool syncs_{1};
+  platform::ThreadPool syncs_{"kvstore-sync"};
 };
 
 }  // namespace kvstore::mvcc

@@ -35,7 +35,9 @@ Readers::Held::~Held() {
 }
 
 Readers::Readers(const Limits& limits)
-    : limits_(limits), keys_(limits.threads), ranges_(limits.threads) {}
+    : limits_(limits),
+      keys_("kvstore-key", limits.threads),
+      ranges_("kvstore-range", limits.threads) {}
 
 Readers::~Readers() {
   stop();

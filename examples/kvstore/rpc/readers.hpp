@@ -14,9 +14,9 @@
 #include <utility>  // Boost 1.74 needs it before Asio on g++ 12
 #include <vector>
 
-#include <boost/asio/thread_pool.hpp>
-
 #include "raftkit/error.hpp"
+
+#include "platform/thread_pool.hpp"
 
 namespace kvstore {
 
@@ -112,9 +112,9 @@ class Readers : public std::enable_shared_from_this<Readers> {
     std::function<void()> drop;
   };
   struct Lane {
-    explicit Lane(std::size_t threads) : pool(threads), idle_threads(threads) {}
+    Lane(const char* name, std::size_t threads) : pool(name, threads), idle_threads(threads) {}
 
-    boost::asio::thread_pool pool;
+    platform::ThreadPool pool;
     std::size_t idle_threads;
     std::deque<Read> of_server;
     std::deque<Waiting> queue;
@@ -151,7 +151,7 @@ class Readers : public std::enable_shared_from_this<Readers> {
   std::map<std::string, Client> clients_;  // for which something is held
   Lane keys_;
   Lane ranges_;
-  Lane history_{1};
+  Lane history_{"kvstore-history", 1};
 };
 
 }  // namespace kvstore

@@ -6,9 +6,8 @@
 #include <functional>
 #include <memory>
 
-#include <boost/asio/thread_pool.hpp>
-
 #include "mvcc/hash/history_hash.hpp"
+#include "platform/thread_pool.hpp"
 
 namespace kvstore::mvcc {
 
@@ -41,7 +40,7 @@ class Hasher {
 
   std::atomic<bool> is_stopping_ = false;
   std::atomic<int> waiting_ = 0;  // callers, with the one who is served
-  boost::asio::thread_pool pool_{1};
+  platform::ThreadPool pool_{"kvstore-hash"};
 };
 
 }  // namespace kvstore::mvcc
