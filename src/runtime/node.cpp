@@ -196,7 +196,7 @@ Result<void> Node::Impl::start() {
   boost::asio::post(strand_, [self = shared_from_this()] {
     if (self->life_ == Life::stopped) return;  // destroyed before the executor ran
     self->driver_->start();
-    self->ticks_.start(std::chrono::steady_clock::now());
+    self->next_tick_ = std::chrono::steady_clock::now();
     self->lead_alone();
     self->arm_tick();
     self->schedule_flush();
@@ -299,32 +299,28 @@ void Node::Impl::failed(const Error& error) {
 // --- the clock
 
 void Node::Impl::arm_tick() {
-  tick_timer_.expires_at(ticks_.wake_at());
+  next_tick_ += options_.heartbeat_interval;
+  tick_timer_.expires_at(next_tick_);
   tick_timer_.async_wait([weak = weak_from_this()](error_code code) {
     const auto self = weak.lock();
-    if (code || self == nullptr) return;
-    self->tick(self->ticks_.on_timer(std::chrono::steady_clock::now()));
+    if (!code && self != nullptr && self->life_ != Life::stopped) self->on_tick();
   });
 }
 
-void Node::Impl::tick(const runtime::TickSchedule::Due& due) {
-  if (life_ == Life::stopped) return;
-  if (tick_timer_.expiry() != ticks_.wake_at()) arm_tick();
-  if (due.ticks == 0) return;
-  if (due.stall) {
+void Node::Impl::on_tick() {
+  const auto now = std::chrono::steady_clock::now();
+  // A process that was stopped for a while has missed ticks, not lived through them: catching up in
+  // a burst would let it time out, or campaign, before it has read a single waiting message.
+  if (now - next_tick_ > options_.heartbeat_interval) {
     metrics_->add(CounterMetric::late_heartbeats, 1);
-    slow_loop_.report("slow_loop", "the work that heartbeats wait for", *due.stall);
+    slow_loop_.report("slow_loop", "the work that heartbeats wait for", now - next_tick_);
+    next_tick_ = now;
   }
-  for (int each = 0; each < due.ticks; ++each) {
-    driver_->tick();
-    requests_.tick();
-  }
+  driver_->tick();
+  requests_.tick();
   disk_.wake();
   schedule_flush();
-}
-
-void Node::Impl::stop_deferring_ticks() {
-  tick(ticks_.stop_deferring(std::chrono::steady_clock::now()));
+  arm_tick();
 }
 
 /// Without other voters there is no leader to wait for.
@@ -371,7 +367,6 @@ void Node::Impl::set_alarm(std::uint32_t milliseconds) {
 void Node::Impl::in_strand(Work work) {
   inbox_.add(std::move(work), [this](auto burst) {
     boost::asio::post(strand_, [self = shared_from_this(), burst = std::move(burst)] {
-      self->stop_deferring_ticks();
       std::size_t count = 0;
       for (Work& each : self->inbox_.take(burst)) {
         each(*self);
@@ -391,8 +386,6 @@ void Node::Impl::schedule_flush() {
 void Node::Impl::flush() {
   is_flush_scheduled_ = false;
   driver_->flush();
-  const SoftState state = driver_->soft_state();
-  if (state.role != Role::follower || !state.leader) stop_deferring_ticks();
   publish_status();
 }
 

@@ -20,7 +20,6 @@
 #include "runtime/observers.hpp"
 #include "runtime/requests.hpp"
 #include "runtime/state_read.hpp"
-#include "runtime/tick_schedule.hpp"
 
 namespace raftkit {
 
@@ -98,8 +97,7 @@ class Node::Impl final : public driver::Ports,
   runtime::ApplyWorker::Reports apply_reports();
   void captured(Envelope request, Result<std::unique_ptr<SnapshotSource>> source);
   void arm_tick();
-  void tick(const runtime::TickSchedule::Due& due);
-  void stop_deferring_ticks();
+  void on_tick();
   void lead_alone();
   void shorten_first_wait(const PeerReport& report);
   void schedule_flush();
@@ -132,7 +130,7 @@ class Node::Impl final : public driver::Ports,
 
   SlownessLog slow_loop_{log_sink_, options_.heartbeat_interval};
   boost::asio::steady_timer tick_timer_;
-  runtime::TickSchedule ticks_{options_.heartbeat_interval};
+  std::chrono::steady_clock::time_point next_tick_;
   /// Who has been connected, until the first wait is shortened.
   std::optional<std::set<NodeId>> first_peers_;
   boost::asio::steady_timer alarm_timer_;

@@ -164,11 +164,6 @@ void Node::Impl::drop_snapshot(EntryId last) {
 
 void Node::Impl::on_message(Envelope envelope, StoreId store) {
   if (life_ == Life::stopped) return;
-  if (driver_->soft_state().leader == envelope.from) {
-    tick(ticks_.on_leader(std::chrono::steady_clock::now()));
-  } else {
-    stop_deferring_ticks();
-  }
   driver_->receive(std::move(envelope), store);
   schedule_flush();
 }
