@@ -57,7 +57,8 @@ awaitable<Response> propose(Service& service, const raftkit::Result<Bytes> comma
   const auto answer = raftkit::decode_session_answer(done.result).value();
   if (answer.status == SessionStatus::opened) co_return reply(status::ok, to_string(answer.index));
   if (answer.status == SessionStatus::expired) co_return reply(status::gone, "session expired");
-  if (answer.status != SessionStatus::applied) co_return reply(status::conflict, "answered before");
+  if (answer.status != SessionStatus::applied)
+    co_return reply(status::conflict, "stale or refused sequence number");
   const std::string text(answer.response.view());
   std::istringstream in(text);
   std::string outcome, job, receipt;
@@ -144,7 +145,9 @@ int main(int argc, char** argv) {
   auto client_urls = config::parse_url_list("http://localhost:8080").value();
   config::OptionTable table({.name = "jobs", .version_text = "1\n", .environment_prefix = "JOBS_"});
   config::add_member_options(table, options.member);
-  table.add({.name = "listen-client-urls", .group = "Member", .help = "Where clients are served."},
+  table.add({.name = "listen-client-urls",
+             .group = "Member",
+             .help = "URL to listen on for client requests."},
             config::bind(client_urls));
   const auto start = raftkit::start_program(table, options.member, argc, argv);
   if (start.exit_status) return *start.exit_status;

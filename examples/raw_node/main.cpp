@@ -14,7 +14,7 @@ std::map<NodeId, Replica> running;
 template <class Condition>
 void run_until(Condition&& is_reached) {
   for (int tick = 0; !is_reached(); ++tick) {
-    if (tick == 1000) throw std::runtime_error("nothing happens any more");
+    if (tick == 1000) throw std::runtime_error("the cluster made no progress in 1000 ticks");
     for (auto& [id, replica] : running)
       replica.tick();
     for (; !network.empty(); network.pop_front()) {

@@ -113,12 +113,13 @@ int main(int argc, char** argv) {
     operations += report.appended;
     if (!report.failure) continue;
     std::cout << "seed " << seed << ", event " << report.events << ": " << *report.failure << '\n'
-              << "again: simulated"
+              << "to reproduce: simulated"
               << (bug == Bug::none     ? ""
                   : bug == Bug::chance ? " --bug chance"
                                        : " --bug snapshot")
               << " --seed " << seed << " --trace\n";
     return 1;
   }
-  std::cout << seeds << " clusters broke and came back; " << operations << " customers served\n";
+  std::cout << seeds << " simulated clusters recovered from their faults; " << operations
+            << " customers served\n";
 }

@@ -30,7 +30,7 @@ class SlownessLog {
     next_ = now + std::chrono::seconds(1);
     log_->log(LogLevel::warn,
               event,
-              what + " took long",
+              what + " took too long",
               {{"took", in_milliseconds(took)},
                {"limit", in_milliseconds(limit_)},
                {"left_out", std::to_string(std::exchange(left_out_, 0))}});

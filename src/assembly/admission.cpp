@@ -61,8 +61,8 @@ Result<Admission> find_admission(const RemoteCluster& cluster,
   return Error(
       Errc::invalid_option,
       "--initial-cluster-state existing: cluster " + to_string(cluster.cluster) +
-          " expects no member at " + urls + ", which --initial-cluster gives " + self.name +
-          ". Add it to the cluster first" +
+          " has no member with the peer URLs " + urls + ", which --initial-cluster lists for " +
+          self.name + ". Add it to the cluster first" +
           base::admin_command(admin_tool, "member add " + self.name + " --peer-urls=" + urls) +
           " (the members are " + described(cluster.membership) + ")");
 }
@@ -79,14 +79,15 @@ Result<void> check_never_started(const RemoteCluster& cluster,
   const auto answer = fetch_members(known->peer_urls, timeout, kClientUrlsAttribute, {}, tls);
   if (answer && answer->cluster == cluster.cluster) {
     return Error(Errc::store_mismatch,
-                 member + " runs already, at " + joined(known->peer_urls) +
+                 member + " is already running at " + joined(known->peer_urls) +
                      ": give this one a --name, a --data-dir and URLs of its own");
   }
-  return Error(Errc::store_mismatch,
-               member + " has already been bootstrapped, as the others know, but there is no " +
-                   missing +
-                   ". Give it back its data directory; if that is lost, remove the member from the "
-                   "cluster and add it again");
+  return Error(
+      Errc::store_mismatch,
+      member + " has already been bootstrapped according to the other members, but there is no " +
+          missing +
+          ". Start it with its original data directory. If that is lost, remove the member from "
+          "the cluster and add it again");
 }
 
 }  // namespace raftkit::assembly

@@ -61,7 +61,8 @@ Subscription AdvertisedUrls::save_when_recorded(Node& node,
         if (const auto saved = save_if_recorded(*unsaved, status); !saved) {
           log->log(LogLevel::warn,
                    "advertised_urls_not_saved",
-                   "--initial-advertise-peer-urls will count as changed at the next start",
+                   "the advertised peer URLs could not be saved; the next start will treat "
+                   "--initial-advertise-peer-urls as changed",
                    {{"error", saved.error().message()}});
         }
       });

@@ -124,18 +124,17 @@ Result<void> check_directory(storage::Disk& disk,
                      "are. Choose another --data-dir" +
                      (admin_tool.empty()
                           ? ""
-                          : "; to take the keys along, run both side by side and copy them with '" +
+                          : "; to migrate the keys, run both side by side and copy them with '" +
                                 admin_tool + " make-mirror'"));
   if (disk.exists(directory + "/identity") && disk.exists(directory + "/snapshots"))
     return Error(Errc::invalid_option,
-                 where + " is the inside of a data directory: leave out its last part");
+                 where + " is a subdirectory of a data directory: use its parent directory");
   if (const std::string found = strangers(disk, directory); !found.empty())
-    log.log(
-        LogLevel::warn,
-        "data_dir_not_empty",
-        "no member's data are in --data-dir, but other things; if it is the wrong one, stop this "
-        "member",
-        {{"data-dir", directory}, {"found", found}});
+    log.log(LogLevel::warn,
+            "data_dir_not_empty",
+            "--data-dir contains other files but no member data; if it is the wrong directory, "
+            "stop this member",
+            {{"data-dir", directory}, {"found", found}});
   return {};
 }
 

@@ -27,9 +27,8 @@ constexpr std::chrono::seconds kJoinTimeout{10};  // as etcd
 constexpr std::size_t kMessageOverhead = std::size_t{1} << 20;
 
 const std::string kReplace =
-    "This member cannot continue with what is left: remove it from the cluster, and add it again "
-    "as a new "
-    "member with an empty --data-dir";
+    "This member cannot continue with the remaining data: remove it from the cluster, and add it "
+    "again as a new member with an empty --data-dir";
 
 /// The same error, saying where it happened.
 Error in_context(const std::string& where, const Error& error) {
@@ -95,13 +94,14 @@ class Launcher {
       return Error(Errc::invalid_argument, "LaunchOptions::state_machine is not set");
     log_kind_ = assembly::find_log_kind(options_.member.log_storage, options_.log);
     if (log_kind_ == nullptr)
-      return Error(Errc::invalid_option, "MemberOptions::log_storage is none that there is");
+      return Error(Errc::invalid_option,
+                   "MemberOptions::log_storage is invalid: use wal or leveldb");
     config::log_notices(*options_.log_sink, config::complete(options_.member));
     if (options_.member.unsafe_no_fsync)
       log(LogLevel::warn,
           "unsafe_no_fsync",
-          "nothing is made durable: if this machine loses its power, remove this member from the "
-          "cluster, and add it again with an empty --data-dir");
+          "fsync is disabled, so no write is durable: if this machine loses power, remove this "
+          "member from the cluster, and add it again with an empty --data-dir");
     return config::validate(options_.member);
   }
 
@@ -116,7 +116,7 @@ class Launcher {
   Result<void> check_certificates() {
     tls_ = options_.member.peer_tls.options;
     if (const auto readable = Tls::open(tls_, null_log_sink()); !readable)
-      return in_context("encryption between members", readable.error());
+      return in_context("peer TLS", readable.error());
     return {};
   }
 
@@ -171,18 +171,19 @@ class Launcher {
     });
     if (second != kinds.end()) {
       return Error(Errc::corrupt_data,
-                   "there are " + path_of(*second) + " and " + path_of(*other) +
-                       ", and a member has one log" +
-                       (was_in_use ? ": move the one away that this member never used"
+                   "found two logs, " + path_of(*second) + " and " + path_of(*other) +
+                       ", where a member has only one" +
+                       (was_in_use ? ": move away the one that this member never used"
                                    : ", but no " + path("identity") + ". " + kReplace));
     }
     log_kind_ = &*other;
-    options_.log_sink->log(was_in_use ? LogLevel::info : LogLevel::warn,
-                           "log_storage_kept",
-                           was_in_use ? "this member has its log already, --log-storage is ignored"
-                                      : "an earlier start has made the log, --log-storage is "
-                                        "ignored; remove what it made to choose again",
-                           {{"log", path_of(*other)}});
+    options_.log_sink->log(
+        was_in_use ? LogLevel::info : LogLevel::warn,
+        "log_storage_kept",
+        was_in_use ? "this member already has a log of another type, so --log-storage is ignored"
+                   : "an earlier start created a log of another type, so --log-storage is ignored; "
+                     "remove that log to choose again",
+        {{"log", path_of(*other)}});
     return {};
   }
 
@@ -216,8 +217,8 @@ class Launcher {
     }
     log(LogLevel::info,
         "member_restart",
-        "restarting a member; the data directory decides, and the --initial options are ignored "
-        "except that a changed --initial-advertise-peer-urls announces a new address");
+        "restarting a member from its data directory; the --initial options are ignored, except "
+        "that a changed --initial-advertise-peer-urls announces a new address to the cluster");
     return warn_of_other_cluster();
   }
 
@@ -284,7 +285,8 @@ class Launcher {
     });
     if (!state_machine) return with_remedy(state_machine.error());
     if (!*state_machine)
-      return Error(Errc::state_machine_failed, "LaunchOptions::state_machine gave a null pointer");
+      return Error(Errc::state_machine_failed,
+                   "LaunchOptions::state_machine returned a null pointer");
     instance_->state_machine_ = *std::move(state_machine);
     return check_kind();
   }
@@ -323,7 +325,7 @@ class Launcher {
     if (!first_start_) {
       if (*loaded) return options_.member.force_new_cluster ? leave_the_others() : Result<void>();
       return Error(Errc::corrupt_data,
-                   path_of(*log_kind_) + " holds nothing, but " + path("identity") +
+                   path_of(*log_kind_) + " is empty, but " + path("identity") +
                        " says that this member was in use. " + kReplace);
     }
     const bool is_untouched = !*loaded || ((*loaded)->last <= driver::kBootstrap.index &&
@@ -336,11 +338,11 @@ class Launcher {
     }
     const MembershipPtr& founders = first_start_->membership;
     if (founders == nullptr && *loaded && (*loaded)->last > Index{0}) {
-      return Error(Errc::invalid_option,
-                   path_of(*log_kind_) +
-                       " was begun for a new cluster, and --initial-cluster-state is existing: "
-                       "remove " +
-                       path("") + " and start again");
+      return Error(
+          Errc::invalid_option,
+          path_of(*log_kind_) +
+              " was created for a new cluster, but --initial-cluster-state is existing: remove " +
+              path("") + " and start again");
     }
     if (auto saved = advertised_urls().save(); !saved)
       return in_context("--data-dir " + instance_->data_directory_, saved.error());
@@ -373,8 +375,8 @@ class Launcher {
     if (!*plan) {
       options_.log_sink->log(LogLevel::info,
                              "new_cluster_not_needed",
-                             "this member is the only one of its cluster already; start it without "
-                             "--force-new-cluster the next time",
+                             "this member is already the only member of its cluster; start it "
+                             "without --force-new-cluster the next time",
                              {{"cluster", to_string(identity_->cluster)}});
       return {};
     }
@@ -382,12 +384,12 @@ class Launcher {
     if (auto written = assembly::write_identity(disk_, path("identity"), *identity_); !written)
       return in_context("--data-dir " + instance_->data_directory_, written.error());
     if (auto written = log_store_->write({&**plan, 1}); !written) return written;
-    options_.log_sink->log(LogLevel::warn,
-                           "new_cluster_forced",
-                           "this member is the only one of a new cluster now; start it without "
-                           "--force-new-cluster the next time, and the others never again with "
-                           "their data",
-                           {{"cluster", to_string(identity_->cluster)}});
+    options_.log_sink->log(
+        LogLevel::warn,
+        "new_cluster_forced",
+        "this member is now the only member of a new cluster; start it without --force-new-cluster "
+        "the next time, and never start the other members with their old data",
+        {{"cluster", to_string(identity_->cluster)}});
     return {};
   }
 
@@ -422,10 +424,11 @@ class Launcher {
     if (node.cluster == untuned.cluster && node.self.id == untuned.self.id &&
         node.self.store == untuned.self.store && node.bootstrap == nullptr && !node.join)
       return node;
-    return Error(Errc::invalid_option,
-                 "LaunchOptions::tune changes who this member is (cluster, self.id, self.store, "
-                 "bootstrap or join): the data directory and the --initial options decide that; "
-                 "--initial-cluster-state existing starts a member that was added");
+    return Error(
+        Errc::invalid_option,
+        "LaunchOptions::tune must not change this member's identity (cluster, self.id, self.store, "
+        "bootstrap or join), which comes from the data directory and the --initial options. To "
+        "start a member that was added, use --initial-cluster-state existing");
   }
 
   Result<void> start_node() {
@@ -507,8 +510,8 @@ std::string note_on_host(const config::MemberOptions& options) {
       here.push_back(name);
   }
   if (here.size() != 1 || here.front() == options.name) return {};
-  return ". By --initial-cluster this host is " + here.front() + "'s, not " + options.name +
-         "'s: correct --name, --data-dir and all URLs";
+  return ". According to --initial-cluster, this host belongs to member " + here.front() +
+         ", not to " + options.name + ": correct --name, --data-dir and all URLs";
 }
 
 }  // namespace raftkit

@@ -12,13 +12,14 @@ using boost::asio::ip::tcp;
 std::string reason(const error_code& failed) {
   namespace errc = boost::system::errc;
   if (failed == errc::address_in_use)
-    return "another process listens there, or a connection uses that port ('ss -tanp' shows which)";
+    return "address already in use: another process listens there, or a connection uses that port "
+           "('ss -tanp' shows which)";
   if (failed == errc::address_not_available)
     return "this host does not have that address: use one of its own, or 0.0.0.0 for all";
   if (failed == errc::invalid_argument)
-    return "an address of a single link cannot be listened on: use another one, or [::] for all";
+    return "cannot listen on a link-local address: use another address, or [::] for all";
   if (failed == errc::address_family_not_supported)
-    return "this host has no IPv6: use an address of IPv4";
+    return "this host has no IPv6: use an IPv4 address";
   if (failed == errc::permission_denied)
     return "this process may not use that port: choose one above 1023, or run it with "
            "CAP_NET_BIND_SERVICE";

@@ -28,7 +28,8 @@ Opened open_own(storage::Disk& disk, const LogSettings& settings) {
   if (settings.own) return settings.own(disk, settings.directory);
   return Error(
       Errc::invalid_option,
-      settings.directory + " is a log that the program brings, but LaunchOptions::log is not set");
+      settings.directory +
+          " holds a log of the application's own log storage, but LaunchOptions::log is not set");
 }
 
 // In the order of LogStorageKind, and the embedder's.

@@ -27,19 +27,19 @@ Result<void> LogPlace::check(storage::Disk& disk,
   if (!disk.exists(log)) {
     const std::string inside = member_ + "/" + kind.directory;
     const bool is_inside = is_apart() && disk.exists(inside);
-    return Error(Errc::corrupt_data,
-                 log + " is missing, but " + member_ +
-                     "/identity says that this member was in use. " +
-                     (is_inside ? "Its log is " + inside + ": leave --wal-dir out"
-                                : "If its log lies elsewhere, name that place with --wal-dir"));
+    return Error(
+        Errc::corrupt_data,
+        log + " is missing, but " + member_ + "/identity says that this member was in use. " +
+            (is_inside ? "Its log is " + inside + ": start it without --wal-dir"
+                       : "If its log is in another directory, set --wal-dir to that directory"));
   }
   if (!is_apart()) return {};
   const auto found = read_identity(disk, owner());
   if (found && found->member == identity.member && found->store == identity.store) return {};
   return Error(Errc::invalid_option,
                "--wal-dir " + wal_dir_ + " holds the log of another member: " + owner() +
-                   (found ? " names it" : " does not name this one") +
-                   ". Write where this member's log is");
+                   (found ? " identifies that member" : " does not identify this member") +
+                   ". Set --wal-dir to the directory of this member's log");
 }
 
 }  // namespace raftkit::assembly

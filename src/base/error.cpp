@@ -15,7 +15,7 @@ const char* sentence(Errc code) {
     case Errc::command_too_large: return "the command is too large";
     case Errc::overloaded: return "a queue is full, retry later";
     case Errc::timed_out: return "timed out";
-    case Errc::transfer_aborted: return "leadership was not handed over";
+    case Errc::transfer_aborted: return "the leadership transfer was aborted";
     case Errc::stopped: return "the node is stopped";
     case Errc::peer_not_found: return "no such member";
     case Errc::invalid_argument: return "invalid argument";
@@ -38,7 +38,7 @@ const char* sentence(Errc code) {
     case Errc::unavailable: return "the entries are not available yet";
     case Errc::cluster_mismatch: return "cluster ID mismatch";
     case Errc::member_mismatch: return "member ID mismatch";
-    case Errc::store_mismatch: return "the member has another data directory than before";
+    case Errc::store_mismatch: return "the member's data directory is not the one that the cluster has recorded";
     case Errc::protocol_mismatch: return "no common protocol version";
     case Errc::malformed: return "malformed data";
     case Errc::message_too_large: return "the message is too large";

@@ -12,7 +12,7 @@ Result<MemberStep> step_from(std::string_view bytes) {
   while (const auto field = reader.next()) {
     if (*field == 1) {
       if (reader.number() > static_cast<std::uint64_t>(MemberOperation::update))
-        return Error(Errc::malformed, "a membership operation of a newer version");
+        return Error(Errc::malformed, "unknown membership operation, written by a newer version");
       step.operation = static_cast<MemberOperation>(reader.number());
     } else if (*field == 2) {
       auto member = decode_member(Bytes::copy_of(reader.text()));
@@ -49,7 +49,8 @@ Result<MembershipChange> decode_membership_change(const Bytes& bytes) {
     switch (*field) {
       case 1:
         if (reader.number() > static_cast<std::uint64_t>(Transition::joint_explicit))
-          return Error(Errc::malformed, "a membership transition of a newer version");
+          return Error(Errc::malformed,
+                       "unknown membership transition, written by a newer version");
         change.transition = static_cast<Transition>(reader.number());
         break;
       case 2: {

@@ -27,7 +27,7 @@ template <class Made>
 Result<std::unique_ptr<Made>> not_null(Errc code,
                                        const char* from,
                                        Result<std::unique_ptr<Made>> made) {
-  if (made && *made == nullptr) return Error(code, std::string(from) + " gave a null pointer");
+  if (made && *made == nullptr) return Error(code, std::string(from) + " returned a null pointer");
   return made;
 }
 

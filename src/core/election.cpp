@@ -43,7 +43,7 @@ void Raft::start_campaign(Campaign campaign) {
     return;
   }
   const bool is_transfer = campaign == Campaign::transfer;
-  become_candidate(is_transfer ? "leadership is handed over" : "election timeout");
+  become_candidate(is_transfer ? "leadership transfer" : "election timeout");
   std::get<Candidate>(state_).is_by_order = is_transfer;
   ask_for_votes(is_transfer ? VoteKind::transfer : VoteKind::election, ballot_.term);
 }
@@ -97,9 +97,9 @@ void Raft::on_vote_request(const Envelope& envelope, const VoteRequest& request)
                        is_pre_vote,
                        granted,
                        granted       ? "log is up to date"
-                       : is_own_turn ? "its priority is lower"
+                       : is_own_turn ? "the candidate's priority is lower"
                        : up_to_date  ? "already voted or following a leader"
-                                     : "its log is older"});
+                                     : "the candidate's log is behind"});
   if (is_own_turn) {
     take_turn(envelope, request);
     return;
@@ -161,7 +161,7 @@ void Raft::conclude_election(VoteOutcome outcome) {
       break;
   }
   if (role() == Role::pre_candidate) {
-    become_candidate("a majority would vote for this node");
+    become_candidate("won the pre-vote");
     ask_for_votes(VoteKind::election, ballot_.term);
     return;
   }

@@ -44,7 +44,7 @@ void Raft::follow(NodeId leader) {
   timer_.elapsed = 0;
   if (follower->leader != leader) {
     follower->leader = leader;
-    role_changed("heard of a leader");
+    role_changed("learned who the leader is");
   }
 }
 
@@ -84,9 +84,9 @@ Result<void> Raft::lost_elsewhere(NodeId from, const EntryId& previous) {
   if (!is_member(from)) return Errc::peer_not_found;  // as for heartbeats
   return Error(Errc::corrupt_data,
                "index " + to_string(previous.index) + " was committed here in term " +
-                   to_string(log_.term_at(previous.index)) + ", but the leader has it of term " +
-                   to_string(previous.term) +
-                   ": other members have lost acknowledged entries, e.g. by disks that failed");
+                   to_string(log_.term_at(previous.index)) +
+                   ", but the leader's entry at that index has term " + to_string(previous.term) +
+                   ": other members have lost acknowledged entries, e.g. through disk failures");
 }
 
 Result<void> Raft::on_heartbeat(NodeId from, const HeartbeatRequest& request) {
@@ -95,8 +95,8 @@ Result<void> Raft::on_heartbeat(NodeId from, const HeartbeatRequest& request) {
     if (!is_member(from)) return Errc::peer_not_found;
     return Error(
         Errc::corrupt_data,
-        "the leader knows index " + to_string(request.commit) +
-            " to be durable here, but this log ends at " + to_string(log_.last()) +
+        "this member has acknowledged index " + to_string(request.commit) +
+            " to the leader, but its log ends at " + to_string(log_.last()) +
             ": acknowledged entries were lost, e.g. by removing or restoring the data directory");
   }
   log_.commit_to(request.commit);

@@ -143,7 +143,7 @@ void Raft::answer_read(const ReadIndexQueue::Answer& answer) {
 void Raft::on_transfer(Leader& self, NodeId target) {
   Progress* progress = self.tracker.find(target);
   if (progress == nullptr || progress->is_learner() || self.transfer_target == target) return;
-  abort_transfer(self, "another target was named");
+  abort_transfer(self, "a transfer to another target was requested");
   if (target == options_.id) return;
   // It must be over within one election timeout. [thesis §3.10]
   timer_.elapsed = 0;

@@ -57,7 +57,7 @@ void Raft::switch_membership(MembershipPtr membership, std::span<const NodeId> r
   }
   self->tracker.update(membership_, std::max(log_.last(), Index{1}), renewed);
   if (self->transfer_target && !membership_->is_voter(*self->transfer_target))
-    abort_transfer(*self, "the target is no voter any more");
+    abort_transfer(*self, "the target is no longer a voter");
   const Progress* own = self->tracker.find(options_.id);
   if (own == nullptr || own->is_learner()) {
     if (self->is_leaving) name_successor(*self);
@@ -100,10 +100,11 @@ void Raft::follow_new_quorum(Leader& self) {
 std::optional<std::string_view> Raft::unfit_now(const Leader& self,
                                                 const MembershipChange& change) const {
   if (self.pending_membership > log_.applied())
-    return "the membership change before it may not be applied yet";
+    return "the previous membership change may not have been applied yet";
   if (membership_->is_joint() && !change.steps.empty())
-    return "the joint phase has to be left first";
-  if (!membership_->is_joint() && change.steps.empty()) return "there is no joint phase to leave";
+    return "the cluster must leave the joint configuration first";
+  if (!membership_->is_joint() && change.steps.empty())
+    return "the cluster is not in a joint configuration";
   return std::nullopt;
 }
 
@@ -118,7 +119,7 @@ Result<void> Raft::settle_changes(Leader& self, SmallVector<Proposal, 1>& propos
       const auto change = decode_membership_change(proposal.payload);
       if (!change) return change.error();
       auto unfit = unfit_now(self, *change);
-      if (!unfit && has_change) unfit = "another change comes before it";
+      if (!unfit && has_change) unfit = "another membership change precedes it in the same batch";
       if (unfit && options_.check_membership_changes) {
         emit(event::MembershipChangeRefused{place, *unfit});
         proposal = {EntryType::normal, {}};

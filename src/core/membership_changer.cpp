@@ -45,7 +45,7 @@ class Changer {
       const NodeId node = step.member.id;
       if (node == NodeId{0}) continue;
       if (step.must_be_member && !now().contains(node))
-        return Error(Errc::invalid_argument, "node " + to_string(node) + " is no member");
+        return Error(Errc::invalid_argument, "node " + to_string(node) + " is not a member");
       apply(step);
     }
     if (now().voters.empty()) return refused("removed all voters");
@@ -195,10 +195,12 @@ Result<void> check(const Membership& membership) {
   }
   for (const NodeId node : membership.learners_next) {
     if (!has(membership.voters_outgoing, node) || has(membership.voters, node))
-      return wrong("a voter that becomes a learner is not just an outgoing one");
+      return wrong(
+          "a voter that is being demoted to learner must be an outgoing voter and not an incoming "
+          "one");
   }
   if (!membership.is_joint() && membership.auto_leave)
-    return wrong("a membership that is not joint cannot be left");
+    return wrong("auto_leave is set in a membership that is not joint");
   if (membership.is_joint() && membership.voters.empty())
     return wrong("a joint membership has no incoming voters");
   return {};
@@ -208,17 +210,17 @@ Result<void> check_growth(const Membership& before, const Membership& after) {
   const std::size_t bytes = encode(after).size();
   if (bytes <= kMaxMembershipBytes || bytes <= encode(before).size()) return {};
   return Error(Errc::command_too_large,
-               "the description of all members would have " + std::to_string(bytes) +
-                   " bytes, and may have " + std::to_string(kMaxMembershipBytes));
+               "the encoded membership would have " + std::to_string(bytes) +
+                   " bytes, but the limit is " + std::to_string(kMaxMembershipBytes));
 }
 
 Result<void> check_known(const Entry& entry) {
   if (entry.type == EntryType::normal || entry.type == EntryType::member_update) return {};
   if (entry.type == EntryType::membership && decode_membership_change(entry.payload)) return {};
-  return Error(Errc::not_supported,
-               "the log's entry " + to_string(entry.id.index) +
-                   " is of a kind that this version does not know: it was written by a newer "
-                   "version");
+  return Error(
+      Errc::not_supported,
+      "log entry " + to_string(entry.id.index) +
+          " has a type that this version does not know: it was written by a newer version");
 }
 
 bool decides_votes(const Membership& now, const Entry& entry) {

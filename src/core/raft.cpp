@@ -144,7 +144,7 @@ void Raft::tick() {
     // A learner never campaigns, and would otherwise name a leader that is long gone.
     if (auto* self = std::get_if<Follower>(&state_); self != nullptr && self->leader) {
       self->leader.reset();
-      role_changed("the leader is silent");
+      role_changed("no message from the leader within the election timeout");
     }
   }
 }
@@ -188,7 +188,7 @@ Raft::TermCheck Raft::check_term(const Envelope& envelope) {
                            envelope.term,
                            vote->kind == VoteKind::pre_vote,
                            false,
-                           "a leader is alive"});
+                           "the current leader is still active"});
       return TermCheck::done;
     }
     if (vote->kind == VoteKind::pre_vote) return TermCheck::proceed;

@@ -22,12 +22,14 @@ Result<void> RaftOptions::validate() const {
                    "must be larger than heartbeat_interval_ticks");
   }
   if (election_timeout_ticks > (1U << 30)) {
-    return refused("election_timeout_ticks", election_timeout_ticks, "is too large");
+    return refused(
+        "election_timeout_ticks", election_timeout_ticks, "is too large: the limit is 1073741824");
   }
   if (lease_reads != LeaseReads::off && !check_quorum) {
-    return refused("lease_reads",
-                   static_cast<std::uint64_t>(lease_reads),
-                   "needs check_quorum: without it voters do not wait for a lease to end");
+    return refused(
+        "lease_reads",
+        static_cast<std::uint64_t>(lease_reads),
+        "needs check_quorum: without it voters do not wait for the leader's lease to expire");
   }
   if (max_inflight_messages == 0) return refused("max_inflight_messages", 0, "must be at least 1");
   if (max_inflight_bytes == 0) return refused("max_inflight_bytes", 0, "must be at least 1");

@@ -288,9 +288,9 @@ void Driver::publish() {
   const Entry update{{}, EntryType::member_update, encode(options_.self)};
   const auto after = core::after_entry(membership(), update);
   if (const auto fits = core::check_growth(*membership(), **after); !fits) {
-    return fail({Errc::invalid_option,
-                 "what this member publishes about itself, such as its attributes, is too long: " +
-                     fits.error().message()});
+    return fail(
+        {Errc::invalid_option,
+         "this member's name, URLs and attributes are too long: " + fits.error().message()});
   }
   publication_ = Publication::proposed;
   proposals_.add({update.type, update.payload}, [this](error_code code, const Proposed&) {
@@ -299,7 +299,7 @@ void Driver::publish() {
     const Member* self = membership()->find(options_.self.id);
     if (self != nullptr && self->store != options_.self.store) {
       fail({Errc::store_mismatch,
-            "member " + to_string(self->id) + " is known with data directory " +
+            "member " + to_string(self->id) + " is registered with data directory ID " +
                 to_hex(self->store.value) + ", not " + to_hex(options_.self.store.value)});
       return;
     }

@@ -42,7 +42,8 @@ Result<void> check_new_url(NodeId node,
       return normal && *normal == *wanted;
     };
     if (other != node && std::any_of(urls.begin(), urls.end(), is_same))
-      return Error(Errc::already_exists, "member " + to_string(other) + " has the URL " + url);
+      return Error(Errc::already_exists,
+                   "member " + to_string(other) + " already has the peer URL " + url);
   }
   return {};
 }

@@ -12,7 +12,7 @@ namespace raftkit::driver {
 Result<void> Driver::admit(const Introduction& peer) {
   if (is_another(peer.node, peer.store)) {
     return Error(Errc::store_mismatch,
-                 "member " + to_string(peer.node) + " is known with data directory " +
+                 "member " + to_string(peer.node) + " is registered with data directory ID " +
                      to_hex(membership()->find(peer.node)->store.value) + ", not " +
                      to_hex(peer.store.value));
   }
@@ -82,9 +82,9 @@ void Driver::on_rejected(const PeerReport& report) {
   if (report.error == Errc::store_mismatch) {
     fail({Errc::store_mismatch,
           report.error.message() +
-              ". If another host runs that member, this one needs a name, addresses and a data "
-              "directory of its own. If not, give it back the data directory it had; if that is "
-              "lost, remove the member from the cluster and add it again"});
+              ". If that member runs on another host, give this one a name, addresses and a data "
+              "directory of its own. Otherwise start it with its original data directory. If that "
+              "is lost, remove the member from the cluster and add it again"});
   }
 }
 

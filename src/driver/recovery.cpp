@@ -75,9 +75,10 @@ Result<Start> find_start(const LoadedLog& loaded,
     const Index last = found->last.index;
     return Start{last, *std::move(found)};
   }
-  return does_not_fit("the log continues the snapshot at index " + to_string(snapshot) + ", but " +
-                      (on_disk ? "the state machine holds only index " + to_string(applied)
-                               : "there is no such snapshot"));
+  return does_not_fit(
+      "the log starts from the snapshot at index " + to_string(snapshot) + ", but " +
+      (on_disk ? "the state machine has applied only up to index " + to_string(applied)
+               : "there is no such snapshot"));
 }
 
 /// Calls `visit` for the entries [first, last].
@@ -240,7 +241,8 @@ Result<Recovered> recover(LogStorage& log,
   const auto applied_term = term_of(found, start->applied);
   if (!applied_term) {
     return does_not_fit("the log begins after index " + to_string(found.base.index) +
-                        ", but the state machine holds only index " + to_string(start->applied));
+                        ", but the state machine has applied only up to index " +
+                        to_string(start->applied));
   }
   recovered.applied_id = {*applied_term, start->applied};
   remove_others(snapshots, recovered.restore);

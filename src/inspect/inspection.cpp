@@ -52,8 +52,7 @@ Result<Places> find_places(storage::Disk& disk, const InspectOptions& options) {
     if (storage::is_snapshot_file_name(name)) places.snapshots = directory;
   }
   if (places.wal.empty() && places.leveldb.empty() && places.snapshots.empty())
-    return Error(Errc::not_found,
-                 directory + " holds no member, no log and no snapshot of raftkit");
+    return Error(Errc::not_found, directory + " contains no raftkit member data, log or snapshot");
   return places;
 }
 
@@ -211,7 +210,7 @@ class Inspection {
       case wal::FrameKind::mark:
         return add({.kind = RecordReport::Kind::mark});
     }
-    return Error(Errc::corrupt_data, "unknown kind of frame, maybe of a newer release");
+    return Error(Errc::corrupt_data, "unknown frame type, possibly written by a newer version");
   }
 
   // --- LevelDB
@@ -219,7 +218,8 @@ class Inspection {
   Result<void> look_at_leveldb(const Places& places) {
     if (places.leveldb.empty()) return {};
     if (report_.log) {
-      damaged("there are " + places.wal + " and " + places.leveldb + ", and a member has one log");
+      damaged("found two logs, " + places.wal + " and " + places.leveldb +
+              ", where a member has only one");
       return {};
     }
     if (auto begun = begin_log(places.leveldb, true); !begun) return begun;
@@ -324,7 +324,7 @@ class Inspection {
     if (places.snapshots.empty()) damaged(places.member + "/snapshots is missing");
     if (!report_.log || !report_.damages.empty()) return;
     const LoadedLog* log = log_of_member();
-    if (log == nullptr) return damaged(report_.log->directory + " holds nothing");
+    if (log == nullptr) return damaged(report_.log->directory + " is empty");
     if (report_.identity->kind == StateMachineKind::on_disk) {
       if (!report_.state) damaged(places.member + "/state is missing");
       return;
@@ -339,7 +339,7 @@ class Inspection {
     if (log->snapshot.last.index > Index{1} &&
         std::none_of(snapshots.begin(), snapshots.end(), is_usable))
       damaged(places.snapshots + ": the snapshot at index " + to_string(log->snapshot.last.index) +
-              " is missing, which the log continues");
+              " is missing, but the log starts from it");
   }
 
   [[nodiscard]] const LoadedLog* log_of_member() const {
@@ -406,7 +406,7 @@ class Inspection {
     if (!(error == Errc::already_locked)) return error;
     return {
         Errc::already_locked,
-        options_.directory + " is in use by a running member; stop that one, or look at a copy"};
+        options_.directory + " is in use by a running member; stop the member, or inspect a copy"};
   }
   void progress(std::string_view what, std::uint64_t done, std::uint64_t total) const {
     if (options_.progress) options_.progress(what, done, total);
@@ -452,8 +452,9 @@ Result<std::uint64_t> repair_tail(storage::Disk& disk, const InspectOptions& opt
     lock = *std::move(taken);
   }
   if (places->wal.empty())
-    return Error(Errc::not_supported,
-                 options.directory + " holds no write-ahead log; LevelDB drops a torn end itself");
+    return Error(
+        Errc::not_supported,
+        options.directory + " holds no write-ahead log; LevelDB discards a torn write itself");
   const auto report = inspect(disk, {.directory = places->wal, .progress = options.progress});
   if (!report) return report.error();
   if (!report->damages.empty()) return Error(Errc::corrupt_data, report->damages.front());

@@ -21,24 +21,23 @@ constexpr std::string_view kUsage =
     R"(usage: raftkit-inspect [--wal-dir DIR] [--verify] [--records] [--entries FIRST[-LAST]] [--json] DIRECTORY
        raftkit-inspect [--wal-dir DIR] --repair-tail DIRECTORY
 
-Says what a stopped member's data directory holds, and whether it is damaged: the log with its
-segments, term, vote and entries, and the snapshots. Writes nothing, unless --repair-tail is given.
+Shows the contents of a stopped member's data directory and checks it for damage. The report covers
+the log (segments, term, vote and entries) and the snapshots. Only --repair-tail writes to disk.
 
-  DIRECTORY        what --data-dir of the member says; or a copy of it; or a log or a directory of
-                   snapshots alone
-  --wal-dir DIR    what --wal-dir of the member says, if it is started with that
-  --verify         reads the content of snapshots, too; a log is always read and verified to its end.
-                   What the state machine keeps is not looked at
-  --records        lists what was written to the write-ahead log, in order
-  --entries F[-L]  lists the entries from index F to L, with the first bytes of their payloads
-  --json           one JSON object instead of text
-  --repair-tail    overwrites the torn end of a write-ahead log, as the member does when it starts.
-                   Damage to what was durable it does not touch
-  --help
-  --version
+  DIRECTORY        The member's --data-dir, a copy of it, or just a log or snapshot directory.
+  --wal-dir DIR    The member's --wal-dir, if it runs with that option.
+  --verify         Also read and verify the content of snapshots. The log is always verified in
+                   full. The state machine's own files are never checked.
+  --records        List the records of the write-ahead log in the order they were written.
+  --entries F[-L]  List the entries from index F to L, with the first bytes of each payload.
+  --json           Print one JSON object instead of text.
+  --repair-tail    Overwrite a torn write at the end of the write-ahead log, as the member does
+                   when it starts. Damage to data that was already durable is left untouched.
+  --help           Print this help.
+  --version        Print the version.
 
-Exit status: 0 no damage was found, 1 it is damaged, 2 the command line is wrong, or the directory
-cannot be looked at.
+Exit status: 0 if no damage was found, 1 if the directory is damaged, 2 if the command line is
+invalid or the directory cannot be inspected.
 )";
 
 struct Arguments {
@@ -56,7 +55,7 @@ Index to_index(std::string_view text, const std::string& whole) {
   std::uint64_t number = 0;
   const auto parsed = std::from_chars(text.data(), text.data() + text.size(), number);
   if (parsed.ec != std::errc() || parsed.ptr != text.data() + text.size())
-    refuse("--entries " + whole + ": write an index, or two with a dash between, as 120-130");
+    refuse("--entries " + whole + ": write an index, or a range such as 120-130");
   return Index{number};
 }
 
@@ -117,14 +116,14 @@ Arguments parse(int argc, char** argv) {
         std::exit(2);  // NOLINT(concurrency-mt-unsafe): before any thread
     }
   }
-  if (argc - optind != 1) refuse("give one directory");
+  if (argc - optind != 1) refuse("give exactly one directory");
   std::string& directory = arguments.inspect.directory = argv[optind];
   while (directory.size() > 1 && directory.back() == '/')
     directory.pop_back();
   const auto& inspect = arguments.inspect;
   if (arguments.repairs_tail &&
       (inspect.is_thorough || inspect.lists_records || inspect.entries || arguments.json))
-    refuse("--repair-tail goes with no other option");
+    refuse("--repair-tail cannot be combined with --verify, --records, --entries or --json");
   return arguments;
 }
 
@@ -173,10 +172,10 @@ int repair(const inspect::InspectOptions& options) {
     return status;
   }
   if (*repaired == 0) {
-    std::cout << "nothing to repair: the log ends where its last write ended\n";
+    std::cout << "nothing to repair: the log does not end in a torn write\n";
   } else {
     std::cout << "repaired: " << *repaired
-              << " bytes that were not known to be durable are overwritten\n";
+              << " bytes of a torn write, which were not known to be durable, were overwritten\n";
   }
   return 0;
 }
@@ -201,7 +200,10 @@ int main(int argc, char** argv) {
     print_text(std::cout, *report);
     if (report->damages.empty()) {
       std::cout << "no damage found" << (report->state ? " in log and snapshots" : "")
-                << (report->torn_bytes() > 0 ? "; a start overwrites the torn end" : "") << '\n';
+                << (report->torn_bytes() > 0
+                        ? "; the member overwrites the torn write at its next start"
+                        : "")
+                << '\n';
     } else {
       std::cout << kReplace;
     }

@@ -105,7 +105,7 @@ void print(std::ostream& out, const SegmentReport& segment) {
   if (segment.is_sealed) out << ", sealed";
   if (segment.torn_bytes > 0)
     out << "; " << in_units(segment.torn_bytes)
-        << " behind that are a torn end, which does not count";
+        << " after that are a torn write, which recovery discards";
   out << '\n';
   for (const RecordReport& record : segment.records)
     print(out, record);
@@ -145,7 +145,7 @@ void print(std::ostream& out, const SnapshotReport& snapshot) {
   if (snapshot.meta)
     out << ", " << to_text(snapshot.meta->last) << ", " << to_text(*snapshot.meta->membership);
   if (snapshot.content_bytes)
-    out << "; all " << in_units(*snapshot.content_bytes) << " of content verify";
+    out << "; all " << in_units(*snapshot.content_bytes) << " of content verified";
   out << (snapshot.damage.empty() ? "\n" : ", DAMAGED\n");
 }
 
@@ -194,7 +194,7 @@ void print_text(std::ostream& out, const Report& report) {
     print(out, snapshot);
   if (report.state)
     out << "  state machine: " << count(report.state->files, "file") << ", "
-        << in_units(report.state->bytes) << ", which only itself can read\n";
+        << in_units(report.state->bytes) << " (not inspected)\n";
   for (const LeftoverReport& leftover : report.leftovers)
     out << "  left over: " << leftover.path << ", " << in_units(leftover.bytes) << '\n';
   for (const std::string& damage : report.damages)

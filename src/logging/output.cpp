@@ -90,7 +90,8 @@ void Output::write(std::string_view line) {
 }
 
 std::string Output::reason() const {
-  return reason_ == EAGAIN ? "it is not read" : std::generic_category().message(reason_);
+  return reason_ == EAGAIN ? "its reader is not consuming the output"
+                           : std::generic_category().message(reason_);
 }
 
 }  // namespace raftkit::logging

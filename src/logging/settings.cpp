@@ -53,11 +53,13 @@ Result<void> check_outputs(const std::vector<std::string>& outputs, Format forma
     return std::find(outputs.begin(), outputs.end(), word) != outputs.end();
   };
   if (outputs.empty() || has(""))
-    return refuse("must be default, stderr, stdout or a path, not nothing");
+    return refuse("must be default, stderr, stdout or a path, and must not be empty");
   if (has(kJournal))
-    return refuse("the journal is not written to directly; use stderr, which systemd hands to it");
+    return refuse(
+        "logging directly to the journal is not supported; use stderr, which systemd forwards to "
+        "the journal");
   if (has(kDefault) && outputs.size() > 1)
-    return refuse("default cannot stand beside others; write stderr");
+    return refuse("default cannot be combined with other outputs; write stderr instead");
   const bool is_one_word = outputs.size() == 1 && (has(kDefault) || has(kStderr) || has(kStdout));
   if (format == Format::capnslog && !is_one_word)
     return refuse(

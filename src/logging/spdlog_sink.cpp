@@ -147,7 +147,10 @@ class SpdlogSink final : public LogSink {
       if (gap == 0) continue;
       const std::vector<LogField> fields = {{"output", output->name()},
                                             {"lines", std::to_string(gap)}};
-      write_line({LogLevel::warn, "log_lines_lost", "an output did not take all lines", fields});
+      write_line({LogLevel::warn,
+                  "log_lines_lost",
+                  "some log lines could not be written to a log output",
+                  fields});
     }
   }
 

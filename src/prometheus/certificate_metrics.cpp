@@ -40,7 +40,7 @@ std::shared_ptr<ExpirySink> make_expiry_sink(Metrics& metrics,
   return std::make_shared<ExpiryGauges>(
       metrics,
       MetricName{prefix + "_certificate_expiry_timestamp_seconds",
-                 "When a TLS certificate that is in use expires, in seconds since 1970.",
+                 "Expiry time of a TLS certificate in use, in seconds since the Unix epoch.",
                  {{"port", port}}});
 }
 

@@ -69,7 +69,7 @@ PeerMetricNames peer_metric_names(const std::string& prefix) {
              "From",
              "Connections and snapshots from the peer that timed out or were damaged.")},
       {Counter::disconnections,
-       of_pair("disconnected_peers_total", "Times that the peer ceased to be active.")},
+       of_pair("disconnected_peers_total", "Number of times the connection to the peer was lost.")},
       {Counter::snapshots_sent,
        named("snapshot_send_success", "To", "Snapshots that the peer has stored.")},
       {Counter::snapshot_send_failures,
@@ -79,9 +79,10 @@ PeerMetricNames peer_metric_names(const std::string& prefix) {
       {Counter::snapshot_receive_failures,
        named(
            "snapshot_receive_failures", "From", "Snapshot transfers from the peer that failed.")}};
-  names.active = of_pair("active_peers", "1 while messages can go to and from the peer, else 0.");
+  names.active =
+      of_pair("active_peers", "1 if the peer is connected in both directions, otherwise 0.");
   names.round_trip =
-      named("peer_round_trip_time_seconds", "To", "Round-trip time to the peer and back.");
+      named("peer_round_trip_time_seconds", "To", "Round-trip time to the peer, in seconds.");
   return names;
 }
 

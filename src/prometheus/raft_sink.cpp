@@ -68,21 +68,22 @@ class RaftSink final : public MetricsSink {
 std::string help(CounterMetric counter) {
   switch (counter) {
     case CounterMetric::leader_changes:
-      return "Times that another leader became known.";
+      return "Number of leader changes that this member has seen.";
     case CounterMetric::proposals_failed:
-      return "Proposals of this member that were answered with an error.";
+      return "Proposals submitted to this member that failed.";
     case CounterMetric::proposals_committed:
-      return "Entries committed, as seen here.";
+      return "Log entries that this member knows to be committed.";
     case CounterMetric::proposals_applied:
-      return "Entries applied here.";
+      return "Log entries that this member has applied.";
     case CounterMetric::reads_failed:
-      return "Linearizable reads that were answered with an error.";
+      return "Linearizable reads that failed.";
     case CounterMetric::log_syncs:
-      return "Writes to the log that were made durable.";
+      return "Durable writes to the Raft log, each with one fsync.";
     case CounterMetric::log_bytes:
-      return "Bytes of payload that were handed to the log.";
+      return "Payload bytes passed to the Raft log.";
     case CounterMetric::late_heartbeats:
-      return "Ticks that came more than a heartbeat interval late: this host is too slow.";
+      return "Heartbeat ticks that ran more than one heartbeat interval late because this host is "
+             "too slow.";
     case CounterMetric::messages_sent:
       return "Messages sent to other members.";
     case CounterMetric::messages_received:
@@ -98,17 +99,17 @@ std::string help(CounterMetric counter) {
 std::string help(GaugeMetric gauge) {
   switch (gauge) {
     case GaugeMetric::has_leader:
-      return "Whether this member knows a leader.";
+      return "1 if this member knows a leader, otherwise 0.";
     case GaugeMetric::is_leader:
-      return "Whether this member is the leader.";
+      return "1 if this member is the leader, otherwise 0.";
     case GaugeMetric::term:
-      return "The present term.";
+      return "The current Raft term.";
     case GaugeMetric::commit_index:
-      return "The last entry that is committed, as seen here.";
+      return "Index of the last log entry that this member knows to be committed.";
     case GaugeMetric::applied_index:
-      return "The last entry that is applied here.";
+      return "Index of the last log entry that this member has applied.";
     case GaugeMetric::proposals_pending:
-      return "Proposals of this member that wait for their result.";
+      return "Proposals submitted to this member that are waiting for their result.";
   }
   return {};
 }
@@ -116,11 +117,11 @@ std::string help(GaugeMetric gauge) {
 std::string help(HistogramMetric histogram) {
   switch (histogram) {
     case HistogramMetric::log_write:
-      return "How long writing to the log took, until it was durable.";
+      return "Latency of a write to the Raft log, including fsync, in seconds.";
     case HistogramMetric::apply:
-      return "How long the state machine took for a batch of commands.";
+      return "Time that the state machine took to apply a batch of commands, in seconds.";
     case HistogramMetric::snapshot_save:
-      return "How long saving a snapshot took.";
+      return "Time taken to save a snapshot, in seconds.";
   }
   return {};
 }

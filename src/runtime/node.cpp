@@ -175,7 +175,7 @@ Result<driver::Recovered> Node::Impl::recover() {
 
 Result<void> Node::Impl::start() {
   if (transport_ == nullptr)
-    return Error(Errc::invalid_argument, "NodeParts::transport gave a null pointer");
+    return Error(Errc::invalid_argument, "NodeParts::transport returned a null pointer");
   for (const auto* started : {&disk_.started(), &apply_.started(), &background_.started()}) {
     if (!*started) return *started;
   }
@@ -288,10 +288,11 @@ void Node::Impl::drain_workers() {
 }
 
 void Node::Impl::failed(const Error& error) {
-  log_sink_->log(LogLevel::error,
-                 "node_failed",
-                 "the node cannot go on and takes no part any more",
-                 {{"error", error.code().message()}, {"detail", error.detail()}});
+  log_sink_->log(
+      LogLevel::error,
+      "node_failed",
+      "the node has stopped after a fatal error and no longer participates in the cluster",
+      {{"error", error.code().message()}, {"detail", error.detail()}});
   notify_due_ = true;
   boost::asio::post(strand_, [self = shared_from_this()] { self->end_stop(); });
 }
@@ -313,7 +314,8 @@ void Node::Impl::on_tick() {
   // a burst would let it time out, or campaign, before it has read a single waiting message.
   if (now - next_tick_ > options_.heartbeat_interval) {
     metrics_->add(CounterMetric::late_heartbeats, 1);
-    slow_loop_.report("slow_loop", "the work that heartbeats wait for", now - next_tick_);
+    slow_loop_.report(
+        "slow_loop", "work on the event loop that sends heartbeats", now - next_tick_);
     next_tick_ = now;
   }
   driver_->tick();

@@ -49,7 +49,7 @@ struct LogEvent {
   void operator()(const event::TransferStarted& e) const {
     sink.log(LogLevel::info,
              "transfer_started",
-             "handing leadership over",
+             "transferring leadership",
              {{"target", to_string(e.target)}});
   }
   void operator()(const event::TransferAborted& e) const {
@@ -62,11 +62,11 @@ struct LogEvent {
   void operator()(const event::LogFull& e) const {
     sink.log(LogLevel::error,
              "log_full",
-             "no room for the log: proposals are refused until there is",
+             "no disk space for the log: proposals are refused until disk space is freed",
              {{"error", e.detail}});
   }
   void operator()(const event::LogHasRoom&) const {
-    sink.log(LogLevel::info, "log_has_room", "there is room for the log again", {});
+    sink.log(LogLevel::info, "log_has_room", "the log has disk space again", {});
   }
   void operator()(const event::InvariantViolated& e) const {
     sink.log(LogLevel::error, "invariant_violated", e.what, {{"id", e.id}});
@@ -95,7 +95,7 @@ void Node::Impl::observe_stall(const driver::StallReport& report) {
     case Stage::handing_over:
       log_sink_->log(LogLevel::warn,
                      "leader_gives_way",
-                     "this leader hands leadership over because " + part + " has stalled",
+                     "this leader is transferring leadership because " + part + " has stalled",
                      {{"target", to_string(report.successor)}, {"waited_ms", waited}});
       break;
     case Stage::ended:

@@ -43,7 +43,8 @@ std::uint64_t draw() {
 
 Result<void> NodeOptions::validate() const {
   if (self.id == NodeId{0}) return refused("self.id", "0", "means \"no node\"");
-  if (self.store == StoreId{0}) return refused("self.store", "0", "must name the data directory");
+  if (self.store == StoreId{0})
+    return refused("self.store", "0", "must be the non-zero ID of the data directory");
   if (const std::size_t bytes = encode(self).size(); bytes > kMaxMembershipBytes) {
     return refused("self",
                    std::to_string(bytes) + " bytes",
@@ -51,10 +52,13 @@ Result<void> NodeOptions::validate() const {
                        std::to_string(kMaxMembershipBytes));
   }
   if (bootstrap != nullptr && !join && !bootstrap->contains(self.id)) {
-    return refused("bootstrap", to_string(self.id), "this node does not belong to it");
+    return refused(
+        "bootstrap", to_string(self.id), "the bootstrap membership does not contain this node");
   }
   if (bootstrap != nullptr && join && bootstrap->contains(self.id)) {
-    return refused("join", to_string(self.id), "this node belongs to bootstrap and need not join");
+    return refused("join",
+                   to_string(self.id),
+                   "the bootstrap membership already contains this node; set join to false");
   }
   if (heartbeat_interval <= milliseconds(0)) {
     return refused("heartbeat_interval", show(heartbeat_interval), "must be positive");

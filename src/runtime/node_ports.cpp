@@ -72,7 +72,7 @@ void Node::Impl::apply(driver::ApplyBatch batch) {
 void Node::Impl::restore(const SnapshotMeta& snapshot) {
   log_sink_->log(LogLevel::info,
                  "snapshot_restore",
-                 "replacing the state machine's content by a snapshot",
+                 "restoring the state machine from a snapshot",
                  {{"index", to_string(snapshot.last.index)}});
   apply_.restore(snapshot);
 }
@@ -101,21 +101,21 @@ void Node::Impl::captured(Envelope request, Result<std::unique_ptr<SnapshotSourc
                  "snapshot_send",
                  "sending a snapshot to a follower whose entries were compacted away",
                  {{"peer", to_string(peer)}, {"index", to_string(last)}});
-  transport_->send_snapshot(
-      std::move(request),
-      *std::move(source),
-      [weak = weak_from_this(), peer](Result<void> outcome) {
-        const auto self = weak.lock();
-        if (self == nullptr || self->life_ == Life::stopped) return;
-        self->log_sink_->log(
-            outcome ? LogLevel::info : LogLevel::warn,
-            "snapshot_sent",
-            outcome ? "the follower has the snapshot" : "the snapshot did not arrive",
-            {{"peer", to_string(peer)},
-             {"error", outcome ? std::string() : outcome.error().message()}});
-        self->driver_->snapshot_sent(peer, outcome);
-        self->schedule_flush();
-      });
+  transport_->send_snapshot(std::move(request),
+                            *std::move(source),
+                            [weak = weak_from_this(), peer](Result<void> outcome) {
+                              const auto self = weak.lock();
+                              if (self == nullptr || self->life_ == Life::stopped) return;
+                              self->log_sink_->log(
+                                  outcome ? LogLevel::info : LogLevel::warn,
+                                  "snapshot_sent",
+                                  outcome ? "the follower has received the snapshot"
+                                          : "the snapshot could not be sent to the follower",
+                                  {{"peer", to_string(peer)},
+                                   {"error", outcome ? std::string() : outcome.error().message()}});
+                              self->driver_->snapshot_sent(peer, outcome);
+                              self->schedule_flush();
+                            });
 }
 
 runtime::ApplyWorker::Reports Node::Impl::apply_reports() {
@@ -154,7 +154,7 @@ void Node::Impl::drop_snapshot(EntryId last) {
     if (!removed) {
       log_sink_->log(LogLevel::warn,
                      "snapshot_remove_failed",
-                     "a snapshot that is not needed any more stays",
+                     "an obsolete snapshot could not be removed",
                      {{"error", removed.error().message()}});
     }
   });
@@ -187,7 +187,7 @@ Result<std::unique_ptr<SnapshotSink>> Node::Impl::accept_snapshot(const Envelope
   const auto* request = std::get_if<SnapshotRequest>(&envelope.message);
   if (request == nullptr) return Errc::malformed;
   const NodeStatus now = status();
-  if (envelope.term < now.term) return Error(Errc::not_leader, "the sender's term is over");
+  if (envelope.term < now.term) return Error(Errc::not_leader, "the sender's term is stale");
   if (request->snapshot.last.index <= now.commit) {
     // Nothing can make this node go back to it, so its content need not come; but the leader waits
     // to hear how far this node is.
@@ -195,7 +195,8 @@ Result<std::unique_ptr<SnapshotSink>> Node::Impl::accept_snapshot(const Envelope
                       [self = shared_from_this(), envelope] { self->on_message(envelope, {}); });
     return Error(Errc::invalid_argument, "the log is already ahead of this snapshot");
   }
-  if (now.log_full) return Error(Errc::out_of_space, "there is no room for the log either");
+  if (now.log_full)
+    return Error(Errc::out_of_space, "the snapshot is refused because the log's disk is full");
   log_sink_->log(
       LogLevel::info,
       "snapshot_receive",

@@ -73,7 +73,7 @@ Fields fields_of(const CloseSession& close) {
 }
 
 Result<void> check(const PlainCommand& plain) {
-  if (plain.command.empty()) return Error(Errc::invalid_argument, "an empty command");
+  if (plain.command.empty()) return Error(Errc::invalid_argument, "the command is empty");
   return {};
 }
 
@@ -82,18 +82,18 @@ Result<void> check(const OpenSession& open) {
 }
 
 Result<void> check_session(SessionId session, std::uint64_t first_unanswered) {
-  if (session.value == 0) return Error(Errc::invalid_argument, "a session has no number 0");
+  if (session.value == 0) return Error(Errc::invalid_argument, "0 is not a valid session ID");
   if (first_unanswered == 0)
-    return Error(Errc::invalid_argument, "commands are numbered from 1 on");
+    return Error(Errc::invalid_argument, "first_unanswered is 0, but sequence numbers start at 1");
   return {};
 }
 
 Result<void> check(const SessionCommand& command) {
-  if (command.command.empty()) return Error(Errc::invalid_argument, "an empty command");
+  if (command.command.empty()) return Error(Errc::invalid_argument, "the command is empty");
   if (command.first_unanswered > command.sequence) {
-    return Error(
-        Errc::invalid_argument,
-        "command " + std::to_string(command.sequence) + " cannot be answered when it is proposed");
+    return Error(Errc::invalid_argument,
+                 "command " + std::to_string(command.sequence) +
+                     " has a sequence number below first_unanswered");
   }
   return check_session(command.session, command.first_unanswered);
 }
@@ -131,10 +131,11 @@ Result<Fields> read_fields(std::string_view body) {
         break;
       default:
         if (!fields.options.take(*field, reader.number()))
-          return Error(Errc::malformed, "an unknown field " + std::to_string(*field));
+          return Error(Errc::malformed,
+                       "the session request has an unknown field " + std::to_string(*field));
     }
   }
-  if (reader.failed()) return Error(Errc::malformed, "cut short");
+  if (reader.failed()) return Error(Errc::malformed, "the session request is truncated");
   return fields;
 }
 
@@ -155,7 +156,7 @@ Result<SessionRequest> request_of(const Fields& fields, const Bytes& command) {
     case Kind::close:
       return CloseSession{session};
   }
-  return Error(Errc::malformed, "an unknown kind of request");
+  return Error(Errc::malformed, "unknown type of session request");
 }
 
 /// Part of `whole`, which `part` must point into.
@@ -223,13 +224,13 @@ Result<Bytes> encode_session_command(SessionId session,
 Result<StampedSessionRequest> decode_session_request(const Bytes& payload) {
   const std::string_view bytes = payload.view();
   if (bytes.size() < kPreambleBytes || !bytes.starts_with(kMagic))
-    return Error(Errc::malformed, "not a request of a session");
+    return Error(Errc::malformed, "not a session request");
   // Whether a plain char has a sign depends on the processor, and members must agree.
   const auto version = static_cast<std::uint8_t>(bytes[kPreambleBytes - 1]);
   if (version < kVersion || version > kLastVersion)
-    return Error(Errc::malformed, "not a request of a session");
+    return Error(Errc::malformed, "not a session request");
   if (version > kVersion)
-    return Error(Errc::not_supported, "a session's request is of a later release");
+    return Error(Errc::not_supported, "the session request was written by a newer version");
   auto fields = read_fields(bytes.substr(kPreambleBytes));
   if (!fields) return std::move(fields).error();
   auto request = request_of(*fields, slice_of(payload, fields->command));
@@ -239,7 +240,8 @@ Result<StampedSessionRequest> decode_session_request(const Bytes& payload) {
   // Nothing that this kind does not have.
   Fields expected = std::visit([](const auto& its) { return fields_of(its); }, *request);
   expected.time = fields->time;
-  if (expected != *fields) return Error(Errc::malformed, "a field of another kind of request");
+  if (expected != *fields)
+    return Error(Errc::malformed, "the session request has a field of another request type");
   return StampedSessionRequest{*std::move(request), fields->time};
 }
 
@@ -266,7 +268,7 @@ Result<SessionAnswer> decode_session_answer(const Bytes& result) {
   constexpr auto kFirst = static_cast<std::uint64_t>(SessionStatus::applied);
   constexpr auto kLast = static_cast<std::uint64_t>(SessionStatus::malformed);
   if (reader.failed() || status < kFirst || status > kLast)
-    return Error(Errc::malformed, "not an answer of a session");
+    return Error(Errc::malformed, "not a session answer");
   answer.status = static_cast<SessionStatus>(status);
   answer.response = slice_of(result, response);
   return answer;

@@ -157,7 +157,8 @@ class SessionSink final : public SnapshotSink {
   }
   [[nodiscard]] Result<void> commit() override {
     if (!table_.is_complete())
-      return Error(Errc::corrupt_data, "sessions: the snapshot ends within their table");
+      return Error(Errc::corrupt_data,
+                   "sessions: the snapshot ends in the middle of the session table");
     if (auto committed = content_->commit(); !committed) return committed;
     replace_(table_.take());
     return {};
@@ -172,8 +173,8 @@ class SessionSink final : public SnapshotSink {
 Result<void> check_kind(const StateMachine& machine) {
   if (machine.kind() == StateMachineKind::in_memory) return {};
   return Error(Errc::not_supported,
-               "sessions: the state machine is on disk, and a restart would lose what is in "
-               "memory: let it keep them itself, with StoredSessions");
+               "sessions: the state machine is on disk, and a restart would lose sessions that are "
+               "kept in memory: use StoredSessions in the state machine instead");
 }
 
 }  // namespace

@@ -49,12 +49,13 @@ Result<std::uint64_t> read_time(std::string_view record) {
   while (const auto field = reader.next()) {
     if (*field == 1) version = reader.number();
     if (*field == 2) time = reader.number();
-    if (*field > 2) return damaged("an unknown field beside the time");
+    if (*field > 2) return damaged("the first record has an unknown field");
   }
   if (reader.failed() || version == 0) return damaged("the first record has no version");
   if (version > kRecordVersion)
-    return Error(Errc::not_supported,
-                 "sessions: the records have version " + std::to_string(version));
+    return Error(
+        Errc::not_supported,
+        "sessions: the records have the unsupported format version " + std::to_string(version));
   return time;
 }
 
@@ -62,7 +63,7 @@ Result<SessionTable::Session> read_session(std::string_view record) {
   SessionFields fields;
   base::ProtoReader reader(record);
   while (const auto field = reader.next()) {
-    if (!fields.take(*field, reader.number())) return damaged("an unknown field in a session");
+    if (!fields.take(*field, reader.number())) return damaged("a session has an unknown field");
   }
   if (reader.failed()) return damaged("a session is malformed");
   return fields.session();
@@ -84,7 +85,7 @@ class Loading {
       return {};
     }
     if (key.size() != 2 * kNumberBytes || session != id_ || !session_)
-      return damaged("a record that belongs to no session");
+      return damaged("a record belongs to no session");
     session_->kept.push_back({number_in(key.substr(kNumberBytes)), Bytes::copy_of(value)});
     return {};
   }

@@ -134,31 +134,31 @@ void SessionTable::erase(Sessions::iterator at) {
 
 Result<void> SessionTable::restore(SessionId id, Session session, Index applied) {
   if (id.value == 0 || id.value > applied.value)
-    return contradiction(id, "was opened behind the end of the snapshot");
+    return contradiction(id, "has an ID that is 0 or above the snapshot's index");
   if (!sessions_.empty() && id <= sessions_.rbegin()->first)
     return contradiction(id, "is out of order");
   if (session.last_used.value < id.value || session.last_used > applied)
     return contradiction(id, "was used before it was opened, or after the snapshot");
   if (session.last_used_time > cluster_time_ || session.expires_after() < cluster_time_)
     return contradiction(id, "was used in the future, or has expired");
-  if (session.first_unanswered == 0) return contradiction(id, "acknowledges nothing");
+  if (session.first_unanswered == 0) return contradiction(id, "has first_unanswered = 0");
   std::optional<std::uint64_t> previous;
   session.kept_bytes = 0;
   for (Kept& kept : session.kept) {
     if (kept.sequence < session.first_unanswered || (previous && kept.sequence <= *previous))
       return contradiction(id, "has answers out of order");
     if (kept.sequence - session.first_unanswered >= session.options.max_unanswered)
-      return contradiction(id, "has more answers than it may have");
+      return contradiction(id, "has more answers than max_unanswered allows");
     const auto answer = decode_session_answer(kept.answer);
     if (!answer || answer->status != SessionStatus::applied || answer->index > applied ||
         answer->index.value <= id.value)
-      return contradiction(id, "has an answer that is none");
+      return contradiction(id, "has an invalid answer");
     previous = kept.sequence;
     kept.response_bytes = answer->response.size();
     session.kept_bytes += kept.response_bytes;
   }
   if (!by_use_.emplace(session.last_used, id).second)
-    return contradiction(id, "was used by the same entry as another one");
+    return contradiction(id, "was last used at the same log index as another session");
   by_expiry_.emplace(session.expires_after(), id);
   sessions_.emplace(id, std::move(session));
   return {};

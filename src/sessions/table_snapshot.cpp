@@ -129,7 +129,8 @@ Result<void> TableReader::finish_part() {
     const auto version = wire::load_little_endian<std::uint32_t>(bytes.subspan(kMagic.size()));
     if (version != kVersion)
       return Error(Errc::not_supported,
-                   "sessions: the snapshot's table has version " + std::to_string(version));
+                   "sessions: the snapshot's session table has the unsupported format version " +
+                       std::to_string(version));
     crc_ = wire::crc32c(bytes);
     expects_ = Part::length;
     return {};
@@ -137,11 +138,12 @@ Result<void> TableReader::finish_part() {
   if (expects_ == Part::length) {
     if (auto fits = check_crc("a length"); !fits) return fits;
     length_ = wire::load_little_endian<std::uint64_t>(bytes);
-    if (length_ > kMaxPieceBytes) return damaged("a length that no session has");
+    if (length_ > kMaxPieceBytes)
+      return damaged("a record of the session table exceeds the maximum length");
     expects_ = Part::bytes;
     return {};
   }
-  if (auto fits = check_crc("a piece of the table"); !fits) return fits;
+  if (auto fits = check_crc("a record of the session table"); !fits) return fits;
   const std::string_view piece = std::string_view(part_).substr(0, length_);
   if (auto taken = sessions_left_ ? take_session(piece) : take_head(piece); !taken) return taken;
   expects_ = *sessions_left_ == 0 ? Part::nothing : Part::length;
@@ -157,12 +159,12 @@ Result<void> TableReader::take_head(std::string_view piece) {
     if (*field == 1) applied = reader.number();
     if (*field == 2) cluster_time = reader.number();
     if (*field == 3) count = reader.number();
-    if (*field > 3) return damaged("an unknown field in the table's head");
+    if (*field > 3) return damaged("the session table's header has an unknown field");
   }
-  if (reader.failed()) return damaged("the table's head is malformed");
+  if (reader.failed()) return damaged("the session table's header is malformed");
   if (Index{applied} != applied_) {
-    return damaged("the table is of index " + std::to_string(applied) +
-                   ", and the snapshot of index " + to_string(applied_));
+    return damaged("the session table is at index " + std::to_string(applied) +
+                   ", but the snapshot is at index " + to_string(applied_));
   }
   sessions_left_ = count;
   table_ = SessionTable(cluster_time);
@@ -183,11 +185,11 @@ Result<void> TableReader::take_session(std::string_view piece) {
         kept.push_back({reader.number(), {}});
         break;
       case 11:
-        if (kept.empty()) return damaged("an answer without a command");
+        if (kept.empty()) return damaged("an answer has no sequence number");
         kept.back().answer = Bytes::copy_of(reader.text());
         break;
       default:
-        if (!fields.take(*field, reader.number())) return damaged("an unknown field in a session");
+        if (!fields.take(*field, reader.number())) return damaged("a session has an unknown field");
     }
   }
   if (reader.failed()) return damaged("a session is malformed");

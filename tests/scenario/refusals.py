@@ -189,7 +189,7 @@ def lost_while_nobody_can_be_asked(cluster):
     wait_until("it looks for the others", lambda: "role=pre_candidate" in cluster.log(2)[before:])
     for member in range(2):
         cluster.start_member(member)
-    ended(cluster, 2, process, 1, before, "server_failed", "is known with data directory", "add it again")
+    ended(cluster, 2, process, 1, before, "server_failed", "is registered with data directory ID", "add it again")
     cluster.wait_until_healthy(0)
 
 
@@ -199,7 +199,7 @@ def emptied(cluster):
     log = f"{cluster.data(2)}/member/wal"
     shutil.rmtree(log)
     os.mkdir(log)
-    refused(cluster, 2, 1, "holds nothing", log, "was in use")
+    refused(cluster, 2, 1, "is empty, but", log, "was in use")
 
 
 def inspected(cluster, member, *options):
@@ -289,7 +289,7 @@ def other_log_than_before(cluster):
         raise Failed(f"{key} is not what was put")
     cluster.kill(2)
     os.mkdir(f"{cluster.data(2)}/member/wal")
-    refused(cluster, 2, 1, "member/wal", "member/log", "one log")
+    refused(cluster, 2, 1, "member/wal", "member/log", "found two logs")
 
 
 def flipped_bit(file, size):
@@ -318,7 +318,7 @@ def old_copy(cluster):
     cluster.kill(2)
     shutil.rmtree(cluster.data(2))
     os.rename(cluster.data(2) + ".copy", cluster.data(2))
-    refused(cluster, 2, 1, "acknowledged entries were lost", "this log ends at")
+    refused(cluster, 2, 1, "acknowledged entries were lost", "its log ends at")
     cluster.wait_until_healthy(0)
 
 
@@ -334,7 +334,7 @@ def full_disk(cluster):
                 raise Failed("192 MiB of values did not fill 176 MiB")
             if etcdctl(["put", f"big{acknowledged}"], cluster.client(acknowledged % 2), value).returncode == 0:
                 acknowledged += 1
-        expect(cluster.log(2), "kept in reserve", "proposals are refused until there is")
+        expect(cluster.log(2), "kept in reserve", "proposals are refused until disk space is freed")
         refusal = etcdctl(["put", "small", "x"], cluster.client(2))
         expect(refusal.stderr.decode(), "no room for the log on this member's device")
         expect(etcdctl(["get", "big0", "--consistency=s", "--keys-only"], cluster.client(2)).stdout.decode(),

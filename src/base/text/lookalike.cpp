@@ -17,8 +17,8 @@ struct Lookalike {
 };
 
 constexpr std::string_view kInvisible = "an invisible character";
-constexpr std::string_view kSpace = "white space that is no ordinary blank";
-constexpr std::string_view kDash = "a dash that is no hyphen";
+constexpr std::string_view kSpace = "a non-ASCII space";
+constexpr std::string_view kDash = "a non-ASCII dash";
 constexpr std::string_view kQuote = "a typographic quote";
 
 // Ascending.

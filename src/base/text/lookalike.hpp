@@ -23,7 +23,7 @@ namespace raftkit::config {
 /// have removed them, did not.
 [[nodiscard]] bool has_quotes_around(std::string_view text);
 inline constexpr std::string_view kQuotesLeft =
-    "the quotes have become a part of the value: write it without them";
+    "the quotes are part of the value: write it without them";
 
 /// "00A0", at least four digits.
 [[nodiscard]] std::string code_point(char32_t character);

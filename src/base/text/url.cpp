@@ -126,7 +126,8 @@ Error refused(std::string_view url, const std::string& why) {
   const std::size_t first = url.find("://");
   const bool holds_two = first != kNone && url.find("://", first + 1) != kNone;
   if (holds_two)
-    return {Errc::invalid_argument, "URL " + quoted(url) + " is two: put a comma between them"};
+    return {Errc::invalid_argument,
+            "URL " + quoted(url) + " contains more than one URL: put a comma between them"};
   return {Errc::invalid_argument, "URL " + quoted(url) + " " + why};
 }
 
@@ -151,7 +152,7 @@ Result<Url> Url::parse(std::string_view text) {
   const auto rest = take_apart(main.substr(written_scheme->size() + 1));
   const auto tail = normal_fragment(fragment);
   if (!rest || !tail)
-    return refused(input, "is malformed: a character or an escape must not stand where it stands");
+    return refused(input, "is malformed: it contains an invalid character or percent escape");
   auto address = split_host_port(rest->host);
   const bool is_unix = scheme.starts_with("unix");
   if (is_unix && (!address || !rest->path.empty())) {
@@ -159,7 +160,7 @@ Result<Url> Url::parse(std::string_view text) {
     Url url(scheme, {}, scheme + std::string(input.substr(scheme.size())));
     url.socket_path_ = rest->host + path.value_or("");
     if (path && url.is_unix() && url.socket_path_.find('\0') == kNone) return url;
-    return refused(input, "names no socket: write " + scheme + ":///path/of/the/socket");
+    return refused(input, "has no socket path: write " + scheme + ":///path/of/the/socket");
   }
   if (!address) return refused(input, "does not have the form scheme://host:port");
   if (!rest->path.empty())

@@ -198,7 +198,7 @@ void SimMarks::changed_role(Node& node, const event::RoleChanged& change) {
       break;
     case Role::candidate:
       hit("candidate", change.reason);
-      node.is_by_order = change.reason == "leadership is handed over";
+      node.is_by_order = change.reason == "leadership transfer";
       break;
     case Role::leader:
       hit("leader", change.reason);

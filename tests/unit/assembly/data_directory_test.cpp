@@ -31,8 +31,8 @@ std::string refusal_of(const std::string& directory) {
 }
 
 constexpr const char* kNotEmpty =
-    "data_dir_not_empty: no member's data are in --data-dir, but other things; if it is the wrong "
-    "one, stop this member";
+    "data_dir_not_empty: --data-dir contains other files but no member data; if it is the wrong "
+    "directory, stop this member";
 
 bool is_warned_of(const std::string& directory) {
   Lines log;
@@ -81,7 +81,7 @@ TEST_CASE("The inside of a data directory is no data directory", "[assembly]") {
   make_file(directory / "member/identity");
   std::filesystem::create_directory(directory / "member/snapshots");
 
-  CHECK_THAT(refusal_of(directory / "member"), Catch::Contains("leave out its last part"));
+  CHECK_THAT(refusal_of(directory / "member"), Catch::Contains("use its parent directory"));
 }
 
 TEST_CASE("Other things in the directory of a new member are mentioned", "[assembly]") {

@@ -21,8 +21,10 @@ TEST_CASE("An address that cannot be listened on is refused with the reason", "[
 
   const auto in_use = probe_listen_urls(std::vector{url});
   CHECK(in_use.error() == Errc::address_unavailable);
-  CHECK_THAT(in_use.error().message(),
-             Catch::StartsWith(url + ": another process listens there, or a connection uses"));
+  CHECK_THAT(
+      in_use.error().message(),
+      Catch::StartsWith(
+          url + ": address already in use: another process listens there, or a connection uses"));
 
   const auto not_ours = probe_listen_urls(std::vector<std::string>{"http://192.0.2.1:1024"});
   CHECK_THAT(not_ours.error().message(), Catch::Contains("use one of its own, or 0.0.0.0"));
@@ -35,7 +37,8 @@ TEST_CASE("Options of another host's member are recognised by --initial-cluster"
   options.initial_cluster =
       "etcd0=http://192.0.2.1:2380,etcd1=http://127.0.0.1:2380,etcd2=http://name.invalid:2380";
   CHECK_THAT(raftkit::note_on_host(options),
-             Catch::Contains("this host is etcd1's, not etcd0's") && Catch::Contains("--name"));
+             Catch::Contains("this host belongs to member etcd1, not to etcd0:") &&
+                 Catch::Contains("--name"));
 
   options.name = "etcd1";
   CHECK(raftkit::note_on_host(options).empty());

@@ -27,12 +27,11 @@ std::string refusal_of(const std::vector<std::string>& arguments,
 
 TEST_CASE("A dash that a page made of hyphens is named, with what to write", "[config]") {
   CHECK(refusal_of({"\u2013name", "n1"}) ==
-        "'\u2013name' is not a valid flag (it contains a dash that is no hyphen, U+2013): write "
-        "--name");
+        "'\u2013name' is not a valid flag (it contains a non-ASCII dash, U+2013): write --name");
   CHECK(refusal_of({"\u2014data-dir=/data"}).ends_with("write --data-dir=/data"));
   CHECK(refusal_of({"--data\u2011dir=/data"}) ==
         "flag provided but not defined: -data\u2011dir (did you mean --data-dir?) (it contains a "
-        "dash that is no hyphen, U+2011)");
+        "non-ASCII dash, U+2011)");
   CHECK(refusal_of({"-\u2013name=n1"}).find("did you mean --name?") != std::string::npos);
 }
 
@@ -43,7 +42,7 @@ TEST_CASE("White space that came along with a flag is named", "[config]") {
 }
 
 TEST_CASE("Quotes that an env file hands over are named, whatever the type", "[config]") {
-  const std::string why = "the quotes have become a part of the value: write it without them";
+  const std::string why = "the quotes are part of the value: write it without them";
   CHECK(refusal_of({}, {{"ETCD_DATA_DIR", "\"/data\""}}) ==
         R"(invalid value "\"/data\"" for ETCD_DATA_DIR: )" + why);
   for (const std::string variable : {"ETCD_NAME",
@@ -66,8 +65,7 @@ TEST_CASE("Quotes that an env file hands over are named, whatever the type", "[c
 
 TEST_CASE("The path of the configuration file is held to the same", "[config]") {
   CHECK(refusal_of({}, {{"ETCD_CONFIG_FILE", "\"/etc/kv.yml\""}}) ==
-        "--config-file=\"/etc/kv.yml\": the quotes have become a part of the value: write it "
-        "without them");
+        "--config-file=\"/etc/kv.yml\": the quotes are part of the value: write it without them");
 }
 
 TEST_CASE("A comment behind a value is refused, a number sign in a name is not", "[config]") {
@@ -104,7 +102,7 @@ TEST_CASE("URLs without a comma between them are named as such", "[config]") {
     CHECK(parse_url_list("http://h:1" + between + "http://h:2")
               .error()
               .message()
-              .ends_with("is two: put a comma between them"));
+              .ends_with("contains more than one URL: put a comma between them"));
   }
 }
 

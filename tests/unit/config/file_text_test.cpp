@@ -103,8 +103,7 @@ TEST_CASE("Quoted text may go over several lines and hold quotes", "[config]") {
 
 TEST_CASE("A dash that is no hyphen is named where it makes a text of a list", "[config]") {
   CHECK(refusal_of("log-outputs:\n  \u2013 stderr\n")
-            .ends_with(
-                "not the string \"\u2013 stderr\" (it contains a dash that is no hyphen, U+2013)"));
+            .ends_with("not the string \"\u2013 stderr\" (it contains a non-ASCII dash, U+2013)"));
 }
 
 TEST_CASE("What is no YAML is refused with the line and what to write", "[config]") {

@@ -127,9 +127,9 @@ TEST_CASE("A step for a member only does not bring back one that has left", "[co
     strict.must_be_member = true;
     Membership with_learner = of({1, 2, 3});
     with_learner.learners = ids({4});
-    CHECK(refusal(of({1, 2, 3}), {.steps = {strict}}) == "node 4 is no member");
+    CHECK(refusal(of({1, 2, 3}), {.steps = {strict}}) == "node 4 is not a member");
     CHECK(after(with_learner, {.steps = {strict}}).contains(NodeId{4}));
-    CHECK(refusal(with_learner, {.steps = {removal(4), strict}}) == "node 4 is no member");
+    CHECK(refusal(with_learner, {.steps = {removal(4), strict}}) == "node 4 is not a member");
   }
 }
 

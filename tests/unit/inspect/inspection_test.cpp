@@ -258,7 +258,7 @@ TEST_CASE("Damage is reported with file and place", "[inspect]") {
   }
   SECTION("there are two logs") {
     fill(*open_log(disk, true));
-    CHECK_THAT(look(disk).damages.at(0), Catch::Contains("a member has one log"));
+    CHECK_THAT(look(disk).damages.at(0), Catch::Contains("found two logs"));
   }
 }
 
@@ -384,7 +384,7 @@ TEST_CASE("A torn end is no damage, and can be overwritten as a start does it", 
   const Report before = look(disk, {.directory = kWal});
   CHECK(before.damages.empty());
   CHECK(before.torn_bytes() > 2000);
-  CHECK_THAT(text_of(before), Catch::Contains("are a torn end, which does not count"));
+  CHECK_THAT(text_of(before), Catch::Contains("are a torn write, which recovery discards"));
 
   CHECK(repair_tail(disk, {.directory = kWal}).value() == before.torn_bytes());
 

@@ -24,7 +24,7 @@ TEST_CASE("A batch that takes longer than it should is logged, and measured as b
   CHECK(log->size() == 0);
 
   sink->observe(HistogramMetric::apply, 0.25);
-  CHECK(log->contain("slow_apply: applying a batch of commands took long"));
+  CHECK(log->contain("slow_apply: applying a batch of commands took too long"));
   CHECK_THAT(metrics.text(), Contains("etcd_disk_wal_fsync_duration_seconds_count 1"));
 }
 
@@ -42,7 +42,7 @@ TEST_CASE("Of slow requests one in a second is logged, but for those that wait",
   observer.on_end(StatusCode::ok, milliseconds(300));
   CHECK(log->size() == 0);
   observer.on_end(StatusCode::ok, milliseconds(301));
-  CHECK(log->contain("slow_request: /a.B/Fast took long"));
+  CHECK(log->contain("slow_request: /a.B/Fast took too long"));
   methods.find("/a.B/Other")->observer->on_end(StatusCode::ok, milliseconds(999));
   CHECK(log->size() == 1);
 }

@@ -65,17 +65,18 @@ TEST_CASE("JSON lines may go to several outputs, default only to itself", "[logg
   CHECK(refusal_of({"info", {"stderr", "stdout", "stderr"}, "zap"}) == "accepted");
   CHECK(refusal_of({"info", {"default"}, "zap"}) == "accepted");
   CHECK(refusal_of({"info", {"default", "stdout"}, "zap"}) ==
-        "--log-outputs=default,stdout: default cannot stand beside others; write stderr");
+        "--log-outputs=default,stdout: default cannot be combined with other outputs; write stderr "
+        "instead");
 }
 
 TEST_CASE("No output at all is refused", "[logging]") {
   CHECK(refusal_of({"info", {}, "zap"}) ==
-        "--log-outputs=: must be default, stderr, stdout or a path, not nothing");
+        "--log-outputs=: must be default, stderr, stdout or a path, and must not be empty");
   CHECK(refusal_of({"info", {"stderr", ""}, "zap"}).starts_with("--log-outputs=stderr,: "));
 }
 
 TEST_CASE("The journal is refused with a word about what to do instead", "[logging]") {
   CHECK(refusal_of({"info", {"systemd/journal"}, "zap"}) ==
-        "--log-outputs=systemd/journal: the journal is not written to directly; use stderr, which "
-        "systemd hands to it");
+        "--log-outputs=systemd/journal: logging directly to the journal is not supported; use "
+        "stderr, which systemd forwards to the journal");
 }

@@ -176,7 +176,8 @@ TEST_CASE("A reader that does not read does not hold up the process", "[logging]
   const std::string missed = std::to_string(200 - count_lines(taken));
   const std::string after = pipe.read();
   CHECK(after.find("e: read again\n") != std::string::npos);
-  CHECK(after.find("log_lines_lost: an output did not take all lines output=stderr lines=" +
+  CHECK(after.find("log_lines_lost: some log lines could not be written to a log output "
+                   "output=stderr lines=" +
                    missed + "\n") != std::string::npos);
 }
 

@@ -209,6 +209,6 @@ TEST_CASE("A member that is started with another one's name is told that this on
   REQUIRE_FALSE(twin);
   CHECK(twin.error() == Errc::store_mismatch);
   CHECK_THAT(twin.error().message(),
-             Catch::Contains("--name m0") && Catch::Contains("runs already, at " + urls[0]) &&
+             Catch::Contains("--name m0") && Catch::Contains("is already running at " + urls[0]) &&
                  !Catch::Contains("remove the member"));
 }

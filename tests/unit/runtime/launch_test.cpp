@@ -66,7 +66,8 @@ TEST_CASE("Tuning does not change who a member is", "[runtime]") {
     options.tune = change;
     const auto refused = launch(context.get_executor(), options);
     REQUIRE_FALSE(refused);
-    CHECK_THAT(refused.error().message(), Catch::Contains("changes who this member is"));
+    CHECK_THAT(refused.error().message(),
+               Catch::Contains("must not change this member's identity"));
   }
 }
 
@@ -105,8 +106,9 @@ TEST_CASE("A member stays with the log that it began with", "[runtime]") {
   options.log_sink = lines;
   REQUIRE(launch(context.get_executor(), options));
   CHECK(exists("wal") != exists("log"));
-  CHECK(lines->contain(
-      "log_storage_kept: this member has its log already, --log-storage is ignored"));
+  CHECK(
+      lines->contain("log_storage_kept: this member already has a log of another type, so "
+                     "--log-storage is ignored"));
 
   std::filesystem::create_directory(member + (asked == LogStorageKind::wal ? "wal" : "log"));
   const auto instance = launch(context.get_executor(), options);
@@ -155,11 +157,11 @@ TEST_CASE("A log in a directory of its own is found there again, and taken for n
   CHECK(launched(alone, wal_dir).empty());
   CHECK_THAT(launched(alone, ""),
              Catch::Contains("member/wal is missing") &&
-                 Catch::Contains("name that place with --wal-dir"));
+                 Catch::Contains("set --wal-dir to that directory"));
 
   const Alone other;
   REQUIRE(launched(other, "").empty());
-  CHECK_THAT(launched(other, wal_dir + "2"), Catch::Contains("leave --wal-dir out"));
+  CHECK_THAT(launched(other, wal_dir + "2"), Catch::Contains("start it without --wal-dir"));
   std::filesystem::remove_all(other.options().member.data_dir + "/member/wal");
   CHECK_THAT(launched(other, wal_dir), Catch::Contains("holds the log of another member"));
 }

@@ -157,8 +157,9 @@ TEST_CASE("A leader whose log hangs reports the stall and gives way", "[runtime]
   REQUIRE(cluster.await([&](const Cluster::Statuses& all) {
     return all.at(old).stalled && all.at(other).leader.value_or(NodeId{old}) != NodeId{old};
   }));
-  CHECK(cluster.lines(old).contain(
-      "leader_gives_way: this leader hands leadership over because the log's disk has stalled"));
+  CHECK(
+      cluster.lines(old).contain("leader_gives_way: this leader is transferring leadership because "
+                                 "the log's disk has stalled"));
   CHECK_FALSE(test::get(cluster.read(other)).code);
   release.set_value();
   CHECK(cluster.await([&](const Cluster::Statuses& all) { return !all.at(old).stalled; }));

@@ -207,7 +207,7 @@ TEST_CASE("A leader that stops hands over instead of letting the others time out
 
   CHECK(next != leader);
   CHECK(cluster.node(next).status().term == Term{term.value + 1});
-  CHECK(cluster.lines(next).contain("role_changed: leadership is handed over"));
+  CHECK(cluster.lines(next).contain("role_changed: leadership transfer"));
 }
 
 TEST_CASE("A node restarts with what it has stored, and is heard again at once", "[runtime]") {

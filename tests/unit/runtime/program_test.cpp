@@ -51,7 +51,8 @@ TEST_CASE("A port for clients is bound, or it is said which option is wrong and 
   const auto refused = listen(io.get_executor(), taken.value());
   REQUIRE_FALSE(refused);
   CHECK_THAT(refused.error().message(),
-             Contains("--listen-client-urls: " + taken->text() + ": another process listens"));
+             Contains("--listen-client-urls: " + taken->text() +
+                      ": address already in use: another process listens"));
 }
 
 TEST_CASE("A signal stops the member, and then the program", "[runtime]") {

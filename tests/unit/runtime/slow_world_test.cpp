@@ -114,7 +114,7 @@ TEST_CASE("A leader stays when log and state machine become slower than an elect
 
   is_slow = false;
   CHECK_FALSE(get(std::move(answer)).code);
-  CHECK(cluster.lines(leader).contain("slow_disk: writing to the log took long"));
+  CHECK(cluster.lines(leader).contain("slow_disk: writing to the log took too long"));
 }
 
 TEST_CASE("A node that gets no processor time says so", "[runtime]") {
@@ -128,7 +128,8 @@ TEST_CASE("A node that gets no processor time says so", "[runtime]") {
     boost::asio::post(cluster.executor(), [] { std::this_thread::sleep_for(milliseconds(200)); });
   CHECK(cluster.await(
       [&](const auto&) {
-        return cluster.lines(1).contain("slow_loop: the work that heartbeats wait for took long");
+        return cluster.lines(1).contain(
+            "slow_loop: work on the event loop that sends heartbeats took too long");
       },
       seconds(10)));
 }

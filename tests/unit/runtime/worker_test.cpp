@@ -274,16 +274,16 @@ TEST_CASE("A null pointer of the embedder's is an error like any other", "[runti
   };
 
   CHECK(outcome_of(*good_store, [](Bench& bench) { bench.worker.restore(snapshot(1, 9)); }) ==
-        "StateMachine::restore gave a null pointer");
+        "StateMachine::restore returned a null pointer");
   CHECK(outcome_of(*good_store, [](Bench& bench) {
           bench.machine.gives_nothing = true;
           bench.worker.save(snapshot(1, 9));
-        }) == "StateMachine::capture gave a null pointer");
+        }) == "StateMachine::capture returned a null pointer");
   CHECK(outcome_of(null_store, [](Bench& bench) { bench.worker.restore(snapshot(1, 9)); }) ==
-        "SnapshotStore::open gave a null pointer");
+        "SnapshotStore::open returned a null pointer");
   CHECK(outcome_of(null_store, [](Bench& bench) { bench.worker.save(snapshot(1, 9)); }) ==
-        "SnapshotStore::create gave a null pointer");
+        "SnapshotStore::create returned a null pointer");
   CHECK(outcome_of(null_store, [&](Bench& bench) {
           bench.worker.capture(request, snapshot(1, 9));
-        }) == "SnapshotStore::open gave a null pointer");
+        }) == "SnapshotStore::open returned a null pointer");
 }

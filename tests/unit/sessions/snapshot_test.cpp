@@ -239,7 +239,7 @@ TEST_CASE("A table that is cut short, or lacks a session, is noticed", "[session
 TEST_CASE("The table of another snapshot, or no table, is refused", "[sessions]") {
   CHECK(restore(TableBytes().head(8, 1'000, 0).bytes()));
   CHECK(restore(TableBytes().head(9, 1'000, 0).bytes()).error().detail() ==
-        "sessions: the table is of index 9, and the snapshot of index 8");
+        "sessions: the session table is at index 9, but the snapshot is at index 8");
   CHECK(restore("key=value and so on").error().detail() ==
         "sessions: the snapshot does not begin with a table of sessions");
   const auto newer = restore(TableBytes(2).head(8, 1'000, 0).bytes());
@@ -256,8 +256,10 @@ TEST_CASE("The table of another snapshot, or no table, is refused", "[sessions]"
 TEST_CASE("Sessions that contradict themselves or the snapshot are refused", "[sessions]") {
   CHECK(complaint([](SessionFields&) {}) == "none");
   const auto contains = [](const char* what) { return Catch::Contains(what); };
-  CHECK_THAT(complaint([](auto& its) { its.id = 0; }), contains("behind the end"));
-  CHECK_THAT(complaint([](auto& its) { its.id = 9; }), contains("behind the end"));
+  CHECK_THAT(complaint([](auto& its) { its.id = 0; }),
+             contains("is 0 or above the snapshot's index"));
+  CHECK_THAT(complaint([](auto& its) { its.id = 9; }),
+             contains("is 0 or above the snapshot's index"));
   CHECK_THAT(complaint([](auto& its) { its.last_used = 4; }), contains("before it was opened"));
   CHECK_THAT(complaint([](auto& its) { its.last_used = 9; }), contains("after the snapshot"));
   CHECK_THAT(complaint([](auto& its) { its.last_used_time = 1'001; }), contains("in the future"));
@@ -268,17 +270,17 @@ TEST_CASE("Sessions that contradict themselves or the snapshot are refused", "[s
   CHECK_THAT(complaint([](auto& its) { its.options.max_unanswered = 1; }),
              contains("more answers"));
   CHECK_THAT(complaint([](auto& its) { its.first_unanswered = 0; }),
-             contains("acknowledges nothing"));
+             contains("has first_unanswered = 0"));
   CHECK_THAT(complaint([](auto& its) { its.first_unanswered = 4; }), contains("out of order"));
   CHECK_THAT(complaint([](auto& its) { its.kept[1].first = 3; }), contains("out of order"));
   const auto with_answer = [&](SessionAnswer answer) {
     return complaint([&](auto& its) { its.kept[1].second = sessions::encode_answer(answer); });
   };
-  CHECK_THAT(with_answer({SessionStatus::applied, Index{9}, {}}), contains("that is none"));
-  CHECK_THAT(with_answer({SessionStatus::applied, Index{5}, {}}), contains("that is none"));
-  CHECK_THAT(with_answer({SessionStatus::stale, Index{7}, {}}), contains("that is none"));
+  CHECK_THAT(with_answer({SessionStatus::applied, Index{9}, {}}), contains("invalid answer"));
+  CHECK_THAT(with_answer({SessionStatus::applied, Index{5}, {}}), contains("invalid answer"));
+  CHECK_THAT(with_answer({SessionStatus::stale, Index{7}, {}}), contains("invalid answer"));
   CHECK_THAT(complaint([](auto& its) { its.kept[1].second = text("?"); }),
-             contains("that is none"));
+             contains("invalid answer"));
 
   TableBytes expired;
   expired.head(8, 2'000, 1).piece(SessionFields().bytes());
@@ -295,7 +297,7 @@ TEST_CASE("Sessions that contradict each other are refused", "[sessions]") {
 
   second.last_used = 7;
   CHECK_THAT(restore_sessions({first, second}).error().detail(),
-             Catch::Contains("same entry as another"));
+             Catch::Contains("same log index as another"));
   second.last_used = 8;
   second.id = 5;
   CHECK_THAT(restore_sessions({first, second}).error().detail(), Catch::Contains("out of order"));

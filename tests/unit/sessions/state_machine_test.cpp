@@ -98,7 +98,7 @@ TEST_CASE("A request of a later release stops the member instead of dividing the
           "[sessions]") {
   SessionMember member;
   CHECK_THROWS_WITH(member.apply_bytes({text("\xC1rs\x02whatever")}),
-                    Catch::Contains("later release"));
+                    Catch::Contains("newer version"));
 }
 
 TEST_CASE("Whoever proposes on this member learns the time of what it has applied", "[sessions]") {
