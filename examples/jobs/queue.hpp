@@ -1,4 +1,4 @@
-// The replicated part: jobs that wait, and jobs that a client works on.
+// The replicated state machine of the job queue example.
 #pragma once
 
 #include <map>
@@ -12,7 +12,8 @@
 ///   take MILLISECONDS    done JOB RECEIPT PAYLOAD, or none
 ///   finish JOB RECEIPT   done JOB RECEIPT, or gone
 ///
-/// A job that was taken is its client's for so long. Then others can take it, with another receipt.
+/// A client that takes a job holds it for MILLISECONDS. After that, another client can take the job
+/// and gets a new receipt.
 class Queue final : public raftkit::StateMachine {
  public:
   void apply(std::span<const raftkit::Command> commands,

@@ -12,9 +12,9 @@
 
 namespace raftkit {
 
-/// For TlsOptions::expiry_sink. Shows PREFIX_certificate_expiry_timestamp_seconds with the labels
-/// `port` and `role` (server, client or ca), for those certificates that exist. `metrics` must
-/// outlive it.
+/// Creates a sink for TlsOptions::expiry_sink. It exports
+/// PREFIX_certificate_expiry_timestamp_seconds for each certificate that exists, with the labels
+/// `port` and `role` (server, client or ca). `metrics` must outlive the sink.
 [[nodiscard]] std::shared_ptr<ExpirySink> make_expiry_sink(Metrics& metrics,
                                                            const std::string& prefix,
                                                            const std::string& port);

@@ -1,5 +1,5 @@
-// What the main function of a member's process needs besides launch(): options, log, a port for
-// clients, signals.
+// Helpers for the main function of a member's process, to be used with launch(): option parsing,
+// logging, a client port and signal handling.
 //
 //   int main(int argc, char** argv) {
 //     raftkit::LaunchOptions options;
@@ -33,40 +33,42 @@
 
 namespace raftkit {
 
-/// Of a member that the others have removed: starting it again would be of no use. For
-/// RestartPreventExitStatus= in a unit of systemd.
+/// The exit status of a member that was removed from the cluster. Restarting such a member is
+/// useless, so list this status in RestartPreventExitStatus= of a systemd unit.
 inline constexpr int kRemovedExitStatus = 3;
 
 struct ProgramStart {
-  std::shared_ptr<LogSink> log;         ///< where --log-outputs says
-  std::optional<int> exit_status = {};  ///< the program has to end, with this; there is no log
+  std::shared_ptr<LogSink> log;         ///< writes to --log-outputs
+  std::optional<int> exit_status = {};  ///< if set, exit with this status; `log` is null
 };
 
-/// Reads command line, environment and file into what `table` is bound to, and prints what that
-/// gives: help, version, or what is wrong. Opens the log, and writes there which options are set.
-/// `member` is what config::add_member_options() was given.
+/// Parses the command line, the environment and the configuration file into the variables that
+/// `table` is bound to. Prints the help text, the version or the error, if there is one. Otherwise
+/// opens the log and logs which options are set. `member` is the object that was passed to
+/// config::add_member_options().
 ///
-/// From now on a write to a closed pipe, or to a file that has reached the size limit, fails
-/// instead of ending the process.
+/// Also ignores SIGPIPE and SIGXFSZ, so that a write to a closed pipe, or to a file at its size
+/// limit, fails instead of killing the process.
 [[nodiscard]] ProgramStart start_program(const config::OptionTable& table,
                                          const config::MemberOptions& member,
                                          int argc,
                                          const char* const* argv);
 
-/// Writes to the log why the program cannot start. Gives the exit status: 1.
+/// Logs why the process cannot start. Returns the exit status 1.
 [[nodiscard]] int report(LogSink& log, const Error& error);
 
-/// Binds a port for clients. To be called before launch(): a first start that fails here can be
-/// repeated with other options. `option` is where the URL comes from, without dashes. Errors:
-/// address_unavailable, naming option, URL, reason and remedy.
+/// Opens a listening socket for clients. Call it before launch(), so that a first start that fails
+/// here can be repeated with other options. `option` is the name of the option that supplied the
+/// URL, without the leading dashes.
+/// Errors: address_unavailable, whose message names the option, the URL, the reason and the fix.
 [[nodiscard]] Result<boost::asio::ip::tcp::acceptor> listen(
     const boost::asio::any_io_executor& executor,
     const config::Url& url,
     std::string_view option = "listen-client-urls");
 
-/// Runs `io` on this thread until SIGINT or SIGTERM comes, or the member fails; then stops the
-/// member, and `io`. Other threads may run `io`, too. Gives the exit status: 0 after a signal,
-/// kRemovedExitStatus, or 1 after another failure, which is in the log.
+/// Runs `io` on this thread until SIGINT or SIGTERM arrives or the member fails. Then stops the
+/// member and `io`. Other threads may run `io` too. Returns the exit status: 0 after a signal,
+/// kRemovedExitStatus if the member was removed, or 1 after any other failure, which is logged.
 [[nodiscard]] int run_until_signal(boost::asio::io_context& io, Instance& member);
 
 }  // namespace raftkit

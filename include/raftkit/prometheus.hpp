@@ -1,4 +1,4 @@
-// Figures in Prometheus' text form: those of raftkit, and the embedder's own.
+// A Prometheus metrics registry for raftkit's metrics and the application's own.
 //
 //   raftkit::Metrics metrics;
 //   options.metrics = metrics.make_sink("jobs");
@@ -33,45 +33,47 @@ struct MetricName {
 /// The name of a metric that has one series for each peer. IDs in labels are hexadecimal.
 struct PeerMetricName {
   MetricName name;
-  std::string peer_label;       ///< takes the peer's ID
-  std::string self_label = {};  ///< takes this node's ID; empty: there is no such label
+  std::string peer_label;       ///< the label that holds the peer's ID
+  std::string self_label = {};  ///< the label that holds this node's ID; empty for none
 };
 
-/// Names for what raftkit measures of each peer. What has none is not shown.
+/// The names of raftkit's per-peer metrics. A metric without a name is not exported.
 struct PeerMetricNames {
   std::map<PeerCounterMetric, PeerMetricName> counters = {};
   std::optional<PeerMetricName> active = {};
   std::optional<PeerMetricName> round_trip = {};
 };
 
-/// All of them with etcd's labels, and with etcd's names if `prefix` is "etcd":
-/// PREFIX_network_peer_sent_bytes_total{To}, PREFIX_network_active_peers{Local,Remote}, and so on.
+/// Returns names for all per-peer metrics. The labels are etcd's, and so are the names if `prefix`
+/// is "etcd": PREFIX_network_peer_sent_bytes_total{To}, PREFIX_network_active_peers{Local,Remote},
+/// and so on.
 [[nodiscard]] PeerMetricNames peer_metric_names(const std::string& prefix);
 
-/// Names for what raftkit measures. What has none is not shown.
+/// The names of raftkit's metrics. A metric without a name is not exported.
 struct RaftMetricNames {
   std::map<CounterMetric, MetricName> counters = {};
-  std::map<CounterMetric, MetricName> counters_as_gauges = {};  ///< as etcd has some
+  std::map<CounterMetric, MetricName> counters_as_gauges = {};  ///< etcd exports some as gauges
   std::map<GaugeMetric, MetricName> gauges = {};
   std::map<HistogramMetric, MetricName> histograms = {};
-  std::map<HistogramMetric, std::vector<double>> bounds = {};  ///< where it is none of the usual
+  std::map<HistogramMetric, std::vector<double>> bounds = {};  ///< overrides the default buckets
   PeerMetricNames peers = {};
 };
 
-/// All of them: PREFIX_raft_leader_changes_total, PREFIX_raft_log_write_seconds,
+/// Returns names for all metrics: PREFIX_raft_leader_changes_total, PREFIX_raft_log_write_seconds,
 /// PREFIX_raft_network_peer_sent_bytes_total, and so on.
 [[nodiscard]] RaftMetricNames raft_metric_names(const std::string& prefix);
 
-/// `first` and its doubles, `count` in all.
+/// Returns `count` exponential bucket bounds: `first`, 2 * `first`, 4 * `first`, and so on.
 [[nodiscard]] std::vector<double> doubling(double first, int count);
 
-/// What it gives out must not be used when it is gone. Thread-safe.
+/// A registry of metrics. The sinks and series that it returns must not be used after it has been
+/// destroyed. Thread-safe.
 class Metrics {
  public:
-  /// Asked each time the metrics are read.
+  /// A callback that text() calls each time it collects the metrics.
   using Read = std::function<double()>;
 
-  /// For LaunchOptions::metrics or NodeParts::metrics.
+  /// Creates a sink for LaunchOptions::metrics or NodeParts::metrics.
   [[nodiscard]] std::shared_ptr<MetricsSink> make_sink(const RaftMetricNames& names);
   [[nodiscard]] std::shared_ptr<MetricsSink> make_sink(const std::string& prefix) {
     return make_sink(raft_metric_names(prefix));
@@ -79,22 +81,22 @@ class Metrics {
 
   [[nodiscard]] prometheus::Counter& counter(const MetricName& name);
   [[nodiscard]] prometheus::Gauge& gauge(const MetricName& name);
-  /// `bounds`: the upper ones of the buckets, but for the last, which has none.
+  /// `bounds` are the upper bounds of the buckets, without the last bucket's (+Inf).
   [[nodiscard]] prometheus::Histogram& histogram(const MetricName& name,
                                                  const std::vector<double>& bounds);
 
-  /// Series that are shown only as long as a pointer to them exists. Do not ask for the same series
-  /// in one of the other ways, too.
+  /// These series are exported only while a pointer to them exists. Do not also request the same
+  /// series through counter(), gauge() or histogram().
   [[nodiscard]] std::shared_ptr<prometheus::Counter> temporary_counter(const MetricName& name);
   [[nodiscard]] std::shared_ptr<prometheus::Gauge> temporary_gauge(const MetricName& name);
   [[nodiscard]] std::shared_ptr<prometheus::Histogram> temporary_histogram(
       const MetricName& name, const std::vector<double>& bounds);
 
-  /// Of a figure that is counted elsewhere. One that is not there is not shown.
+  /// Exports a value that is maintained elsewhere. If the callback is empty, nothing is exported.
   void counter(const MetricName& name, Read total);
   void gauge(const MetricName& name, Read value);
 
-  /// All of them, in Prometheus' format.
+  /// Returns all metrics in the Prometheus text format.
   [[nodiscard]] std::string text();
 
  private:

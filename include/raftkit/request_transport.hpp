@@ -1,4 +1,4 @@
-// How requests that are not in the log get from node to node, and the replies to them.
+// The transport interface for unreplicated node-to-node requests and their replies.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,8 @@
 
 namespace raftkit {
 
-/// The node, as a transport that carries requests sees it. Called as TransportHandler is.
+/// The callbacks through which a RequestTransport delivers to the node. The transport calls them
+/// under the same rules as those of TransportHandler.
 class RequestHandler {
  public:
   RequestHandler() = default;
@@ -22,21 +23,21 @@ class RequestHandler {
   /// `from` has been checked against the connection's handshake.
   virtual void on_request(NodeId from, std::uint64_t id, Bytes request) = 0;
 
-  /// What the other node has answered, or the code of its error, without words.
+  /// Delivers the other node's reply, or its error code without the message.
   virtual void on_reply(NodeId from, std::uint64_t id, Result<Bytes> reply) = 0;
 
-  /// A connection over which replies of this node come has broken: those on their way are lost. Of
-  /// the connection over which requests go TransportHandler::on_peer() tells.
+  /// Reports that the connection which carries replies from `peer` has broken. Replies in flight
+  /// are lost. TransportHandler::on_peer() reports on the connection that carries requests.
   virtual void on_lost(NodeId peer) = 0;
 };
 
-/// What a Transport may be as well: the node looks with a dynamic_cast. Over a transport that is
-/// not, Node::async_request() reaches only the node itself.
+/// An optional second interface of a Transport, which the node detects with dynamic_cast. If the
+/// transport does not implement it, Node::async_request() can reach only the node itself.
 ///
-/// Requests and replies arrive at most once and unaltered, in no order with messages. Losing them
-/// is allowed. They do not keep messages of Transport::send() waiting for long.
+/// Requests and replies arrive at most once and unaltered, and may be lost. They are not ordered
+/// relative to Raft messages. They must not delay the messages of Transport::send() for long.
 ///
-/// Threads: as Transport's.
+/// Threads: the same rules as for Transport.
 class RequestTransport {
  public:
   RequestTransport() = default;
@@ -46,17 +47,21 @@ class RequestTransport {
   RequestTransport& operator=(RequestTransport&&) = delete;
   virtual ~RequestTransport() = default;
 
-  /// Who gets what arrives; before start(), or on the executor. Until then it is dropped.
+  /// Sets the receiver of requests and replies. Call it before start(), or on the executor. The
+  /// transport drops whatever arrives earlier.
   virtual void set_request_handler(RequestHandler& handler) = 0;
 
-  /// Queues a request, whose reply comes under the same `id`. Never blocks, never calls the
-  /// handler. Errors, after which nothing is sent: peer_not_found · peer_unreachable: it is not
-  /// connected, or could not reply · not_supported: its version does not know requests ·
-  /// overloaded: too much waits to be sent to it · message_too_large.
+  /// Queues a request. Its reply arrives with the same `id`. Never blocks and never calls the
+  /// handler. After an error nothing is sent. Errors:
+  /// - peer_not_found: `to` is not a known peer.
+  /// - peer_unreachable: the peer is not connected, or could not reply.
+  /// - not_supported: the peer's version does not support requests.
+  /// - overloaded: too much is queued for the peer.
+  /// - message_too_large: the request exceeds the size limit.
   [[nodiscard]] virtual Result<void> send_request(NodeId to, std::uint64_t id, Bytes request) = 0;
 
-  /// The same for a reply; of an error only the code arrives, and only one of raftkit's: others
-  /// become io_error.
+  /// Queues a reply, under the same rules as send_request(). If `reply` is an error, only its code
+  /// is sent. A code that is not one of raftkit's becomes io_error.
   [[nodiscard]] virtual Result<void> send_reply(NodeId to,
                                                 std::uint64_t id,
                                                 Result<Bytes> reply) = 0;

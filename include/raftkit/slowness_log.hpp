@@ -1,4 +1,4 @@
-// Lines in the log about what took long.
+// A rate-limited logger for slow operations.
 #pragma once
 
 #include <chrono>
@@ -12,14 +12,14 @@
 
 namespace raftkit {
 
-/// At most one line in a second: what is slow must not become slower by being logged. Owner: one
-/// thread at a time.
+/// Logs at most one line per second, so that logging does not make a slow operation slower. Owner:
+/// one thread at a time.
 class SlownessLog {
  public:
   SlownessLog(std::shared_ptr<LogSink> log, std::chrono::nanoseconds limit)
       : log_(std::move(log)), limit_(limit) {}
 
-  /// Logs "WHAT took long" if it took longer than the limit.
+  /// Logs "WHAT took too long" if `took` exceeds the limit.
   void report(std::string_view event, const std::string& what, std::chrono::nanoseconds took) {
     if (took <= limit_) return;
     const auto now = std::chrono::steady_clock::now();

@@ -1,4 +1,4 @@
-// Sessions for a state machine on disk, which keeps them in its own store.
+// Client sessions for an on-disk state machine, which persists them in its own store.
 #pragma once
 
 #include <cstdint>
@@ -18,14 +18,14 @@
 
 namespace raftkit {
 
-/// What to keep under which key, or, without a value, to forget. Keys are bytes, at most 16 of
-/// them.
+/// The records that the state machine must write, by key. A key without a value must be deleted.
+/// Keys are binary and at most 16 bytes long.
 using SessionRecords = std::map<std::string, std::optional<std::string>>;
 
-/// What SessionStateMachine is for a state machine in memory: clients have sessions, and a command
-/// in a session is applied once. The commands that members propose are SessionRequests, and nothing
-/// else. The state machine calls apply() in its own, and writes the records in the batch that holds
-/// the commands' effects and the applied index:
+/// The counterpart of SessionStateMachine for an on-disk state machine. Clients have sessions, and
+/// each command in a session is applied once. Every command that a member proposes must be a
+/// SessionRequest. The state machine calls apply() from its own apply(). It writes the returned
+/// records in the same atomic batch as the commands' effects and the applied index:
 ///
 ///     void apply(std::span<const Command> commands, EntryId last,
 ///                std::span<Bytes> results) override {
@@ -39,12 +39,12 @@ using SessionRecords = std::map<std::string, std::optional<std::string>>;
 ///       ...
 ///     }
 ///
-/// What it answers, and which command is applied, does not depend on where a batch ends, nor on
-/// restarts. Records are part of the state: a snapshot must have them. Owner: as the state
+/// The answers, and which commands are applied, do not depend on batch boundaries or on restarts.
+/// The records are part of the state, so a snapshot must include them. Owner: the same as the state
 /// machine's.
 class StoredSessions {
  public:
-  /// `clock` is for the callers who propose on this member, and null if none does.
+  /// `clock` serves the callers that propose on this member. It may be null if there are none.
   explicit StoredSessions(std::shared_ptr<ClusterClock> clock);
   StoredSessions(StoredSessions&&) noexcept;
   StoredSessions& operator=(StoredSessions&&) noexcept;
@@ -52,17 +52,18 @@ class StoredSessions {
   StoredSessions& operator=(const StoredSessions&) = delete;
   ~StoredSessions();
 
-  /// Gives the next record, ascending by key, and nothing after the last one.
+  /// A callback that returns the next record in ascending key order, or nullopt after the last one.
   using Next = std::function<std::optional<std::pair<std::string, std::string>>()>;
 
-  /// Forgets what it has, and takes what the store has: before the first apply(), and after a
-  /// snapshot was restored. `applied` is the state's index. Errors: corrupt_data: a record is
-  /// missing, damaged, or contradicts another one · not_supported: written by a later release.
+  /// Replaces the sessions in memory with the stored records. Call it before the first apply() and
+  /// after restoring a snapshot. `applied` is the state machine's applied index. Errors:
+  /// - corrupt_data: a record is missing, is damaged or contradicts another one.
+  /// - not_supported: a newer version wrote the records.
   [[nodiscard]] Result<void> load(Index applied, const Next& next);
 
-  /// Has `carry_out` apply those commands that are due, in their order, and fills in `results`.
-  /// Throws what `carry_out` throws, and std::runtime_error if a request is of a later release:
-  /// either must stop the node.
+  /// Calls `carry_out`, in order, for each command that must be applied, and fills in `results`.
+  /// Returns the records to write. Passes on exceptions from `carry_out`, and throws
+  /// std::runtime_error if a newer version wrote a request. Either exception must stop the node.
   [[nodiscard]] SessionRecords apply(std::span<const Command> commands,
                                      std::span<Bytes> results,
                                      const std::function<Bytes(const Command&)>& carry_out);

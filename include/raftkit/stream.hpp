@@ -1,4 +1,4 @@
-// A TCP connection, encrypted or not: what the transport and an embedder's own ports run on.
+// A TCP stream with optional TLS, for the peer transport and the application's own ports.
 #pragma once
 
 #include <cstddef>
@@ -28,11 +28,11 @@ namespace tls {
 class Channel;
 }
 
-/// The certificates and rules of one port, or of all connections that are opened. Owner: the thread
-/// or strand of its connections.
+/// A TLS context: the certificates and settings of one listening port, or of all outgoing
+/// connections. Owner: the thread or strand of its connections.
 class Tls {
  public:
-  /// Errors: invalid_option, naming the file or the value, and why it cannot be used.
+  /// Errors: invalid_option, whose message names the file or value and says why it cannot be used.
   [[nodiscard]] static Result<std::shared_ptr<Tls>> open(const TlsOptions& options,
                                                          std::shared_ptr<LogSink> log);
 
@@ -43,21 +43,22 @@ class Tls {
   Tls(Tls&&) = delete;
   Tls& operator=(Tls&&) = delete;
 
-  /// A connection that was accepted, and one that was opened to `host`, a name or an address.
-  /// Neither is encrypted before async_handshake() has ended well.
+  /// accepted() wraps an incoming connection. opened() wraps an outgoing connection to `host`, a
+  /// name or an IP address. Neither is encrypted until async_handshake() has succeeded.
   [[nodiscard]] virtual std::shared_ptr<tls::Channel> accepted(
       boost::asio::ip::tcp::socket socket) = 0;
   [[nodiscard]] virtual std::shared_ptr<tls::Channel> opened(boost::asio::ip::tcp::socket socket,
                                                              const std::string& host) = 0;
 
-  /// Checks the files and warns of expiry every few seconds, also while no connection is made.
-  /// `executor` is the owner's; it has work until stop_checks(), or until this is destroyed.
+  /// Starts to check the files every few seconds and to warn of expiring certificates, even while
+  /// there are no new connections. `executor` must be the owner's. It has outstanding work until
+  /// stop_checks() is called or this object is destroyed.
   virtual void start_checks(const boost::asio::any_io_executor& /*executor*/) {}
   virtual void stop_checks() {}
 };
 
-/// What both kinds of connection can do; Asio's AsyncReadStream and AsyncWriteStream. Owner: the
-/// thread or strand of its executor. It must outlive what is under way on it.
+/// A plain or TLS connection that models Asio's AsyncReadStream and AsyncWriteStream. It must
+/// outlive its pending operations. Owner: the thread or strand of its executor.
 class Stream {
  public:
   using Socket = boost::asio::ip::tcp::socket;
@@ -73,19 +74,21 @@ class Stream {
   [[nodiscard]] Socket& lowest_layer();
   [[nodiscard]] const Socket& lowest_layer() const;
   [[nodiscard]] bool is_encrypted() const { return channel_ != nullptr; }
-  /// Null if it is not encrypted.
+  /// Returns null if the stream does not use TLS.
   [[nodiscard]] const std::shared_ptr<tls::Channel>& channel() const { return channel_; }
 
-  /// Before the handshake of an accepted connection: a client that offers both h2 and http/1.1 gets
-  /// h2. Otherwise it gets http/1.1.
+  /// Makes ALPN choose h2 for a client that offers both h2 and http/1.1. By default such a client
+  /// gets http/1.1. Call it before the handshake of an accepted connection.
   void prefer_http2();
-  /// First of all if it is encrypted. Errors: peer_unreachable: the connection ended · malformed:
-  /// the other side speaks something else, or refuses, or is refused; the message says why.
+  /// Performs the TLS handshake, which must be the first operation on a TLS stream. Errors:
+  /// - peer_unreachable: the connection was closed.
+  /// - malformed: the other side does not speak TLS, or one side rejected the other. The message
+  ///   says why.
   void async_handshake(std::function<void(Result<void>)> done);
-  /// What both sides have agreed to speak: "h2", "http/1.1" or nothing.
+  /// Returns the protocol that ALPN negotiated: "h2", "http/1.1" or an empty string.
   [[nodiscard]] std::string_view protocol() const;
-  /// Whether the other side has shown a certificate, and that is for this host, or for no host in
-  /// particular.
+  /// has_certificate() returns whether the other side presented a certificate. is_certified_for()
+  /// also requires that the certificate is valid for `host` or names no host at all.
   [[nodiscard]] bool has_certificate() const;
   [[nodiscard]] bool is_certified_for(const std::string& host) const;
 
@@ -113,18 +116,18 @@ class Stream {
         buffers);
   }
 
-  /// The next reads give `bytes` first, so that a listener can read what a connection begins with
-  /// and then hand it on. watch() does not see them.
+  /// Makes the next reads return `bytes` first, so that a listener can read the start of a
+  /// connection and then pass the connection on. watch() ignores these bytes.
   void put_back(std::string_view bytes) { put_back_.insert(0, bytes); }
 
-  /// Calls `done` when there is something to be read, or never will be. Nothing else may read until
-  /// then, or until unwatch(), after which `done` is not called any more.
+  /// Calls `done` when the stream is readable or closed. The caller must not read until then, or
+  /// until it calls unwatch(). After unwatch(), `done` is not called.
   void watch(std::function<void()> done);
   void unwatch();
-  /// After watch(): whether the other side has gone.
+  /// After watch() has completed, returns whether the other side has closed the connection.
   [[nodiscard]] bool has_ended() const;
 
-  /// Tells the other side that nothing more comes; reading goes on.
+  /// Shuts down the sending direction. The stream can still be read.
   void end();
   void close();
 
@@ -139,13 +142,13 @@ class Stream {
       if (const boost::asio::mutable_buffer buffer(*at); buffer.size() != 0) return buffer;
     return {};
   }
-  /// Asio's own handlers can only be moved, and may belong on another executor.
+  /// Wraps an Asio handler, which is move-only and may have its own executor, in a std::function.
   template <class Any>
   Handler kept(Any handler) {
     auto shared = std::make_shared<Any>(std::move(handler));
     if constexpr (std::is_same_v<boost::asio::associated_executor_t<Any>,
                                  boost::asio::system_executor>) {
-      // It has none of its own, and the channel calls it on the socket's.
+      // The handler has no executor of its own, and the channel calls it on the socket's.
       return [shared = std::move(shared)](boost::system::error_code failed, std::size_t count) {
         std::move (*shared)(failed, count);
       };
@@ -167,7 +170,7 @@ class Stream {
   std::string put_back_;
 };
 
-/// What a connection's error means, also where it is one of encryption.
+/// Returns a readable message for a connection error, including TLS errors.
 [[nodiscard]] std::string describe(const boost::system::error_code& failed);
 
 }  // namespace raftkit

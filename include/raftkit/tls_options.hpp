@@ -1,4 +1,4 @@
-// Which certificates one side of an encrypted connection shows, and which it takes.
+// TLS options: certificates, trusted CAs, CRLs, protocol versions and cipher suites.
 #pragma once
 
 #include <chrono>
@@ -15,9 +15,9 @@ namespace raftkit {
 enum class TlsVersion : std::uint8_t { tls_1_2, tls_1_3 };
 
 enum class CertificateRole : std::uint8_t {
-  server,  ///< that of TlsOptions::cert_file
-  client,  ///< that of TlsOptions::client_cert_file
-  ca,      ///< of the CAs that these depend on, the one that expires first
+  server,  ///< the certificate in TlsOptions::cert_file
+  client,  ///< the certificate in TlsOptions::client_cert_file
+  ca,      ///< the first to expire among the CA certificates that these two depend on
 };
 
 /// Receives the expiry dates of the certificates in use, each time they have been read; see
@@ -34,34 +34,36 @@ class ExpirySink {
   virtual void set_expiry(CertificateRole role, std::chrono::sys_seconds not_after) = 0;
 };
 
-/// All files are PEM; a CRL may also be DER. They are read again when they have changed. If they
-/// cannot be used then, the previous ones stay in use, and reading is tried again.
+/// The TLS settings of one endpoint. All files are PEM, but a CRL may also be DER. Files are
+/// reloaded when they change. If the new files are unusable, the previous ones stay in use and the
+/// reload is retried.
 struct TlsOptions {
-  /// The certificate, and its intermediate CAs.
+  /// The certificate, followed by its intermediate CA certificates.
   std::string cert_file;
   std::string key_file;
-  /// For connections that this side opens; empty: the same.
+  /// The certificate and key for outgoing connections. If empty, cert_file and key_file are used.
   std::string client_cert_file;
   std::string client_key_file;
 
-  /// Trusted CA bundle; empty: the CAs that the system trusts. A port that
-  /// has it asks every caller for a certificate, as etcd does.
+  /// The trusted CA bundle. If empty, the system's CAs are trusted. If it is set, a listening port
+  /// asks every client for a certificate, as etcd does.
   std::string trusted_ca_file;
-  /// Every caller needs a certificate.
+  /// Requires a certificate from every client.
   bool client_cert_auth = false;
-  /// CRLs: the certificates that they list are refused.
+  /// Certificate revocation lists (CRLs). The certificates that they list are refused.
   std::string crl_file;
   /// If not empty, the other side's certificate must have one of these common names,
   std::vector<std::string> allowed_cns;
   /// or be valid for one of these hosts.
   std::vector<std::string> allowed_hostnames;
-  /// Takes any certificate of a server: those that it has made for itself prove nothing.
+  /// Skips the verification of server certificates, as self-signed certificates require.
   bool trusts_any_server = false;
 
-  /// What connections that this side opens offer to speak, e.g. "h2"; empty: that is not settled.
+  /// The ALPN protocol that outgoing connections offer, e.g. "h2". If empty, they offer none.
   std::string protocol;
 
-  /// By their IANA names; empty: those with forward secrecy and authenticated encryption.
+  /// Cipher suites by their IANA names. If empty, the suites with forward secrecy and authenticated
+  /// encryption are used.
   std::vector<std::string> cipher_suites;
   TlsVersion min_version = TlsVersion::tls_1_2;
   TlsVersion max_version = TlsVersion::tls_1_3;
@@ -72,10 +74,10 @@ struct TlsOptions {
   friend bool operator==(const TlsOptions&, const TlsOptions&) = default;
 };
 
-/// Options with a certificate that this side makes for itself, in cert.pem and key.pem of
-/// `directory`. It is kept for later starts until it has run out. Connections are encrypted with
-/// it, but the other side cannot tell who made it. `options` may have everything but certificates.
-/// Errors: io_error, naming the file.
+/// Returns `options` with a self-signed certificate, which is stored as cert.pem and key.pem in
+/// `directory`. Later starts reuse the certificate until it expires. It encrypts connections but
+/// does not authenticate this side. `options` may set anything except certificates.
+/// Errors: io_error, whose message names the file.
 [[nodiscard]] Result<TlsOptions> with_own_certificate(TlsOptions options,
                                                       const std::string& directory,
                                                       std::span<const std::string> hosts,

@@ -1,4 +1,4 @@
-// Who a new member is in a cluster that runs already.
+// Admission checks for a new member: its IDs in a running cluster, and whether it has run before.
 #pragma once
 
 #include <chrono>
@@ -11,7 +11,7 @@
 
 namespace raftkit::assembly {
 
-/// What the others gave a member when it was added.
+/// The IDs that the cluster assigned to a member when it was added.
 struct Admission {
   ClusterId cluster;
   NodeId member;
@@ -19,22 +19,23 @@ struct Admission {
   friend bool operator==(const Admission&, const Admission&) = default;
 };
 
-/// What the first member of `described` says that answers and is not `self`. Blocks for at most
-/// `timeout` per URL. Errors: peer_unreachable, with what became of each URL.
+/// Fetches the membership from the first member of `described`, other than `self`, that answers.
+/// Blocks for at most `timeout` per URL. Errors: peer_unreachable, with the failure of each URL.
 [[nodiscard]] Result<RemoteCluster> ask_the_others(const config::InitialCluster& described,
                                                    const config::ClusterMember& self,
                                                    std::chrono::milliseconds timeout,
                                                    const TlsOptions& tls = {});
 
-/// Which member of `cluster` is expected at the URLs of `self`. Errors: invalid_option: none.
+/// Finds the member of `cluster` that has the peer URLs of `self`. Errors: invalid_option if there
+/// is none.
 [[nodiscard]] Result<Admission> find_admission(const RemoteCluster& cluster,
                                                const config::ClusterMember& self,
                                                const std::string& admin_tool = {});
 
-/// Whether member `id` may begin without data: `cluster` has not heard of it yet. Otherwise it
-/// would vote again for terms in which it has voted. `missing` is what it should have. If it has,
-/// blocks for at most `timeout` per URL of that member, to see whether it runs there. Errors:
-/// store_mismatch.
+/// Checks that member `id` may start without data, which is so only if `cluster` has never seen it
+/// run. Otherwise it could vote twice in one term. `missing` is the missing file, for the error
+/// message. If the member has run before, this function blocks for at most `timeout` per URL of the
+/// member to find out whether it is still running. Errors: store_mismatch.
 [[nodiscard]] Result<void> check_never_started(const RemoteCluster& cluster,
                                                NodeId id,
                                                const std::string& missing,

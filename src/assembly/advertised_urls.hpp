@@ -1,4 +1,4 @@
-// The file that tells a changed --initial-advertise-peer-urls from one that is merely left over.
+// The saved copy of --initial-advertise-peer-urls, used to detect that the option has changed.
 #pragma once
 
 #include <memory>
@@ -11,9 +11,9 @@
 
 namespace raftkit::assembly {
 
-/// The file holds the last value of the option that the membership has had. A member that is
-/// started with that value again announces no move, so an update of its peer URLs stands however
-/// often it restarts. A missing or unreadable file only makes the value count as new.
+/// The file holds the last value of the option that the membership recorded. A member that restarts
+/// with the same value announces no new address, so an update of its peer URLs survives any number
+/// of restarts. If the file is missing or unreadable, the value is treated as new.
 ///
 /// Immutable.
 struct AdvertisedUrls {
@@ -21,12 +21,13 @@ struct AdvertisedUrls {
   std::string path;
   std::vector<std::string> urls;  ///< of this start
 
-  /// Whether the file holds anything but `urls`.
+  /// Returns whether the file's content differs from `urls`.
   [[nodiscard]] bool are_new() const;
   /// Writes `urls` to the file; durable on return.
   [[nodiscard]] Result<void> save() const;
-  /// Calls save() on `executor` once the node's membership has one of `urls` or is updated, and at
-  /// once if there is no file. The disk is not used after the result has been destroyed.
+  /// Calls save() on `executor` once the node's membership contains one of `urls` or is updated.
+  /// Saves immediately if there is no file. The disk is not used after the returned subscription
+  /// has been destroyed.
   Subscription save_when_recorded(Node& node,
                                   const boost::asio::any_io_executor& executor,
                                   std::shared_ptr<LogSink> log) const;

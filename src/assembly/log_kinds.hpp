@@ -1,4 +1,4 @@
-// The kinds of log that a member can have. Another one is a row in log_kinds.cpp, and a word in
+// The table of log storage types. To add a type, add a row in log_kinds.cpp and its option value in
 // src/config/member_options.cpp.
 #pragma once
 
@@ -11,7 +11,7 @@
 
 namespace raftkit::assembly {
 
-/// What any of them may need to be opened.
+/// The settings for opening a log of any type.
 struct LogSettings {
   std::string directory;
   std::shared_ptr<LogSink> log_sink;
@@ -20,13 +20,13 @@ struct LogSettings {
 };
 
 struct LogKind {
-  const char* directory;  ///< beside others in the data directory, or in --wal-dir
+  const char* directory;  ///< its subdirectory in the data directory or in --wal-dir
   Result<std::unique_ptr<LogStorage>> (*open)(storage::Disk& disk, const LogSettings& settings);
 };
 
-/// All of them.
+/// Returns all log storage types.
 [[nodiscard]] std::span<const LogKind> log_kinds();
-/// The one that the options ask for; null: there is no such kind.
+/// Returns the type that the options select, or null if there is no such type.
 [[nodiscard]] const LogKind* find_log_kind(config::LogStorageKind option, const LogFactory& own);
 
 }  // namespace raftkit::assembly

@@ -1,4 +1,4 @@
-// Where a member's log lies: in its data directory, or in a directory of its own.
+// The location of a member's log: the data directory, or a separate --wal-dir.
 #pragma once
 
 #include <string>
@@ -11,29 +11,30 @@
 
 namespace raftkit::assembly {
 
-/// In a directory of its own, a copy of the member's identity lies beside the log, so that no
-/// member takes the log of another for its own. Immutable.
+/// A separate --wal-dir also holds a copy of the member's identity, so that no member mistakes
+/// another member's log for its own. Immutable.
 class LogPlace {
  public:
-  /// `member` is DATA-DIR/member. An empty `wal_dir`: the log lies there, too.
+  /// `member` is DATA-DIR/member. If `wal_dir` is empty, the log is in that directory too.
   LogPlace(std::string member, std::string wal_dir)
       : member_(std::move(member)), wal_dir_(std::move(wal_dir)) {}
 
-  /// Of the log, if it is of that kind.
+  /// Returns the path of a log of type `kind`.
   [[nodiscard]] std::string path(const LogKind& kind) const;
 
-  /// For a first start. Errors: io_error · out_of_space.
+  /// Creates --wal-dir at the first start. Errors: io_error, out_of_space.
   [[nodiscard]] Result<void> make(storage::Disk& disk) const;
-  /// Says whose log it is. Errors: as make().
+  /// Writes the member's identity into --wal-dir. Errors: the same as for make().
   [[nodiscard]] Result<void> claim(storage::Disk& disk, const Identity& identity) const;
-  /// For later starts. Errors: corrupt_data: there is no log · invalid_option: it is another
-  /// member's; both say what to do, but for the replacement of the member.
+  /// Checks the log at a restart. Errors: corrupt_data if there is no log, and invalid_option if it
+  /// belongs to another member. Both messages name a fix. The caller adds the advice to replace the
+  /// member.
   [[nodiscard]] Result<void> check(storage::Disk& disk,
                                    const LogKind& kind,
                                    const Identity& identity) const;
 
-  /// A first start has found a log that was in use. What to do about it, but for the replacement of
-  /// the member.
+  /// Returns the advice for a first start that finds a used log. The caller adds the advice to
+  /// replace the member.
   [[nodiscard]] std::string remedy_for_used_log() const {
     return is_apart() ? "If that is another member's log, choose another --wal-dir. " : "";
   }

@@ -1,4 +1,4 @@
-// The end of a message that shows an operator the command to run.
+// A message suffix that shows the operator which command to run.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// The embedder's code may throw, or give nothing; raftkit does not let that through.
+// Guards for calls into the application's code, which may throw or return a null pointer.
 #pragma once
 
 #include <exception>
@@ -10,7 +10,8 @@
 
 namespace raftkit::base {
 
-/// The result of `call`, or an error of this code with the exception's words.
+/// Returns the result of `call`. If it throws, returns an error with `code` and the exception's
+/// message.
 template <class Call>
 std::invoke_result_t<Call> no_throw(Errc code, Call&& call) {
   try {
@@ -22,7 +23,8 @@ std::invoke_result_t<Call> no_throw(Errc code, Call&& call) {
   }
 }
 
-/// What the embedder's code has made, or an error of this code if that is a null pointer.
+/// Returns `made`, or an error with `code` if it holds a null pointer. `from` names the function
+/// that returned it.
 template <class Made>
 Result<std::unique_ptr<Made>> not_null(Errc code,
                                        const char* from,

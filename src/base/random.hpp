@@ -1,12 +1,12 @@
-// Randomness as a value: the same seed gives the same behaviour.
+// A deterministic pseudo-random number generator: the same seed gives the same sequence.
 #pragma once
 
 #include <cstdint>
 
 namespace raftkit::base {
 
-/// SplitMix64, the same everywhere, which the distributions of the standard library are not. Not
-/// for secrets. Owner: one thread at a time.
+/// SplitMix64. Unlike the standard library's distributions, it gives the same numbers on every
+/// platform. It is not cryptographically secure. Owner: one thread at a time.
 class Random {
  public:
   explicit Random(std::uint64_t seed) : state_(seed) {}
@@ -19,7 +19,7 @@ class Random {
     return mixed ^ (mixed >> 31);
   }
 
-  /// In [0, bound); `bound` must not be 0.
+  /// Returns a number in [0, bound). `bound` must not be 0.
   std::uint32_t below(std::uint32_t bound) {
     return static_cast<std::uint32_t>(((next() >> 32) * bound) >> 32);
   }
@@ -28,7 +28,7 @@ class Random {
   std::uint64_t state_;
 };
 
-/// One of them. `choices` must not be empty.
+/// Returns a random element of `choices`, which must not be empty.
 template <class Choices>
 [[nodiscard]] const auto& any_of(Random& random, const Choices& choices) {
   return choices[random.below(static_cast<std::uint32_t>(choices.size()))];

@@ -1,4 +1,4 @@
-// Names a thread on Linux. It is inline because the archive of base has no symbols of threads.
+// Thread naming on Linux. It is inline because the base library must not reference thread symbols.
 #pragma once
 
 #include <pthread.h>

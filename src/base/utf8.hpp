@@ -1,4 +1,4 @@
-// Which bytes are UTF-8.
+// UTF-8 validation, decoding and encoding.
 #pragma once
 
 #include <cstddef>
@@ -7,24 +7,24 @@
 
 namespace raftkit::base {
 
-/// The bytes of the character at the beginning of `text`; 0 if there is none. Overlong forms,
-/// surrogates and numbers above 10FFFF are no characters.
+/// Returns the length in bytes of the first character of `text`, or 0 if there is no valid one.
+/// Overlong forms, surrogates and code points above U+10FFFF are invalid.
 [[nodiscard]] std::size_t character_length(std::string_view text);
 
-/// The first byte that is part of no character; npos if there is none.
+/// Returns the offset of the first invalid byte, or npos if there is none.
 [[nodiscard]] std::size_t find_invalid_utf8(std::string_view text);
 
-/// `text` with U+FFFD in place of each byte that is part of no character.
+/// Returns `text` with each invalid byte replaced by U+FFFD.
 [[nodiscard]] std::string valid_utf8(std::string_view text);
 
-/// Removes the character at the beginning of `text`, which must not be empty; a byte that is part
-/// of no character is removed alone.
+/// Removes and returns the first character of `text`, which must not be empty. An invalid byte is
+/// removed on its own.
 std::string_view take_character(std::string_view& text);
 
-/// The number of the character at the beginning of `text`, which must have one.
+/// Returns the code point of the first character of `text`, which must be valid.
 [[nodiscard]] char32_t first_character(std::string_view text);
 
-/// Appends the character `number`. One that no text may hold becomes bytes that are no UTF-8.
+/// Appends the code point `number`. An invalid code point produces invalid UTF-8.
 void append_character(std::string& text, char32_t number);
 
 }  // namespace raftkit::base

@@ -1,4 +1,4 @@
-// A thread that does blocking work in order. The pure layers must not include it.
+// A worker thread that runs blocking jobs in order. The pure layers must not include it.
 #pragma once
 
 #include <atomic>
@@ -19,17 +19,17 @@
 
 namespace raftkit::base {
 
-/// One thread that hands all waiting jobs at once to `work`: so that one sync can serve many
-/// writes. It starts with the worker, since there may be none to be had later. The queue is bounded
-/// by its users (the core's windows and limits). Thread-safe.
+/// A thread that passes all queued jobs to `work` at once, so that one fsync can serve many writes.
+/// The constructor starts the thread, because creating one later might fail. The callers bound the
+/// queue (through the core's windows and limits). Thread-safe.
 template <class Job>
 class Worker {
  public:
   using Work = std::function<void(std::vector<Job>&)>;
 
-  /// `name` is what `top -H`, debuggers and profiles show: at most 15 characters. While jobs
-  /// come within `spin` of the last one's end, the thread looks for the next one for so long before
-  /// it sleeps.
+  /// `name` is the thread name that `top -H`, debuggers and profilers show, at most 15 characters.
+  /// As long as each job arrives within `spin` of the end of the previous one, the thread
+  /// busy-waits for up to `spin` before it sleeps.
   Worker(const char* name, Work work, std::chrono::microseconds spin = {})
       : work_(std::move(work)), spin_(spin) {
     try {
@@ -39,7 +39,7 @@ class Worker {
       started_ = Error(Errc::overloaded, std::string("cannot start a thread: ") + error.what());
     }
   }
-  /// For jobs that are functions.
+  /// Creates a worker whose jobs are functions.
   explicit Worker(const char* name)
       : Worker(name, [](std::vector<Job>& jobs) {
           for (Job& job : jobs)
@@ -49,10 +49,10 @@ class Worker {
   Worker& operator=(const Worker&) = delete;
   Worker(Worker&&) = delete;
   Worker& operator=(Worker&&) = delete;
-  /// Does what is left, unless stop() came first.
+  /// Runs the remaining jobs, unless stop() was called.
   ~Worker() { end(State::finishing); }
 
-  /// Without a thread nothing is ever done. Errors: overloaded.
+  /// Returns whether the thread was started. If it was not, no job ever runs. Errors: overloaded.
   [[nodiscard]] const Result<void>& started() const { return started_; }
 
   void add(Job job) {
@@ -65,7 +65,7 @@ class Worker {
     wake_.notify_one();  // under the lock, the thread would wake up only to wait for that
   }
 
-  /// Adds a job that waits for the next add(), or for wake().
+  /// Adds a job without waking the thread. The job waits for the next add() or wake().
   void add_quietly(Job job) {
     const std::lock_guard lock(mutex_);
     if (state_ != State::stopped) jobs_.push_back(std::move(job));
@@ -79,13 +79,15 @@ class Worker {
     wake_.notify_one();
   }
 
-  /// All jobs are done. Until the next add() the caller may use what the jobs use.
+  /// Returns whether all jobs are done. If so, the caller may use the jobs' data until the next
+  /// add().
   [[nodiscard]] bool is_idle() {
     const std::lock_guard lock(mutex_);
     return state_ == State::running && !is_working_ && jobs_.empty();
   }
 
-  /// Waits for the jobs that the thread has taken and drops the rest. Not from that thread.
+  /// Waits for the jobs that the thread has taken and drops the rest. Must not be called from the
+  /// worker thread.
   void stop() { end(State::stopped); }
 
  private:

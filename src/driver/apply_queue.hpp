@@ -1,4 +1,4 @@
-// What the state machine gets next.
+// The job queue of the state machine.
 #pragma once
 
 #include <deque>
@@ -13,21 +13,22 @@
 
 namespace raftkit::driver {
 
-/// Puts the work of a state machine in order. Does nothing itself and waits for nothing: a thread,
-/// or a simulated clock, asks for the next job when the one before is done.
+/// Orders the state machine's jobs. It runs nothing and never blocks. A thread, or the simulator,
+/// asks for the next job when the previous one is done.
 ///
 /// Owner: the state machine's worker.
 class ApplyQueue {
  public:
-  /// Replace the state by the stored snapshot.
+  /// A job that replaces the state with the stored snapshot.
   struct Restore {
     SnapshotMeta snapshot;
   };
-  /// Make the state as of `snapshot`, which is the present one, durable.
+  /// A job that makes the current state durable as `snapshot`.
   struct Save {
     SnapshotMeta snapshot;
   };
-  /// Send a snapshot: the stored one that `request` names or, on disk, the state as of `current`.
+  /// A job that sends a snapshot: the stored one that `request` names or, for an on-disk state
+  /// machine, the state as of `current`.
   struct Capture {
     Envelope request;
     SnapshotMeta current;
@@ -35,13 +36,14 @@ class ApplyQueue {
   using Job = std::variant<ApplyBatch, Restore, Save, Capture>;
 
   void add(Job job) { jobs_.push_back(std::move(job)); }
-  /// Batches that have gathered one after the other are applied as one.
+  /// Returns the next job. Consecutive batches are merged into one.
   [[nodiscard]] std::optional<Job> next();
 
-  /// How an ApplyBatch or a Restore ended.
+  /// Records the outcome of an ApplyBatch or a Restore.
   void ended(Result<void> outcome);
-  /// The first failure there was, if any. Then the state machine is left alone: one that missed a
-  /// command must not get the next, and its state is not what a snapshot would say.
+  /// Returns the first failure, if any. After a failure the state machine must not be used. It has
+  /// missed a command, so it must not apply the next one, and a snapshot of its state would be
+  /// wrong.
   [[nodiscard]] const Result<void>& state() const { return state_; }
 
   /// Whether a snapshot waits to be restored.

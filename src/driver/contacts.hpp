@@ -1,4 +1,4 @@
-// What the connections to the other members tell.
+// The connection state of the other members.
 #pragma once
 
 #include <map>
@@ -14,8 +14,8 @@
 
 namespace raftkit::driver {
 
-/// Owns who is connected, which members are elsewhere than the membership says, and which of them
-/// do not know this node any more.
+/// Tracks which peers are connected, which members have an address other than the one in the
+/// membership, and which members no longer know this node.
 ///
 /// Owner: driver.
 class Contacts {
@@ -23,21 +23,23 @@ class Contacts {
   Contacts(NodeId self, const Membership& membership)
       : self_(self), was_member_(membership.contains(self)) {}
 
-  /// `report` says that a peer is connected, and perhaps that it is not where `membership` has it.
+  /// Records that a peer is connected. `report` may give an address that differs from the one in
+  /// `membership`.
   void connected(const PeerReport& report, const Membership& membership);
   void disconnected(NodeId peer) { connected_.erase(peer); }
   [[nodiscard]] const std::set<NodeId>& connected() const { return connected_; }
 
-  /// A member whose address the membership should have, with that.
+  /// Returns a connected member whose new peer URLs the membership should record, and those URLs.
   [[nodiscard]] std::optional<std::pair<NodeId, std::vector<std::string>>> next_move(
       const Membership& membership);
 
-  /// Until it has been a member, this node may be one that is still to be added.
+  /// Records whether this node has ever been a member. Until it has, a refusal may only mean that
+  /// it has not been added yet.
   void members_are(const Membership& membership) {
     was_member_ = was_member_ || membership.contains(self_);
   }
-  /// `peer` refuses this node because it does not know it. True: so do most, because they have
-  /// removed it.
+  /// Records that `peer` refuses this node as unknown. Returns true if a majority of the other
+  /// voters do so, which means that they have removed this node.
   [[nodiscard]] bool dismissed(NodeId peer, const Membership& membership);
 
  private:

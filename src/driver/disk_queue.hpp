@@ -1,4 +1,4 @@
-// What happens next on the log's disk, and what waits there for room.
+// The queue of log writes and compactions, including those that wait for disk space.
 #pragma once
 
 #include <deque>
@@ -12,16 +12,17 @@
 
 namespace raftkit::driver {
 
-/// What LogStorage::compact is to do.
+/// The arguments of LogStorage::compact.
 struct Compaction {
   SnapshotMeta snapshot;
   Index keep_from;
 };
 
-/// Another attempt at what is held for want of room, if anything is.
+/// A job that retries the work that is held because the disk was full, if there is any.
 struct TryHeld {};
 
-/// What a DiskQueue works on and reports to. After an exception the queue must not be used again.
+/// The interface through which a DiskQueue writes to the log and reports results. After an
+/// exception the queue must not be used again.
 class DiskPorts {
  public:
   DiskPorts() = default;
@@ -38,20 +39,20 @@ class DiskPorts {
 
   virtual void on_written(std::vector<PersistBatch> batches, const Result<void>& outcome) = 0;
   virtual void on_compacted(const Compaction& compaction, const Result<void>& outcome) = 0;
-  /// There was no room, so the rest of the work is held: after every attempt.
+  /// Called after every attempt that finds the disk full. The remaining work is held.
   virtual void on_held(const Error& error) = 0;
-  /// Nothing is held any more.
+  /// Called when the disk has space again and no work is held.
   virtual void on_has_room() = 0;
 };
 
-/// Puts the work on one log in order. Does no I/O and waits for nothing: a thread, or a simulated
-/// clock, calls begin(), and carry_out() when the disk gets to it.
+/// Orders the work on one log. It does no I/O itself and never blocks. A thread, or the simulator,
+/// calls begin(), and then carry_out() when the disk is ready.
 ///
-/// All writes that have gathered are one group, with one sync. What finds no room has changed
-/// nothing: it is held and tried again, and compactions, which make room, pass the writes. After
-/// any other failure the log is not touched any more: what is durable is not known, so everything
-/// that follows fails as that did. raftkit's own logs refuse after a failed fsync, too, for
-/// RawNode's embedders; this holds for any log.
+/// All queued writes form one group with one fsync. An operation that finds the disk full has
+/// changed nothing, so the queue holds it and retries it. Compactions free disk space, so they
+/// overtake the writes. After any other failure it is unknown what is durable. The queue then stops
+/// using the log and fails all later jobs with the same error. raftkit's own logs also refuse
+/// writes after a failed fsync, for users of RawNode, but the queue enforces this for any log.
 ///
 /// Owner: the disk's worker.
 class DiskQueue {
@@ -60,21 +61,21 @@ class DiskQueue {
 
   void add(Job job) { jobs_.push_back(std::move(job)); }
 
-  /// Takes up what comes next. False: until there is another job, the disk has nothing to do.
+  /// Selects the next work. Returns false if there is nothing to do until another job is added.
   [[nodiscard]] bool begin();
-  /// Does what was taken up. Jobs that are added meanwhile wait for the next begin().
+  /// Runs the selected work. Jobs that are added meanwhile wait for the next begin().
   void carry_out(DiskPorts& ports);
 
-  /// What was taken up is held for want of room.
+  /// Returns whether the selected work is held because the disk is full.
   [[nodiscard]] bool is_full() const { return is_full_; }
-  /// Taken up, and neither written nor failed.
+  /// Returns the selected writes that have neither completed nor failed.
   [[nodiscard]] const std::vector<PersistBatch>& writes() const { return writes_; }
-  /// Not taken up yet.
+  /// Returns the jobs that begin() has not selected yet.
   [[nodiscard]] const std::deque<Job>& jobs() const { return jobs_; }
 
  private:
   void hold(DiskPorts& ports, const Error& error);
-  /// The result of `call`, or the first failure there was.
+  /// Returns the earlier failure if there was one, and otherwise the result of `call`.
   template <class Call>
   Result<void> unless_failed(Call&& call);
 

@@ -1,4 +1,4 @@
-// What follows when the leader's process is gone.
+// Fast failover: early elections after the leader's process has died.
 #pragma once
 
 #include <algorithm>
@@ -11,9 +11,9 @@
 
 namespace raftkit::driver {
 
-/// A leader whose connection breaks and whose host then refuses a new one has ended: its followers
-/// need not wait for an election timeout. They campaign a few times, after short random waits that
-/// grow, and then wait for the election timeout again.
+/// If the connection to the leader breaks and its host refuses a new one, the leader's process has
+/// exited. Its followers then need not wait for an election timeout. They campaign a few times,
+/// after short random delays that grow, and then fall back to the election timeout.
 ///
 /// Owner: driver.
 class Failover {
@@ -33,13 +33,13 @@ class Failover {
   [[nodiscard]] bool has_lost(NodeId leader) const { return lost_leader_ == leader; }
 
   void begin() { campaigns_left_ = kCampaigns; }
-  /// False: there have been enough campaigns.
+  /// Uses up one campaign. Returns false if none is left.
   [[nodiscard]] bool take_campaign() {
     if (campaigns_left_ == 0) return false;
     --campaigns_left_;
     return true;
   }
-  /// Until the next campaign, in milliseconds.
+  /// Returns a random delay until the next campaign, in milliseconds.
   [[nodiscard]] std::uint32_t draw_wait() {
     const std::uint32_t attempt = kCampaigns - campaigns_left_;
     const std::uint32_t least = attempt == 0 ? 1 : jitter_milliseconds_ << attempt;

@@ -1,4 +1,4 @@
-// Whether a driver takes part, and how it ends.
+// The lifecycle state of a driver.
 #pragma once
 
 #include <cstdint>
@@ -11,15 +11,15 @@
 
 namespace raftkit::driver {
 
-/// Waits for its start, runs, is asked to stop, ends; or fails, at any time, and then only its end
-/// is left. A leader that is asked to stop hands leadership over first.
+/// A driver waits for its start, runs, is asked to stop, and stops. It can fail at any time, and
+/// can then only stop. A leader that is asked to stop transfers leadership first.
 ///
 /// Owner: driver.
 class Life {
  public:
   void start() { is_started_ = true; }
 
-  /// No new requests from now on. False: it was asked before.
+  /// Refuses new requests from now on. Returns false if a stop was already requested.
   [[nodiscard]] bool begin_stop() {
     if (phase_ != Phase::running) return false;
     phase_ = Phase::stopping;
@@ -34,18 +34,18 @@ class Life {
     if (phase_ == Phase::stopping && (!is_leader || now >= deadline_)) handed_over_();
   }
   void end() { phase_ = Phase::over; }
-  /// Calls what hand_over() was given, if that still waits.
+  /// Calls the callback of hand_over() if it is still pending.
   void settle() { handed_over_(); }
 
   void fail(Error error) { failure_ = std::move(error); }
 
   [[nodiscard]] bool is_started() const { return is_started_; }
-  /// Neither stopping nor failed.
+  /// Returns true if the driver is neither stopping nor failed.
   [[nodiscard]] bool takes_requests() const { return phase_ == Phase::running && !failure_; }
   [[nodiscard]] bool has_ended() const { return phase_ == Phase::over; }
-  /// Nothing that still comes back is of use.
+  /// Returns true if the driver has failed or stopped, so that late completions must be ignored.
   [[nodiscard]] bool is_over() const { return failure_.has_value() || has_ended(); }
-  /// Why it cannot go on.
+  /// Returns the fatal error, if any.
   [[nodiscard]] const std::optional<Error>& failure() const { return failure_; }
 
  private:

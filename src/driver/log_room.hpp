@@ -1,4 +1,4 @@
-// Whether there is room on the log's disk.
+// The disk-full state of the log.
 #pragma once
 
 #include <cstdint>
@@ -6,24 +6,25 @@
 
 namespace raftkit::driver {
 
-/// While there is none, what is held is tried again from time to time, and a snapshot, behind which
-/// the log can be cut, is made; but not too often: on some disks there is room and none in turn.
+/// While the disk is full, the driver retries the held writes periodically and takes a snapshot so
+/// that the log can be compacted. The snapshots are rate-limited, because some disks alternate
+/// between full and not full.
 ///
 /// Owner: driver.
 class LogRoom {
  public:
-  /// False: that was known.
+  /// Records that the disk is full. Returns false if that was already known.
   [[nodiscard]] bool ran_out() { return std::exchange(state_, State::none) == State::some; }
   void is_back() { state_ = State::some; }
   [[nodiscard]] bool is_full() const { return state_ != State::some; }
 
-  /// Whether what is held is to be tried again: not while an attempt is under way.
+  /// Returns whether to retry the held writes now. Returns false while a retry is in progress.
   [[nodiscard]] bool take_attempt() {
     if (state_ != State::none) return false;
     state_ = State::tried;
     return true;
   }
-  /// Whether a snapshot is to be made for want of room.
+  /// Returns whether to take a snapshot now to free disk space.
   [[nodiscard]] bool take_snapshot(std::uint64_t now) {
     if (now < next_snapshot_) return false;
     next_snapshot_ = now + kTicksBetweenSnapshots;

@@ -1,4 +1,4 @@
-// Messages that wait a moment for others to the same peer.
+// Batching of outgoing messages for each peer.
 #pragma once
 
 #include <cstdint>
@@ -9,16 +9,17 @@
 
 namespace raftkit::driver {
 
-/// Each packet costs its receiver a wake-up, and a sync if it brings entries. So a leader lets two
-/// kinds of message wait, for kLongestWaitMilliseconds at most:
+/// Each packet costs its receiver a wake-up, and an fsync if it carries entries. A leader therefore
+/// delays two kinds of message, for at most kLongestWaitMilliseconds:
 ///
-/// - A few entries, while its own disk is busy with earlier ones: it could not answer for them
-/// sooner.
-/// - An append that only tells the commit index: the next append tells it, too. Not to a follower
-///   that forwards proposals, whose callers wait for just that, nor while writes are rare.
+/// - An append with few entries waits while the leader's own disk is busy with earlier entries. The
+///   leader could not acknowledge them sooner anyway.
+/// - An append that carries only the commit index waits, because the next append carries that too.
+///   It does not wait while writes are rare, or if the follower forwards proposals, because that
+///   follower's callers are waiting for the commit index.
 ///
-/// Messages to one peer keep their order. To the protocol this is a network that delays, and that
-/// loses an empty append when another append follows it.
+/// Messages to one peer keep their order. To the protocol this looks like a network that delays
+/// messages, and that drops an empty append when another append follows it.
 ///
 /// Owner: driver.
 class Outgoing {
@@ -27,20 +28,22 @@ class Outgoing {
 
   enum class Urgency : std::uint8_t { commit_index, entries, immediate };
 
-  /// With fewer than `frequent_writes` in a tick, the next append would come too late.
+  /// With fewer than `frequent_writes` writes per tick, the commit index is sent without delay,
+  /// because the next append would come too late.
   explicit Outgoing(std::uint32_t frequent_writes) : frequent_writes_(frequent_writes) {}
 
   void add(Envelope envelope);
-  /// All messages to the peers for which one of at least this urgency waits.
+  /// Removes and returns all messages for each peer that has a message of at least this urgency.
   [[nodiscard]] std::vector<Envelope> take(Urgency least);
 
-  /// The disk has finished a write, and goes on with the entries that wait here.
+  /// Called when the disk has finished a write. It writes the entries queued here next, so they
+  /// become urgent.
   void on_written();
   void tick();
-  /// What waits for `peer` is lost like what was on its way.
+  /// Drops the messages queued for `peer`, just as those in flight are lost.
   void on_disconnected(NodeId peer) { queues_.erase(peer); }
 
-  /// True if messages wait and no alarm is set for them; the caller sets it.
+  /// Returns true if messages are queued and no timer is set for them. The caller must then set it.
   [[nodiscard]] bool take_alarm_request();
   void on_alarm();
 
@@ -48,7 +51,7 @@ class Outgoing {
   struct Queue {
     std::vector<Envelope> envelopes;
     Urgency urgency = Urgency::commit_index;  // the highest among them
-    std::uint8_t forwarding_ticks = 0;        // for so long the peer counts as one that forwards
+    std::uint8_t forwarding_ticks = 0;        // ticks left in which the peer is a forwarder
   };
 
   std::map<NodeId, Queue> queues_;

@@ -14,11 +14,13 @@ namespace raftkit::driver {
 /// Transport::normalize_peer_url.
 using NormalizeUrl = std::function<Result<std::string>(const std::string&)>;
 
-/// Whether `change` adds a member to `membership` or updates the URLs of one.
+/// Returns whether `change` adds a member to `membership` or updates the URLs of one.
 [[nodiscard]] bool sets_peer_urls(const Membership& membership, const MembershipChange& change);
 
-/// Errors: invalid_argument: `normalize` refuses a new URL, or a member without any ·
-/// already_exists: another member has the URL, and `change` neither removes nor moves that one.
+/// Checks the peer URLs that `change` sets. Errors:
+/// - invalid_argument: `normalize` refuses a new URL, or a member has no URL and needs one.
+/// - already_exists: another member has the URL, and `change` neither removes nor moves that
+///   member.
 [[nodiscard]] Result<void> check_peer_urls(const Membership& membership,
                                            const MembershipChange& change,
                                            const NormalizeUrl& normalize);

@@ -1,4 +1,4 @@
-// The snapshots in a node's store, and how long each is needed.
+// Retention of the snapshot files in a node's store.
 #pragma once
 
 #include <deque>
@@ -12,40 +12,43 @@
 
 namespace raftkit::driver {
 
-/// Owns which snapshots there are, own and received, and who still needs each: the core, the state
-/// machine that reads it, or the log that continues it, on disk or soon.
+/// Tracks the node's own and received snapshots, and decides when each can be removed. A snapshot
+/// is needed while the core may ask for it, while the state machine reads it, and while the log on
+/// disk starts from it or is about to.
 ///
 /// Owner: driver.
 class SnapshotFiles {
  public:
-  /// `in_log` is the one that the log on disk continues. The state machine must be brought to
-  /// `restore` first, if that is given.
+  /// `in_log` is the snapshot that the log on disk starts from. If `restore` is set, the state
+  /// machine must restore that snapshot first.
   SnapshotFiles(StateMachineKind kind,
                 const SnapshotMeta& in_log,
                 const std::optional<SnapshotMeta>& restore);
 
-  // Of a leader: received, installed in the log, and then read by the state machine.
+  // A leader's snapshot is received, installed in the log, and then read by the state machine.
 
   void received(EntryId file) { files_.insert(file); }
-  /// From here on none that is older continues the log.
+  /// Records that an installation has begun. From now on the log cannot start from an older
+  /// snapshot.
   void installing(Index snapshot);
   void installed(EntryId file);
   void restored() { restoring_.pop_front(); }
   [[nodiscard]] bool is_restoring() const { return !restoring_.empty(); }
 
-  // Of this node's own: saved, and then named by the log, which is cut behind it.
+  // This node's own snapshot is saved and then recorded in the log, which is compacted up to it.
 
   void saving(EntryId file) { saving_ = file; }
   void failed() { saving_.reset(); }
-  /// False: one of a leader's has overtaken it.
+  /// Records a saved snapshot. Returns false if a leader's snapshot has superseded it.
   [[nodiscard]] bool saved(const SnapshotMeta& snapshot);
   [[nodiscard]] bool is_saving() const { return saving_.has_value(); }
-  /// The newest since the start, unless one of a leader's has overtaken it.
+  /// Returns the newest snapshot saved since the start, unless a leader's has superseded it.
   [[nodiscard]] const std::optional<SnapshotMeta>& newest() const { return newest_; }
   void compacting(EntryId file) { compacting_.push_back(file); }
   void compacted();
 
-  /// Those to be removed now. `dispatched`: how far the state machine has got its entries.
+  /// Returns the snapshots to remove now. `dispatched` is the last index that was passed to the
+  /// state machine.
   [[nodiscard]] std::vector<EntryId> take_unneeded(Index dispatched);
 
  private:
@@ -53,8 +56,8 @@ class SnapshotFiles {
 
   StateMachineKind kind_;
   std::set<EntryId> files_;
-  EntryId in_log_;   // the one that the log on disk continues
-  Index installed_;  // the newest of a leader's, on its way into the log or there
+  EntryId in_log_;   // the snapshot that the log on disk starts from
+  Index installed_;  // the leader's newest snapshot, installed or being installed
   std::optional<SnapshotMeta> newest_;  // of this node's own
   std::optional<EntryId> saving_;       // by the state machine's worker
   std::deque<EntryId> compacting_;      // on their way to become in_log_

@@ -1,4 +1,4 @@
-// The way of a state into a snapshot, and back.
+// The steps that save a state machine to a snapshot and restore it from one.
 #pragma once
 
 #include <functional>
@@ -10,11 +10,12 @@
 
 namespace raftkit::driver {
 
-/// What a state machine and a store of snapshots do together, step by step: who does a step, and
-/// when, is up to the caller. A failure or an exception of the state machine's becomes
-/// state_machine_failed, which ends the node; a file's stays what it is.
+/// Moves data between a state machine and a snapshot store. The caller decides when each step runs,
+/// and on which thread. A failure or exception of the state machine becomes state_machine_failed,
+/// which stops the node. File errors keep their code.
 ///
-/// Immutable: as thread-safe as what it calls. Every step may block on the disk but capture().
+/// Every step except capture() may block on the disk. Immutable, and as thread-safe as the objects
+/// that it calls.
 class SnapshotSteps {
  public:
   SnapshotSteps(StateMachine& state_machine, StateMachineKind kind, SnapshotStore& snapshots)
@@ -23,16 +24,18 @@ class SnapshotSteps {
   /// Replaces the state by the stored snapshot.
   [[nodiscard]] Result<void> restore(const SnapshotMeta& snapshot) const;
 
-  /// To save a state in memory: first hold it, as it is now. Errors, too: not_supported.
+  /// Captures the current state, as the first step of saving an in-memory state machine. May also
+  /// fail with not_supported.
   [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& snapshot) const;
-  /// Then write down what is held, while the next commands are applied.
+  /// Writes the captured state to the store. Later commands may be applied meanwhile.
   [[nodiscard]] Result<void> write(SnapshotSource& held, const SnapshotMeta& snapshot) const;
 
-  /// To save a state on disk. `done` is called on any thread. Errors, too: not_supported.
+  /// Makes an on-disk state machine durable. `done` is called on any thread. May also fail with
+  /// not_supported.
   void sync(const SnapshotMeta& snapshot, std::function<void(Result<void>)> done) const;
 
-  /// What a follower gets: the stored snapshot `wanted` or, on disk, the state as of `current`.
-  /// `wanted` then says which state it is.
+  /// Opens the snapshot to send to a follower: the stored snapshot `wanted` or, for an on-disk
+  /// state machine, the state as of `current`. On return, `wanted` describes the opened snapshot.
   [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> open(SnapshotMeta& wanted,
                                                              const SnapshotMeta& current) const;
 

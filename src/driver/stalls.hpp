@@ -10,7 +10,7 @@
 
 namespace raftkit::driver {
 
-/// What the driver tells the operator about a stall.
+/// A stall event that the driver reports for the operator's log.
 struct StallReport {
   enum class Part : std::uint8_t { log, state_machine };
   enum class Stage : std::uint8_t { began, handing_over, ended };
@@ -21,7 +21,7 @@ struct StallReport {
   NodeId successor = {};    ///< handing_over only
 };
 
-/// Measures for how long one worker has had work and has finished none of it.
+/// Measures how long a worker has had work without finishing any of it.
 ///
 /// A worker that is always slow is not stalled: the limit is four times the longest recent wait,
 /// but at least `timeout_ticks` and at most five times that.
@@ -57,13 +57,13 @@ class Succession {
   explicit Succession(std::uint32_t election_timeout_ticks)
       : election_timeout_(election_timeout_ticks) {}
 
-  /// For each tick in which the leader's log or state machine is late. Returns the voter to which
-  /// it hands over now.
+  /// Call it on each tick in which the leader's log or state machine is late. Returns the voter to
+  /// transfer leadership to now, if any.
   [[nodiscard]] std::optional<NodeId> tick(const RaftStatus& status,
                                            const std::set<NodeId>& connected,
                                            const StallWatch& log,
                                            const StallWatch& state_machine);
-  /// For all other ticks.
+  /// Call it on all other ticks.
   void reset();
 
  private:

@@ -1,4 +1,4 @@
-// Callers that are no members, as far as this node knows.
+// The addresses of peers that this node's membership does not list yet.
 #pragma once
 
 #include <cstddef>
@@ -13,24 +13,25 @@
 
 namespace raftkit::driver {
 
-/// Owns the addresses of callers that know more of the cluster than this node, and that it does not
-/// know, or not there; and so what the transport is told: it connects to members and to these.
+/// A peer with a newer membership may be unknown to this node, or may have a new address. This
+/// class keeps the addresses of such peers, and computes the peer list for the transport, which
+/// connects to them as well as to the members.
 ///
 /// Owner: driver.
 class Strangers {
  public:
   explicit Strangers(NodeId self) : self_(self) {}
 
-  /// `peer` knows more of the members than `membership` has.
+  /// Records `peer`, which knows a newer membership than `membership`.
   void note(const Introduction& peer, const Membership& membership);
-  /// This node has applied what they knew: members are in the membership by now.
+  /// Forgets the peers whose membership this node has applied by now.
   void forget_up_to(Index dispatched);
   [[nodiscard]] bool contains(NodeId peer) const { return strangers_.contains(peer); }
   [[nodiscard]] bool is_empty() const { return strangers_.empty(); }
 
-  /// The nodes to be connected with; empty: the same as the last time.
+  /// Returns the peers to connect to, or nullopt if the list has not changed since the last call.
   [[nodiscard]] std::optional<std::vector<PeerAddress>> announce(const MembershipPtr& membership);
-  /// Of the last announce().
+  /// Returns the membership of the last announce().
   [[nodiscard]] const MembershipPtr& announced() const { return announced_; }
 
  private:

@@ -12,8 +12,8 @@
 
 namespace raftkit::driver {
 
-/// Owns what is to be done when a write is durable, in which term this node may speak until then,
-/// and the messages of later terms.
+/// Tracks the log writes in flight and the actions that follow once each is durable. It also tracks
+/// the durable term, and holds back messages of later terms.
 ///
 /// Owner: driver.
 class Writes {
@@ -31,44 +31,49 @@ class Writes {
 
   /// Remembers the membership changes among `entries` that come after `commit`.
   void note_changes(const std::vector<Entry>& entries, Index commit);
-  /// For every batch, before its messages are sent and before add(). Makes the batch sync if its
-  /// commit index passes a membership change. `membership` is the one in effect.
+  /// Call it for every batch, before its messages are sent and before add(). It makes the batch
+  /// sync if its commit index passes a membership change. `membership` is the one in effect.
   ///
   /// Node 1 removes node 2, acknowledges that and loses power. Without the commit index it would
   /// start with two voters again, and wait for the vote of a node that has been shut down.
   void sync_committed_changes(PersistBatch& batch, const MembershipPtr& membership);
   [[nodiscard]] bool is_syncing_change() const { return syncing_change_.has_value(); }
-  /// The membership that the other members may have applied while that sync runs; else null.
+  /// While that sync runs, returns the membership that the other members may have applied.
+  /// Otherwise returns null.
   [[nodiscard]] MembershipPtr membership_being_synced() const {
     return syncing_change_ ? syncing_change_->after : nullptr;
   }
-  /// While such a sync runs, takes committed entries and returns true: they come back as
-  /// Write::apply.
+  /// While such a sync runs, takes over the committed entries and returns true. They are returned
+  /// later in Write::apply.
   [[nodiscard]] bool postpone(std::vector<Entry>& entries);
 
-  /// Takes what follows from the write out of `batch`. False: there is nothing to sync.
+  /// Registers a write and moves its follow-up actions out of `batch`. Returns false if there is
+  /// nothing to sync.
   [[nodiscard]] bool add(PersistBatch& batch, std::optional<SnapshotMeta> restore);
   [[nodiscard]] bool is_idle() const { return writes_.empty(); }
-  /// Whether `id` is the next of those that had only a commit index: nothing has waited for it.
+  /// Returns true, and forgets the write, if `id` is the next of the writes that carry only a
+  /// commit index. Nothing waits for those.
   [[nodiscard]] bool take_unawaited(PersistId id);
   /// Whether `id` is the next one to complete.
   [[nodiscard]] bool is_next(PersistId id) const {
     return !writes_.empty() && writes_.front().id == id;
   }
-  /// The next one waits for nothing: there was nothing to sync.
+  /// Returns whether the next write is already complete because it had nothing to sync.
   [[nodiscard]] bool is_next_done() const {
     return !writes_.empty() && !writes_.front().is_on_disk;
   }
-  /// The next one is durable, and so is its term.
+  /// Removes and returns the next write, and records its term as durable.
   [[nodiscard]] Write complete();
 
   [[nodiscard]] Term durable_term() const { return durable_term_; }
-  /// Whether a message must wait until its term, or the commit index that it tells, is durable.
+  /// Returns whether a message must wait until its term, or the commit index that it carries, is
+  /// durable.
   [[nodiscard]] bool must_wait(const Envelope& envelope) const;
   void withhold(Envelope envelope);
-  /// All that were withheld; some may have to wait again.
+  /// Removes and returns all withheld messages. Some may have to wait again.
   [[nodiscard]] std::vector<Envelope> take_withheld();
-  /// The connection to `peer` broke: what waits for it is lost like what was on its way.
+  /// Drops the messages withheld for `peer` after its connection broke, just as those in flight are
+  /// lost.
   void drop_withheld(NodeId peer);
   void drop_withheld() { withheld_.clear(); }
 

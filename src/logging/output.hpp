@@ -1,4 +1,4 @@
-// A place that log lines go to, and that may fail at any time.
+// A log output (a standard stream or a file) that tolerates write failures.
 #pragma once
 
 #include <cstddef>
@@ -12,8 +12,8 @@ namespace raftkit::logging {
 /// A standard stream or a file. Owner: one thread at a time.
 class Output {
  public:
-  /// "stderr", "stdout", or the path of a file, which is appended to and made if needed, with its
-  /// directories. Errors: io_error: the system's reason.
+  /// Opens "stderr", "stdout" or a file path. A file is opened for appending, and is created with
+  /// its directories if needed. Errors: io_error, with the system's reason.
   [[nodiscard]] static Result<Output> open(const std::string& name);
 
   Output(Output&& other) noexcept;
@@ -22,14 +22,15 @@ class Output {
   Output& operator=(const Output&) = delete;
   ~Output();
 
-  /// Hands a line to the operating system. One that cannot be written is lost: a reader that has
-  /// gone raises no signal, and one that does not read is waited for briefly, and once.
+  /// Passes a line to the operating system, and drops it if it cannot be written. A closed pipe
+  /// raises no signal. If the reader does not consume the output, write() waits briefly, and only
+  /// once.
   void write(std::string_view line);
 
   [[nodiscard]] const std::string& name() const { return name_; }
-  /// Lines lost since the last one that was written.
+  /// Returns the number of lines lost since the last successful write.
   [[nodiscard]] std::size_t lost() const { return lost_; }
-  /// Why the last one was lost, in the system's words.
+  /// Returns the system's reason why the last line was lost.
   [[nodiscard]] std::string reason() const;
 
  private:
@@ -39,7 +40,7 @@ class Output {
   int descriptor_;
   std::size_t lost_ = 0;
   int reason_ = 0;        // an errno
-  bool is_torn_ = false;  // the last thing there is a part of a line
+  bool is_torn_ = false;  // the output ends in a partial line
 };
 
 }  // namespace raftkit::logging

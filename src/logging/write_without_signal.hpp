@@ -6,8 +6,8 @@
 
 namespace raftkit::logging {
 
-/// Like write(2), but a closed pipe raises no SIGPIPE and a file at its size limit no SIGXFSZ. The
-/// program decides what these signals do, and a log line is no reason to end it.
+/// Like write(2), but a closed pipe raises no SIGPIPE and a file at its size limit raises no
+/// SIGXFSZ. The application decides how to handle these signals, and a log line must not kill it.
 [[nodiscard]] ssize_t write_without_signal(int descriptor, std::string_view text);
 
 }  // namespace raftkit::logging

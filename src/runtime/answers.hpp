@@ -1,4 +1,4 @@
-// What the embedder answers to the requests of other nodes.
+// The dispatcher that passes other nodes' requests to the application's handler.
 #pragma once
 
 #include <cstdint>
@@ -11,11 +11,11 @@
 
 namespace raftkit::runtime {
 
-/// Calls NodeOptions::answer beside the node's strand, one call at a time and in the order of the
-/// requests, and brings the replies back to the strand. Owner: node strand.
+/// Calls NodeOptions::answer outside the node's strand, one call at a time and in the order of the
+/// requests, and passes the replies back to the strand. Owner: node strand.
 class Answers {
  public:
-  /// The reply to request `id` of `from`. Called on the node's strand.
+  /// Receives the reply to request `id` of node `from`. Called on the node's strand.
   using OnReply = std::function<void(NodeId from, std::uint64_t id, Result<Bytes> reply)>;
 
   Answers(boost::asio::any_io_executor strand,
@@ -23,10 +23,10 @@ class Answers {
           RequestAnswer answer,
           OnReply on_reply);
 
-  /// Errors: not_supported: the embedder answers nothing.
+  /// Queues a request for the handler. Errors: not_supported if the application has set no handler.
   [[nodiscard]] Result<void> ask(NodeId from, std::uint64_t id, Bytes request);
 
-  /// No call begins any more, and no reply comes.
+  /// Starts no further calls and delivers no further replies.
   void close();
   /// Calls `done` on the executor when the call that still runs has returned.
   void when_drained(std::function<void()> done);

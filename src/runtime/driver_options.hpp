@@ -1,4 +1,4 @@
-// What an embedder's options are to the driver and to the core.
+// Conversion of NodeOptions into the options of the driver and the core.
 #pragma once
 
 #include "raftkit/node.hpp"
@@ -9,9 +9,9 @@
 
 namespace raftkit::runtime {
 
-/// `given` is valid. Times become ticks of one heartbeat interval.
+/// `given` must be valid. Durations are converted to ticks of one heartbeat interval.
 [[nodiscard]] driver::DriverOptions driver_options(const NodeOptions& given, StateMachineKind kind);
-/// The same for requests beside the log. Takes `given.answer` away.
+/// Returns the options for unreplicated requests. Moves `given.answer` into the result.
 [[nodiscard]] RequestOptions take_request_options(NodeOptions& given);
 
 }  // namespace raftkit::runtime

@@ -1,4 +1,4 @@
-// Work that other threads hand to a strand.
+// A queue through which other threads pass jobs to a strand in batches.
 #pragma once
 
 #include <memory>
@@ -8,17 +8,18 @@
 
 namespace raftkit::runtime {
 
-/// Gathers jobs, so that a burst of them costs the strand one handler. That handler owns them: if
-/// its executor never runs it, they end with it. Thread-safe.
+/// Collects jobs, so that a burst of them costs the strand only one handler. That handler owns the
+/// jobs. If its executor never runs it, the jobs are destroyed with it. Thread-safe.
 template <class Job>
 class Inbox {
  public:
   using Burst = std::shared_ptr<std::vector<Job>>;
 
-  /// If `job` begins a burst, calls `post(burst)`, which must have the strand call take() later.
+  /// Adds a job. If it begins a burst, calls `post(burst)`, which must make the strand call take()
+  /// later.
   template <class Post>
   void add(Job job, const Post& post) {
-    Burst burst;  // ends outside of the lock: its jobs may add others as they end
+    Burst burst;  // destroyed outside the lock: a job's destructor may add other jobs
     const std::lock_guard lock(mutex_);
     burst = open_.lock();
     if (burst != nullptr) return burst->push_back(std::move(job));
@@ -29,7 +30,7 @@ class Inbox {
     post(burst);
   }
 
-  /// Ends the burst: the next job begins another.
+  /// Closes the burst and returns its jobs. The next job begins a new burst.
   [[nodiscard]] std::vector<Job> take(const Burst& burst) {
     const std::lock_guard lock(mutex_);
     open_.reset();

@@ -1,4 +1,4 @@
-// Requests between nodes that are not in the log.
+// Unreplicated requests between nodes, with their timeouts and replies.
 #pragma once
 
 #include <cstddef>
@@ -16,17 +16,17 @@ namespace raftkit::runtime {
 
 struct RequestOptions {
   NodeId self;
-  /// Of the first request. Drawn at each start, so that a reply to a request of the process before
-  /// fits none of this one.
+  /// The ID of the first request. It is random at each start, so that a reply to the previous
+  /// process matches no request of this one.
   std::uint64_t first_id = 0;
-  std::uint32_t timeout_ticks = 1;  ///< at least so many, and less than one more
-  std::size_t max_bytes = 0;        ///< of a request, and of a reply
-  std::size_t max_pending = 0;      ///< that wait for one node
+  std::uint32_t timeout_ticks = 1;  ///< a request times out within one tick after this
+  std::size_t max_bytes = 0;        ///< the size limit of a request and of a reply
+  std::size_t max_pending = 0;      ///< the limit of pending requests for each node
   RequestAnswer answer;             ///< empty: this node answers nothing
 };
 
-/// The requests of this node that wait for a reply; and those of others, on their way to the
-/// embedder and back. Owner: node strand.
+/// Tracks this node's requests that wait for a reply. Also passes other nodes' requests to the
+/// application and sends its replies. Owner: node strand.
 class Requests final : public RequestHandler {
  public:
   using Done = detail::Completion<error_code, Bytes>;
@@ -35,20 +35,20 @@ class Requests final : public RequestHandler {
            const boost::asio::any_io_executor& executor,
            RequestOptions options);
 
-  /// How other nodes are reached; before the transport starts.
+  /// Sets the transport. Call it before the transport starts.
   void use(Transport& transport);
 
-  /// As Node::async_request().
+  /// Implements Node::async_request().
   void ask(NodeId to, Bytes request, Done done);
   /// One heartbeat interval has passed.
   void tick();
-  /// Tells about the connection over which requests go.
+  /// Handles a report about the connection that carries requests.
   void on_peer(const PeerReport& report);
 
-  /// Answers all that wait with `stopped`; nothing is asked or answered any more, nor is the
-  /// transport used.
+  /// Fails all pending requests with `stopped`. After that, this object sends no requests, answers
+  /// none and does not use the transport.
   void stop();
-  /// Calls `done` on the executor when the embedder's code has been left.
+  /// Calls `done` on the executor when the application's handler has returned.
   void when_drained(std::function<void()> done) { answers_.when_drained(std::move(done)); }
 
   void on_request(NodeId from, std::uint64_t id, Bytes request) override;
@@ -60,7 +60,7 @@ class Requests final : public RequestHandler {
     std::uint64_t deadline = 0;  ///< a number of ticks
     Done done;
   };
-  /// By ID, and so by deadline, too.
+  /// Ordered by ID, and therefore also by deadline.
   using PendingOfPeer = std::map<std::uint64_t, Pending>;
 
   [[nodiscard]] Result<void> send(NodeId to, std::uint64_t id, Bytes request);
@@ -69,7 +69,7 @@ class Requests final : public RequestHandler {
 
   RequestOptions options_;
   Answers answers_;
-  RequestTransport* transport_ = nullptr;  ///< null: none that carries requests
+  RequestTransport* transport_ = nullptr;  ///< null if the transport carries no requests
   bool is_stopped_ = false;
   std::uint64_t ticks_ = 0;
   std::uint64_t next_id_;

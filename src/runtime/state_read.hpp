@@ -1,4 +1,4 @@
-// An embedder's look at its state machine, on the thread that applies commands.
+// A job that lets the application read its state machine on the thread that applies commands.
 #pragma once
 
 #include <functional>
@@ -10,8 +10,8 @@
 
 namespace raftkit::runtime {
 
-/// Answers exactly once: by `stopped` if it is dropped before it was carried out. Owner: one thread
-/// at a time.
+/// Calls `done` exactly once, with `stopped` if the job is destroyed before it has run. Owner: one
+/// thread at a time.
 class StateRead {
  public:
   StateRead(std::function<void()> read, std::function<void(error_code)> done)
@@ -22,7 +22,7 @@ class StateRead {
   StateRead& operator=(StateRead&&) = delete;
   ~StateRead() { end(make_error_code(Errc::stopped)); }
 
-  /// `state`: whether the state machine is in order.
+  /// Runs the read, unless `state` says that the state machine has failed.
   void carry_out(const Result<void>& state) {
     const auto looked = state ? base::no_throw(Errc::state_machine_failed,
                                                [this]() -> Result<void> {

@@ -1,4 +1,4 @@
-// What is written of a session beside its answers: fields 2 to 4 and 6 to 9 of a message.
+// The encoding of a session's fields other than its answers: protobuf fields 2 to 4 and 6 to 9.
 #pragma once
 
 #include <cstdint>
@@ -15,14 +15,14 @@ struct SessionFields {
   OptionFields options = {};
 
   [[nodiscard]] static SessionFields of(const SessionTable::Session& session);
-  /// False: the field is none of these.
+  /// Stores the value of a field. Returns false if the field is not one of these.
   [[nodiscard]] bool take(std::uint32_t field, std::uint64_t value);
   void write(base::ProtoWriter& writer) const;
-  /// Without answers. Errors: corrupt_data: no session may have these options.
+  /// Returns the session without its answers. Errors: corrupt_data if its options are invalid.
   [[nodiscard]] Result<SessionTable::Session> session() const;
 };
 
-/// What is wrong with stored sessions. Errors: corrupt_data.
+/// Returns a corrupt_data error that describes damage to stored sessions.
 [[nodiscard]] Error damaged(const std::string& what);
 
 }  // namespace raftkit::sessions

@@ -1,4 +1,4 @@
-// JSON's escapes, which keep a text on one line and away from the terminal's control.
+// JSON string escaping, which keeps text on one line and free of terminal control characters.
 #pragma once
 
 #include <string>
@@ -10,10 +10,11 @@ namespace raftkit::base {
 
 /// Appends `text` with its control characters escaped.
 void append_escaped(std::string& line, std::string_view text);
-/// The same in double quotes.
+/// Appends `text` escaped and in double quotes.
 void append_quoted(std::string& line, std::string_view text);
 
-/// With quotes and escapes. What is no UTF-8 becomes U+FFFD: JSON has no other way to say it.
+/// Returns `text` as a quoted JSON string. Invalid UTF-8, which JSON cannot represent, becomes
+/// U+FFFD.
 [[nodiscard]] std::string json_string(std::string_view text);
 
 }  // namespace raftkit::base

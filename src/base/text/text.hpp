@@ -1,4 +1,4 @@
-// Small things done to option texts.
+// String helpers for option values.
 #pragma once
 
 #include <span>
@@ -9,26 +9,27 @@
 
 namespace raftkit::config {
 
-/// Without Unicode white space at both ends, as Go's strings.TrimSpace.
+/// Removes Unicode white space from both ends, as Go's strings.TrimSpace does.
 [[nodiscard]] std::string_view trim_space(std::string_view text);
 
-/// What stands between separators, at least one piece.
+/// Splits `text` at each separator. Returns at least one piece.
 [[nodiscard]] std::vector<std::string_view> split(std::string_view text, char separator);
 
-/// What stands before and after the first separator; the second is empty if there is none.
+/// Returns the text before and after the first separator. The second part is empty if there is no
+/// separator.
 [[nodiscard]] std::pair<std::string_view, std::string_view> cut(std::string_view text,
                                                                 char separator);
 
-/// With a comma between the pieces.
+/// Joins the pieces with commas.
 [[nodiscard]] std::string join(std::span<const std::string> pieces);
 
-/// In double quotes, with escapes for what would break a line or a terminal, or cannot be seen.
-/// An object, because argument-dependent lookup would prefer std::quoted to a function.
+/// Puts text in double quotes and escapes control characters and invisible characters. It is an
+/// object because argument-dependent lookup would prefer std::quoted to a function.
 inline constexpr struct Quoted {
   [[nodiscard]] std::string operator()(std::string_view text) const;
 } quoted;
 
-/// ASCII letters only; other bytes stay.
+/// Converts ASCII letters to lower case and leaves other bytes unchanged.
 [[nodiscard]] std::string lower_case(std::string_view text);
 
 }  // namespace raftkit::config
