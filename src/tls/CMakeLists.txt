@@ -1,6 +1,6 @@
 raftkit_layer(tls
-  SOURCES channel.cpp ciphers.cpp credential_store.cpp credentials.cpp engine.cpp expiry.cpp judge.cpp names.cpp pem.cpp
-          file_stamp_linux.cpp self_signed.cpp stream.cpp tls.cpp trial.cpp
+  SOURCES certificate_verifier.cpp channel.cpp ciphers.cpp credential_store.cpp credentials.cpp engine.cpp expiry.cpp
+          file_stamp_linux.cpp names.cpp pem.cpp self_signed.cpp stream.cpp tls.cpp trial.cpp
   PUBLIC raftkit::base Threads::Threads
   PRIVATE OpenSSL::SSL OpenSSL::Crypto)
 

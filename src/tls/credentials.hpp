@@ -11,8 +11,8 @@
 #include "raftkit/result.hpp"
 #include "raftkit/tls_options.hpp"
 
+#include "tls/certificate_verifier.hpp"
 #include "tls/expiry.hpp"
-#include "tls/judge.hpp"
 
 namespace raftkit::tls {
 

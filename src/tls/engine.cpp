@@ -72,7 +72,7 @@ struct Engine::Callbacks {
   }
 
   static int verify(int is_good, X509_STORE_CTX* store) {
-    return engine_of(connection_of(store)).judge_.takes(is_good == 1, store) ? 1 : 0;
+    return engine_of(connection_of(store)).verifier_.verify(is_good == 1, store) ? 1 : 0;
   }
 
   static int is_issuer(X509_STORE_CTX* store, X509* certificate, X509* issuer) {
@@ -80,7 +80,7 @@ struct Engine::Callbacks {
     // There is none when OpenSSL completes this side's own chain from the CA bundle.
     if (connection == nullptr) return is_issued_by(*certificate, *issuer) ? 1 : 0;
     const auto* const shown = X509_STORE_CTX_get0_untrusted(store);
-    return engine_of(connection).judge_.links(*certificate, *issuer, shown) ? 1 : 0;
+    return engine_of(connection).verifier_.check_issuer(*certificate, *issuer, shown) ? 1 : 0;
   }
 
   // NOLINTNEXTLINE(readability-function-size): OpenSSL's signature
@@ -118,7 +118,7 @@ struct Engine::Callbacks {
 };
 
 Engine::Engine(SSL_CTX& context, std::shared_ptr<const Rules> rules)
-    : judge_(std::move(rules)), input_(kSmallInputBytes), connection_(SSL_new(&context)) {
+    : verifier_(std::move(rules)), input_(kSmallInputBytes), connection_(SSL_new(&context)) {
   BIO* const wire = connection_ == nullptr ? nullptr : BIO_new(Callbacks::method());
   if (wire == nullptr) throw std::bad_alloc();
   BIO_set_data(wire, this);
@@ -131,7 +131,7 @@ Engine::Engine(SSL_CTX& context, std::shared_ptr<const Rules> rules)
 Engine::Engine(SSL_CTX& context, std::shared_ptr<const Rules> rules, const std::string& host)
     : Engine(context, std::move(rules)) {
   SSL_set_connect_state(connection());
-  judge_.expect_server(host);
+  verifier_.expect_server(host);
   if (is_ip_address(host)) return;
   // A server name has no final dot (RFC 6066, 3). The macro for setting it casts in the old way.
   std::string name = host.substr(0, host.find_last_not_of('.') + 1);
@@ -140,8 +140,8 @@ Engine::Engine(SSL_CTX& context, std::shared_ptr<const Rules> rules, const std::
 
 void Engine::prepare(SSL_CTX& context) {
   X509_STORE_set_check_issued(SSL_CTX_get_cert_store(&context), Callbacks::is_issuer);
-  // The Judge checks the purpose and the names. As in Go, the name constraints of a CA do not apply
-  // to the common name.
+  // The CertificateVerifier checks the purpose and the names. As in Go, the name constraints of a
+  // CA do not apply to the common name.
   SSL_CTX_set_purpose(&context, X509_PURPOSE_ANY);
   X509_VERIFY_PARAM_set_hostflags(SSL_CTX_get0_param(&context),
                                   X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);

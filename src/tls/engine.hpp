@@ -11,8 +11,8 @@
 #include <boost/system/error_code.hpp>
 #include <openssl/ssl.h>
 
+#include "tls/certificate_verifier.hpp"
 #include "tls/handles.hpp"
-#include "tls/judge.hpp"
 
 namespace raftkit::tls {
 
@@ -73,7 +73,7 @@ class Engine {
 
   [[nodiscard]] SSL* connection() const { return connection_.get(); }
   /// Why the other side's certificate was refused; empty: it was not.
-  [[nodiscard]] const std::string& why_refused() const { return judge_.why_refused(); }
+  [[nodiscard]] const std::string& why_refused() const { return verifier_.why_refused(); }
 
  private:
   struct Callbacks;
@@ -82,7 +82,7 @@ class Engine {
   template <class Call>
   Step attempt(const Call& call);
 
-  Judge judge_;
+  CertificateVerifier verifier_;
   bool prefers_http2_ = false;
   std::vector<std::byte> input_;
   std::span<const std::byte> unread_;  ///< of input_

@@ -4,7 +4,7 @@
 #include <array>
 #include <ctime>
 
-#include "tls/judge.hpp"
+#include "tls/certificate_verifier.hpp"
 #include "tls/names.hpp"
 
 namespace raftkit::tls {

@@ -22,32 +22,34 @@ struct Rules {
 [[nodiscard]] bool is_issued_by(X509& certificate, const X509& issuer);
 
 /// Verifies the certificates of one connection. Owner: the connection.
-class Judge {
+class CertificateVerifier {
  public:
-  explicit Judge(std::shared_ptr<const Rules> rules) : rules_(std::move(rules)) {}
+  explicit CertificateVerifier(std::shared_ptr<const Rules> rules) : rules_(std::move(rules)) {}
 
   /// The other side is the server `host`. Without this call it is a client.
   void expect_server(std::string host) { server_ = std::move(host); }
 
   /// is_issued_by() while OpenSSL builds the chain, with a limit on the CPU time that one
   /// connection can cause. An expired `issuer` gives way to a renewed one among the `shown`.
-  [[nodiscard]] bool links(X509& certificate, const X509& issuer, const STACK_OF(X509) * shown);
+  [[nodiscard]] bool check_issuer(X509& certificate,
+                                  const X509& issuer,
+                                  const STACK_OF(X509) * shown);
   /// OpenSSL calls it for each error that it finds, and with `is_good` for each certificate that
   /// has passed, from the CA down.
-  [[nodiscard]] bool takes(bool is_good, X509_STORE_CTX* store);
+  [[nodiscard]] bool verify(bool is_good, X509_STORE_CTX* store);
   [[nodiscard]] const std::string& why_refused() const { return why_; }
 
  private:
   /// As in Go.
   static constexpr int kMaxSignatureChecks = 100;
 
-  struct Objection {
+  struct Rejection {
     int code;  ///< X509_V_ERR_..., which selects the alert
     std::string text;
   };
 
-  [[nodiscard]] std::optional<Objection> check_any(X509& certificate) const;
-  [[nodiscard]] std::optional<Objection> check_leaf(const X509& certificate) const;
+  [[nodiscard]] std::optional<Rejection> check_any(X509& certificate) const;
+  [[nodiscard]] std::optional<Rejection> check_leaf(const X509& certificate) const;
   [[nodiscard]] bool is_allowed(const X509& certificate) const;
 
   std::shared_ptr<const Rules> rules_;

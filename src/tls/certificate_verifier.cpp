@@ -1,4 +1,4 @@
-#include "tls/judge.hpp"
+#include "tls/certificate_verifier.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -62,61 +62,65 @@ bool is_issued_by(X509& certificate, const X509& issuer) {
   return is_signed;
 }
 
-bool Judge::links(X509& certificate, const X509& issuer, const STACK_OF(X509) * shown) {
+bool CertificateVerifier::check_issuer(X509& certificate,
+                                       const X509& issuer,
+                                       const STACK_OF(X509) * shown) {
   return names_as_issuer(certificate, issuer) && !is_renewed_in(shown, issuer) &&
          ++signature_checks_ <= kMaxSignatureChecks && is_issued_by(certificate, issuer);
 }
 
-bool Judge::takes(bool is_good, X509_STORE_CTX* store) {
+bool CertificateVerifier::verify(bool is_good, X509_STORE_CTX* store) {
   if (!is_good && append_ca_of_same_name(store)) return true;
   X509* const certificate = X509_STORE_CTX_get_current_cert(store);
-  std::optional<Objection> objection;
+  std::optional<Rejection> rejection;
   if (!is_good || certificate == nullptr) {
     const int error = X509_STORE_CTX_get_error(store);
-    objection = {error, X509_verify_cert_error_string(error)};
+    rejection = {error, X509_verify_cert_error_string(error)};
   } else {
-    objection = check_any(*certificate);
-    if (!objection && X509_STORE_CTX_get_error_depth(store) == 0)
-      objection = check_leaf(*certificate);
+    rejection = check_any(*certificate);
+    if (!rejection && X509_STORE_CTX_get_error_depth(store) == 0)
+      rejection = check_leaf(*certificate);
   }
-  if (!objection) return true;
-  X509_STORE_CTX_set_error(store, objection->code);
+  if (!rejection) return true;
+  X509_STORE_CTX_set_error(store, rejection->code);
   why_ = "its certificate " +
          (certificate == nullptr ? "" : "(" + subject_of(*certificate) + ") ") +
-         "is refused: " + objection->text;
+         "is refused: " + rejection->text;
   return false;
 }
 
-std::optional<Judge::Objection> Judge::check_any(X509& certificate) const {
+std::optional<CertificateVerifier::Rejection> CertificateVerifier::check_any(
+    X509& certificate) const {
   // By issuer and serial number, however old the CRL is: an expired one is better than none.
   for (const CrlPtr& crl : rules_->crls) {
     X509_REVOKED* entry = nullptr;
     if (X509_CRL_get0_by_cert(crl.get(), &entry, &certificate) == 1)
-      return Objection{X509_V_ERR_CERT_REVOKED, "certificate revoked"};
+      return Rejection{X509_V_ERR_CERT_REVOKED, "certificate revoked"};
   }
   // As in Go, the extended key usage counts and the key usage does not. Without the extension all
   // bits are set.
   const std::uint32_t wanted = server_ ? XKU_SSL_SERVER : XKU_SSL_CLIENT;
   if ((X509_get_extended_key_usage(&certificate) & (wanted | XKU_ANYEKU)) != 0) return std::nullopt;
-  return Objection{X509_V_ERR_INVALID_PURPOSE,
+  return Rejection{X509_V_ERR_INVALID_PURPOSE,
                    std::string("unsuitable certificate purpose: its extended key usage lacks ") +
                        (server_ ? "serverAuth" : "clientAuth")};
 }
 
-std::optional<Judge::Objection> Judge::check_leaf(const X509& certificate) const {
+std::optional<CertificateVerifier::Rejection> CertificateVerifier::check_leaf(
+    const X509& certificate) const {
   if (server_ && !is_for(certificate, *server_)) {
     const int code =
         is_ip_address(*server_) ? X509_V_ERR_IP_ADDRESS_MISMATCH : X509_V_ERR_HOSTNAME_MISMATCH;
-    return Objection{code,
+    return Rejection{code,
                      std::string(X509_verify_cert_error_string(code)) +
                          ": its subject alternative names are " +
                          config::quoted(config::join(hosts_of(certificate))) + ", not " + *server_};
   }
   if (is_allowed(certificate)) return std::nullopt;
-  return Objection{X509_V_ERR_APPLICATION_VERIFICATION, "its name is not one that is allowed"};
+  return Rejection{X509_V_ERR_APPLICATION_VERIFICATION, "its name is not one that is allowed"};
 }
 
-bool Judge::is_allowed(const X509& certificate) const {
+bool CertificateVerifier::is_allowed(const X509& certificate) const {
   const auto& names = rules_->allowed_cns;
   const auto& hosts = rules_->allowed_hostnames;
   if (names.empty() && hosts.empty()) return true;
