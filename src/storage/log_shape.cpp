@@ -91,16 +91,16 @@ bool is_empty(const PersistBatch& batch) {
 Result<void> apply(LoadedLog& log, const PersistBatch& batch) {
   if (batch.hard_state) log.hard_state = *batch.hard_state;
   if (batch.snapshot) {
-    if (batch.snapshot->membership == nullptr) return refused("a snapshot without a membership");
+    if (batch.snapshot->membership == nullptr) return refused("the snapshot has no membership");
     if (batch.snapshot->last.index < log.base.index)
       return refused("snapshot " + to_string(batch.snapshot->last) +
-                     " lies before the log's base " + to_string(log.base));
+                     " is older than the log's compaction point " + to_string(log.base));
     install(log, *batch.snapshot);
   }
   if (batch.truncate_from) {
     if (*batch.truncate_from <= log.base.index)
-      return refused("truncation from " + to_string(*batch.truncate_from) +
-                     " reaches the log's base " + to_string(log.base));
+      return refused("cannot truncate from index " + to_string(*batch.truncate_from) +
+                     ": the log is compacted up to " + to_string(log.base));
     truncate(log, *batch.truncate_from);
   }
   for (const Entry& entry : batch.append) {
@@ -117,15 +117,17 @@ Result<bool> compact(LoadedLog& log, const SnapshotMeta& snapshot, Index keep_fr
 }
 
 Result<bool> compact_lazily(LoadedLog& log, const SnapshotMeta& snapshot, Index keep_from) {
-  if (snapshot.membership == nullptr) return refused("a snapshot without a membership");
+  if (snapshot.membership == nullptr) return refused("the snapshot has no membership");
   if (snapshot.last.index < log.snapshot.last.index) return false;
   if (snapshot.last.index > log.last || keep_from > snapshot.last.index + 1)
-    return refused("compaction to snapshot " + to_string(snapshot.last) + ", keeping from " +
-                   to_string(keep_from) + ", of a log that ends at " + to_string(log.last));
+    return refused("cannot compact to snapshot " + to_string(snapshot.last) +
+                   " and keep the entries from index " + to_string(keep_from) +
+                   ": the log ends at index " + to_string(log.last));
   const auto term = term_at(log, snapshot.last.index);
   if (term && *term != snapshot.last.term)
-    return refused("snapshot " + to_string(snapshot.last) + " of a log with term " +
-                   to_string(*term) + " there");
+    return refused("snapshot " + to_string(snapshot.last) +
+                   " does not match the log, which has term " + to_string(*term) +
+                   " at that index");
   log.snapshot = snapshot;
   if (keep_from > log.base.index + 1) {
     const Index base = keep_from - 1;
@@ -145,7 +147,8 @@ void settle(LoadedLog& log) {
 
 Result<Index> readable_end(Index base, Index last, const LogRange& range) {
   const std::string wanted = "entries " + to_string(range.first) + " to " + to_string(range.last) +
-                             " of a log of " + to_string(base + 1) + " to " + to_string(last);
+                             " were requested, but the log holds entries " + to_string(base + 1) +
+                             " to " + to_string(last);
   if (range.last < range.first) return Error(Errc::invalid_argument, wanted);
   if (range.first <= base) return Error(Errc::compacted, wanted);
   if (range.first > last) return Error(Errc::unavailable, wanted);

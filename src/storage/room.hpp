@@ -30,8 +30,8 @@ namespace raftkit::storage {
   if (!room || *room >= bytes + reserve) return {};
   return Error(Errc::out_of_space,
                "log in " + directory + ": only " + std::to_string(*room) +
-                   " bytes are left on the device, and " + std::to_string(reserve) +
-                   " are kept in reserve");
+                   " bytes of disk space are free, and " + std::to_string(reserve) +
+                   " bytes are kept in reserve: free some disk space");
 }
 
 }  // namespace raftkit::storage

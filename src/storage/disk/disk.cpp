@@ -37,7 +37,7 @@ Result<std::string> read_file(Disk& disk, const std::string& path, std::size_t m
   if (size > max_bytes) {
     return Error(Errc::corrupt_data,
                  path + " has " + std::to_string(size) + " bytes, more than the " +
-                     std::to_string(max_bytes) + " it may have");
+                     std::to_string(max_bytes) + " allowed");
   }
   std::string content(static_cast<std::size_t>(size), '\0');
   const auto count = (*file)->read_at(0, std::as_writable_bytes(std::span(content)));

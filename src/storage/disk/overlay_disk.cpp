@@ -12,7 +12,7 @@ namespace raftkit::storage {
 namespace {
 
 Error not_found(const std::string& path) {
-  return {Errc::not_found, "there is no " + path};
+  return {Errc::not_found, "no such file or directory: " + path};
 }
 
 class NoLock final : public FileLock {};
@@ -203,7 +203,7 @@ Result<std::unique_ptr<WritableFile>> OverlayDisk::open_writable(const std::stri
   auto found = find(path);
   if (!found && !(found.error() == Errc::not_found)) return std::move(found).error();
   if (found && mode == Open::create_new)
-    return Error(Errc::already_exists, path + " exists already");
+    return Error(Errc::already_exists, path + " already exists");
   const bool is_kept = found && mode == Open::append;
   const ContentPtr content = is_kept ? *found : std::make_shared<Content>();
   files_[path] = content;

@@ -30,11 +30,11 @@ Error not_made(const std::string& path, int number) {
   if (number != EEXIST) return system_error("create directory", path, number);
   std::error_code failed;
   const std::filesystem::path target = std::filesystem::read_symlink(path, failed);
-  std::string why = "there is a file of that name";
+  std::string why = "a file of that name exists";
   struct stat status {};
   if (!failed && ::stat(path.c_str(), &status) != 0) {
-    why = "it is a link to " + target.string() + ", which cannot be reached (" +
-          std::generic_category().message(errno) + "): is the disk mounted that belongs there?";
+    why = "it is a symbolic link to " + target.string() + ", which cannot be reached (" +
+          std::generic_category().message(errno) + "): check that the disk it points to is mounted";
   }
   return {Errc::already_exists, "cannot create directory " + path + ": " + why};
 }
@@ -84,7 +84,7 @@ class PosixDisk final : public Disk {
 
   Result<std::uint64_t> file_size(const std::string& path) override {
     struct stat status {};
-    if (::stat(path.c_str(), &status) != 0) return system_error("examine", path, errno);
+    if (::stat(path.c_str(), &status) != 0) return system_error("stat", path, errno);
     return static_cast<std::uint64_t>(status.st_size);
   }
 
@@ -128,7 +128,7 @@ class PosixDisk final : public Disk {
     const Descriptor directory = open_descriptor(path, O_RDONLY | O_DIRECTORY);
     if (!directory.is_open()) return system_error("open directory", path, errno);
     const int result = without_interruption([&] { return ::fsync(directory.number()); });
-    if (result != 0) return system_error("sync directory", path, errno);
+    if (result != 0) return system_error("fsync directory", path, errno);
     return {};
   }
 
@@ -142,13 +142,14 @@ class PosixDisk final : public Disk {
         without_interruption([&] { return ::flock(file.number(), LOCK_EX | LOCK_NB); });
     if (result == 0) return std::make_unique<PosixLock>(std::move(file));
     if (errno == EWOULDBLOCK)
-      return Error(Errc::already_locked, "cannot lock " + path + ": it is in use already");
+      return Error(Errc::already_locked, "cannot lock " + path + ": it is already in use");
     return system_error("lock", path, errno);
   }
 
   Result<std::uint64_t> free_bytes(const std::string& path) override {
     struct statvfs status {};
-    if (::statvfs(path.c_str(), &status) != 0) return system_error("examine", path, errno);
+    if (::statvfs(path.c_str(), &status) != 0)
+      return system_error("get the free disk space of", path, errno);
     return posix::free_bytes(status);
   }
 };

@@ -30,7 +30,7 @@ Errc errc_of(int number) {
 
 Result<std::uint64_t> size_of(const Descriptor& file, const std::string& path) {
   struct stat status {};
-  if (::fstat(file.number(), &status) != 0) return system_error("examine", path, errno);
+  if (::fstat(file.number(), &status) != 0) return system_error("stat", path, errno);
   return static_cast<std::uint64_t>(status.st_size);
 }
 
@@ -64,7 +64,7 @@ class PosixWritableFile final : public WritableFile {
       // A file system may have extended the file part of the way before it ran out of blocks.
       (void)without_interruption(
           [&] { return ::ftruncate(file_.number(), static_cast<off_t>(size_)); });
-      return system_error("reserve space for", path_, number);
+      return system_error("reserve disk space for", path_, number);
     }
     size_ = size;
     return {};
@@ -82,7 +82,7 @@ class PosixWritableFile final : public WritableFile {
   Result<void> sync() override {
     write_ahead();
     const int result = without_interruption([&] { return sync_data(file_.number()); });
-    if (result != 0) return system_error("sync", path_, errno);
+    if (result != 0) return system_error("fsync", path_, errno);
     return {};
   }
 

@@ -35,7 +35,8 @@ Result<void> check_current(Disk& disk, const std::string& directory) {
   for (const std::string& name : *names) {
     // These are only made under a CURRENT that is durable.
     if (name.ends_with(".log") || name.ends_with(".ldb") || name.ends_with(".sst"))
-      return Error(Errc::corrupt_data, directory + " has lost its file CURRENT");
+      return Error(Errc::corrupt_data,
+                   directory + " is damaged: LevelDB's file CURRENT is missing");
   }
   return {};
 }
@@ -46,7 +47,8 @@ Result<void> check_newest_log(Disk& disk, const std::string& directory) {
   if (!name && name.error() == Errc::not_found) return {};
   if (!name) return name.error();
   if (disk.exists(directory + "/" + *name)) return {};
-  return Error(Errc::corrupt_data, directory + " has lost its newest log " + *name);
+  return Error(Errc::corrupt_data,
+               directory + " is damaged: LevelDB's newest log file is missing: " + *name);
 }
 
 }  // namespace
@@ -165,7 +167,7 @@ leveldb::Status LevelDbEnv::GetTestDirectory(std::string* /*path*/) {
 
 leveldb::Status LevelDbEnv::NewLogger(const std::string& /*path*/, leveldb::Logger** result) {
   *result = nullptr;  // as LevelDB takes it: no log
-  return leveldb::Status::NotSupported("no log for people");
+  return leveldb::Status::NotSupported("LevelDB's info log is not supported");
 }
 
 std::uint64_t LevelDbEnv::NowMicros() {

@@ -82,7 +82,8 @@ Result<std::string> read_sealed(const ReadableFile& file, const std::string& pat
   const auto sealed = payload_of_seal(
       std::string_view(end).substr(at), file_name(path), file.size() - end.size() + at);
   if (sealed == checksum_of(std::string_view(end).substr(0, at))) return end;
-  return Error(Errc::corrupt_data, path + " does not end as the file of this name did");
+  return Error(Errc::corrupt_data,
+               path + " is damaged, truncated or renamed: the checksum at its end does not match");
 }
 
 /// Whether a log that was written after `path` lies beside it.
@@ -111,7 +112,8 @@ Result<void> check_end(Disk& disk, const std::string& path, const RecoveredStrea
   const auto followed = has_successor(disk, path);
   if (!followed) return followed.error();
   if (*followed)
-    return Error(Errc::corrupt_data, path + " has lost its end, though a later log was used");
+    return Error(Errc::corrupt_data,
+                 path + " is truncated: its end is missing, although a later log file was written");
   return {};
 }
 
@@ -324,7 +326,7 @@ Result<std::unique_ptr<leveldb::RandomAccessFile>> open_random_access(Disk& disk
   // LevelDB hands this status to its callers, and for them "not found" means that there is no such
   // key.
   if (!file && file.error() == Errc::not_found)
-    return Error(Errc::corrupt_data, path + " is gone, though the database needs it");
+    return Error(Errc::corrupt_data, path + " is missing, but the database needs it");
   if (!file) return std::move(file).error();
   auto sealed = read_sealed(**file, path);
   if (!sealed) return std::move(sealed).error();

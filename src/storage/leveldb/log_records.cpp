@@ -52,7 +52,7 @@ Result<std::string_view> verified(std::string_view key, std::string_view value) 
   RecordReader crc(value.substr(body.size()));
   if (crc.take<std::uint32_t>() != checksum(key, body)) return corrupt("checksum mismatch");
   if (static_cast<std::uint8_t>(body.front()) != kVersion)
-    return corrupt("unknown version, maybe of a newer release");
+    return corrupt("unknown format version, possibly written by a newer release");
   return body.substr(1);
 }
 
@@ -135,7 +135,7 @@ Result<StateRecord> decode_state(std::string_view key, std::string_view value) {
   }
   if (reader.failed() || !reader.rest().empty()) return corrupt("malformed record");
   if (state.last < state.base.index || state.top < state.last)
-    return corrupt("the record contradicts itself");
+    return corrupt("the fields of the record are inconsistent");
   return state;
 }
 
@@ -161,7 +161,8 @@ Result<Entry> decode_entry(std::string_view key, Index index, std::string_view v
   entry.id = {Term{reader.take<std::uint64_t>()}, index};
   entry.payload = Bytes::copy_of(reader.rest());
   if (reader.failed()) return corrupt("malformed record");
-  if (!is_known(entry.type)) return corrupt("unknown type of entry, maybe of a newer release");
+  if (!is_known(entry.type))
+    return corrupt("unknown entry type, possibly written by a newer release");
   return entry;
 }
 

@@ -60,7 +60,7 @@ class FileSink final : public SnapshotSink {
   template <class Step>
   Result<void> step(const Step& step) {
     if (failure_) return *failure_;
-    if (!writer_) return Error(Errc::invalid_argument, final_ + " is committed already");
+    if (!writer_) return Error(Errc::invalid_argument, final_ + " is already committed");
     auto done = step();
     if (!done) failure_ = done.error();
     return done;

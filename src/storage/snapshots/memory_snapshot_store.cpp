@@ -73,12 +73,12 @@ class MemorySink final : public SnapshotSink {
       : shelf_(std::move(shelf)), snapshot_(Snapshot{std::move(meta), {}}) {}
 
   Result<void> write(std::span<const std::byte> bytes) override {
-    if (!snapshot_) return Error(Errc::invalid_argument, "the snapshot is committed already");
+    if (!snapshot_) return Error(Errc::invalid_argument, "the snapshot is already committed");
     snapshot_->content += text_of(bytes);
     return {};
   }
   Result<void> commit() override {
-    if (!snapshot_) return Error(Errc::invalid_argument, "the snapshot is committed already");
+    if (!snapshot_) return Error(Errc::invalid_argument, "the snapshot is already committed");
     shelf_->put(*std::move(snapshot_));
     snapshot_.reset();
     return {};
@@ -95,7 +95,7 @@ class MemorySnapshotStore final : public SnapshotStore {
 
   Result<std::unique_ptr<SnapshotSink>> create(const SnapshotMeta& meta) override {
     if (meta.membership == nullptr)
-      return Error(Errc::invalid_argument, "a snapshot without a membership");
+      return Error(Errc::invalid_argument, "the snapshot has no membership");
     return std::make_unique<MemorySink>(shelf_, meta);
   }
 

@@ -50,12 +50,13 @@ bool is_snapshot_file_name(std::string_view name) {
 
 Result<void> check_meta(const SnapshotMeta& meta) {
   if (meta.membership == nullptr)
-    return Error(Errc::invalid_argument, "a snapshot without a membership");
+    return Error(Errc::invalid_argument, "the snapshot has no membership");
   const Bytes membership = encode(*meta.membership);
   if (membership.size() > kMaxMembershipBytes)
-    return Error(Errc::invalid_argument, "a snapshot with a membership that is too large");
+    return Error(Errc::invalid_argument, "the snapshot's membership is too large");
   if (auto decoded = decode_membership(membership); !decoded)
-    return Error(Errc::invalid_argument, "a snapshot: " + decoded.error().message());
+    return Error(Errc::invalid_argument,
+                 "the snapshot's membership is invalid: " + decoded.error().message());
   return {};
 }
 
@@ -132,10 +133,10 @@ Result<std::size_t> SnapshotFileReader::read(std::span<std::byte> buffer) {
 Result<void> SnapshotFileReader::read_header() {
   const auto fixed = bytes_at(0, kFixedHeaderBytes);
   if (!fixed) return fixed.error();
-  if (!fixed->starts_with(kMagic)) return damaged(0, "no snapshot");
+  if (!fixed->starts_with(kMagic)) return damaged(0, "not a snapshot file");
   RecordReader reader(std::string_view(*fixed).substr(kMagic.size()));
   if (reader.take<std::uint32_t>() != kVersion)
-    return damaged(0, "unknown version, maybe of a newer release");
+    return damaged(0, "unknown format version, possibly written by a newer release");
   const Term term{reader.take<std::uint64_t>()};
   meta_.last = {term, Index{reader.take<std::uint64_t>()}};
   const auto length = reader.take<std::uint32_t>();
@@ -152,18 +153,19 @@ Result<void> SnapshotFileReader::read_header() {
   meta_.membership = std::make_shared<const Membership>(*std::move(decoded));
   offset_ = kFixedHeaderBytes + length + kCrcBytes;
   if (file_name(path_) != snapshot_file_name(meta_.last))
-    return damaged(0, "it holds snapshot " + to_string(meta_.last));
+    return damaged(
+        0, "the file name does not match the content, which is snapshot " + to_string(meta_.last));
   return {};
 }
 
 Result<void> SnapshotFileReader::check_end() {
-  if (file_->size() < offset_ + kEndBytes) return damaged(file_->size(), "it ends too early");
+  if (file_->size() < offset_ + kEndBytes) return damaged(file_->size(), "the file is truncated");
   const std::uint64_t place = file_->size() - kEndBytes;
   const auto end = bytes_at(place, kEndBytes);
   if (!end) return end.error();
   RecordReader reader(std::string_view(*end).substr(kChunkHeaderBytes));
   if (*end != encoded_end(header_crc_, reader.take<std::uint64_t>()))
-    return damaged(place, "it ends too early");
+    return damaged(place, "the file is truncated");
   return {};
 }
 
@@ -180,7 +182,7 @@ Result<void> SnapshotFileReader::next_chunk() {
     const auto end = bytes_at(offset_, kEndBytes);
     if (!end) return end.error();
     if (*end != encoded_end(header_crc_, total_) || offset_ + kEndBytes != file_->size())
-      return damaged(offset_, "the end is not where it should be");
+      return damaged(offset_, "the end marker is at the wrong offset");
     at_end_ = true;
     return {};
   }
@@ -198,7 +200,7 @@ Result<std::string> SnapshotFileReader::bytes_at(std::uint64_t offset, std::size
   std::string bytes(count, '\0');
   const auto found = file_->read_at(offset, std::as_writable_bytes(std::span(bytes)));
   if (!found) return found.error();
-  if (*found < count) return damaged(offset, "it ends too early");
+  if (*found < count) return damaged(offset, "the file is truncated");
   return bytes;
 }
 

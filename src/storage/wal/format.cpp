@@ -25,7 +25,7 @@ constexpr std::uint8_t kHasVote = 2;
 constexpr std::uint8_t kHasSnapshot = 4;
 constexpr std::uint8_t kTruncates = 8;
 
-constexpr std::string_view kNewer = ", maybe of a newer release";
+constexpr std::string_view kNewer = ", possibly written by a newer release";
 
 std::string bytes_of_id(const SegmentId& segment) {
   std::string bytes;
@@ -75,7 +75,7 @@ Result<SnapshotMeta> take_snapshot(RecordReader& reader) {
   SnapshotMeta snapshot;
   snapshot.last = take_id(reader);
   const auto bytes = reader.take_bytes(reader.take<std::uint32_t>());
-  if (reader.failed()) return corrupt("a snapshot's record is cut short");
+  if (reader.failed()) return corrupt("a snapshot record is truncated");
   auto membership = decode_membership(Bytes::copy_of(bytes));
   if (!membership) return corrupt(membership.error().message());
   snapshot.membership = std::make_shared<const Membership>(*std::move(membership));
@@ -95,13 +95,13 @@ Result<void> take_entries(RecordReader& reader,
   if (count == 0) return {};
   Index index{reader.take<std::uint64_t>()};
   if (count > reader.rest().size() / kEntryBytes)
-    return corrupt("more entries than there is room for");
+    return corrupt("the entry count exceeds the size of the record");
   entries.reserve(count);
   for (std::uint32_t at = 0; at < count; ++at, ++index) {
     const auto type = static_cast<EntryType>(reader.take<std::uint8_t>());
     const Term term{reader.take<std::uint64_t>()};
     const auto payload = reader.take_bytes(reader.take<std::uint32_t>());
-    if (!is_known(type)) return corrupt("unknown type of entry", kNewer);
+    if (!is_known(type)) return corrupt("unknown entry type", kNewer);
     const bool is_wanted = index >= wanted.first_payload && index <= wanted.last_payload;
     entries.push_back({{term, index}, type, is_wanted ? Bytes::copy_of(payload) : Bytes()});
   }
@@ -113,7 +113,7 @@ Result<PersistBatch> take_batch(RecordReader& reader, GroupId group, const Recor
   batch.group = group;
   const auto flags = reader.take<std::uint8_t>();
   if ((flags & ~(kHasHardState | kHasVote | kHasSnapshot | kTruncates)) != 0)
-    return corrupt("unknown part of a batch", kNewer);
+    return corrupt("unknown flag in a batch record", kNewer);
   if ((flags & kHasHardState) != 0) batch.hard_state = take_hard_state(reader, flags);
   if ((flags & kHasSnapshot) != 0) {
     auto snapshot = take_snapshot(reader);
@@ -137,7 +137,7 @@ Result<Checkpoint> take_checkpoint(RecordReader& reader, GroupId group) {
   Checkpoint checkpoint{group, {}};
   LoadedLog& log = checkpoint.log;
   const auto flags = reader.take<std::uint8_t>();
-  if ((flags & ~kHasVote) != 0) return corrupt("unknown part of a checkpoint", kNewer);
+  if ((flags & ~kHasVote) != 0) return corrupt("unknown flag in a checkpoint", kNewer);
   log.hard_state = take_hard_state(reader, flags);
   auto snapshot = take_snapshot(reader);
   if (!snapshot) return std::move(snapshot).error();
@@ -145,20 +145,21 @@ Result<Checkpoint> take_checkpoint(RecordReader& reader, GroupId group) {
   log.base = take_id(reader);
   log.last = Index{reader.take<std::uint64_t>()};
   const auto runs = reader.take<std::uint32_t>();
-  if (runs > reader.rest().size() / kRunBytes) return corrupt("more terms than there is room for");
+  if (runs > reader.rest().size() / kRunBytes)
+    return corrupt("the term count exceeds the size of the record");
   for (std::uint32_t at = 0; at < runs; ++at) {
     const Index first{reader.take<std::uint64_t>()};
     log.terms.push_back({first, Term{reader.take<std::uint64_t>()}});
   }
-  if (!is_consistent(log)) return corrupt("a checkpoint of a log that cannot be");
+  if (!is_consistent(log)) return corrupt("a checkpoint describes an inconsistent log");
   return checkpoint;
 }
 
 template <class Record, class Call>
 Result<void> hand_on(const RecordReader& reader, Result<Record> record, const Call& call) {
   if (!record) return std::move(record).error();
-  if (reader.failed()) return corrupt("a record is cut short");
-  if (!call) return corrupt("a record that does not belong here");
+  if (reader.failed()) return corrupt("a record is truncated");
+  if (!call) return corrupt("a record of this type is not allowed in this frame");
   return call(*std::move(record));
 }
 
@@ -173,10 +174,10 @@ std::string encode_header(const SegmentHeader& header) {
 }
 
 Result<SegmentHeader> decode_header(std::string_view bytes) {
-  if (bytes.size() < kHeaderBytes) return corrupt("the header is cut short");
+  if (bytes.size() < kHeaderBytes) return corrupt("the header is truncated");
   RecordReader reader(bytes);
   if (reader.take_bytes(kHeaderMagic.size()) != kHeaderMagic)
-    return corrupt("this is no segment of a write-ahead log");
+    return corrupt("the file is not a write-ahead log segment");
   const auto version = reader.take<std::uint32_t>();
   SegmentId segment;
   segment.log = {reader.take<std::uint64_t>(), reader.take<std::uint64_t>()};
@@ -184,11 +185,11 @@ Result<SegmentHeader> decode_header(std::string_view bytes) {
   const auto file_bytes = reader.take<std::uint64_t>();
   const std::size_t checked = bytes.size() - reader.rest().size();
   if (reader.take<std::uint32_t>() != crc_of(bytes.substr(0, checked)))
-    return corrupt("the header's checksum is wrong");
+    return corrupt("header checksum mismatch");
   if (version != kVersion)
-    return corrupt("version " + std::to_string(version) +
-                   " of the format, and this program knows " + std::to_string(kVersion) +
-                   ": it may be of a newer release");
+    return corrupt("the file has format version " + std::to_string(version) +
+                   ", but this release reads version " + std::to_string(kVersion) +
+                   ": it may have been written by a newer release");
   return SegmentHeader{segment, file_bytes};
 }
 
@@ -283,7 +284,7 @@ Result<void> decode_records(std::string_view frame, const Records& records) {
   while (!reader.rest().empty()) {
     const auto kind = static_cast<RecordKind>(reader.take<std::uint8_t>());
     const GroupId group{reader.take<std::uint64_t>()};
-    Result<void> done = corrupt("unknown kind of record", kNewer);
+    Result<void> done = corrupt("unknown record type", kNewer);
     switch (kind) {
       case RecordKind::batch:
         done = hand_on(reader, take_batch(reader, group, records), records.batch);

@@ -198,7 +198,7 @@ class WalLog final : public LogStorage {
     if (found.torn_end != found.offset)
       options_.log_sink->log(LogLevel::warn,
                              "log_end_torn",
-                             "the end of the log, which was not durable yet, does not count",
+                             "discarded a torn write at the end of the log; it was not durable yet",
                              {{"file", path},
                               {"offset", std::to_string(found.offset)},
                               {"bytes", std::to_string(found.torn_end - found.offset)}});
@@ -235,7 +235,7 @@ class WalLog final : public LogStorage {
       // Since it was read first it may have gone from memory, too.
       const auto frame = segment.frame_at(at, buffer);
       if (!frame) return frame.error();
-      if (!*frame) return segment.damaged(at, "what was read there is gone");
+      if (!*frame) return segment.damaged(at, "a frame that was read earlier is no longer valid");
       if (auto written = target.write_at(at, bytes_of(buffer)); !written) return written;
     }
     return {};
@@ -266,7 +266,7 @@ class WalLog final : public LogStorage {
     if (bytes <= wal::kMostBatchBytes) return {};
     return Error(Errc::invalid_argument,
                  "a batch of " + std::to_string(bytes) +
-                     " bytes; a write-ahead log takes batches of up to " +
+                     " bytes is too large: the limit of the write-ahead log is " +
                      std::to_string(wal::kMostBatchBytes));
   }
 
@@ -414,7 +414,8 @@ class WalLog final : public LogStorage {
          (entries.empty() || entries.back().id.index < where.last) && bytes <= max_bytes;) {
       const auto frame = segment->frame_at(offset, buffer);
       if (!frame) return frame.error();
-      if (!*frame) return segment->damaged(offset, "what was written there is gone");
+      if (!*frame)
+        return segment->damaged(offset, "the frame that was written there is no longer valid");
       const std::size_t known = entries.size();
       const bool has_batches = (*frame)->header.kind == wal::FrameKind::batches;
       const auto taken =
@@ -474,7 +475,7 @@ template <class Number>
 Result<void> check_least(std::string_view name, Number value, Number least) {
   if (value >= least) return {};
   return Error(Errc::invalid_argument,
-               std::string(name) + " is " + std::to_string(value) + ", and must be at least " +
+               std::string(name) + " is " + std::to_string(value) + ", but must be at least " +
                    std::to_string(least));
 }
 

@@ -31,14 +31,15 @@ class Recovery {
       if (auto replayed = replay(*segment); !replayed) return std::move(replayed).error();
     }
     if (!found_.segments.empty() && !is_at_end_)
-      return corrupt(found_.segments.rbegin()->second->path() + " is continued, and " +
+      return corrupt(found_.segments.rbegin()->second->path() +
+                     " is not the last segment, but the next segment " +
                      segment_name(found_.segments.rbegin()->first + 1) + " is missing");
     settle_all();
     for (const auto& [id, group] : found_.groups) {
       const Index first = group.log.base.index + 1;
       if (group.log.last != group.log.base.index && !group.places.place_of(first))
-        return corrupt(directory_ + ": entries from " + to_string(first) +
-                       " on are missing: a segment is gone");
+        return corrupt(directory_ + ": the entries from index " + to_string(first) +
+                       " onward are lost: a segment file is missing");
     }
     if (auto checked = check_doubtful(); !checked) return std::move(checked).error();
     return std::move(found_);
@@ -65,13 +66,16 @@ class Recovery {
     if (!opened) return std::move(opened).error();
     const Segment& segment = **opened;
     if (segment.id().sequence != sequence)
-      return segment.damaged(0, "it is segment " + std::to_string(segment.id().sequence));
+      return segment.damaged(0,
+                             "the file name does not match the header, which names segment " +
+                                 std::to_string(segment.id().sequence));
     if (sequence < kFirstSequence || sequence > kLastSequence)
-      return segment.damaged(0, "no segment has this number");
+      return segment.damaged(0, "the segment number is out of range");
     Segments& row = found_.segments;
     // The others are not ours to remove, if it is this one that is strange here.
     if (!row.empty() && segment.id().log != row.begin()->second->id().log)
-      return segment.damaged(0, "it belongs to another log than the segments before it");
+      return segment.damaged(0,
+                             "the segment belongs to a different log than the segments before it");
     if (!row.empty() && row.rbegin()->first + 1 != sequence) {
       for (const auto& [old, older] : row)
         found_.leftovers.push_back(older->path());
@@ -95,9 +99,9 @@ class Recovery {
       if (is_at_end_) return unsealed(segment);
       const FrameHeader& header = (*frame)->header;
       if (is_empty != (header.kind == FrameKind::checkpoint))
-        return segment.damaged(
-            place.offset,
-            is_empty ? "it does not begin with a checkpoint" : "a checkpoint in its midst");
+        return segment.damaged(place.offset,
+                               is_empty ? "the segment does not begin with a checkpoint"
+                                        : "unexpected checkpoint in the middle of the segment");
       if (auto taken = take(**frame, place, is_first); !taken)
         return segment.damaged(place.offset, taken.error().message());
       if (is_empty) starts_.clear();
@@ -120,22 +124,24 @@ class Recovery {
     while (at < begin) {
       const auto frame = segment.frame_at(at, buffer);
       if (!frame) return frame.error();
-      if (!*frame) return segment.damaged(at, "what was read there is gone");
+      if (!*frame) return segment.damaged(at, "a frame that was read earlier is no longer valid");
       at += (*frame)->header.size();
     }
     if (at == begin) return {};
-    return segment.damaged(begin, "a frame says that so much was durable, and none ends there");
+    return segment.damaged(begin,
+                           "a later frame records this offset as durable, but no frame ends there");
   }
 
   /// Behind its last frame, if that is no seal.
   Result<void> end_in(const Segment& segment, const SegmentScan& scan, bool is_without_frames) {
     const auto rest = segment.examine(scan.offset(), scan.before());
     if (!rest) return rest.error();
-    if (rest->was_durable) return segment.damaged(scan.offset(), "what was durable there is gone");
+    if (rest->was_durable)
+      return segment.damaged(scan.offset(), "data that was already durable is missing or corrupt");
     // A segment is made before the one before it ends: it is the next one, not yet begun.
     if (is_at_end_) return rest->end == scan.offset() ? Result<void>() : unsealed(segment);
     if (is_without_frames && segment.id().sequence > kFirstSequence)
-      return segment.damaged(scan.offset(), "it does not begin with a checkpoint");
+      return segment.damaged(scan.offset(), "the segment does not begin with a checkpoint");
     if (auto room = check_room(segment, scan); !room) return room;
     is_at_end_ = true;
     found_.sequence = segment.id().sequence;
@@ -151,13 +157,15 @@ class Recovery {
     const std::uint64_t needed = is_empty ? Writer::size_for(checkpoint_of(found_.groups).size())
                                           : scan.offset() + kFrameBytes;
     if (needed <= segment.size()) return {};
-    return segment.damaged(
-        scan.offset(), is_empty ? "it has no room for a checkpoint" : "it is full, and not sealed");
+    return segment.damaged(scan.offset(),
+                           is_empty ? "the segment is too small for its checkpoint"
+                                    : "the segment is full, but not sealed");
   }
 
   Error unsealed(const Segment& next) const {
     return found_.segments.at(found_.sequence)
-        ->damaged(found_.offset, "it ends here, but " + next.path() + " continues it");
+        ->damaged(found_.offset,
+                  "the segment ends here without a seal, but " + next.path() + " continues it");
   }
 
   Result<void> take(const Segment::Frame& frame, const Place& place, bool is_in_first) {
@@ -170,7 +178,7 @@ class Recovery {
       case FrameKind::mark:
         return {};
     }
-    return corrupt("unknown kind of frame, maybe of a newer release");
+    return corrupt("unknown frame type, possibly written by a newer release");
   }
 
   Result<void> take_batches(std::string_view payload, const Place& place) {
@@ -207,19 +215,19 @@ class Recovery {
     records.checkpoint = [&](Checkpoint checkpoint) -> Result<void> {
       ++count;
       if (before && checkpoint.group <= *before)
-        return corrupt("its checkpoint names a group twice, or not in order");
+        return corrupt("the checkpoint lists a group twice or out of order");
       before = checkpoint.group;
       const auto known = found_.groups.find(checkpoint.group);
       if (is_beginning) {
         found_.groups[checkpoint.group].log = std::move(checkpoint.log);
       } else if (known == found_.groups.end() || !is_same(known->second.log, checkpoint.log)) {
-        return corrupt("its checkpoint is not what the segments before it come to");
+        return corrupt("the checkpoint does not match the earlier segments");
       }
       return {};
     };
     if (auto decoded = decode_records(payload, records); !decoded) return decoded;
     if (count != found_.groups.size())
-      return corrupt("its checkpoint holds " + std::to_string(count) + " groups of " +
+      return corrupt("the checkpoint holds " + std::to_string(count) + " groups instead of " +
                      std::to_string(found_.groups.size()));
     return {};
   }

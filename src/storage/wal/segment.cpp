@@ -100,7 +100,7 @@ class RestSearch {
       const auto chunk = segment_.read(chunk_begin_, kChunkBytes + kFrameBytes, buffer_);
       if (!chunk) return chunk.error();
       if (chunk->size() < std::min<std::uint64_t>(left, kChunkBytes + kFrameBytes))
-        return segment_.damaged(chunk_begin_ + chunk->size(), "the file ends there");
+        return segment_.damaged(chunk_begin_ + chunk->size(), "the file is truncated");
       chunk_ = *chunk;
       if (others == segment_.size()) others = consider_headers();
       advance(chunk_begin_ + std::min<std::uint64_t>(left, kChunkBytes));
@@ -217,8 +217,8 @@ Result<std::shared_ptr<const Segment>> Segment::open(Disk& disk, const std::stri
                  path + " is damaged at offset 0: " + decoded.error().message());
   if ((*file)->size() != decoded->file_bytes)
     return Error(Errc::corrupt_data,
-                 path + " is damaged at offset 0: it has " + std::to_string((*file)->size()) +
-                     " bytes, and was made with " + std::to_string(decoded->file_bytes));
+                 path + " is damaged at offset 0: the file has " + std::to_string((*file)->size()) +
+                     " bytes, but was created with " + std::to_string(decoded->file_bytes));
   return std::make_shared<const Segment>(path, *decoded, *std::move(file));
 }
 
@@ -273,7 +273,7 @@ Result<std::optional<Segment::Frame>> SegmentScan::next() {
   const auto frame = segment_.verified(*header, *bytes);
   if (!frame) return std::optional<Segment::Frame>();
   if (header->durable > offset_)
-    return segment_.damaged(offset_, "it says that what came later was durable before");
+    return segment_.damaged(offset_, "the frame records a durable offset beyond its own position");
   offset_ += header->size();
   before_ = header->crc;
   return frame;

@@ -86,7 +86,7 @@ Result<std::unique_ptr<WritableFile>> Supply::take(const SegmentId& segment,
                                                    bool may_use_reserve) {
   const std::lock_guard lock(mutex_);
   if (segment.sequence > kLastSequence)
-    return Error(Errc::out_of_space, directory_ + " has had as many segments as there may be");
+    return Error(Errc::out_of_space, directory_ + " has used up all segment numbers");
   if (!is_ready(segment.sequence) || ready_->size() < bytes) {
     // If there is a smaller one, this takes its place. Were that to grow, and the write lost that
     // says so, then what lies behind would look as if it had never been.

@@ -72,7 +72,7 @@ TEST_CASE("A key whose table is gone is not absent", "[storage][env]") {
   const auto status = db->Get({}, "key", &value);
 
   CHECK(status.IsCorruption());
-  CHECK_THAT(status.ToString(), Catch::Contains(".ldb is gone"));
+  CHECK_THAT(status.ToString(), Catch::Contains(".ldb is missing"));
 }
 
 TEST_CASE("Where CURRENT cannot be looked at no new database is made", "[storage][env]") {

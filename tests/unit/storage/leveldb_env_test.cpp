@@ -238,7 +238,8 @@ TEST_CASE("A failed append is not followed by another, though LevelDB would", "[
   REQUIRE_FALSE(database.put(0, false).ok());
   database.faulty().heal();
 
-  CHECK_THAT(database.put(1, false).ToString(), Catch::Contains("retired"));
+  CHECK_THAT(database.put(1, false).ToString(),
+             Catch::Contains("refused after an earlier failure"));
 }
 
 TEST_CASE("A database whose new log cannot be made or made durable is retired", "[storage][env]") {
@@ -272,7 +273,8 @@ TEST_CASE("A database without its CURRENT or its newest log is refused and left 
   const auto status = database.open();
 
   CHECK(status.IsCorruption());
-  CHECK_THAT(status.ToString(), Catch::Contains("/db has lost its"));
+  CHECK_THAT(status.ToString(),
+             Catch::Contains("/db is damaged: LevelDB's") && Catch::Contains("is missing"));
   CHECK(database.memory().files() == files);
 }
 
@@ -442,7 +444,8 @@ TEST_CASE("A table in another one's place, or without its end, is noticed", "[st
   const std::string whole = disk.content("/db/000005.ldb");
   const auto is_refused = [&](const std::string& content) {
     disk.set_content("/db/000005.ldb", content);
-    return open_table("/db/000005.ldb").starts_with("Corruption: /db/000005.ldb does not end");
+    return open_table("/db/000005.ldb")
+        .starts_with("Corruption: /db/000005.ldb is damaged, truncated or renamed");
   };
 
   CHECK(is_refused(disk.content("/db/000007.ldb")));

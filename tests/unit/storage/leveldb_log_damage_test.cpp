@@ -294,7 +294,7 @@ TEST_CASE("A record that is missing or of an unknown version is noticed", "[stor
       database.put(key, value);
     }
     REQUIRE(log.try_open());
-    check_damage(log->load({}).error(), "entry 40: unknown version");
+    check_damage(log->load({}).error(), "entry 40: unknown format version");
   }
 }
 

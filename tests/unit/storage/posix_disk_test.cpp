@@ -167,8 +167,8 @@ TEST_CASE("A link that leads nowhere is named with what it leads to", "[storage]
     const auto made = posix_disk().create_directories(directory / path);
     CHECK(made.error() == Errc::already_exists);
     CHECK_THAT(made.error().message(),
-               Catch::Contains(directory / "link: it is a link to /not/mounted") &&
-                   Catch::Contains("is the disk mounted"));
+               Catch::Contains(directory / "link: it is a symbolic link to /not/mounted") &&
+                   Catch::Contains("the disk it points to is mounted"));
   }
 }
 

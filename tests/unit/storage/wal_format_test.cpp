@@ -142,10 +142,13 @@ TEST_CASE("Records that this release does not know are refused as such", "[stora
     return refusal_of(changed);
   };
 
-  CHECK_THAT(with(0, 9), Catch::Contains("unknown kind of record, maybe of a newer release"));
-  CHECK_THAT(with(kFlags, 64), Catch::Contains("unknown part of a batch, maybe of a newer"));
-  CHECK_THAT(with(kType, 7), Catch::Contains("unknown type of entry, maybe of a newer release"));
-  CHECK_THAT(refusal_of(record.substr(0, record.size() - 1)), Catch::Contains("cut short"));
+  CHECK_THAT(with(0, 9),
+             Catch::Contains("unknown record type, possibly written by a newer release"));
+  CHECK_THAT(with(kFlags, 64),
+             Catch::Contains("unknown flag in a batch record, possibly written by a newer"));
+  CHECK_THAT(with(kType, 7),
+             Catch::Contains("unknown entry type, possibly written by a newer release"));
+  CHECK_THAT(refusal_of(record.substr(0, record.size() - 1)), Catch::Contains("is truncated"));
 }
 
 TEST_CASE("A checkpoint of a log that cannot be is refused", "[storage][wal][format]") {
@@ -185,7 +188,7 @@ TEST_CASE("A checkpoint of a log that cannot be is refused", "[storage][wal][for
   SECTION("that begins behind its snapshot") {
     log.snapshot = snapshot(1, 2);
   }
-  CHECK_THAT(refusal(), Catch::Contains("cannot be"));
+  CHECK_THAT(refusal(), Catch::Contains("inconsistent log"));
 }
 
 TEST_CASE("A segment of a newer version is refused by its number", "[storage][wal][format]") {
@@ -226,7 +229,8 @@ TEST_CASE("A frame of an unknown kind ends the search for the end with an error"
 
   const auto opened = open_log(disk);
   CHECK(opened.error() == Errc::corrupt_data);
-  CHECK_THAT(opened.error().message(), Catch::Contains("unknown kind of frame, maybe of a newer"));
+  CHECK_THAT(opened.error().message(),
+             Catch::Contains("unknown frame type, possibly written by a newer"));
   CHECK_THAT(opened.error().message(), Catch::Contains(kFirst));
 }
 

@@ -74,8 +74,9 @@ TEST_CASE("A write-ahead log leaves the last part of the device to others",
   const auto left = log.memory().free_bytes("/member/log").value();
 
   CHECK(written.error() == Errc::out_of_space);
-  CHECK_THAT(written.error().message(),
-             Catch::Contains("/member/log") && Catch::Contains("1048576 are kept in reserve"));
+  CHECK_THAT(
+      written.error().message(),
+      Catch::Contains("/member/log") && Catch::Contains("1048576 bytes are kept in reserve"));
   CHECK(left > (900 << 10));
   CHECK(index > 40);
   CHECK(write(*log, Batch().vote(2, 2)));
