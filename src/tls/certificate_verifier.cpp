@@ -117,7 +117,8 @@ std::optional<CertificateVerifier::Rejection> CertificateVerifier::check_leaf(
                          config::quoted(config::join(hosts_of(certificate))) + ", not " + *server_};
   }
   if (is_allowed(certificate)) return std::nullopt;
-  return Rejection{X509_V_ERR_APPLICATION_VERIFICATION, "its name is not one that is allowed"};
+  return Rejection{X509_V_ERR_APPLICATION_VERIFICATION,
+                   "its name is not among the allowed common names (CN) or hostnames"};
 }
 
 bool CertificateVerifier::is_allowed(const X509& certificate) const {

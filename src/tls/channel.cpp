@@ -22,7 +22,7 @@ using boost::system::error_code;
 
 constexpr std::string_view kPlainHttp =
     "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\n"
-    "this port is encrypted: write https, not http\r\n";
+    "this port uses TLS: use https, not http\r\n";
 
 bool is_reason(const error_code& failed, int reason) {
   return failed.category() == asio::error::get_ssl_category() &&
@@ -87,7 +87,8 @@ void Channel::shake_hands(Handler handler) {
 
 Error Channel::failure_of(const error_code& failed) const {
   if (!engine_.why_refused().empty()) return {Errc::malformed, engine_.why_refused()};
-  if (failed == asio::error::eof) return {Errc::peer_unreachable, "the connection ended"};
+  if (failed == asio::error::eof)
+    return {Errc::peer_unreachable, "the connection was closed during the TLS handshake"};
   const bool is_connection_lost = failed.category() != asio::error::get_ssl_category();
   return {is_connection_lost ? Errc::peer_unreachable : Errc::malformed, describe(failed)};
 }

@@ -48,7 +48,7 @@ Result<Ciphers> choose_ciphers(const std::vector<std::string>& names) {
     if (known == "(NONE)" && std::count(kObsoleteSuites.begin(), kObsoleteSuites.end(), name) == 0)
       return Error(Errc::invalid_option,
                    "--cipher-suites: there is no cipher suite \"" + given +
-                       "\": write names such as TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256");
+                       "\": use names such as TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256");
     if (name.find("_WITH_") == std::string::npos) {
       append(chosen.tls_1_3, known);
     } else if (is_strong(name)) {
@@ -59,8 +59,8 @@ Result<Ciphers> choose_ciphers(const std::vector<std::string>& names) {
   }
   if (chosen.tls_1_2.empty() && chosen.tls_1_3.empty() && !names.empty())
     return Error(Errc::invalid_option,
-                 "--cipher-suites: all cipher suites are weak: one with ECDHE and GCM or CHACHA20 "
-                 "is needed");
+                 "--cipher-suites: all cipher suites are weak: add one with ECDHE and either GCM "
+                 "or CHACHA20");
   if (names.empty()) chosen.tls_1_2 = kAllOfTls12;
   if (names.empty()) chosen.tls_1_3 = kAllOfTls13;
   return chosen;

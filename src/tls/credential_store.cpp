@@ -8,7 +8,7 @@ Result<void> CredentialStore::open(WallTime now) {
   if (auto loaded = reload(); !loaded) return loaded;
   for (const std::string& name : credentials_->weak_cipher_suites)
     log_->log(
-        LogLevel::warn, "weak_cipher_suite", "a weak cipher suite is left out", {{"name", name}});
+        LogLevel::warn, "weak_cipher_suite", "ignoring a weak cipher suite", {{"name", name}});
   warnings_.check(now, *log_);
   return {};
 }
@@ -23,8 +23,7 @@ void CredentialStore::refresh(WallTime now) {
       failure_ = loaded.error().message();
       log_->log(LogLevel::warn,
                 "certificates_kept",
-                "the TLS files have changed and cannot be used: the previous ones stay in use, and "
-                "reading is tried again",
+                "cannot reload the changed TLS files; keeping the previous ones and retrying",
                 {{"error", *failure_}});
     }
   }
@@ -56,7 +55,7 @@ Result<void> CredentialStore::reload() {
     if (validity.role == CertificateRole::ca) continue;
     log_->log(LogLevel::info,
               "certificate_read",
-              "read a certificate",
+              "loaded a TLS certificate",
               {{"file", validity.file},
                {"subject", validity.subject},
                {"until", utc_text(validity.until)}});

@@ -33,7 +33,9 @@ Result<void> set_protocol(SSL_CTX& context, const TlsOptions& options, const Cip
   // Suites of 1.3 alone are a wish for 1.3 alone.
   const bool is_1_2_unwanted = ciphers.tls_1_2.empty();
   if (is_1_2_unwanted && options.max_version < TlsVersion::tls_1_3)
-    return refused("--cipher-suites are all of TLS 1.3, and --tls-max-version is 1.2");
+    return refused(
+        "--cipher-suites lists only TLS 1.3 suites, but --tls-max-version is 1.2: add a TLS 1.2 "
+        "suite or allow TLS 1.3");
   const auto lowest = is_1_2_unwanted ? TlsVersion::tls_1_3 : options.min_version;
   SSL_CTX_set_min_proto_version(&context, number_of(lowest));
   SSL_CTX_set_max_proto_version(&context, number_of(options.max_version));
@@ -74,7 +76,7 @@ Result<KeyPair> read_pair(CertificateRole role,
     return refused(key_file + " is not the key of the certificate in " + cert_file);
   if (owner != chain->begin())
     return refused(cert_file + " cannot be used: the certificate of " + key_file +
-                   " must come first, before those of its CAs");
+                   " must come first, before the CA certificates");
   return KeyPair{role, cert_file, *std::move(chain), *std::move(key)};
 }
 
@@ -124,9 +126,9 @@ Result<void> set_pairs(SSL_CTX& port, SSL_CTX& calls, const std::vector<KeyPair>
   const auto tried = try_handshake(port, calls);
   if (tried) return {};
   return refused(pairs.front().file + (pairs.size() > 1 ? " or " + pairs.back().file : "") +
-                 " cannot be used: a trial handshake fails (" + tried.error().message() +
-                 "): the type of its key and its key usage must suit --cipher-suites and "
-                 "--tls-max-version");
+                 " cannot be used: a test TLS handshake failed (" + tried.error().message() +
+                 "): the certificate's key type and key usage must be compatible with "
+                 "--cipher-suites and --tls-max-version");
 }
 
 std::vector<Validity> validities_of(const std::vector<KeyPair>& pairs,

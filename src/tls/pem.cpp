@@ -71,13 +71,13 @@ struct Wanted {
 std::string why_not(const std::string& bytes, const Wanted& wanted) {
   std::string expected = "expected " + std::string(wanted.name);
   if (looks_like_der(bytes))
-    return expected + ", and it looks like DER: openssl " + std::string(wanted.converter) +
-           " -inform der converts it";
+    return expected + ", but the file looks like DER: convert it with openssl " +
+           std::string(wanted.converter) + " -inform der";
   const std::string text = normal_pem(bytes);
   const auto begin = text.find(kPemBegin);
   if (begin == std::string::npos) return expected;
   const auto name = begin + kPemBegin.size();
-  return expected + ", and it holds a damaged or another thing: " +
+  return expected + ", but found a PEM block that is damaged or of another type: " +
          text.substr(name, text.find_first_of("-\n", name) - name);
 }
 
@@ -100,7 +100,7 @@ Result<std::vector<CrlPtr>> parse_der_crls(const std::string& path, const std::s
   std::vector<CrlPtr> crls;
   while (BIO_ctrl_pending(reader.get()) > 0) {
     if (crls.emplace_back(d2i_X509_CRL_bio(reader.get(), nullptr)) == nullptr)
-      return unusable(path, "it looks like DER, but is no complete CRL: " + last_error());
+      return unusable(path, "it looks like DER, but is not a complete CRL: " + last_error());
   }
   return crls;
 }
@@ -142,7 +142,8 @@ Result<KeyPtr> read_key(const std::string& path) {
   ERR_clear_error();
   if (key != nullptr) return key;
   if (text.find("ENCRYPTED") != std::string::npos)
-    return unusable(path, "the key has a password: openssl pkey -in FILE writes it without");
+    return unusable(path,
+                    "the key is encrypted with a password: decrypt it with openssl pkey -in FILE");
   return unusable(path, why_not(*bytes, {"a private key in PEM", "pkey"}));
 }
 
@@ -150,7 +151,7 @@ std::string last_error() {
   const unsigned long error = ERR_peek_last_error();
   ERR_clear_error();
   const char* const reason = ERR_reason_error_string(error);
-  return reason == nullptr ? "OpenSSL does not say why" : reason;
+  return reason == nullptr ? "OpenSSL reported no reason" : reason;
 }
 
 }  // namespace raftkit::tls

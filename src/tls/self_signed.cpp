@@ -111,7 +111,8 @@ Result<void> make_pair(const TlsOptions& paths,
       certificate != nullptr && PEM_write_bio_X509(text.get(), certificate.get()) == 1 &&
       PEM_write_bio_PrivateKey(key_text.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr) ==
           1;
-  if (!is_made) return Error(Errc::io_error, "cannot make a certificate: " + tls::last_error());
+  if (!is_made)
+    return Error(Errc::io_error, "cannot create a self-signed certificate: " + tls::last_error());
   if (auto written = write_file(paths.key_file, text_in(*key_text)); !written) return written;
   return write_file(paths.cert_file, text_in(*text));
 }

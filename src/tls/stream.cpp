@@ -97,9 +97,9 @@ std::string describe(const error_code& failed) {
   const int reason = ERR_GET_REASON(static_cast<unsigned long>(failed.value()));
   // From there on they are what the other side has said.
   if (reason > SSL_AD_REASON_OFFSET)
-    return std::string("the other side refuses: ") +
+    return std::string("the other side sent a TLS alert: ") +
            SSL_alert_desc_string_long(reason - SSL_AD_REASON_OFFSET);
-  if (reason == SSL_R_HTTP_REQUEST) return "the other side speaks HTTP without encryption";
+  if (reason == SSL_R_HTTP_REQUEST) return "the other side sent plain HTTP to a TLS port";
   if (reason == SSL_R_WRONG_VERSION_NUMBER || reason == SSL_R_UNKNOWN_PROTOCOL ||
       reason == SSL_R_BAD_RECORD_TYPE)
     return "the other side does not speak TLS";

@@ -121,7 +121,7 @@ TEST_CASE("A pair with which no handshake can succeed is refused", "[tls]") {
     s.options.client_key_file = odd.key_file;
   }
   CHECK_THAT(s.open(),
-             Contains("a trial handshake fails") && Contains(s.options.cert_file) &&
+             Contains("a test TLS handshake failed") && Contains(s.options.cert_file) &&
                  Contains(s.options.client_cert_file));
 }
 
@@ -142,7 +142,7 @@ TEST_CASE("Versions and cipher suites that exclude each other are refused by the
   Store s;
   s.options.max_version = TlsVersion::tls_1_2;
   s.options.cipher_suites = {"TLS_AES_128_GCM_SHA256"};
-  CHECK_THAT(s.open(), Contains("--cipher-suites are all of TLS 1.3"));
+  CHECK_THAT(s.open(), Contains("--cipher-suites lists only TLS 1.3 suites"));
   s.options.min_version = TlsVersion::tls_1_3;
   CHECK_THAT(s.open(), Contains("--tls-min-version"));
   s.options.cipher_suites = {"TLS_NONE"};

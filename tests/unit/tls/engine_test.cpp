@@ -64,7 +64,7 @@ TEST_CASE("A server that asks for TLS 1.3 refuses a client of TLS 1.2", "[tls]")
     engines.port.cipher_suites = {"TLS_AES_128_GCM_SHA256"};
   }
 
-  CHECK(engines.shake_hands() == "the other side refuses: protocol version");
+  CHECK(engines.shake_hands() == "the other side sent a TLS alert: protocol version");
 }
 
 TEST_CASE("Only the cipher suites that were chosen are used", "[tls]") {
@@ -112,7 +112,7 @@ TEST_CASE("A server names its CAs to a client, and the reason for a refusal", "[
   engines.port.max_version = TlsVersion::tls_1_2;
   engines.caller = engines.pki.showing(revoked);
 
-  CHECK(engines.shake_hands() == "the other side refuses: certificate revoked");
+  CHECK(engines.shake_hands() == "the other side sent a TLS alert: certificate revoked");
   CHECK(sk_X509_NAME_num(SSL_get0_peer_CA_list(engines.client->connection())) == 1);
 }
 

@@ -120,7 +120,7 @@ TEST_CASE("A certificate of an unknown authority is refused, and both sides say 
     const auto outcome =
         meeting.shake_hands(*Meeting::open(one), *Meeting::open(trusting(two, stranger)));
     CHECK(mentions(outcome.caller, "O=raftkit"));
-    CHECK(mentions(outcome.port, "the other side refuses"));
+    CHECK(mentions(outcome.port, "the other side sent a TLS alert"));
   }
   SECTION("that of the caller") {
     const auto outcome = meeting.shake_hands(*Meeting::open(trusting(one, stranger)),
@@ -169,12 +169,10 @@ TEST_CASE("Only names that are allowed get in", "[tls]") {
   const auto caller = Meeting::open(trusting(two, one));
   CHECK_FALSE(meeting.shake_hands(*Meeting::open(port), *caller).port);
   port.allowed_hostnames = {"a.example"};
-  CHECK(
-      mentions(meeting.shake_hands(*Meeting::open(port), *caller).port, "not one that is allowed"));
+  CHECK(mentions(meeting.shake_hands(*Meeting::open(port), *caller).port, "not among the allowed"));
   port.allowed_hostnames = {};
   port.allowed_cns = {"two"};
-  CHECK(
-      mentions(meeting.shake_hands(*Meeting::open(port), *caller).port, "not one that is allowed"));
+  CHECK(mentions(meeting.shake_hands(*Meeting::open(port), *caller).port, "not among the allowed"));
 }
 
 TEST_CASE("Where names are allowed, a caller without a certificate does not get in", "[tls]") {
@@ -348,8 +346,8 @@ TEST_CASE("A client that speaks HTTP is told to use https, and any other gets no
   io.run_for(std::chrono::seconds(10));
 
   CHECK(io.stopped());
-  CHECK(mentions(refusal, is_http ? "speaks HTTP without encryption" : "does not speak TLS"));
-  CHECK((answer.find("write https") != std::string::npos) == is_http);
+  CHECK(mentions(refusal, is_http ? "sent plain HTTP to a TLS port" : "does not speak TLS"));
+  CHECK((answer.find("use https") != std::string::npos) == is_http);
 }
 
 TEST_CASE("A damaged record is answered with an alert, also while the port only watches", "[tls]") {
@@ -372,7 +370,7 @@ TEST_CASE("A damaged record is answered with an alert, also while the port only 
   meeting.run();
 
   REQUIRE(outcomes.size() == 2);
-  CHECK(describe(outcomes.front()) == "the other side refuses: bad record mac");
+  CHECK(describe(outcomes.front()) == "the other side sent a TLS alert: bad record mac");
   CHECK(outcomes.back());
 }
 

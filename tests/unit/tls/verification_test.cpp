@@ -195,7 +195,7 @@ TEST_CASE("An allowed common name is that of the certificate, not of its CA", "[
   v.allowed_cns = {"other", "b.example"};
   CHECK(v.verdict(narrow, leaf) == kAccepted);
   v.allowed_cns = {"ca"};
-  CHECK_THAT(v.verdict(narrow, leaf), Contains("not one that is allowed"));
+  CHECK_THAT(v.verdict(narrow, leaf), Contains("not among the allowed"));
 }
 
 TEST_CASE("A certificate that names no host is certified for any", "[tls]") {
