@@ -31,12 +31,12 @@ Result<Url> parse_url(std::string_view text) {
   const auto url = config::Url::parse(as_etcd_writes(text));
   if (!url) return Error(Errc::invalid_option, url.error().detail());
   if (url->scheme() != "http" && url->scheme() != "https")
-    return refused(text, "begins neither with http:// nor with https://");
+    return refused(text, "must begin with http:// or https://");
   if (url->text().find_first_of("?#@") != std::string::npos)
     return refused(text, "must be http://host:port and nothing else");
   if (url->host().empty() || url->host().find(' ') != std::string::npos)
-    return refused(text, "names no host");
-  if (url->port().empty()) return refused(text, "names no port");
+    return refused(text, "has no host");
+  if (url->port().empty()) return refused(text, "has no port");
   const auto port = url->port_number();
   if (!port) return Error(Errc::invalid_option, port.error().detail());
   return Url{url->host(), *port, url->scheme() == "https"};

@@ -11,7 +11,7 @@ std::optional<std::string> what_is_wrong(const AppendRequest& request, Term term
       return "entry " + to_string(entry.id) + " follows " + to_string(last);
     }
     if (entry.id.term < last.term) {
-      return "terms go back: entry " + to_string(entry.id) + " follows " + to_string(last);
+      return "terms decrease: entry " + to_string(entry.id) + " follows " + to_string(last);
     }
     last = entry.id;
   }

@@ -25,13 +25,13 @@ Result<VoteKind> vote_kind(proto::VoteKind kind) {
     case proto::TRANSFER:
       return VoteKind::transfer;
     default:
-      return malformed("unknown kind of vote " + std::to_string(static_cast<int>(kind)));
+      return malformed("unknown vote type " + std::to_string(static_cast<int>(kind)));
   }
 }
 
 Result<EntryType> entry_type(std::uint32_t number) {
   if (number > static_cast<std::uint32_t>(EntryType::member_update))
-    return malformed("unknown type of entry " + std::to_string(number));
+    return malformed("unknown entry type " + std::to_string(number));
   return static_cast<EntryType>(number);
 }
 
@@ -45,16 +45,17 @@ template <class Message>
 Result<void> check_lists(const Message& message, std::size_t payload_bytes, std::size_t max_bytes) {
   const auto count = static_cast<std::size_t>(message.payload_bytes_size());
   if (message.entry_types_size() != 0 && message.entry_types_size() != message.payload_bytes_size())
-    return malformed("as many types as payloads expected");
+    return malformed("the numbers of entry types and payloads differ");
   std::uint64_t sum = 0;
   for (const std::uint32_t length : message.payload_bytes())
     sum += length;
   if (sum != payload_bytes) {
-    return malformed("payloads of " + std::to_string(sum) + " bytes announced, " +
-                     std::to_string(payload_bytes) + " received");
+    return malformed("the message declares payloads of " + std::to_string(sum) + " bytes, but " +
+                     std::to_string(payload_bytes) + " arrived");
   }
   if (kMessageOverheadBytes + payload_bytes + count * Entry::kOverheadBytes > max_bytes)
-    return Error(Errc::message_too_large, std::to_string(count) + " entries in one message");
+    return Error(Errc::message_too_large,
+                 std::to_string(count) + " entries in one message exceed the limit");
   return {};
 }
 
@@ -68,7 +69,7 @@ class Reader {
     const bool takes_payloads = head_.message_case() == proto::Envelope::kAppendRequest ||
                                 head_.message_case() == proto::Envelope::kProposeRequest;
     if (!takes_payloads && !received_.payloads.empty())
-      return malformed("payloads behind a message that has none");
+      return malformed("unexpected payload after a message of a type that has none");
     switch (head_.message_case()) {
       case proto::Envelope::kVoteRequest:
         return vote_request(head_.vote_request());
@@ -102,7 +103,7 @@ class Reader {
       case proto::Envelope::MESSAGE_NOT_SET:
         break;
     }
-    return malformed("unknown kind of message");
+    return malformed("unknown message type");
   }
 
  private:
@@ -131,7 +132,7 @@ class Reader {
     if (auto fits = check_lists(in, received_.payloads.size(), max_bytes_); !fits)
       return std::move(fits).error();
     if (in.entry_terms_size() != in.payload_bytes_size())
-      return malformed("as many terms as payloads expected");
+      return malformed("the numbers of entry terms and payloads differ");
     const auto count = static_cast<std::size_t>(in.payload_bytes_size());
     if (in.previous_index() > std::numeric_limits<std::uint64_t>::max() - count)
       return malformed("entries beyond the last possible index");
@@ -216,12 +217,14 @@ Decoder::~Decoder() = default;
 Result<Envelope> Decoder::decode(const ReceivedMessage& received) {
   scratch_->arena.Reset();
   if (received.head.size() > max_head_bytes(max_message_bytes_))
-    return Error(Errc::message_too_large,
-                 "a head of " + std::to_string(received.head.size()) + " bytes");
+    return Error(
+        Errc::message_too_large,
+        "the message head is too large: " + std::to_string(received.head.size()) + " bytes");
   auto* head = proto::Envelope::default_instance().New(&scratch_->arena);
   if (!head->ParseFromArray(received.head.data(), static_cast<int>(received.head.size())))
-    return malformed("a head that is no protocol buffer");
-  if (head->from() == 0 || head->to() == 0) return malformed("a message without addresses");
+    return malformed("the message head is not a valid protocol buffer");
+  if (head->from() == 0 || head->to() == 0)
+    return malformed("the message has no sender or no receiver");
   auto message = Reader(*head, received, max_message_bytes_).message();
   if (!message) return std::move(message).error();
   return Envelope{received.group,

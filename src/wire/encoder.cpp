@@ -127,7 +127,7 @@ Result<void> check(const Envelope& envelope) {
   }
   const auto* snapshot = std::get_if<SnapshotRequest>(&envelope.message);
   if (snapshot != nullptr && snapshot->snapshot.membership == nullptr)
-    return Error(Errc::invalid_argument, "a snapshot without membership");
+    return Error(Errc::invalid_argument, "the snapshot has no membership");
   return {};
 }
 

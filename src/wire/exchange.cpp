@@ -50,9 +50,9 @@ void encode(const Exchange& exchange, EncodedMessage& encoded) {
 Result<Exchange> decode_exchange(const ReceivedMessage& received) {
   proto::Exchange head;
   if (!head.ParseFromArray(received.head.data(), static_cast<int>(received.head.size())))
-    return Error(Errc::malformed, "the head of a request that is no protocol buffer");
+    return Error(Errc::malformed, "the request head is not a valid protocol buffer");
   if (head.from() == 0 || head.to() == 0)
-    return Error(Errc::malformed, "a request without addresses");
+    return Error(Errc::malformed, "the request has no sender or no receiver");
   Exchange exchange{NodeId{head.from()}, NodeId{head.to()}, head.id(), {}};
   if (head.error() != 0) {
     exchange.content = Exchange::Reply{static_cast<Errc>(head.error())};

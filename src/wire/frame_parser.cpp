@@ -63,7 +63,7 @@ Result<std::optional<ReceivedMessage>> FrameParser::next() {
                                     assembly().memory.get() + header_->offset, header_->body_bytes)
                               : unread().first(header_->body_bytes);
     if (crc32c(body) != header_->body_crc)
-      return Error(Errc::malformed, "a frame's body fails its checksum");
+      return Error(Errc::malformed, "checksum mismatch in a frame body");
     auto message = direct_ ? finish_direct() : finish_small();
     header_.reset();
     direct_ = false;
@@ -92,7 +92,7 @@ Result<void> FrameParser::open_assembly() {
   Assembly& slot = assembly();
   if (header_->is_first()) {
     if (slot.memory != nullptr)
-      return Error(Errc::malformed, "a message begins before the one before it has ended");
+      return Error(Errc::malformed, "a new message begins before the previous one is complete");
     if (header_->is_last() && header_->message_bytes <= kSmallMessageBytes) return {};
     slot.memory = std::make_shared_for_overwrite<std::byte[]>(header_->message_bytes);
     slot.first = *header_;
@@ -100,7 +100,7 @@ Result<void> FrameParser::open_assembly() {
   } else if (slot.memory == nullptr || header_->offset != slot.received ||
              header_->message_bytes != slot.first.message_bytes ||
              header_->head_bytes != slot.first.head_bytes || header_->group != slot.first.group) {
-    return Error(Errc::malformed, "a frame that continues no message");
+    return Error(Errc::malformed, "a continuation frame arrived without a message to continue");
   }
   direct_ = true;
   body_received_ = 0;

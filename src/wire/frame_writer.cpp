@@ -55,7 +55,9 @@ bool FrameWriter::is_busy(MessageClass message_class) const {
 
 Result<void> FrameWriter::begin(Envelope envelope) {
   Pending& slot = pending(message_class(envelope.message));
-  if (slot.busy) return Error(Errc::invalid_argument, "a message of this class is unfinished");
+  if (slot.busy)
+    return Error(Errc::invalid_argument,
+                 "the previous message of this class is not completely written");
   if (auto encoded = encoder_.encode(std::move(envelope), slot.message); !encoded) return encoded;
   slot.busy = true;
   slot.sent = slot.payload = slot.payload_offset = 0;

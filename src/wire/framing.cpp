@@ -19,13 +19,14 @@ Result<void> check(const FrameHeader& header, std::size_t max_message_bytes) {
   if (header.message_bytes > max_message_bytes ||
       header.head_bytes > max_head_bytes(max_message_bytes)) {
     return Error(Errc::message_too_large,
-                 "a message of " + std::to_string(header.message_bytes) + " bytes (" +
-                     std::to_string(header.head_bytes) + " of them its head) announced");
+                 "a frame declares a message of " + std::to_string(header.message_bytes) +
+                     " bytes (" + std::to_string(header.head_bytes) +
+                     " of them in its head), which exceeds the size limit");
   }
   if (header.kind == FrameKind::ping) {
     if (header.body_bytes != 0 || header.message_bytes != 0 || header.head_bytes != 0 ||
         header.offset != 0) {
-      return Error(Errc::malformed, "a ping with content");
+      return Error(Errc::malformed, "a ping frame is not empty");
     }
     return {};
   }
@@ -33,7 +34,7 @@ Result<void> check(const FrameHeader& header, std::size_t max_message_bytes) {
                        header.body_bytes <= header.message_bytes &&
                        header.offset <= header.message_bytes - header.body_bytes &&
                        header.head_bytes != 0 && header.head_bytes <= header.message_bytes;
-  if (!adds_up) return Error(Errc::malformed, "a frame whose lengths contradict each other");
+  if (!adds_up) return Error(Errc::malformed, "the lengths in a frame header are inconsistent");
   return {};
 }
 
@@ -69,17 +70,17 @@ Result<FrameHeader> decode_frame_header(std::span<const std::byte> bytes,
                                         ConnectionSeed seed,
                                         std::size_t max_message_bytes) {
   if (load_little_endian<std::uint16_t>(bytes) != kMagic)
-    return Error(Errc::malformed, "no frame begins here");
+    return Error(Errc::malformed, "bad magic number in a frame header");
   if (crc32c(bytes.first(kHeaderCrcOffset), seed.value) !=
       load_little_endian<std::uint32_t>(bytes.subspan(kHeaderCrcOffset))) {
-    return Error(Errc::malformed, "a frame header fails its checksum");
+    return Error(Errc::malformed, "checksum mismatch in a frame header");
   }
   if (bytes[2] != kFormat)
     return Error(Errc::malformed,
-                 "unknown format of frames " + std::to_string(std::to_integer<int>(bytes[2])));
+                 "unknown frame format version " + std::to_string(std::to_integer<int>(bytes[2])));
   const auto kind = std::to_integer<std::uint8_t>(bytes[3]);
   if (kind > static_cast<std::uint8_t>(FrameKind::exchange))
-    return Error(Errc::malformed, "unknown kind of frame " + std::to_string(kind));
+    return Error(Errc::malformed, "unknown frame type " + std::to_string(kind));
 
   FrameHeader header;
   header.kind = static_cast<FrameKind>(kind);

@@ -34,15 +34,15 @@ RecordHeaderBytes encode_record(RecordKind kind,
 
 Result<RecordHeader> decode_record_header(std::span<const std::byte> bytes, ConnectionSeed seed) {
   if (load_little_endian<std::uint16_t>(bytes) != kMagic)
-    return Error(Errc::malformed, "no record begins here");
+    return Error(Errc::malformed, "bad magic number in a snapshot record header");
   if (crc32c(bytes.first(kHeaderCrcOffset), seed.value) !=
       load_little_endian<std::uint32_t>(bytes.subspan(kHeaderCrcOffset))) {
-    return Error(Errc::malformed, "a record header fails its checksum");
+    return Error(Errc::malformed, "checksum mismatch in a snapshot record header");
   }
   const auto kind = std::to_integer<std::uint8_t>(bytes[3]);
   if (bytes[2] != kFormat || kind < static_cast<std::uint8_t>(RecordKind::accepted) ||
       kind > static_cast<std::uint8_t>(RecordKind::offer)) {
-    return Error(Errc::malformed, "unknown kind of record " + std::to_string(kind));
+    return Error(Errc::malformed, "unknown snapshot record type " + std::to_string(kind));
   }
   const RecordHeader header{static_cast<RecordKind>(kind),
                             load_little_endian<std::uint32_t>(bytes.subspan(4)),
@@ -50,13 +50,14 @@ Result<RecordHeader> decode_record_header(std::span<const std::byte> bytes, Conn
                             load_little_endian<std::uint32_t>(bytes.subspan(16))};
   if (header.body_bytes > kMaxRecordBodyBytes)
     return Error(Errc::message_too_large,
-                 "a record of " + std::to_string(header.body_bytes) + " bytes announced");
+                 "a snapshot record of " + std::to_string(header.body_bytes) +
+                     " bytes exceeds the size limit");
   return header;
 }
 
 Result<void> check_record_body(const RecordHeader& header, std::span<const std::byte> body) {
   if (body.size() != header.body_bytes || crc32c(body) != header.body_crc)
-    return Error(Errc::malformed, "a record's body fails its checksum");
+    return Error(Errc::malformed, "checksum mismatch in a snapshot record body");
   return {};
 }
 

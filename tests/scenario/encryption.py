@@ -100,7 +100,7 @@ def members_and_clients(cluster):
         get(f"{plain}/version")
         raise Failed("an encrypted port answers without encryption")
     except urllib.error.HTTPError as error:
-        expect(error.read().decode(), "write https, not http")
+        expect(error.read().decode(), "use https, not http")
 
 
 def certificates_that_are_refused(cluster):
@@ -260,7 +260,7 @@ def member_with_the_certificate_of_another(cluster):
     start(1, 1)
     cluster.wait_until_healthy(0)
     start(2, 1)
-    wait_until("a member says why it refuses", lambda: "is for none of the peer URLs" in cluster.log(0))
+    wait_until("a member says why it refuses", lambda: "matches none of the peer URLs" in cluster.log(0))
     if "in the membership first: etcdctl member update " not in cluster.log(0):
         raise Failed("the refusal does not show the command that records a new address")
     if cluster.is_healthy(cluster.client(2)):

@@ -238,7 +238,7 @@ def update_that_stands(cluster):
     old, new = cluster.peer(2), cluster.peer(3)
     must(["member", "update", f"{members(cluster)['gamma']['ID']:x}", f"--peer-urls={new}"], cluster.client(0))
     await_line(cluster, "peer_moved")
-    await_line(cluster, "update its peer URLs there: etcdctl member update ")
+    await_line(cluster, "by itself, update the peer URLs: etcdctl member update ")
     restart(cluster, 2)
     await_line(cluster, "peer_moved", 1)
     time.sleep(1.5)  # a move is proposed within an election timeout of that line

@@ -150,11 +150,12 @@ HttpRequest to_request(const Hello& hello, const std::string& host) {
 
 Result<Hello> read_hello(const HttpRequest& request) {
   if (request.method != "GET" || request.has_body)
-    return Error(Errc::malformed, "an upgrade is asked for with GET, without a body");
+    return Error(Errc::malformed, "an HTTP upgrade request must be a GET without a body");
   if (request.headers.find("Upgrade") != kProtocol) {
     return Error(Errc::protocol_mismatch,
-                 "this node upgrades to " + std::string(kProtocol) + ", asked for was \"" +
-                     sanitized(request.headers.find("Upgrade")) + "\"");
+                 "this node supports the protocol " + std::string(kProtocol) +
+                     ", but the request asks for \"" + sanitized(request.headers.find("Upgrade")) +
+                     "\"");
   }
   HeaderReader reader(request.headers);
   Hello hello;
@@ -184,15 +185,16 @@ Result<std::uint32_t> check(const Hello& hello, const LocalIdentity& self) {
   }
   if (hello.to != self.node) {
     return Error(Errc::member_mismatch,
-                 "member " + to_string(hello.from) + " calls member " + to_string(hello.to) +
-                     ", but this is member " + to_string(self.node));
+                 "member " + to_string(hello.from) + " tried to connect to member " +
+                     to_string(hello.to) + ", but this is member " + to_string(self.node));
   }
   if (hello.from == self.node) {
     return Error(Errc::member_mismatch,
-                 "somebody calls under the ID " + to_string(self.node) +
+                 "a peer connected with the ID " + to_string(self.node) +
                      ", which is this member's own: two nodes were started as the same member");
   }
-  if (hello.from == NodeId{}) return Error(Errc::member_mismatch, "a caller without member ID");
+  if (hello.from == NodeId{})
+    return Error(Errc::member_mismatch, "the connecting peer sent no member ID");
   const std::uint32_t version = std::min(hello.versions.max, kSupportedVersions.max);
   if (version < hello.versions.min || version < kSupportedVersions.min) {
     return Error(Errc::protocol_mismatch,
@@ -232,8 +234,8 @@ Result<Welcome> read_welcome(const HttpResponse& response, const Hello& hello) {
     return Error(errc_named(error, Errc::protocol_mismatch), sanitized(response.body));
   if (response.status != 101 || response.headers.find("Upgrade") != kProtocol) {
     return Error(Errc::protocol_mismatch,
-                 "this is no raftkit peer port: it answers " + std::to_string(response.status) +
-                     " to " + std::string(kProtocol));
+                 "this is not a raftkit peer port: it returned HTTP status " +
+                     std::to_string(response.status) + " to " + std::string(kProtocol));
   }
   HeaderReader reader(response.headers);
   Welcome welcome;
@@ -250,13 +252,14 @@ Result<Welcome> read_welcome(const HttpResponse& response, const Hello& hello) {
   }
   if (welcome.from != hello.to) {
     return Error(Errc::member_mismatch,
-                 "member " + to_string(hello.to) + " was called, member " +
-                     to_string(welcome.from) + " answers");
+                 "member " + to_string(hello.to) + " was expected at this URL, but member " +
+                     to_string(welcome.from) + " answered");
   }
   if (welcome.version < hello.versions.min || welcome.version > hello.versions.max) {
     return Error(Errc::protocol_mismatch,
                  "member " + to_string(welcome.from) + " chose protocol version " +
-                     std::to_string(welcome.version) + ", offered was " + text_of(hello.versions));
+                     std::to_string(welcome.version) + ", but this node offered " +
+                     text_of(hello.versions));
   }
   return welcome;
 }

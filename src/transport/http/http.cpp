@@ -86,7 +86,7 @@ Result<std::optional<HttpRequest>> HttpRequestReader::feed(std::span<const std::
   if (!looks_like_http(buffer_)) return Error(Errc::malformed, "not an HTTP request");
   const std::size_t end = buffer_.find(kHeaderEnd, searched);
   if (std::min(end, buffer_.size()) > kMaxHttpHeaderBytes)
-    return Error(Errc::message_too_large, "an HTTP request with a header over 8 KiB");
+    return Error(Errc::message_too_large, "the HTTP request header is larger than 8 KiB");
   if (end == std::string::npos) return std::optional<HttpRequest>();
 
   header_bytes_ = end + kHeaderEnd.size();
@@ -97,9 +97,9 @@ Result<std::optional<HttpRequest>> HttpRequestReader::feed(std::span<const std::
   if (ec) return translated(ec);
   const auto& message = parser.get();
   if (message.version() >= 11 && message.count(http::field::host) != 1)
-    return Error(Errc::malformed, "an HTTP request without one Host");
+    return Error(Errc::malformed, "the HTTP request must have exactly one Host header");
   auto path = path_in({message.target().data(), message.target().size()});
-  if (!path) return Error(Errc::malformed, "an HTTP request whose URL cannot be decoded");
+  if (!path) return Error(Errc::malformed, "the URL of the HTTP request cannot be decoded");
   return std::optional(HttpRequest{std::string(message.method_string()),
                                    *std::move(path),
                                    headers_of(message),
@@ -143,7 +143,8 @@ Result<HttpResponse> HttpResponseReader::finish() {
   auto& parser = parser_->parser;
   if (!parser.is_done()) {
     boost::system::error_code ec;
-    if (!parser.got_some()) return Error(Errc::malformed, "closed without an answer");
+    if (!parser.got_some())
+      return Error(Errc::malformed, "the connection was closed without a response");
     parser.put_eof(ec);
     if (ec) return translated(ec);
   }

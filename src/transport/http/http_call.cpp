@@ -24,8 +24,9 @@ void HttpCall::start(Resolver& resolver,
     timer_.expires_after(*timeout);
     timer_.async_wait([self = shared_from_this()](boost::system::error_code ec) {
       if (!ec)
-        self->fail(PeerState::disconnected,
-                   Error(Errc::timed_out, to_string(self->url_) + ": no answer in time"));
+        self->fail(
+            PeerState::disconnected,
+            Error(Errc::timed_out, to_string(self->url_) + ": timed out waiting for a response"));
     });
   }
   resolve(resolver);

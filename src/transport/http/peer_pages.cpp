@@ -60,7 +60,7 @@ HttpResponse members_page(const PageContent& content) {
 Result<Member> member_of(const JsonValue& json, std::string_view client_urls_attribute) {
   const auto* id = json.find("id");
   if (id == nullptr || !id->number() || *id->number() == 0)
-    return Error(Errc::malformed, "a member without ID");
+    return Error(Errc::malformed, "a listed member has no ID");
   Member member;
   member.id = NodeId{*id->number()};
   if (const auto* name = json.find("name")) member.name = name->text;
@@ -94,15 +94,16 @@ Result<RemoteCluster> read_members(const HttpResponse& response,
                                    std::string_view client_urls_attribute) {
   if (response.status != 200) {
     return Error(Errc::protocol_mismatch,
-                 "GET /members is answered " + std::to_string(response.status) + ": " +
+                 "GET /members returned HTTP status " + std::to_string(response.status) + ": " +
                      sanitized(response.body));
   }
   const auto cluster = parse_number<std::uint64_t>(response.headers.find(kCluster), 16);
-  if (!cluster) return Error(Errc::malformed, "GET /members is answered without X-Etcd-Cluster-ID");
+  if (!cluster)
+    return Error(Errc::malformed, "the response to GET /members has no X-Etcd-Cluster-ID header");
   const auto json = parse_json(response.body);
   if (!json) return json.error();
   if (json->kind != JsonValue::Kind::array)
-    return Error(Errc::malformed, "GET /members is answered with something that is no list");
+    return Error(Errc::malformed, "the response to GET /members is not a JSON array");
 
   RemoteCluster remote;
   remote.cluster = ClusterId{*cluster};

@@ -33,7 +33,7 @@ Result<std::vector<std::string>> look_up_by_system(const std::string& host) {
 /// `look_up` may be the embedder's: what it throws, or says that is no address, is an error.
 Result<Addresses> addresses_of(const std::string& host, const NameLookup& look_up) {
   const auto failed = [&](const std::string& why) {
-    return Error(Errc::peer_unreachable, "cannot look up " + host + ": " + why);
+    return Error(Errc::peer_unreachable, "cannot resolve host " + host + ": " + why);
   };
   try {
     const auto texts = look_up(host);
@@ -42,9 +42,9 @@ Result<Addresses> addresses_of(const std::string& host, const NameLookup& look_u
     for (const std::string& text : *texts) {
       boost::system::error_code ec;
       addresses.push_back(asio::ip::make_address(text, ec));
-      if (ec) return failed("\"" + text + "\" is no address");
+      if (ec) return failed("\"" + text + "\" is not an IP address");
     }
-    if (addresses.empty()) return failed("it has no address");
+    if (addresses.empty()) return failed("the lookup returned no IP address");
     return addresses;
   } catch (const std::exception& thrown) {
     return failed(std::string("exception: ") + thrown.what());
@@ -81,7 +81,7 @@ Resolver::Query Resolver::resolve(const std::string& host, OnResolved on_resolve
     std::erase_if(names_, [](const auto& entry) { return !entry.second.is_looked_up; });
   if (names_.size() >= kMaxNames && !names_.contains(host)) {
     return answer_later(std::move(on_resolved),
-                        Error(Errc::overloaded, "too many names are being looked up"));
+                        Error(Errc::overloaded, "too many DNS lookups are in progress"));
   }
   Name& name = names_[host];
   Result<void> begun;
@@ -108,7 +108,7 @@ Result<void> Resolver::look_up(const std::string& host) {
     std::thread(std::move(work)).detach();
   } catch (const std::system_error& error) {
     return Error(Errc::overloaded,
-                 "cannot start a thread to look up " + host + ": " + error.what());
+                 "cannot start a thread to resolve host " + host + ": " + error.what());
   }
   return {};
 }

@@ -43,7 +43,8 @@ Result<SnapshotConnection> connect_to(LoopbackHub& hub, const LoopbackAnswer& an
   const auto wire = std::make_shared<LoopbackWire>([socket = there.socket] { socket->cancel(); });
   there.keep = wire;
   const NodeId from = answer.hello.from;
-  if (!hub.connect(from, answer.hello.to, wire)) return Error(Errc::peer_unreachable, "cut off");
+  if (!hub.connect(from, answer.hello.to, wire))
+    return Error(Errc::peer_unreachable, "the loopback link is cut");
   hub.post(answer.by, [target = answer.by, from, there = there] {
     if (const auto node = target.lock()) node->receive_snapshot(from, there);
   });
@@ -55,7 +56,10 @@ class Question {
  public:
   Question(std::shared_ptr<LoopbackHub> hub, LoopbackHub::NodeRef caller, OnGreeted answered)
       : hub_(std::move(hub)), caller_(std::move(caller)), answered_(std::move(answered)) {}
-  ~Question() { refuse(Error(Errc::peer_unreachable, "nobody is there"), PeerReport::By::us); }
+  ~Question() {
+    refuse(Error(Errc::peer_unreachable, "no node is listening at this address"),
+           PeerReport::By::us);
+  }
   Question(const Question&) = delete;
   Question& operator=(const Question&) = delete;
 
@@ -151,7 +155,7 @@ void LoopbackNode::receive_snapshot(NodeId from, SnapshotConnection connection) 
 Result<void> LoopbackNode::send(wire::Exchange exchange) const {
   const NodeId from = exchange.from;
   const NodeId to = exchange.to;
-  if (hub_->is_cut(from, to)) return Error(Errc::peer_unreachable, "cut off");
+  if (hub_->is_cut(from, to)) return Error(Errc::peer_unreachable, "the loopback link is cut");
   const auto target = hub_->find(to);
   const bool is_there =
       hub_->post(target, [hub = hub_, target, exchange = std::move(exchange), from, to]() mutable {
@@ -226,7 +230,7 @@ void LoopbackPeer::on_answer(Result<LoopbackAnswer> answer, PeerReport::By by) {
                                           on_broken] { hub->post(here, on_broken); });
   if (!node_->hub()->connect(context()->identity.node, link().address().node, wire_)) {
     hang_up();
-    return fail(PeerState::disconnected, Error(Errc::timed_out, "cut off"));
+    return fail(PeerState::disconnected, Error(Errc::timed_out, "the loopback link is cut"));
   }
   own_link().established(Clock::now());
   drive();

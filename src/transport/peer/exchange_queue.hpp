@@ -22,7 +22,8 @@ class ExchangeQueue {
   [[nodiscard]] Result<void> push(wire::Exchange exchange) {
     const std::size_t size = wire::size_bytes(exchange);
     if (!waiting_.empty() && bytes_ + size > max_bytes_)
-      return Error(Errc::overloaded, std::to_string(bytes_) + " bytes of requests wait");
+      return Error(Errc::overloaded,
+                   std::to_string(bytes_) + " bytes of requests are already queued for the peer");
     bytes_ += size;
     waiting_.push_back(std::move(exchange));
     return {};

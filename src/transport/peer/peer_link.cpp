@@ -43,7 +43,9 @@ PeerLink::Action PeerLink::poll(TimePoint now) {
   const auto* shaking_hands = std::get_if<ShakingHands>(&state_);
   if ((dialing != nullptr && now >= dialing->deadline) ||
       (shaking_hands != nullptr && now >= shaking_hands->deadline)) {
-    failed(PeerState::disconnected, Error(Errc::timed_out, url() + ": no answer in time"), now);
+    failed(PeerState::disconnected,
+           Error(Errc::timed_out, url() + ": timed out waiting for a response"),
+           now);
     return HangUp{};
   }
   const auto* draining = std::get_if<Draining>(&state_);
@@ -205,7 +207,7 @@ void PeerLink::send(Envelope envelope) {
   const std::size_t size = wire::size_bytes(envelope);
   if (!target.messages.empty() && target.bytes + size > limit) {
     report_dropping(Error(Errc::overloaded,
-                          std::to_string(target.bytes) + " bytes wait to be sent to " + url()));
+                          std::to_string(target.bytes) + " bytes are already queued for " + url()));
     return;
   }
   target.bytes += size;

@@ -32,7 +32,7 @@ void PeerSet::send(std::span<Envelope> envelopes) {
     if (std::holds_alternative<SnapshotRequest>(envelope.message)) {
       context_->log->log(LogLevel::error,
                          "message_not_sent",
-                         "a SnapshotRequest goes through send_snapshot",
+                         "a SnapshotRequest must be sent with send_snapshot",
                          {{"peer", to_string(envelope.to)}});
       continue;
     }

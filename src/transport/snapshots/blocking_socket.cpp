@@ -50,7 +50,8 @@ Result<void> BlockingSocket::wait(short events, std::chrono::milliseconds limit)
     if (cancelled_) return Errc::stopped;
     if (ready > 0) return {};
     if (ready == 0)
-      return Error(Errc::timed_out, "nothing moved for " + std::to_string(limit.count()) + " ms");
+      return Error(Errc::timed_out,
+                   "no data was transferred for " + std::to_string(limit.count()) + " ms");
     if (errno != EINTR) return broken(errno);
   }
 }

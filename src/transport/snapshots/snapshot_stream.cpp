@@ -88,7 +88,8 @@ class Conversation {
   Result<std::uint64_t> expect(RecordKind kind, std::chrono::milliseconds timeout) {
     const auto header = read(timeout);
     if (!header) return header.error();
-    if (header->kind != kind) return Error(Errc::malformed, "an unexpected record");
+    if (header->kind != kind)
+      return Error(Errc::malformed, "unexpected record in the snapshot stream");
     return header->position;
   }
 
@@ -184,7 +185,7 @@ Result<void> send_content(Conversation& conversation,
     if (!written || (!at_end && socket.is_readable())) {
       const auto reason = conversation.read(std::chrono::milliseconds{1});
       if (!written && reason) return written;
-      if (reason) return Error(Errc::malformed, "an unexpected record");
+      if (reason) return Error(Errc::malformed, "unexpected record in the snapshot stream");
       const bool says_nothing =
           reason.error() == Errc::peer_unreachable || reason.error() == Errc::timed_out;
       return !written && says_nothing ? written : reason.error();
@@ -264,7 +265,8 @@ SendOutcome send_snapshot(BlockingSocket& socket,
     if (!snapshot.go_to(*from)) {
       const Error gone(Errc::not_found,
                        "the other side has " + std::to_string(*from) +
-                           " bytes of the snapshot, and what follows is not kept any more");
+                           " bytes of the snapshot, but the data after that is no longer buffered, "
+                           "so the transfer cannot resume");
       conversation.write_failure(gone);
       return gone;
     }
@@ -291,9 +293,12 @@ Result<Envelope> receive_snapshot(BlockingSocket& socket,
   auto envelope = read_envelope(socket, seed, limits);
   if (!envelope) return envelope;
   if (!std::holds_alternative<SnapshotRequest>(envelope->message))
-    return refuse(Error(Errc::malformed, "not a SnapshotRequest"));
+    return refuse(
+        Error(Errc::malformed, "the snapshot stream does not begin with a SnapshotRequest"));
   if (envelope->from != route.from || envelope->to != route.to)
-    return refuse(Error(Errc::member_mismatch, "a SnapshotRequest with other addresses"));
+    return refuse(
+        Error(Errc::member_mismatch,
+              "the sender or receiver of the SnapshotRequest does not match the connection"));
   // Whatever is thrown below, or fails for another reason than the connection, takes it along.
   auto mine = std::exchange(half, std::nullopt);
   if (!mine || mine->number != *number || mine->envelope != *envelope) {

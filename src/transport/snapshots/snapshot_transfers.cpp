@@ -57,7 +57,7 @@ void SnapshotTransfers::send(Envelope envelope, std::unique_ptr<SnapshotSource> 
     return post_failure(
         context_,
         std::move(done),
-        Error(Errc::already_exists, "a snapshot is on its way to " + to_string(peer)));
+        Error(Errc::already_exists, "a snapshot is already being sent to " + to_string(peer)));
   }
   outgoing_.emplace(peer,
                     std::make_shared<Outgoing>(Outgoing{
@@ -109,7 +109,7 @@ void SnapshotTransfers::ended(NodeId peer, const SendOutcome& outcome) {
   if (outgoing->interruption->attempts == 1) {
     context_->log->log(LogLevel::warn,
                        "snapshot_interrupted",
-                       "the connection broke amid a snapshot; calling again",
+                       "the connection broke during a snapshot transfer; reconnecting",
                        {{"peer", to_string(peer)},
                         {"position", std::to_string(outgoing->snapshot.position())},
                         {"error", outcome.result.error().message()}});

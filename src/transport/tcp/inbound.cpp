@@ -91,7 +91,7 @@ void Inbound::on_no_request(const std::string& remote, const Error& error) {
   next_complaint_ = now + kComplaintInterval;
   context_->log->log(LogLevel::warn,
                      "bad_peer_request",
-                     "closed a connection without a valid request",
+                     "closed a connection that sent no valid request",
                      {{"remote", remote},
                       {"error", error.message()},
                       {"withheld", std::to_string(std::exchange(complaints_withheld_, 0))}});
@@ -146,8 +146,8 @@ Result<void> Inbound::check_certificate(const Stream& stream, NodeId from) const
   if (is_its_own) return {};
   return Error(
       Errc::member_mismatch,
-      "the certificate of the caller is for none of the peer URLs of member " + to_string(from) +
-          ", which it says it is: " + joined(member->peer_urls) +
+      "the peer's certificate matches none of the peer URLs of member " + to_string(from) +
+          ", which it claims to be: " + joined(member->peer_urls) +
           ". If that member has a new address, update its peer URLs in the membership first" +
           base::admin_command(context_->options.admin_tool,
                               "member update " + to_string(from) + " --peer-urls=URL"));
@@ -212,7 +212,7 @@ void Inbound::open_stream(Stream connection,
           context_->count(peer, PeerCounterMetric::receive_failures);
         context_->log->log(LogLevel::debug,
                            "peer_stream_closed",
-                           "the connection from a peer ended",
+                           "the connection from a peer was closed",
                            {{"peer", to_string(peer)}, {"error", why.message()}});
       });
   const auto stream = slot;

@@ -77,7 +77,7 @@ Result<void> InboundStream::deliver(const wire::ReceivedMessage& received) {
   if (!envelope) return std::move(envelope).error();
   if (!is_addressed(envelope->from, envelope->to)) return misdirected(envelope->from, envelope->to);
   if (std::holds_alternative<SnapshotRequest>(envelope->message))
-    return Error(Errc::malformed, "a SnapshotRequest among other messages");
+    return Error(Errc::malformed, "a SnapshotRequest arrived on the message connection");
   if (context_->handler != nullptr)
     context_->handler->on_message(*std::move(envelope), peer_.store);
   return {};
@@ -108,12 +108,12 @@ void InboundStream::tick() {
     if (ec || !self->on_closed_) return;
     const auto now = Clock::now();
     if (self->leave_at_ && now >= *self->leave_at_)
-      return self->end(Error(Errc::peer_not_found, "it is no peer any more"));
+      return self->end(Error(Errc::peer_not_found, "the node is no longer a peer"));
     // Whoever was stopped himself for a while has not listened: that says nothing about the peer.
     const auto idle_timeout = self->context_->options.idle_timeout;
     if (now - self->timer_.expiry() >= idle_timeout / 2) self->last_received_ = now;
     if (now - self->last_received_ >= idle_timeout)
-      return self->end(Error(Errc::timed_out, "nothing comes any more"));
+      return self->end(Error(Errc::timed_out, "idle timeout: the peer has stopped sending data"));
     self->tick();
   });
 }

@@ -100,7 +100,7 @@ void Listener::accept_later(Address& address, const boost::system::error_code& w
   if (!std::exchange(address.is_failing, true)) {
     context_->log->log(LogLevel::warn,
                        "accept_failed",
-                       "cannot accept a connection; trying again until it works",
+                       "cannot accept a connection; retrying",
                        {{"url", address.host}, {"error", why.message()}});
   }
   address.retry.expires_after(kAcceptPause);

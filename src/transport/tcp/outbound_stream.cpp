@@ -109,7 +109,7 @@ void OutboundStream::watch_for_end() {
       [self = shared_from_this()](boost::system::error_code ec, std::size_t) {
         if (self->owner_ == nullptr) return;
         self->broken(ec ? Error(Errc::peer_unreachable, describe(ec))
-                        : Error(Errc::malformed, "bytes came where none are expected"));
+                        : Error(Errc::malformed, "the peer sent unexpected data"));
       });
 }
 
@@ -124,7 +124,8 @@ void OutboundStream::tick() {
       self->last_progress_ = now;
     const auto idle = now - self->last_progress_;
     if (self->writing_ && idle >= idle_timeout)
-      return self->broken(Error(Errc::timed_out, "nothing is taken any more"));
+      return self->broken(
+          Error(Errc::timed_out, "write timeout: the peer has stopped reading data"));
     self->measure_round_trip();
     if (idle >= idle_timeout / 8) self->ping();
     self->tick();

@@ -22,7 +22,7 @@ Result<Welcome> welcomed(const TcpContext& context,
                          const HttpExchange& exchange) {
   auto welcome = read_welcome(exchange.response, hello);
   if (!welcome) return welcome;
-  if (!exchange.rest.empty()) return Error(Errc::malformed, "bytes came where none are expected");
+  if (!exchange.rest.empty()) return Error(Errc::malformed, "the peer sent unexpected data");
   if (context.handler == nullptr) return Errc::stopped;
   if (auto admitted = context.admit_program(program_of(*welcome)); !admitted)
     return std::move(admitted).error();

@@ -16,7 +16,8 @@ Error refused(const std::string& field, const std::string& value, const std::str
 }  // namespace
 
 Result<void> TcpTransportOptions::validate() const {
-  if (listen_urls.empty()) return refused("listen_urls", "empty", "no peer could call");
+  if (listen_urls.empty())
+    return refused("listen_urls", "empty", "peers need at least one URL to connect to");
   for (const auto& url : listen_urls) {
     const auto parsed = transport::parse_url(url);
     if (!parsed) return parsed.error();
@@ -76,7 +77,8 @@ Result<void> TcpTransportOptions::validate() const {
                    std::to_string(snapshot_bytes_per_second),
                    "must be 0 or at least " + std::to_string(slowest));
   if (backoff_min > backoff_max)
-    return refused("backoff_min", std::to_string(backoff_min.count()) + " ms", "over backoff_max");
+    return refused(
+        "backoff_min", std::to_string(backoff_min.count()) + " ms", "must not exceed backoff_max");
   return {};
 }
 

@@ -33,7 +33,8 @@ Result<void> TcpPeer::takes_exchanges() const {
     return Error(Errc::peer_unreachable, "not connected");
   if (program_.protocol_version < kExchangeVersion)
     return Error(Errc::not_supported,
-                 "it speaks version " + std::to_string(program_.protocol_version));
+                 "the peer does not support requests: it uses protocol version " +
+                     std::to_string(program_.protocol_version));
   return {};
 }
 
@@ -50,8 +51,8 @@ void TcpPeer::call(const std::string& url) {
     tcp_->log->log(
         LogLevel::warn,
         "peer_not_reached",
-        "a member calls this one, but cannot be called: if it has a new address, or has gone "
-        "from https to http, update its peer URLs in the membership" +
+        "a peer connects to this member, but this member cannot connect to it: if the peer has a "
+        "new address, or has changed from https to http, update its peer URLs in the membership" +
             base::admin_command(
                 tcp_->options.admin_tool,
                 "member update " + to_string(link().address().node) + " --peer-urls=URL"),
@@ -119,8 +120,9 @@ void TcpPeer::end_probe() {
 }
 
 void TcpPeer::on_address_answered(const std::string& url) {
-  const Error why(Errc::peer_unreachable,
-                  "leaving " + link().url() + " because the recorded URL " + url + " answers");
+  const Error why(
+      Errc::peer_unreachable,
+      "disconnecting from " + link().url() + " because the recorded URL " + url + " answered");
   hang_up();
   fail(PeerState::disconnected, why);
 }
@@ -129,9 +131,9 @@ void TcpPeer::on_address_failed(std::size_t rounds) {
   if (rounds != kRoundsUntilMoved) return;
   tcp_->log->log(LogLevel::warn,
                  "peer_moved",
-                 "a member does not answer at its recorded peer URLs, and is reached at one that "
-                 "it was started with; if the member list should follow and does not, update its "
-                 "peer URLs there" +
+                 "a peer does not answer at the peer URLs in the member list; using a URL that the "
+                 "peer was started with. If the move is intended and the member list does not "
+                 "change by itself, update the peer URLs" +
                      base::admin_command(
                          tcp_->options.admin_tool,
                          "member update " + to_string(link().address().node) + " --peer-urls=URL"),

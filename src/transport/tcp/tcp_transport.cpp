@@ -100,7 +100,8 @@ class TcpTransport final : public Transport, public RequestTransport {
     if (peer == nullptr) return Errc::peer_not_found;
     if (auto able = peer->takes_exchanges(); !able) return able;
     if (!inbound_.hears(to))
-      return Error(Errc::peer_unreachable, "it has no connection for replies");
+      return Error(Errc::peer_unreachable,
+                   "the peer has no connection to this node, so it cannot reply");
     return send({context_->identity.node, to, id, wire::Exchange::Request{std::move(request)}});
   }
 

@@ -213,7 +213,7 @@ TEST_CASE("A node that is called under another's ID refuses, and both tell", "[t
     }
     return false;
   };
-  one->await("a rejection", [&] { return has_rejected(*one, NodeId{3}, "calls member 3"); });
+  one->await("a rejection", [&] { return has_rejected(*one, NodeId{3}, "connect to member 3"); });
   two->await("a rejection", [&] { return has_rejected(*two, NodeId{1}, "this is member 2"); });
 }
 
