@@ -174,7 +174,7 @@ def conformance_lane(changed, _):
 
 def property_of(failure):
     """What a failure of the simulator says was violated."""
-    stopped = re.match(r"node \w+ cannot go on: (.*)", failure)
+    stopped = re.match(r"node \w+ stopped with an error: (.*)", failure)
     if invariant_in(failure):
         return invariant_in(failure)
     if stopped:

@@ -35,7 +35,7 @@ expect 1 'NOT LINEARIZABLE' "$sim" --check edited.jsonl --html run.html
 words=$(sed -n 's/^NOT LINEARIZABLE: //p' convicted)
 grep -qF "$words" run.html || fail "the page does not say '$words'"
 expect 0 passed "$sim" --seed 7 --html run.html
-grep -q 'nothing is wrong' run.html || fail 'the page of a run that passed does not say so'
+grep -q 'no violation found' run.html || fail 'the page of a run that passed does not say so'
 expect 2 'cannot write none/run.html' "$sim" --seed 7 --html none/run.html
 sed "${last}s/\"ret\":[0-9]*/\"ret\":0/" run.jsonl >edited.jsonl
 expect 2 "edited.jsonl:$last: it returns at 0, before its call" "$sim" --check edited.jsonl
@@ -63,6 +63,6 @@ expect 2 '--shrink and --html do not go together' "$sim" --seed 1 --shrink less.
 expect 1 'FAILED: expected term 99 or a later one' "$sim" --plan two.plan
 expect 1 '--- two.plan' "$sim" --plan .
 sed 's/kill_leader/kill_boss/' one.plan >two.plan
-expect 2 "two.plan:6: there is no fault 'kill_boss'; there are split, " "$sim" --plan two.plan
+expect 2 "two.plan:6: there is no fault 'kill_boss'; the faults are split, " "$sim" --plan two.plan
 mkdir none
 expect 2 'there is no *.plan in none' "$sim" --plan none

@@ -33,7 +33,7 @@ void ClusterOracle::log_grew(const LogImage& image, Index first) {
     require(is_new || known->second == hash,
             "log matching: two logs hold ",
             known->first,
-            " and differ before it");
+            ", but differ in an earlier entry");
   }
 }
 
@@ -46,7 +46,7 @@ void ClusterOracle::leads(NodeId node, std::uint64_t life, Term term, const LogI
           known->second.first,
           " and by ",
           node,
-          ", or by one node in two lives");
+          ", or by one node both before and after a restart");
   if (!is_new) return;
   for (const Chosen& entry : chosen_) {
     if (entry.observed >= term) continue;  // perhaps by a later leader
@@ -73,7 +73,10 @@ void ClusterOracle::committed(Index index, Term observed, const LogImage& writte
             " are committed");
     return;
   }
-  require(index == last_chosen() + 1, "index ", index, " was committed and nobody saw it");
+  require(index == last_chosen() + 1,
+          "index ",
+          index,
+          " was committed, but the entries before it were not");
   MembershipPtr members = chosen_.back().members;
   if (written.at(index).type != EntryType::normal)
     members = *core::after_entry(members, written.at(index));
@@ -96,7 +99,7 @@ void ClusterOracle::leader_committed(Index index,
 
 HistoryHash ClusterOracle::applied(const Entry& entry, HistoryHash before) {
   const HistoryHash hash = after(before, entry);
-  require(entry.id.index <= last_chosen(), entry.id, " is applied, but nobody committed it");
+  require(entry.id.index <= last_chosen(), entry.id, " is applied, but no node committed it");
   require(chosen(entry.id.index).hash == hash,
           "state machine safety: ",
           entry.id,
@@ -153,7 +156,7 @@ bool ClusterOracle::was_chosen(const Membership& membership) const {
 
 void ClusterOracle::read_answered(const ReadReady& read) {
   const auto began = reads_.find(read.read);
-  require(began != reads_.end(), "a read is answered that nobody asked for");
+  require(began != reads_.end(), "a read was answered that was never requested");
   require(read.index >= began->second,
           "linearizable reads: index ",
           began->second,

@@ -57,9 +57,11 @@ void Invariants::take(const Ready& ready, const RaftStatus& now, bool has_ready)
   take_reads(ready, now);
   require(ready.membership == nullptr || ready.membership == now.membership,
           "INV-MEMBERSHIP-HANDED-OUT",
-          [] { return "another membership than the node's"; });
+          [] { return "the Ready's membership differs from the node's"; });
   if (now.role == Role::leader) written_as_leader_ = now.term;
-  require(!has_ready, "INV-READY-IS-COMPLETE", [] { return "a Ready leaves something behind"; });
+  require(!has_ready, "INV-READY-IS-COMPLETE", [] {
+    return "the node still has pending work right after a Ready was taken";
+  });
   check_nothing_withheld(now);
 }
 

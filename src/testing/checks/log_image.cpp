@@ -40,9 +40,9 @@ void LogImage::apply(const PersistBatch& batch, HistoryHash installed) {
   }
   if (batch.truncate_from) {
     require(*batch.truncate_from > base_.index && *batch.truncate_from <= last(),
-            "a write truncates at ",
+            "a write truncates at index ",
             *batch.truncate_from,
-            " a log of ",
+            ", but the log holds entries ",
             base_,
             " to ",
             last());
@@ -50,7 +50,7 @@ void LogImage::apply(const PersistBatch& batch, HistoryHash installed) {
     hashes_.resize(entries_.size());
   }
   for (const Entry& entry : batch.append) {
-    require(entry.id.index == last() + 1, "a write leaves a hole before ", entry.id);
+    require(entry.id.index == last() + 1, "a write leaves a gap in the log before ", entry.id);
     hashes_.push_back(after(hash_at(last()), entry));
     entries_.push_back(entry);
   }

@@ -34,7 +34,7 @@ class LogImage {
   [[nodiscard]] HistoryHash hash_at(Index index) const;
   /// Only if held.
   [[nodiscard]] const Entry& at(Index index) const {
-    require(holds(index), "log: index ", index, " is not in it");
+    require(holds(index), "log: index ", index, " is not in the log");
     return entries_[index - base_.index - 1];
   }
   /// Whether the entry is here, or was and is covered by a snapshot.

@@ -13,7 +13,7 @@
 namespace raftkit::testing {
 
 [[nodiscard]] inline std::string at_change(std::uint64_t nth) {
-  return "at change " + std::to_string(nth);
+  return "at disk change " + std::to_string(nth);
 }
 
 /// `Run` says how far a store came with its script. Owner: one case.

@@ -104,7 +104,7 @@ inline Result<Expected> loaded(LogStorage& log) {
       require(each == entry(term, index, script_payload(term, index)),
               "entry ",
               std::to_string(index),
-              " is not what was written there");
+              " differs from the entry that was written");
     }
   }
   return Expected{held.hard_state.term,

@@ -20,28 +20,28 @@ Expected expect_kept(LogStorageBench& bench, int done, const std::string& when) 
   const auto opened = bench.try_open();
   require(opened.has_value(),
           when,
-          ": it cannot be opened: ",
+          ": the store cannot be opened: ",
           opened ? std::string() : opened.error().message());
   const auto held = loaded(bench.store());
   require(held.has_value(),
           when,
-          ": it cannot be read: ",
+          ": the store cannot be read: ",
           held ? std::string() : held.error().message());
   require(*held == after(done) || *held == after(done + 1),
           when,
-          ": it holds ",
+          ": the store holds ",
           to_text(*held),
-          ", and was told ",
+          ", but should hold ",
           to_text(after(done)));
   return *held;
 }
 
 /// Nothing failed, and nothing is wrong.
 void expect_whole(LogStorageBench& bench, int done) {
-  require(done == kScriptSteps, "it stops though nothing fails");
+  require(done == kScriptSteps, "the store failed although no fault was injected");
   const auto held = loaded(bench.store());
   require(held.has_value() && *held == after(kScriptSteps),
-          "it holds something else than it was told");
+          "the store's content differs from what was written");
 }
 
 Crashes<LogStorageBench, ScriptRun> crashes(LogStorageBench& bench) {
@@ -59,7 +59,8 @@ void power_loss_at_any_change(LogStorageBench& bench) {
     bench.lose_power(1, Survivors::none);
     bench.open();
     const auto again = loaded(bench.store());
-    require(again.has_value() && *again == held, when, ": it holds less after the next loss");
+    require(
+        again.has_value() && *again == held, when, ": the store lost data in a second power loss");
   });
   bench.count(std::to_string(losses) + " power losses at " + std::to_string(places) + " places");
   RAFTKIT_EXPECT(places >= kScriptSteps);
@@ -78,7 +79,9 @@ void expect_durable(LogStorageBench& bench, int done, bool is_used, const std::s
   bench.lose_power(1, Survivors::none);
   bench.open();
   const auto held = loaded(bench.store());
-  require(held.has_value() && *held == believed, when, ": what it believed was not durable");
+  require(held.has_value() && *held == believed,
+          when,
+          ": the data that the store returned after reopening was not durable");
 }
 
 void kill_at_any_change(LogStorageBench& bench) {
@@ -112,10 +115,12 @@ void sync_that_fails(LogStorageBench& bench) {
 void expect_stopped(LogStorage& log, const std::string& when) {
   for (const auto& refused :
        {write(log, Batch().append(9, 9)), log.compact({}, snapshot(1, 1), Index{1})}) {
-    require(!refused && refused.error() == Errc::storage_failed, when, ": it takes more");
+    require(!refused && refused.error() == Errc::storage_failed,
+            when,
+            ": the store accepts writes after a failure, instead of returning storage_failed");
   }
-  require(!log.load({}), when, ": it can be loaded");
-  require(!read(log, 1, 1), when, ": it can be read");
+  require(!log.load({}), when, ": load() succeeds after a failure");
+  require(!read(log, 1, 1), when, ": a read succeeds after a failure");
 }
 
 /// Nothing was written for want of space, and with space it goes on; or it is at its end.
@@ -126,7 +131,7 @@ void expect_refused_or_stopped(LogStorageBench& bench,
   if (run.failure != Errc::out_of_space) return expect_stopped(bench.store(), when);
   const auto held = loaded(bench.store());
   if (!held) return expect_stopped(bench.store(), when);
-  require(*held == after(run.done), when, ": what was refused is there");
+  require(*held == after(run.done), when, ": a refused write is in the log");
 }
 
 template <Errc code>
@@ -151,10 +156,12 @@ void opening_interrupted(LogStorageBench& bench) {
       const auto opened = bench.try_open();
       const bool was_interrupted = bench.faulty().matched() >= nth;
       const std::string when = "operation " + std::to_string(static_cast<int>(operation)) + ", " +
-                               std::to_string(nth) + " of opening, fails";
+                               std::to_string(nth) + " of the opening, fails";
       if (opened) {
         const auto held = loaded(bench.store());
-        require(!held || *held == after(kScriptSteps), when, ": it is taken for less");
+        require(!held || *held == after(kScriptSteps),
+                when,
+                ": the store opens with part of its data missing");
       }
       bench.lose_power(nth, Survivors::any);
       expect_kept(bench, kScriptSteps, when);
@@ -172,7 +179,7 @@ Files written_files(LogStorageBench& bench) {
   bench.start_anew();
   expect_whole(bench, run_script(bench.store()).done);
   Files files = bench.files();
-  require(!files.empty(), "it has written nothing through the disk it was given: see uses_disk");
+  require(!files.empty(), "the store wrote nothing to the Disk that it was given: see uses_disk");
   return files;
 }
 
@@ -198,7 +205,7 @@ Result<Everything> everything(LogStorageBench& bench, const Files& files) {
 Everything undamaged(LogStorageBench& bench, const Files& files) {
   auto whole = everything(bench, files);
   require(whole.has_value(),
-          "it does not read what it wrote: ",
+          "the store cannot read back what it wrote: ",
           whole ? std::string() : whole.error().message());
   return *std::move(whole);
 }
@@ -210,7 +217,8 @@ bool expect_noticed(LogStorageBench& bench,
                     const std::string& what) {
   const auto found = everything(bench, damaged);
   if (!found) {
-    require(found.error() == Errc::corrupt_data, what, ": it says: ", found.error().message());
+    require(
+        found.error() == Errc::corrupt_data, what, ": unexpected error: ", found.error().message());
     return true;
   }
   require(found->log.hard_state == whole.log.hard_state &&
@@ -218,7 +226,7 @@ bool expect_noticed(LogStorageBench& bench,
               found->log.last == whole.log.last && found->log.terms == whole.log.terms &&
               found->entries == whole.entries,
           what,
-          ": it is not noticed");
+          ": the store does not detect the damage");
   return false;
 }
 
@@ -246,7 +254,7 @@ void flipped_bits(LogStorageBench& bench) {
     if (expect_noticed(bench, damaged, whole, what)) ++noticed;
   }
   bench.count(std::to_string(noticed) + " of " + std::to_string(bench.options().damages) +
-              " noticed, the others are where nothing lies");
+              " detected, the others hit unused bytes");
   RAFTKIT_EXPECT(noticed > 0 || bench.options().damages == 0);
 }
 
@@ -274,11 +282,11 @@ void damaged_sectors(LogStorageBench& bench) {
     content.replace(at, size, bytes);
     const std::string what =
         "the sector at " + std::to_string(at) + " of " + path + " holds " +
-        (is_misdirected ? "that at " + std::to_string(from) + " of " + source : "zeros");
+        (is_misdirected ? "the sector at " + std::to_string(from) + " of " + source : "zeros");
     if (expect_noticed(bench, damaged, whole, what)) ++noticed;
   }
   bench.count(std::to_string(noticed) + " of " + std::to_string(bench.options().damages) +
-              " noticed, the others make no difference");
+              " detected, the others have no effect");
   RAFTKIT_EXPECT(noticed > 0 || bench.options().damages == 0);
 }
 
@@ -300,7 +308,7 @@ void wrong_files(LogStorageBench& bench) {
       check(path, "empty", damaged);
     }
     damaged[path] = content.substr(0, written_size(content) / 2);
-    check(path, "cut short", damaged);
+    check(path, "truncated", damaged);
     for (const auto& [other, its_content] : files) {
       if (other == path) continue;
       damaged[path] = its_content;
@@ -308,10 +316,10 @@ void wrong_files(LogStorageBench& bench) {
     }
     if (const auto twin = foreign.find(path); twin != foreign.end()) {
       damaged[path] = twin->second;
-      check(path, "of another log", damaged);
+      check(path, "from another log", damaged);
     }
   }
-  bench.count(std::to_string(noticed) + " noticed");
+  bench.count(std::to_string(noticed) + " detected");
   RAFTKIT_EXPECT(noticed > 0);
 }
 

@@ -33,7 +33,7 @@ void failure_that_passes(LogStorageBench& bench) {
       const auto held = loaded(bench.store());
       require(held.has_value() && (*held == after(run.done) || *held == after(run.done + 1)),
               at_time(operation, nth),
-              " once, and what was acknowledged then is gone with the power");
+              " once, and acknowledged data is missing after a power loss");
     }
     bench.faulty().heal();
   }
@@ -79,7 +79,7 @@ void expect_of_one_moment(const Result<std::vector<Entry>>& found, const std::st
   if (!found) {
     require(found.error() == Errc::compacted || found.error() == Errc::unavailable,
             when,
-            ": it says: ",
+            ": unexpected error: ",
             found.error().message());
     return;
   }
@@ -92,7 +92,7 @@ void expect_of_one_moment(const Result<std::vector<Entry>>& found, const std::st
             when,
             ": entry ",
             std::to_string(index),
-            " is not what was written there");
+            " differs from the entry that was written");
   }
 }
 
@@ -112,7 +112,7 @@ bool change_amid_a_read(LogStorageBench& bench, Change change, std::uint64_t nth
   bench.faulty().interrupt_read(0, nullptr);
   if (!changed.valid()) return false;
   changed.get();
-  expect_of_one_moment(found, "amid step " + std::to_string(nth) + " of a read");
+  expect_of_one_moment(found, "during step " + std::to_string(nth) + " of a read");
   return true;
 }
 

@@ -82,7 +82,7 @@ struct SnapshotRun {
   auto result = write_all(**sink, step.snapshot.content, step.piece);
   if (result && step.kind == SnapshotStep::Kind::commit) result = (*sink)->commit();
   // Somebody does not look at what write() said.
-  if (!result) require(!(*sink)->commit(), "a sink that has failed is committed all the same");
+  if (!result) require(!(*sink)->commit(), "commit() succeeds on a sink that has failed");
   return result;
 }
 
@@ -112,7 +112,8 @@ struct SnapshotRun {
   for (const SnapshotMeta& meta : *metas) {
     const auto source = store.open(meta.last);
     if (!source) return source.error();
-    require((*source)->meta() == meta, "a snapshot is listed as another than it is");
+    require((*source)->meta() == meta,
+            "list() and open() return different metadata for a snapshot");
     auto content = drain(**source);
     if (!content) return std::move(content).error();
     all.push_back({meta, *std::move(content)});
@@ -127,16 +128,19 @@ struct SnapshotRun {
                                                const std::string& when) {
   const auto source = store.open(expected.meta.last);
   if (!source) return source.error();
-  require((*source)->meta() == expected.meta, when, ": a snapshot is taken for another one");
+  require((*source)->meta() == expected.meta,
+          when,
+          ": open() returns the metadata of another snapshot");
   std::string_view rest = expected.content;
   std::vector<char> buffer(10'000);
   for (;;) {
     const auto count = (*source)->read(std::as_writable_bytes(std::span(buffer)));
     if (!count) return count.error();
-    require(*count <= buffer.size(), when, ": it says that it read more than it was asked for");
+    require(*count <= buffer.size(), when, ": read() reports more bytes than the buffer holds");
     const std::string_view piece(buffer.data(), *count);
-    require(rest.starts_with(piece), when, ": wrong bytes are handed out");
-    require(!piece.empty() || rest.empty(), when, ": the end comes too early");
+    require(rest.starts_with(piece), when, ": read() returns wrong bytes");
+    require(
+        !piece.empty() || rest.empty(), when, ": read() reports the end of the snapshot too early");
     if (piece.empty()) return {};
     rest.remove_prefix(piece.size());
   }
@@ -168,13 +172,13 @@ inline Shelf expect_held(SnapshotStore& store,
                          const SnapshotScript& script,
                          std::size_t done,
                          const std::string& when) {
-  const auto found = value_of(when + ": it cannot be read", everything(store));
+  const auto found = value_of(when + ": the store cannot be read", everything(store));
   for (const std::size_t steps : {done, done + 1}) {
     Shelf shelf = shelf_after(script, steps);
     if (are_on(found, shelf)) return shelf;
   }
-  fail(when + ": it holds" + to_text(found) + ", and was told" +
-       to_text(shelf_after(script, done)) + "; in brackets, bytes");
+  fail(when + ": the store holds" + to_text(found) + ", but should hold" +
+       to_text(shelf_after(script, done)) + " (the numbers in brackets are sizes in bytes)");
 }
 
 /// Nothing failed, and nothing is wrong.
@@ -182,9 +186,9 @@ inline void expect_whole(SnapshotStore& store,
                          const SnapshotScript& script,
                          const SnapshotRun& run) {
   require(!run.failure,
-          "it stops though nothing fails: ",
+          "the store failed although no fault was injected: ",
           run.failure ? run.failure->message() : std::string());
-  expect_held(store, script, script.size(), "nothing fails");
+  expect_held(store, script, script.size(), "without a fault");
 }
 
 [[nodiscard]] inline Crashes<SnapshotStoreBench, SnapshotRun> crashes(
@@ -197,11 +201,12 @@ inline void expect_whole(SnapshotStore& store,
 /// It takes, keeps and removes another one.
 inline void expect_usable(SnapshotStore& store, const std::string& when) {
   const Snapshot more{snapshot(3, 50), "more"};
-  expect_ok(when + ": it takes no more", save(store, more.meta, more.content));
+  expect_ok(when + ": the store cannot save another snapshot",
+            save(store, more.meta, more.content));
   require(value_of(when, content_of(store, more.meta.last)) == more.content,
           when,
-          ": another one comes out as something else");
-  expect_ok(when + ": it removes nothing more", store.remove(more.meta.last));
+          ": a newly saved snapshot reads back differently");
+  expect_ok(when + ": the store cannot remove a snapshot", store.remove(more.meta.last));
 }
 
 /// Knows what stores need that were never interrupted: of one script, into which its keys point.
@@ -247,7 +252,7 @@ class Footprints {
     if (known != known_.end()) return known->second;
     MemoryDisk disk;
     for (int times = 0; times < 2; ++times) {  // as after a restart
-      const auto store = value_of("it cannot be opened", subject_.open(disk, "/member/store"));
+      const auto store = value_of("opening failed", subject_.open(disk, "/member/store"));
       for (const auto& [last, snapshot] : shelf)
         expect_ok("saving", save(*store, snapshot->meta, snapshot->content));
     }

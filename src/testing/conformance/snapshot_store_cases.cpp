@@ -20,15 +20,15 @@ SnapshotMeta successor(const SnapshotMeta& meta) {
 }
 
 std::vector<SnapshotMeta> listed(SnapshotStore& store) {
-  return value_of("it cannot be listed", store.list());
+  return value_of("list() failed", store.list());
 }
 std::unique_ptr<SnapshotSink> create(SnapshotStore& store, const SnapshotMeta& meta) {
-  auto sink = value_of("nothing can be created", store.create(meta));
+  auto sink = value_of("create() failed", store.create(meta));
   RAFTKIT_EXPECT(sink != nullptr);
   return sink;
 }
 std::unique_ptr<SnapshotSource> open(SnapshotStore& store, EntryId last) {
-  auto source = value_of("it cannot be opened", store.open(last));
+  auto source = value_of("opening failed", store.open(last));
   RAFTKIT_EXPECT(source != nullptr);
   return source;
 }
@@ -71,9 +71,11 @@ void every_size(SnapshotStoreBench& bench) {
       expect_ok(what, save(store, meta, content, put));
 
       const auto source = open(store, meta.last);
-      require(source->meta() == meta, what, ": the source is of another snapshot");
-      require(value_of(what, drain(*source, get)) == content, what, " come out as others");
-      require(value_of(what, drain(*source, get)).empty(), what, ": something follows the end");
+      require(source->meta() == meta, what, ": the source has the metadata of another snapshot");
+      require(value_of(what, drain(*source, get)) == content, what, " read back differently");
+      require(value_of(what, drain(*source, get)).empty(),
+              what,
+              ": read() returns data after the end of the snapshot");
     }
   }
 }
@@ -113,7 +115,8 @@ void large_membership(SnapshotStoreBench& bench) {
     if (saved) {
       RAFTKIT_EXPECT(holds(bench.store(), meta, "x"));
     } else {
-      require(saved.error() == Errc::invalid_argument, "it says: ", saved.error().message());
+      require(
+          saved.error() == Errc::invalid_argument, "unexpected error: ", saved.error().message());
       RAFTKIT_EXPECT(is_missing(bench.store(), meta.last));
     }
   }
@@ -171,7 +174,7 @@ void without_a_commit(SnapshotStoreBench& bench) {
 
       RAFTKIT_EXPECT(listed(store) == std::vector{some_meta()});
       RAFTKIT_EXPECT(holds(store, some_meta(), "old"));
-      require(bench.memory().files().size() == files, "files remain of what was not committed");
+      require(bench.memory().files().size() == files, "files of an uncommitted snapshot remain");
     }
   }
   RAFTKIT_EXPECT(is_missing(reopened(bench), {Term{2}, Index{9}}));
@@ -235,12 +238,13 @@ void after_the_commit(SnapshotStoreBench& bench) {
   expect_ok("writing", write(*sink, "content"));
   expect_ok("committing", sink->commit());
 
-  require(!write(*sink, "more"), "what is written after the commit is taken");
+  require(!write(*sink, "more"), "write() succeeds after commit()");
   (void)sink->commit();  // may say either
   RAFTKIT_EXPECT(holds(store, some_meta(), "content"));
 
   expect_ok("removing", store.remove(kLast));
-  require(!sink->commit() || is_missing(store, kLast), "a second commit brings it back");
+  require(!sink->commit() || is_missing(store, kLast),
+          "a second commit() restores a removed snapshot");
   sink.reset();
   RAFTKIT_EXPECT(is_missing(store, kLast));
   RAFTKIT_EXPECT(is_missing(reopened(bench), kLast));
@@ -249,7 +253,7 @@ void after_the_commit(SnapshotStoreBench& bench) {
 void removing(SnapshotStoreBench& bench) {
   SnapshotStore& store = bench.store();
   const SnapshotMeta other = snapshot(1, 6);
-  expect_ok("removing nothing", store.remove(kLast));
+  expect_ok("removing a snapshot that does not exist", store.remove(kLast));
   expect_ok("saving", save(store, some_meta(), "abc"));
   expect_ok("saving", save(store, other, "def"));
 
@@ -290,8 +294,10 @@ void reading_on(SnapshotStoreBench& bench) {
     }
 
     RAFTKIT_EXPECT(unread->meta() == some_meta());
-    RAFTKIT_EXPECT(value_of("it cannot be read any more", drain(*unread)) == content);
-    RAFTKIT_EXPECT(front + value_of("it cannot be read on", drain(*begun)) == content);
+    RAFTKIT_EXPECT(value_of("an open snapshot can no longer be read", drain(*unread)) == content);
+    RAFTKIT_EXPECT(
+        front + value_of("a partly read snapshot cannot be read to its end", drain(*begun)) ==
+        content);
   }
 }
 
@@ -323,7 +329,7 @@ void use(SnapshotStore& store, std::uint64_t thread, const std::vector<std::stri
     const auto found = content_of(store, kLast);
     require(found ? std::find(contents.begin(), contents.end(), *found) != contents.end()
                   : found.error() == Errc::not_found,
-            "a snapshot is neither missing nor any of those that were committed");
+            "a snapshot has content that was never committed");
     const auto metas = listed(store);
     RAFTKIT_EXPECT(std::count(metas.begin(), metas.end(), own) == 1);
     if (round % 3 == 0) expect_ok("removing", store.remove(kLast));
@@ -368,8 +374,8 @@ void listing_meanwhile(SnapshotStoreBench& bench) {
       RAFTKIT_EXPECT(std::count(metas.begin(), metas.end(), untouched) == 1);
       for (const SnapshotMeta& meta : metas)
         RAFTKIT_EXPECT(meta == snapshot(1, meta.last.index.value));
-      const std::string found =
-          value_of("what is being replaced is missing", content_of(store, replaced.last));
+      const std::string found = value_of("a snapshot is missing while it is being replaced",
+                                         content_of(store, replaced.last));
       RAFTKIT_EXPECT(found == "old" || found == "new");
     }
   };

@@ -12,7 +12,7 @@ Shelf expect_recovered(SnapshotStoreBench& bench,
                        const SnapshotScript& script,
                        std::size_t done,
                        const std::string& when) {
-  expect_ok(when + ": it cannot be opened", bench.try_open());
+  expect_ok(when + ": the store cannot be opened", bench.try_open());
   const Shelf held = expect_held(bench.store(), script, done, when);
   footprints.expect_clean(bench.memory(), held, when);
   return held;
@@ -22,12 +22,12 @@ Shelf expect_recovered(SnapshotStoreBench& bench,
 void expect_durable(SnapshotStoreBench& bench, const Shelf& held, const std::string& when) {
   bench.lose_power(1, Survivors::none);
   bench.open();
-  const auto again = value_of(when + ": it cannot be read", everything(bench.store()));
+  const auto again = value_of(when + ": the store cannot be read", everything(bench.store()));
   require(are_on(again, held),
           when,
-          ": what it holds was not durable: it has",
+          ": the store's content was not durable: it has",
           to_text(again),
-          " after the next loss, and had",
+          " after a second power loss, but had",
           to_text(held));
 }
 
@@ -83,7 +83,7 @@ void opening_interrupted(SnapshotStoreBench& bench) {
             at_change(crash) + " the power is lost, and opening is interrupted";
         if (bench.faulty().matched() < nth) {
           bench.faulty().heal();
-          require(is_open, when, ": it cannot be opened though nothing fails");
+          require(is_open, when, ": the store cannot be opened although no fault was injected");
           break;
         }
         ++interruptions;

@@ -22,7 +22,7 @@ Kept kept(SnapshotStoreBench& bench) {
     expect_ok("saving", save(bench.store(), each.meta, each.content, 100'000));
   kept.files = bench.files();
   require(!kept.files.empty(),
-          "it has written nothing through the disk it was given: see uses_disk");
+          "the store wrote nothing to the Disk that it was given: see uses_disk");
   return kept;
 }
 
@@ -41,7 +41,7 @@ struct Damage {
 
 /// It is called damage, and somebody who reads that finds the place.
 void expect_named(const Error& error, const Kept& kept, const Damage& damage) {
-  require(error == Errc::corrupt_data, damage.what, ": it says: ", error.message());
+  require(error == Errc::corrupt_data, damage.what, ": unexpected error: ", error.message());
   const auto is_in = [&](std::string_view name) {
     return error.message().find(name) != std::string::npos;
   };
@@ -50,7 +50,8 @@ void expect_named(const Error& error, const Kept& kept, const Damage& damage) {
     is_named = is_named || is_in(storage::file_name(path));
   for (const Snapshot& each : kept.snapshots)
     is_named = is_named || is_in(to_string(each.meta.last));
-  require(is_named, damage.what, ": it names neither a file nor a snapshot: ", error.message());
+  require(
+      is_named, damage.what, ": the error names neither a file nor a snapshot: ", error.message());
 }
 
 /// It is noticed, or makes no difference. Returns whether it was noticed.
@@ -69,10 +70,11 @@ bool expect_noticed(SnapshotStoreBench& bench, const Kept& kept, const Damage& d
     std::size_t known = 0;
     for (const Snapshot& each : kept.snapshots)
       known += static_cast<std::size_t>(std::count(metas->begin(), metas->end(), each.meta));
-    require(known == metas->size(), damage.what, ": it lists what was never there");
+    require(
+        known == metas->size(), damage.what, ": list() returns a snapshot that was never saved");
     require(known == kept.snapshots.size() || damage.loss == Loss::allowed,
             damage.what,
-            ": one is no longer listed");
+            ": a snapshot is missing from list()");
   }
   for (const Snapshot& each : kept.snapshots) {
     const auto read = read_through(bench.store(), each, damage.what);
@@ -86,7 +88,7 @@ bool expect_noticed(SnapshotStoreBench& bench, const Kept& kept, const Damage& d
 
 /// Without damage nothing is noticed.
 void expect_undamaged(SnapshotStoreBench& bench, const Kept& kept) {
-  const Damage none{kept.files, {}, "it does not read what it wrote"};
+  const Damage none{kept.files, {}, "the store cannot read back what it wrote"};
   require(!expect_noticed(bench, kept, none), none.what);
 }
 
@@ -98,7 +100,7 @@ std::pair<std::string, std::size_t> any_place(const Files& files, std::mt19937_6
   for (const auto& each : files) {
     if (!each.second.empty()) choices.push_back(&each);
   }
-  require(!choices.empty(), "it has written no bytes");
+  require(!choices.empty(), "the store wrote no bytes");
   const auto& [path, content] = *choices[random() % choices.size()];
   const std::size_t edge = random() % std::min(kEdge, content.size());
   switch (random() % 4) {
@@ -124,7 +126,7 @@ void flipped_bits(SnapshotStoreBench& bench) {
     if (expect_noticed(bench, whole, damage)) ++noticed;
   }
   bench.count(std::to_string(noticed) + " of " + std::to_string(bench.options().damages) +
-              " noticed");
+              " detected");
   RAFTKIT_EXPECT(noticed > 0 || bench.options().damages == 0);
 }
 
@@ -143,7 +145,7 @@ void damaged_sectors(SnapshotStoreBench& bench) {
         whole.files,
         {path},
         "the sector at " + std::to_string(at) + " of " + path + " holds " +
-            (is_misdirected ? "that at " + std::to_string(from) + " of " + source : "zeros")};
+            (is_misdirected ? "the sector at " + std::to_string(from) + " of " + source : "zeros")};
     std::string& content = damage.files.at(path);
     const std::size_t size = std::min(kSector, content.size() - at);
     std::string bytes = is_misdirected ? whole.files.at(source).substr(from, size) : std::string();
@@ -152,7 +154,7 @@ void damaged_sectors(SnapshotStoreBench& bench) {
     if (expect_noticed(bench, whole, damage)) ++noticed;
   }
   bench.count(std::to_string(noticed) + " of " + std::to_string(bench.options().damages / 4) +
-              " noticed, the others make no difference");
+              " detected, the others have no effect");
 }
 
 void wrong_lengths(SnapshotStoreBench& bench) {
@@ -173,9 +175,9 @@ void wrong_lengths(SnapshotStoreBench& bench) {
       check(path, content + std::string(more, '\0'), "ends in zeros");
       check(path, content + noise(more), "ends in garbage");
     }
-    check(path, content + content, "is there twice");
+    check(path, content + content, "has its content twice");
   }
-  bench.count(std::to_string(noticed) + " noticed");
+  bench.count(std::to_string(noticed) + " detected");
   RAFTKIT_EXPECT(noticed > 0 || bench.options().damages == 0);
 }
 
@@ -203,7 +205,8 @@ void wrong_files(SnapshotStoreBench& bench) {
     for (const auto& [other, its_content] : whole.files) {
       if (other == path) continue;
       check(replaced(its_content, "a copy of " + other));
-      Damage renamed{whole.files, {path, other}, path + " is what was " + other, Loss::allowed};
+      Damage renamed{
+          whole.files, {path, other}, path + " was renamed from " + other, Loss::allowed};
       renamed.files[path] = its_content;
       renamed.files.erase(other);
       check(renamed);
@@ -212,21 +215,22 @@ void wrong_files(SnapshotStoreBench& bench) {
       check(swapped);
     }
   }
-  bench.count(std::to_string(noticed) + " noticed");
+  bench.count(std::to_string(noticed) + " detected");
   RAFTKIT_EXPECT(noticed > 0);
 }
 
 /// Without it and with another one in its place.
 void expect_mended(SnapshotStoreBench& bench, const Snapshot& damaged, const std::string& what) {
   SnapshotStore& store = bench.store();
-  expect_ok(what + ", and it cannot be removed", store.remove(damaged.meta.last));
-  const auto metas = value_of(what + ", is removed, and still in the way", store.list());
+  expect_ok(what + ", and the damaged snapshot cannot be removed", store.remove(damaged.meta.last));
+  const auto metas =
+      value_of(what + ", and list() fails after the damaged snapshot was removed", store.list());
   require(std::count(metas.begin(), metas.end(), damaged.meta) == 0,
           what,
-          ", is removed, and still listed");
-  expect_ok(what + ", and none can take its place",
+          ", and the damaged snapshot is still listed after it was removed");
+  expect_ok(what + ", and a replacement cannot be saved",
             save(store, damaged.meta, damaged.content, 100'000));
-  expect_ok(what + ", and is so again", read_through(store, damaged, what));
+  expect_ok(what + ", and the replacement cannot be read", read_through(store, damaged, what));
 }
 
 void mended(SnapshotStoreBench& bench) {
@@ -246,7 +250,7 @@ void mended(SnapshotStoreBench& bench) {
       ++mended;
     }
   }
-  bench.count(std::to_string(mended) + " mended");
+  bench.count(std::to_string(mended) + " repaired");
 }
 
 }  // namespace

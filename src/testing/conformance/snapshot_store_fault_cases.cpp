@@ -11,7 +11,7 @@ void expect_recovered(SnapshotStoreBench& bench,
                       const SnapshotScript& script,
                       std::size_t done,
                       const std::string& when) {
-  expect_ok(when + ": it cannot be opened", bench.try_open());
+  expect_ok(when + ": the store cannot be opened", bench.try_open());
   const Shelf held = expect_held(bench.store(), script, done, when);
   footprints.expect_clean(bench.memory(), held, when);
   expect_usable(bench.store(), when);
@@ -29,7 +29,8 @@ void sync_that_fails(SnapshotStoreBench& bench) {
       const SnapshotRun run = run_script(bench.store(), script);
       if (run.failure) {
         ++failures;
-        require(*run.failure == Errc::io_error, when, ": it says: ", run.failure->message());
+        require(
+            *run.failure == Errc::io_error, when, ": unexpected error: ", run.failure->message());
         expect_held(bench.store(), script, run.done, when);
       }
       bench.lose_power(nth, Survivors::none);
@@ -37,7 +38,7 @@ void sync_that_fails(SnapshotStoreBench& bench) {
     }
   }
   bench.count(std::to_string(failures) + " syncs");
-  require(failures > 0 || bench.options().scripts == 0, "a sync that fails is not noticed");
+  require(failures > 0 || bench.options().scripts == 0, "the store does not report a failed fsync");
 }
 
 /// Right after a failure, with the same store: it says nothing wrong.
@@ -49,7 +50,7 @@ void expect_truthful(SnapshotStoreBench& bench,
   require(!found || are_on(*found, shelf_after(script, done)) ||
               are_on(*found, shelf_after(script, done + 1)),
           when,
-          ": it holds",
+          ": the store holds",
           found ? to_text(*found) : std::string());
 }
 
@@ -59,7 +60,7 @@ void operation_that_fails(SnapshotStoreBench& bench) {
   const auto at_once = [&](const SnapshotRun& run, const std::string& when) {
     require(!run.failure || *run.failure == Errc::io_error,
             when,
-            ": it says: ",
+            ": unexpected error: ",
             run.failure ? run.failure->message() : std::string());
     expect_truthful(bench, script, run.done, when);
   };
@@ -118,8 +119,9 @@ void no_space_at_any_write(SnapshotStoreBench& bench) {
           continue;  // it was not needed
         }
         ++refusals;
-        const std::string when = at_time(operation, nth) + " for want of space";
-        require(is_want_of_space(*run.failure), when, ": it says: ", run.failure->message());
+        const std::string when = at_time(operation, nth) + " for lack of disk space";
+        require(
+            is_want_of_space(*run.failure), when, ": unexpected error: ", run.failure->message());
         const Shelf held = expect_held(bench.store(), script, run.done, when);
         footprints.expect_clean(bench.memory(), held, when);
         expect_whole(bench.store(), script, run_script(bench.store(), script, run.done));
@@ -127,7 +129,8 @@ void no_space_at_any_write(SnapshotStoreBench& bench) {
     }
   }
   bench.count(std::to_string(refusals) + " refusals");
-  require(refusals > 0 || bench.options().scripts == 0, "it writes without space");
+  require(refusals > 0 || bench.options().scripts == 0,
+          "the store reports success although the disk is full");
 }
 
 void full_disk(SnapshotStoreBench& bench) {
@@ -142,20 +145,20 @@ void full_disk(SnapshotStoreBench& bench) {
     const std::uint64_t used =
         (std::uint64_t{1} << 40) - value_of("the disk", bench.memory().free_bytes("/"));
     bench.memory().set_capacity(used + room);
-    const std::string when = "with room for " + std::to_string(room) + " bytes";
+    const std::string when = "with disk space for " + std::to_string(room) + " bytes";
 
     const auto taken = take_step(bench.store(), large);
     if (taken) break;
     ++refusals;
-    require(is_want_of_space(taken.error()), when, ": it says: ", taken.error().message());
+    require(is_want_of_space(taken.error()), when, ": unexpected error: ", taken.error().message());
     expect_held(bench.store(), kept, 1, when);
     footprints.expect_clean(bench.memory(), shelf_after(kept, 1), when);
     bench.memory().set_capacity(std::uint64_t{1} << 40);
-    expect_ok(when + ", and then for more", take_step(bench.store(), large));
+    expect_ok(when + ", after more space was freed", take_step(bench.store(), large));
     require(value_of(when, content_of(bench.store(), large.snapshot.meta.last)) ==
                 large.snapshot.content,
             when,
-            ", and then for more, it keeps something else");
+            ", after more space was freed: the store holds the wrong content");
   }
   bench.count(std::to_string(refusals) + " refusals");
   RAFTKIT_EXPECT(refusals > 600'000 / 61'000);
@@ -171,19 +174,19 @@ void read_that_fails(SnapshotStoreBench& bench) {
     for (std::uint64_t nth = 1;; ++nth) {
       const std::string when = at_time(DiskOperation::read, nth);
       const auto expect_error = [&](const Error& error) {
-        require(error == Errc::io_error, when, ": it says: ", error.message());
+        require(error == Errc::io_error, when, ": unexpected error: ", error.message());
       };
       bench.faulty().set({.operation = DiskOperation::read, .nth = nth, .lasts = lasts});
       const auto metas = bench.store().list();
       if (!metas) expect_error(metas.error());
-      require(!metas || metas->size() == shelf.size(), when, ": the list is short");
+      require(!metas || metas->size() == shelf.size(), when, ": list() omits a snapshot");
       for (const auto& [last, snapshot] : shelf) {
         const auto read = read_through(bench.store(), *snapshot, when);
         if (!read) expect_error(read.error());
       }
       const bool is_over = bench.faulty().matched() < nth;
       bench.faulty().heal();
-      expect_held(bench.store(), script, script.size(), when + ", and then does not");
+      expect_held(bench.store(), script, script.size(), when + ", after the fault has ended");
       if (is_over) break;
       ++failures;
     }

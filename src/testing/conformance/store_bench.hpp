@@ -25,7 +25,7 @@ namespace raftkit::testing {
 
 /// The beginning of what is said of a fault.
 [[nodiscard]] inline std::string at_time(DiskOperation operation, std::uint64_t nth) {
-  return "operation " + std::to_string(static_cast<int>(operation)) + " fails at time " +
+  return "operation " + std::to_string(static_cast<int>(operation)) + " fails at call " +
          std::to_string(nth);
 }
 
@@ -58,7 +58,7 @@ class StoreBench {
     close();
     auto store = subject_.open(*disk_, directory());
     if (!store) return std::move(store).error();
-    require(*store != nullptr, "open gives neither a store nor an error");
+    require(*store != nullptr, "open returned neither a store nor an error");
     store_ = *std::move(store);
     if constexpr (std::is_same_v<Store, LogStorage>) {
       // First of all, as a node does.
@@ -69,7 +69,7 @@ class StoreBench {
   void open() {
     const auto opened = try_open();
     require(opened.has_value(),
-            "it cannot be opened: ",
+            "the store cannot be opened: ",
             opened ? std::string() : opened.error().message());
   }
   void close() { store_.reset(); }
@@ -126,7 +126,7 @@ class StoreBench {
  private:
   static std::string make_directory() {
     std::string path = (std::filesystem::temp_directory_path() / "raftkit-store-XXXXXX").string();
-    require(::mkdtemp(path.data()) != nullptr, "cannot make the directory ", path);
+    require(::mkdtemp(path.data()) != nullptr, "cannot create directory ", path);
     return path;
   }
 

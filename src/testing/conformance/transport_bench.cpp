@@ -133,15 +133,17 @@ std::shared_ptr<std::optional<Result<void>>> TestNode::send_snapshot(
   auto result = std::make_shared<std::optional<Result<void>>>();
   SnapshotRequest request{source->meta()};
   run([&](Transport& transport) {
-    transport.send_snapshot(envelope(*this, to, std::move(request)),
-                            std::move(source),
-                            [this, result](Result<void> end) {
-                              Visit visit(*this, "the end of a snapshot");
-                              const std::lock_guard lock(mutex_);
-                              if (*result) misconduct_ = "a snapshot ends twice";
-                              *result = std::move(end);
-                              changed_.notify_all();
-                            });
+    transport.send_snapshot(
+        envelope(*this, to, std::move(request)),
+        std::move(source),
+        [this, result](Result<void> end) {
+          Visit visit(*this, "the end of a snapshot");
+          const std::lock_guard lock(mutex_);
+          if (*result)
+            misconduct_ = "the completion handler of a snapshot transfer was called twice";
+          *result = std::move(end);
+          changed_.notify_all();
+        });
   });
   return result;
 }
@@ -206,7 +208,7 @@ void TestNode::await(const std::string& what, const std::function<bool()>& condi
   const auto deadline = std::chrono::steady_clock::now() + options_.patience;
   while (!condition()) {
     expect(std::chrono::steady_clock::now() < deadline,
-           "node " + to_string(id()) + " waits in vain for: " + what);
+           "node " + to_string(id()) + " timed out waiting for: " + what);
     std::unique_lock lock(mutex_);
     changed_.wait_for(lock, std::chrono::milliseconds{5});
   }
@@ -244,7 +246,7 @@ void TestNode::on_message(Envelope envelope, StoreId store) {
   Visit visit(*this, "on_message");
   if (stopped_) visit.misconduct("on_message after stop");
   if (!has_introduced_itself(envelope.from, store))
-    visit.misconduct("on_message with a data directory that was not introduced");
+    visit.misconduct("on_message with a store ID that the peer did not send in its handshake");
   const std::lock_guard lock(mutex_);
   messages_.push_back(std::move(envelope));
   changed_.notify_all();

@@ -23,7 +23,7 @@ void connections_are_reported(Bench& bench) {
       return report.state == PeerState::disconnected;
     });
   });
-  one.await("a report that nobody is there",
+  one.await("a report that the peer is unreachable",
             [&] { return one.state_of(two) == PeerState::refused; });
   one.set_peers({&bench.add(2)});
   one.await("a new connection", [&] {
@@ -37,7 +37,7 @@ void a_failure_is_reported_once(Bench& bench) {
   TestNode& two = bench.add(2);
   two.stop();
   one.set_peers({&two});
-  one.await("a report that nobody is there",
+  one.await("a report that the peer is unreachable",
             [&] { return one.state_of(two) == PeerState::refused; });
   const std::size_t before = one.reports().size();
   bench.wait_quietly();
@@ -55,7 +55,7 @@ void nothing_old_after_a_reconnect(Bench& bench) {
   nodes[1]->kill();
   // Nor what is sent while nobody is there.
   one.send({heartbeat(one, *nodes[1], 1000)});
-  one.await("that the loss is noticed",
+  one.await("a report that the connection was lost",
             [&] { return one.state_of(*nodes[1]) != PeerState::connected; });
   one.send({heartbeat(one, *nodes[1], 1001)});
 
@@ -67,7 +67,7 @@ void nothing_old_after_a_reconnect(Bench& bench) {
   successor.await_messages(1);
   bench.wait_quietly();
   expect(successor.messages() == std::vector{fresh},
-         "something that was sent before the reconnect arrives after it");
+         "a message that was sent before the reconnect arrives after it");
 }
 
 void removed_peers(Bench& bench) {
@@ -84,12 +84,13 @@ void removed_peers(Bench& bench) {
   nodes[1]->await_messages(1);
   nodes[2]->await_messages(1);
   bench.wait_quietly();
-  expect(nodes[1]->messages() == std::vector{last_words}, "a node that is no peer gets messages");
+  expect(nodes[1]->messages() == std::vector{last_words},
+         "a node that is not a peer receives messages");
 
   const std::size_t reports = one.reports().size();
   nodes[1]->stop();
   bench.wait_quietly();
-  expect(one.reports().size() == reports, "there are reports about a node that is no peer");
+  expect(one.reports().size() == reports, "there are reports about a node that is not a peer");
 }
 
 void added_peers(Bench& bench) {
@@ -114,10 +115,10 @@ void a_refused_caller(Bench& bench) {
   TestNode& two = bench.add(2);
   two.refuse(one.id(), Errc::store_mismatch);
   one.set_peers({&two});
-  one.await("a report that it was rejected, by the peer", [&] {
+  one.await("a report that the peer rejected this node", [&] {
     return one.was_reported(two, PeerState::rejected, Errc::store_mismatch, PeerReport::By::peer);
   });
-  two.await("a report that it rejects",
+  two.await("a report that this node rejected the peer",
             [&] { return two.was_reported(one, PeerState::rejected, Errc::store_mismatch); });
   one.send({heartbeat(one, two, 1)});
   bench.wait_quietly();
@@ -137,10 +138,10 @@ void an_introduction(Bench& bench) {
   const LocalIdentity& self = one.identity();
   expect(two.introduction_of(one) ==
              Introduction{self.node, self.store, TestNode::kKnowsUpTo, self.peer_urls},
-         "a caller is introduced with something else than it is");
+         "the Introduction of the connecting node is wrong");
   const auto answer = one.introduction_of(two);
   expect(answer && answer->node == two.id() && answer->store == two.identity().store,
-         "whoever answers is introduced as somebody else");
+         "the Introduction of the accepting node is wrong");
 }
 
 /// What it knows when it calls is all that the other side knows of it.
@@ -149,7 +150,7 @@ void a_caller_that_is_no_peer(Bench& bench) {
   TestNode& one = *nodes[0];
   TestNode& two = *nodes[1];
   const auto is_hung_up_on = [&](PeerState state, Errc code, PeerReport::By by) {
-    one.await("that it is hung up on", [&] {
+    one.await("the peer to close the connection", [&] {
       one.send({heartbeat(one, two, 1)});
       return one.was_reported(two, state, code, by);
     });
@@ -170,7 +171,7 @@ void a_refused_answer(Bench& bench) {
   TestNode& two = bench.add(2);
   one.refuse(two.id(), Errc::store_mismatch);
   one.set_peers({&two});
-  one.await("a report that it rejects",
+  one.await("a report that this node rejected the peer",
             [&] { return one.was_reported(two, PeerState::rejected, Errc::store_mismatch); });
   one.send({heartbeat(one, two, 1)});
   bench.wait_quietly();
@@ -181,11 +182,11 @@ void another_cluster(Bench& bench) {
   TestNode& one = bench.add(1);
   TestNode& other = bench.add(2, ClusterId{0xc2});
   one.set_peers({&other});
-  one.await("a report that it was rejected, by the peer", [&] {
+  one.await("a report that the peer rejected this node", [&] {
     return one.was_reported(
         other, PeerState::rejected, Errc::cluster_mismatch, PeerReport::By::peer);
   });
-  other.await("a report that it rejects",
+  other.await("a report that this node rejected the peer",
               [&] { return other.was_reported(one, PeerState::rejected, Errc::cluster_mismatch); });
   const auto reports = one.reports();
   const auto& text = reports.back().error.message();
@@ -241,7 +242,7 @@ void a_restart_is_noticed_by_all(Bench& bench) {
   successor.await_connected(*nodes[2]);
   for (TestNode* node : {nodes[0], nodes[2]}) {
     const auto greeting = heartbeat(*node, successor, 7);
-    node->await("that it reaches the restarted node", [&] {
+    node->await("a connection to the restarted node", [&] {
       node->send({greeting});
       return has(successor, greeting);
     });

@@ -42,7 +42,7 @@ std::vector<Envelope> of_class(const std::vector<Envelope>& envelopes, MessageCl
 void expect_same_order(const TestNode& to, const std::vector<Envelope>& sent) {
   for (const auto message_class : {MessageClass::control, MessageClass::bulk}) {
     expect(of_class(to.messages(), message_class) == of_class(sent, message_class),
-           "messages of a class do not arrive as they were sent");
+           "messages of one class arrive changed or out of order");
   }
 }
 
@@ -112,9 +112,9 @@ void only_to_whom_it_is_addressed(Bench& bench) {
     expect(std::all_of(messages.begin(),
                        messages.end(),
                        [&](const Envelope& message) { return message.to == node->id(); }),
-           "a message arrives at another node than the one it is addressed to");
+           "a message arrives at a node that it is not addressed to");
   }
-  expect(nodes[0]->messages().empty(), "a node hears itself");
+  expect(nodes[0]->messages().empty(), "a node receives its own message");
 }
 
 void nobody_speaks_for_another(Bench& bench) {
@@ -127,7 +127,7 @@ void nobody_speaks_for_another(Bench& bench) {
   bench.wait_quietly();
   const auto messages = nodes[1]->messages();
   expect(messages == std::vector{heartbeat(*nodes[2], *nodes[1], 1)},
-         "a message arrives whose sender is not who it says");
+         "a message with a forged sender is delivered");
 }
 
 void unknown_nodes(Bench& bench) {
@@ -137,7 +137,7 @@ void unknown_nodes(Bench& bench) {
   nodes[0]->send({stray, heartbeat(*nodes[0], *nodes[1], 2)});
   nodes[1]->await_messages(1);
   expect(nodes[1]->messages() == std::vector{heartbeat(*nodes[0], *nodes[1], 2)},
-         "a message to nobody arrives somewhere");
+         "a message to an unknown node is delivered");
 }
 
 /// Payloads that know how many of them are still held.
@@ -178,7 +178,7 @@ void a_dead_peer_costs_nothing(Bench& bench) {
   flood(alive, dead, payloads, 2 * bench.options.max_queue_bytes);
   expect(payloads.alive_bytes() <= bench.options.max_queue_bytes,
          "messages pile up for a dead peer");
-  alive.await("that the queue of a dead peer is dropped",
+  alive.await("the queue of a dead peer to be dropped",
               [&] { return payloads.alive_bytes() == 0; });
 }
 
@@ -191,12 +191,12 @@ void a_stuck_peer_costs_its_queue(Bench& bench) {
   nodes[0]->send({heartbeat(*nodes[0], *nodes[2], 1)});
   nodes[2]->await_messages(1);
   release();
-  expect(held <= bench.options.max_queue_bytes, "messages pile up for a peer that takes none");
+  expect(held <= bench.options.max_queue_bytes, "messages pile up for a peer that does not read");
   nodes[0]->await("a report that messages are dropped", [&] {
     return nodes[0]->was_reported(*nodes[1], PeerState::dropping, Errc::overloaded) ||
            nodes[0]->was_reported(*nodes[1], PeerState::disconnected, Errc::timed_out);
   });
-  nodes[0]->await("that the peer takes messages again", [&] {
+  nodes[0]->await("the peer to receive messages again", [&] {
     nodes[0]->send({heartbeat(*nodes[0], *nodes[1], 42)});
     const auto messages = nodes[1]->messages();
     return std::find(messages.begin(), messages.end(), heartbeat(*nodes[0], *nodes[1], 42)) !=

@@ -35,7 +35,7 @@ Result<void> ended(const TestNode& node, const Outcome& outcome) {
 
 void expect_failure(const TestNode& node, const Outcome& outcome, Errc expected) {
   const auto result = ended(node, outcome);
-  expect(!result, "a transfer succeeds that cannot have");
+  expect(!result, "a transfer succeeds that should have failed");
   expect(result.error() == expected, "a transfer fails with: " + result.error().message());
 }
 
@@ -75,13 +75,13 @@ void messages_go_on_meanwhile(Bench& bench) {
   nodes[0]->send({heartbeat(*nodes[0], *nodes[1], 1)});
   nodes[1]->await_messages(1);
   const auto back = nodes[1]->send_snapshot(*nodes[0], source(text(100'000)));
-  expect(ended(*nodes[1], back).has_value(), "snapshots do not go both ways at once");
+  expect(ended(*nodes[1], back).has_value(), "snapshots cannot be sent in both directions at once");
 
   expect_failure(*nodes[0], nodes[0]->send_snapshot(*nodes[1], source("x")), Errc::already_exists);
-  expect(!endless->has_value(), "a second transfer ends the first");
+  expect(!endless->has_value(), "a second transfer aborts the first");
   nodes[0]->stop();
   expect_failure(*nodes[0], endless, Errc::stopped);
-  expect(*alive == 0, "a source lives on after stop");
+  expect(*alive == 0, "a snapshot source is not destroyed after stop");
   expect(snapshot_requests(*nodes[1]) == 0, "half a snapshot is delivered");
 }
 
@@ -95,7 +95,7 @@ void a_refused_snapshot(Bench& bench) {
 
   nodes[1]->set_snapshot_policy({});
   expect(ended(*nodes[0], nodes[0]->send_snapshot(*nodes[1], source("x"))).has_value(),
-         "after a refusal nothing works any more");
+         "the next transfer fails after a refused snapshot");
 }
 
 void a_sink_that_fails(Bench& bench) {
@@ -131,7 +131,7 @@ void a_receiver_that_dies(Bench& bench) {
   nodes[1]->await("a snapshot to begin", [&] { return !nodes[1]->snapshots().empty(); });
   nodes[1]->kill();
   expect_failure(*nodes[0], outcome, Errc::peer_unreachable);
-  expect(*alive == 0, "a source lives on after its transfer");
+  expect(*alive == 0, "a snapshot source is not destroyed after its transfer");
 }
 
 void a_sender_that_dies(Bench& bench) {
@@ -141,8 +141,8 @@ void a_sender_that_dies(Bench& bench) {
       nodes[0]->send_snapshot(*nodes[1], std::make_unique<TestSource>(meta(), alive));
   nodes[1]->await("a snapshot to begin", [&] { return !nodes[1]->snapshots().empty(); });
   nodes[0]->kill();
-  expect(*alive == 0, "a source lives on after its transport");
-  nodes[1]->await("the sink to be let go",
+  expect(*alive == 0, "a snapshot source outlives its transport");
+  nodes[1]->await("the sink to be destroyed",
                   [&] { return nodes[1]->snapshots().front().use_count() <= 2; });
   expect(snapshot_requests(*nodes[1]) == 0, "half a snapshot is delivered");
 }
@@ -167,7 +167,7 @@ void stopping_both_ends(Bench& bench) {
   }
   nodes[1]->stop();
   nodes[0]->stop();
-  expect(*alive == 0, "a source lives on after stop");
+  expect(*alive == 0, "a snapshot source is not destroyed after stop");
 }
 
 }  // namespace

@@ -17,7 +17,7 @@ Error missing(const std::string& path) {
   return {Errc::not_found, path + ": no such file"};
 }
 Error broken(const std::string& path) {
-  return {Errc::io_error, path + ": the disk does not write any more"};
+  return {Errc::io_error, path + ": the disk no longer accepts writes"};
 }
 Error power_lost(const std::string& path) {
   return {Errc::io_error, path + ": the power was lost"};
@@ -162,7 +162,7 @@ class MemoryDisk::Writer final : public storage::WritableFile {
       is_lost = disk_.loses_sync();
       is_lost ? inode_->waiting.clear() : inode_->sync();
     });
-    if (is_lost) return Error(Errc::io_error, path_ + ": what was written is lost");
+    if (is_lost) return Error(Errc::io_error, path_ + ": the written data was lost");
     return synced;
   }
   [[nodiscard]] std::uint64_t size() const override {
@@ -432,7 +432,7 @@ Result<void> MemoryDisk::rename(const std::string& from, const std::string& to) 
   InodePtr inode = find(from);
   if (inode == nullptr) return missing(from);
   if (parent_directory(from) != parent_directory(to))
-    return Error(Errc::not_supported, from + ": renames stay within a directory");
+    return Error(Errc::not_supported, from + ": cannot rename into another directory");
   if (!can_change()) return broken(from);
   directories_[parent_directory(to)].change(
       {std::string(file_name(to)), std::move(inode), std::string(file_name(from))});

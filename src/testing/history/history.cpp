@@ -92,7 +92,7 @@ class Line {
   [[nodiscard]] std::string text(std::string_view name) const {
     const JsonValue* found = find(name);
     if (found == nullptr || found->kind != JsonValue::Kind::string)
-      refuse("\"" + std::string(name) + "\" must be a text");
+      refuse("\"" + std::string(name) + "\" must be a string");
     return found->text;
   }
   template <class Enum, std::size_t count>
@@ -120,7 +120,7 @@ class Line {
 
 void read_header(const Line& line, History& history) {
   if (const auto version = line.number("v"); version != 1)
-    line.refuse("version " + std::to_string(version) + " is not known, only 1");
+    line.refuse("version " + std::to_string(version) + " is not supported; it must be 1");
   history.model = line.one_of<History::Model>("model", kModels);
   history.seed = line.number("seed");
   history.nodes = line.number("nodes");
@@ -172,7 +172,7 @@ HistoryOperation read_operation(const Line& line, History::Model model) {
     line.refuse("it returns at " + std::to_string(*each.returned) + ", before its call at " +
                 std::to_string(each.call));
   if (each.output.has_value() != (each.outcome == Outcome::ok && model == History::Model::list))
-    line.refuse("\"out\" must be there if a list's operation is ok, and null otherwise");
+    line.refuse("\"out\" must be set if a list operation is ok, and null otherwise");
   return each;
 }
 
@@ -215,7 +215,7 @@ void check_clients(const History& history, const std::string& name) {
       throw Malformed(name + ": client " + std::to_string(client) + " calls operation " +
                       std::to_string(its[i]->id) + " at " + std::to_string(its[i]->call) +
                       ", before its operation " + std::to_string(its[i - 1]->id) + " ends at " +
-                      std::to_string(end) + "; a client does one thing at a time");
+                      std::to_string(end) + "; the operations of one client must not overlap");
     }
   }
 }
@@ -264,10 +264,10 @@ Result<History> read_history(std::istream& in, const std::string& name) {
       if (!value) return Error(Errc::malformed, where + ": " + value.error().message());
       const Line line(where, *value);
       if ((number == 1) != (line.text("type") == "header"))
-        line.refuse("the header must be the first line, and only that");
+        line.refuse("the header must be the first line and must not be repeated");
       read_line(line, history);
     }
-    if (history.nodes == 0) return Error(Errc::malformed, name + ": it is empty");
+    if (history.nodes == 0) return Error(Errc::malformed, name + ": the file is empty");
     check_clients(history, name);
   } catch (const Malformed& malformed) {
     return Error(Errc::malformed, malformed.what());

@@ -86,8 +86,8 @@ std::string explain(const History& history, const HistoryFinding::List& list) {
            std::to_string(got.length);
   if (got != state)
     return "length " + std::to_string(got.length) +
-           " as expected, but of other numbers, or in another order";
-  return "it can come next, but then no order of the others is possible";
+           " as expected, but the elements or their order differ";
+  return "this operation can come next, but then the remaining operations have no valid order";
 }
 
 std::vector<ForgetfulOperation> with_answers_of(const History& history,
@@ -130,18 +130,18 @@ void find_core(const History& history, const HistoryFinding::List& list, History
   if (shrinks(answered)) {
     finding.core = ddmin(answered, shrinks);
     finding.core_says =
-        "A list only grows, and is the same whenever it has the same length. These alone "
-        "contradict that, whatever the others did.";
+        "A list only grows, so equal lengths mean equal content. These operations alone contradict "
+        "that, regardless of all others.";
   } else if (contradicts(answered)) {
     finding.core = ddmin(answered, contradicts);
     finding.core_says =
-        "No order of the appends gives these answers, even if all other answers are left aside.";
+        "No order of the appends produces these answers, even if all other answers are ignored.";
   } else {
     finding.core = {*list.stuck};
-    finding.core_says =
-        is_cut_off ? "The search for a smaller part that is impossible by itself was cut off."
-                   : "What began before this ended is possible by itself; the contradiction is "
-                     "with what came later.";
+    finding.core_says = is_cut_off
+                            ? "The search for a smaller non-linearizable subset reached its limit."
+                            : "The operations that began before this one ended are linearizable by "
+                              "themselves. The contradiction involves later operations.";
   }
 }
 
@@ -178,7 +178,7 @@ void check_positions(const History& history, HistoryFinding& finding) {
                      " was known before the request";
     finding.core = {*newest, i};
     finding.core_says =
-        "The first was answered before the second began, and comes after it in the log.";
+        "The first operation was answered before the second began, but comes after it in the log.";
   }
 }
 

@@ -161,10 +161,11 @@ std::string data_of(const History& history, const HistoryFinding& finding) {
 std::string title_of(const History& history, const HistoryFinding& finding) {
   const std::string seed = "Seed " + std::to_string(history.seed) + ": ";
   if (finding.kind == Kind::model)
-    return seed + "nobody could have seen list " +
-           std::to_string(history.operations[*finding.impossible].input.key) + " like this";
-  if (finding.kind == Kind::log_position) return seed + "an answer from the past";
-  return seed + (history.failure ? "failed" : "nothing is wrong");
+    return seed + "the history of list " +
+           std::to_string(history.operations[*finding.impossible].input.key) +
+           " is not linearizable";
+  if (finding.kind == Kind::log_position) return seed + "a stale answer";
+  return seed + (history.failure ? "failed" : "no violation found");
 }
 
 std::string summary_of(const History& history, const HistoryFinding& finding) {
@@ -182,10 +183,10 @@ std::string summary_of(const History& history, const HistoryFinding& finding) {
       << " answered, " << counts[1] << " refused, " << counts[2]
       << " without an answer</dd></dl>\n";
   if (!finding.is_complete)
-    out << "<p>Some list was too much for the search: what it did not find may still be "
-           "there.</p>\n";
+    out << "<p>The search reached its limit for at least one list, so it may have missed a "
+           "violation.</p>\n";
   if (!finding.impossible) return out.str();
-  out << "<h2>What cannot be</h2>\n<div class=\"wrong\"><p><strong>✗ "
+  out << "<h2>The violation</h2>\n<div class=\"wrong\"><p><strong>✗ "
       << escaped(describe_in_full(history, history.operations[*finding.impossible]))
       << "</strong></p>\n<p>" << escaped(finding.reason)
       << "</p></div>\n<h2>Why, in short</h2>\n<p>" << escaped(finding.core_says)

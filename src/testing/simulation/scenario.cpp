@@ -100,7 +100,7 @@ class Reader {
       std::string known;
       for (std::size_t i = 0; i < kSimFaults; ++i)
         known += (i == 0 ? "" : ", ") + std::string(to_string(static_cast<SimFault>(i)));
-      return refuse("there is no fault '" + words[1] + "'; there are " + known);
+      return refuse("there is no fault '" + words[1] + "'; the faults are " + known);
     }
     constexpr std::uint64_t kMostChoice = std::numeric_limits<std::uint32_t>::max();
     const auto at = number(words[0], kMostMilliseconds);
@@ -160,7 +160,7 @@ class Reader {
   Result<void> once(const std::string& word, std::size_t& line) const {
     if (line != 0)
       return refuse("'" + word + "' was given in line " + std::to_string(line) +
-                    " already; leave one of them");
+                    " already; remove one of the two");
     line = number_;
     return {};
   }
@@ -186,8 +186,8 @@ void SimScenario::apply_to(SimulationOptions& options) const {
 
 std::optional<std::string> SimScenario::unmet(const SimulationReport& report) const {
   if (expected_faults && report.faults != *expected_faults)
-    return "expected " + std::to_string(*expected_faults) +
-           " faults that find something to do, got " + std::to_string(report.faults);
+    return "expected " + std::to_string(*expected_faults) + " faults to take effect, got " +
+           std::to_string(report.faults);
   if (least_term && report.terms < *least_term)
     return "expected term " + std::to_string(*least_term) + " or a later one, got " +
            std::to_string(report.terms);

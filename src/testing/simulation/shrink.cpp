@@ -15,7 +15,7 @@ using std::chrono::milliseconds;
 /// The name of the property that a failure violates.
 std::string property_of(const std::string& failure) {
   const std::string name = failure.substr(0, failure.find(':'));
-  return name.starts_with("node ") ? "a node cannot go on" : name;
+  return name.starts_with("node ") ? "a node stopped with an error" : name;
 }
 
 /// Tries what is shorter, and keeps what fails.

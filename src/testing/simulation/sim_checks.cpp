@@ -42,9 +42,9 @@ void SimChecks::let_in(NodeId node, const Introduction& peer) {
   require(!known || *known == peer.store,
           "identity: ",
           node,
-          " lets in ",
+          " accepts ",
           peer.node,
-          " with another data directory than the one it has heard of");
+          " with a data directory that differs from the one it knows");
   if (!known) let_in_.insert({node, peer.node, peer.store});
 }
 
@@ -83,23 +83,23 @@ void SimChecks::started(NodeId id, const driver::Recovered& recovered) {
   require(hard.term == node.durable.hard.term && hard.voted_for == node.durable.hard.voted_for,
           "durability: node ",
           id,
-          " comes back in term ",
+          " restarts in term ",
           hard.term,
-          " with another term or vote than it had made durable in term ",
+          " with a term or vote that differs from the one it made durable in term ",
           node.durable.hard.term);
   const Index last = recovered.initial.entries.empty() ? recovered.initial.base.index
                                                        : recovered.initial.entries.back().id.index;
   require(last == node.durable.last(),
           "durability: node ",
           id,
-          " comes back with a log up to ",
+          " restarts with a log up to ",
           last,
           " instead of ",
           node.durable.last());
   require(hard.commit >= node.durable.hard.commit,
           "durability: node ",
           id,
-          " comes back with the commit index ",
+          " restarts with commit index ",
           hard.commit,
           ", and ",
           node.durable.hard.commit,
@@ -107,7 +107,7 @@ void SimChecks::started(NodeId id, const driver::Recovered& recovered) {
   require(*recovered.initial.membership == *oracle_.members_at(recovered.initial.applied),
           "membership: node ",
           id,
-          " comes back with another one than that of what it has applied, ",
+          " restarts with a membership that differs from the one at its applied index ",
           recovered.initial.applied);
   node.applied = recovered.initial.applied;
   node.commit = std::max(hard.commit, node.applied);
@@ -119,7 +119,7 @@ HistoryHash SimChecks::installed(const PersistBatch& batch) const {
   require(batch.snapshot->last.index <= oracle_.last_chosen(),
           "state machine safety: ",
           batch.snapshot->last,
-          " is installed, but nobody committed it");
+          " is installed, but no node committed it");
   return oracle_.state_at(batch.snapshot->last.index);
 }
 
@@ -168,7 +168,7 @@ void SimChecks::commit(NodeId id, Node& node, const HardState& hard, const SoftS
             hard.term,
             " commits ",
             id_there,
-            ", of an earlier term, by counting");
+            ", an entry of an earlier term, by counting replicas");
     std::map<NodeId, const LogImage*> durable;
     for (const auto& [other, its] : nodes_)
       durable[other] = &its.durable;
@@ -183,8 +183,10 @@ void SimChecks::commit(NodeId id, Node& node, const HardState& hard, const SoftS
 void SimChecks::members_changed(NodeId node, const MembershipPtr& members) {
   auto& known = at(node).members;
   if (known.back() == members) return;
-  require(
-      oracle_.was_chosen(*members), "membership: ", node, " acts by one that was never in effect");
+  require(oracle_.was_chosen(*members),
+          "membership: ",
+          node,
+          " uses a membership that was never in effect");
   known.push_back(members);
 }
 
@@ -201,11 +203,11 @@ void SimChecks::compacted(NodeId id, const SnapshotMeta& snapshot, Index keep_fr
           id,
           " has not applied ",
           snapshot.last,
-          ", for which it gives up its log");
+          ", but compacts its log up to that entry");
   require(*snapshot.membership == *oracle_.members_at(snapshot.last.index),
-          "snapshots: the membership beside the log at ",
+          "snapshots: the membership stored with the log's snapshot at ",
           snapshot.last,
-          " is not what the committed entries say");
+          " does not match the committed entries");
   node.durable.snapshot = snapshot;
   node.durable.compact(keep_from - 1);
   node.written.compact(keep_from - 1);
@@ -217,7 +219,7 @@ void SimChecks::sent(NodeId id, const Envelope& envelope) {
   require(envelope.term <= hard.term || is_pre_vote(envelope.message),
           "persist before send: ",
           id,
-          " speaks in term ",
+          " sends a message in term ",
           envelope.term,
           ", which is not durable: ",
           std::string(message_name(envelope.message)));
@@ -227,7 +229,7 @@ void SimChecks::sent(NodeId id, const Envelope& envelope) {
         hard.term > envelope.term || (hard.term == envelope.term && hard.voted_for == envelope.to),
         "persist before send: ",
         id,
-        " gives a vote in term ",
+        " grants a vote in term ",
         envelope.term,
         " that is not durable");
     oracle_.voted(id, envelope.term, envelope.to);
@@ -267,7 +269,7 @@ void SimChecks::check_acknowledgement(NodeId id, const Node& node, const Envelop
           id,
           " acknowledges ",
           node.durable.id_at(append->index),
-          " to a leader that holds something else there");
+          " to a leader that has a different entry at that index");
 }
 
 void SimChecks::leads(NodeId id, Term term) {
@@ -288,7 +290,7 @@ void SimChecks::applied(NodeId id, const driver::ApplyBatch& batch) {
   require(batch.last.index <= oracle_.last_chosen(),
           "apply: ",
           batch.last,
-          " is applied, but nobody committed it");
+          " is applied, but no node committed it");
   // Behind the base only after a snapshot was written, while older entries still were in the queue.
   const Index base = node.durable.base().index;
   auto next = batch.commands.begin();
@@ -304,11 +306,14 @@ void SimChecks::applied(NodeId id, const driver::ApplyBatch& batch) {
     require(next != batch.commands.end() && next->id == entry.id && next->payload == entry.payload,
             "apply: ",
             id,
-            " does not show its state machine the command at ",
+            " does not pass to its state machine the command at ",
             entry.id);
     ++next;
   }
-  require(next == batch.commands.end(), "apply: ", id, " shows a command twice, or out of order");
+  require(next == batch.commands.end(),
+          "apply: ",
+          id,
+          " passes a command to its state machine twice or out of order");
   for (std::size_t i = 0; i < batch.commands.size(); ++i)
     check_result(id, batch.commands[i], batch.results[i]);
   node.applied = std::max(node.applied, batch.last.index);
@@ -324,13 +329,13 @@ void SimChecks::check_result(NodeId node, const Command& command, const Bytes& r
             first_node,
             " answers the command at ",
             command.id,
-            " by ",
+            " with ",
             quote(first_result),
             ", and ",
             node,
-            " by ",
+            " with ",
             quote(result),
-            "; it is ",
+            "; the command is ",
             quote(command.payload));
   }
   if (!is_first) return;
@@ -341,7 +346,7 @@ void SimChecks::check_result(NodeId node, const Command& command, const Bytes& r
 void SimChecks::check_request(Index index, const Bytes& payload, const Bytes& result) {
   const auto request = decode_session_request(payload);
   const auto answer = decode_session_answer(result);
-  require(request && answer, "sessions: no request, or no answer, at ", index);
+  require(request && answer, "sessions: the request or the answer cannot be decoded at ", index);
   if (const auto* plain = std::get_if<PlainCommand>(&request->request)) {
     require(answer->status == SessionStatus::applied && answer->index == index,
             "sessions: the plain command at ",
@@ -367,7 +372,8 @@ void SimChecks::check_in_session(Index index,
           command.session.value,
           " at ",
           index,
-          is_first ? " is answered as one that nobody applied" : " is applied a second time");
+          is_first ? " is answered as a duplicate, but was never applied"
+                   : " is applied a second time");
   require(known->second == answer,
           "sessions: command ",
           command.sequence,
@@ -380,13 +386,13 @@ void SimChecks::check_in_session(Index index,
 
 void SimChecks::check_list(Index index, const Bytes& payload, const Bytes& result) {
   const auto list = ListCommand::decode(payload);
-  require(list.has_value(), "apply: the command at ", index, " is none that was proposed");
+  require(list.has_value(), "apply: the command at ", index, " was never proposed");
   const auto [place, is_new] = numbers_.emplace(list->number, index);
   require(is_new, "exactly once: one proposal was applied at ", place->second, " and at ", index);
   require(!refused_.contains(list->number),
           "truthfulness: the proposal at ",
           index,
-          " was refused for good, and applied");
+          " was applied, although it was definitely refused");
   auto& versions = versions_.at(list->key);
   ListValue value = versions.empty() ? ListValue() : versions.back().value;
   value.append(list->number);
@@ -394,7 +400,7 @@ void SimChecks::check_list(Index index, const Bytes& payload, const Bytes& resul
   require(decode_list_value(result) == value,
           "state machine: the answer at ",
           index,
-          " is not what the committed commands give");
+          " does not match the result of the committed commands");
 }
 
 void SimChecks::restored(NodeId id, const SnapshotMeta& snapshot) {
@@ -402,9 +408,9 @@ void SimChecks::restored(NodeId id, const SnapshotMeta& snapshot) {
   if (snapshot.last.index < node.applied) return;
   node.applied = snapshot.last.index;
   require(*snapshot.membership == *oracle_.members_at(node.applied),
-          "snapshots: the membership of the one at ",
+          "snapshots: the membership of the snapshot at ",
           snapshot.last,
-          " is not what the committed entries say");
+          " does not match the committed entries");
 }
 
 ListValue SimChecks::value_at(std::uint8_t key, Index index) const {
@@ -423,12 +429,13 @@ void SimChecks::holds(NodeId node, Index index, const Lists& lists) const {
             node,
             " after ",
             index,
-            " is not what the committed commands give");
+            " does not match the result of the committed commands");
   }
 }
 
 void SimChecks::refused(std::uint64_t number) {
-  require(!numbers_.contains(number), "truthfulness: a proposal is refused that was applied");
+  require(!numbers_.contains(number),
+          "truthfulness: a proposal is reported as refused, although it was applied");
   refused_.insert(number);
 }
 
@@ -436,14 +443,14 @@ void SimChecks::dismissed(NodeId node) const {
   require(!oracle_.newest_members()->contains(node),
           "membership: ",
           node,
-          " believes that it was removed, and is a member");
+          " believes that it was removed, but is still a member");
 }
 
 void SimChecks::saw(std::uint8_t key, Index index, const ListValue& value) const {
   require(value == value_at(key, index),
-          "reads: what was read after ",
+          "reads: the value read after ",
           index,
-          " is not what the committed commands give");
+          " does not match the result of the committed commands");
 }
 
 }  // namespace raftkit::testing

@@ -202,9 +202,9 @@ bool SimClients::check_history() const {
     });
     const auto result = check_linearizable<ListModel>(history, kMaxListSteps);
     require(result.verdict != Verdict::not_linearizable,
-            "linearizability: nobody could have seen list ",
+            "linearizability: the history of list ",
             key,
-            " like this");
+            " is not linearizable");
     is_complete = is_complete && result.verdict == Verdict::linearizable;
   }
   return is_complete;

@@ -54,7 +54,8 @@ class SimClock {
     SimAction action = std::move(actions_[next.place]);
     free_.push_back(next.place);
     at_once_ = next.when == now_ ? at_once_ + 1 : 0;
-    require(at_once_ < kMostAtOnce, "no spin: something is done again and again without a delay");
+    require(at_once_ < kMostAtOnce,
+            "no spin: events repeat endlessly while simulated time stands still");
     now_ = next.when;
     ++events_;
     action();

@@ -179,7 +179,7 @@ std::unique_ptr<StateMachine> SimCluster::make_lists(NodeId id, ListMachine::Dis
   auto clock =
       std::make_shared<ClusterClock>([this, id] { return nodes_.at(id)->own_milliseconds(); });
   auto made = SessionStateMachine::create(std::move(lists), std::move(clock));
-  require(static_cast<bool>(made), "sessions: a state machine in memory cannot have them");
+  require(static_cast<bool>(made), "sessions: cannot add sessions to the in-memory state machine");
   return *std::move(made);
 }
 
@@ -249,7 +249,7 @@ void SimCluster::check_idle() {
           events,
           " events in ",
           kSeconds,
-          " s, in which nobody asked for anything");
+          " s without any client request");
 }
 
 // --- who is there
@@ -378,7 +378,7 @@ std::string SimCluster::describe() const {
   std::string text;
   for (const auto& [id, node] : nodes_) {
     const bool belongs = checks_.oracle().newest_members()->contains(id);
-    text += "\n  " + to_string(id) + (belongs ? ": " : ", no member: ");
+    text += "\n  " + to_string(id) + (belongs ? ": " : ", not a member: ");
     if (!node->is_up()) {
       text += "down";
       continue;

@@ -84,7 +84,7 @@ std::string SimCluster::victims_of(const SimFaultStep& step) {
       return "all";
     case SimFault::kill_amid:
     case SimFault::garble:
-      return "whoever is there first";
+      return "the first node to reach the trigger";
     case SimFault::join:
       return std::to_string(next_node_);
     case SimFault::remove:
@@ -165,7 +165,8 @@ void SimCluster::forsake_some() {
   for (const NodeId id : forsaken_) {
     const std::uint32_t how = random_.below(3);
     trace_.note("forsake", id, how);
-    constexpr std::array kHow = {"dead for good", "mute for good", "deaf for good"};
+    constexpr std::array kHow = {
+        "permanently down", "permanently unable to send", "permanently unable to receive"};
     history_.fault(kHow.at(how), std::to_string(id.value), std::nullopt);
     if (how == 0) {
       nodes_.at(id)->crash(SimNetwork::Farewell::silent);

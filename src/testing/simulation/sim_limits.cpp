@@ -76,11 +76,11 @@ class Filling {
 
   static void compare(const SimNode& node, const char* what, bool expected, bool is_taken) {
     require(expected == is_taken,
-            "given back: node ",
+            "limit accounting: node ",
             node.id(),
-            is_taken ? " takes more " : " takes fewer ",
+            is_taken ? " accepts more " : " accepts fewer ",
             what,
-            " at once than its limit allows, though nothing waited");
+            " at once than its limit allows, although nothing was pending");
   }
 
   SimCluster& cluster_;
@@ -99,9 +99,9 @@ void propose_largest(SimCluster& cluster, const SpareCommands& command) {
   within(cluster, seconds(16), "a request is not answered", [&] { return outcome->has_value(); });
   const bool has_led = leader->leads() && leader->driver().term() == term;
   require(!*outcome || !**outcome || !has_led,
-          "given back: leader ",
+          "limit accounting: leader ",
           leader->id(),
-          " does not take one large command, though nothing else waits: ",
+          " refuses one large command, although nothing else is pending: ",
           *outcome ? (*outcome)->message() : std::string());
 }
 
@@ -126,12 +126,15 @@ bool is_quiet(const SimNode& node, const std::vector<SimNode*>& members) {
 
 void check_limits(SimCluster& cluster, const SpareCommands& command) {
   if (cluster.is_cut_short()) return;
-  within(cluster, seconds(10), "something still counts that does not wait any more", [&] {
-    const auto members = cluster.members();
-    return std::all_of(members.begin(), members.end(), [&](const SimNode* node) {
-      return node->is_up() && is_quiet(*node, members);
-    });
-  });
+  within(cluster,
+         seconds(10),
+         "pending proposals, queued bytes or in-flight messages do not drop to zero",
+         [&] {
+           const auto members = cluster.members();
+           return std::all_of(members.begin(), members.end(), [&](const SimNode* node) {
+             return node->is_up() && is_quiet(*node, members);
+           });
+         });
   Filling filling(cluster);
   for (SimNode* node : cluster.members_up()) {
     filling.with_proposals(*node, command);

@@ -101,7 +101,7 @@ Result<std::optional<LoadedLog>> SimLog::load(GroupId group) {
   if (damage_) return load_damaged(group);
   auto loaded = files_->log().load(group);
   require(loaded && *loaded && storage::is_same(**loaded, live_.log),
-          "storage: a log is not as it was written");
+          "storage: a log differs from what was written");
   return loaded;
 }
 
@@ -115,8 +115,9 @@ Result<std::optional<LoadedLog>> SimLog::load_damaged(GroupId group) {
   // Its logs may end as if the newest writes had not been.
   has_lost_the_newest_ =
       *damage_ == DamageScope::anywhere && (!*loaded || states_.contains(hash_of(**loaded)));
-  require(has_lost_the_newest_, "damage: a log is loaded that was damaged, and is another one");
-  return Error(Errc::corrupt_data, "member/log lacks what was written last");
+  require(has_lost_the_newest_,
+          "damage: a damaged log loads without an error, but with different content");
+  return Error(Errc::corrupt_data, "member/log has lost its newest writes");
 }
 
 void SimLog::forget_healed_damage() {
@@ -149,7 +150,7 @@ Result<void> SimLog::write(std::span<const PersistBatch> batches) {
 
 void SimLog::make_durable(const PersistBatch& batch) {
   const auto applied = storage::apply(durable_.log, batch);
-  require(applied.has_value(), "a write does not continue what is durable");
+  require(applied.has_value(), "a write does not continue the durable log");
   durable_.take(batch);
   note_state();
   news_.push_back(batch);
@@ -210,7 +211,7 @@ std::size_t SimLog::crash(base::Random& random, const std::vector<PersistBatch>&
   const auto compaction = std::exchange(failed_compaction_, std::nullopt);
   if (found.has_compaction) {
     require(durable_.compact(compaction->first, compaction->second).has_value(),
-            "storage: a compaction does not continue what is durable");
+            "storage: a compaction does not match the durable log");
     note_state();
     compacted_ = compaction;
   }
@@ -235,11 +236,12 @@ SimLog::Found SimLog::find_survivors(const std::vector<PersistBatch>& maybe) con
         return {kept, true};
     }
     if (kept == maybe.size()) break;
-    require(storage::apply(expected, maybe[kept]).has_value(), "a write does not continue another");
+    require(storage::apply(expected, maybe[kept]).has_value(),
+            "a write does not continue the previous write");
   }
   fail(
-      "durability: after a crash the log is not what was durable and the first ones of the writes "
-      "after it");
+      "durability: after a crash the log is not the durable log plus a prefix of the unfinished "
+      "writes");
 }
 
 bool SimLog::is_excused(const Error& error) const {
@@ -272,7 +274,7 @@ Result<void> SimLog::open() {
 void SimLog::try_damage(base::Random random) {
   SimFiles whole(files_->kind(), files_->image());
   const auto expected = whole.try_open() ? whole.read_all() : Errc::io_error;
-  require(expected.has_value(), "storage: a disk cannot be read that was not damaged");
+  require(expected.has_value(), "storage: an undamaged disk cannot be read");
   constexpr std::size_t kTries = 2;
   for (std::size_t i = 0; i < kTries; ++i) {
     DiskImage image = files_->image();
@@ -286,7 +288,7 @@ void SimLog::try_damage(base::Random random) {
       require(is_damage_report(found.error()),
               "damage: in ",
               *file,
-              ", and the stores say: ",
+              ", and the stores return an unexpected error: ",
               found.error().message());
       continue;
     }
@@ -294,7 +296,7 @@ void SimLog::try_damage(base::Random random) {
                 found->entries == expected->entries && found->snapshots == expected->snapshots,
             "damage: in ",
             *file,
-            ", and the stores do not notice");
+            ", and the stores do not detect it");
   }
 }
 

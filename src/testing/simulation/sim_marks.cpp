@@ -17,7 +17,7 @@ static_assert(std::is_sorted(kMarks.begin(), kMarks.end()), "marks are looked up
 void SimMarks::hit(std::string_view kind, std::string_view detail) {
   const std::string name = std::string(kind) + ": " + std::string(detail);
   const std::size_t place = find(name);
-  require(kMarks.at(place) == name, "marks: there is none called '", name, "'");
+  require(kMarks.at(place) == name, "marks: there is no mark named '", name, "'");
   ++counts_.at(place);
 }
 

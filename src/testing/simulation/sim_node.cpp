@@ -64,7 +64,7 @@ void SimNode::start() {
       static_cast<TransportHandler&>(*this),
       LocalIdentity{options_.cluster, self.id, self.store, self.name, self.peer_urls});
   auto created = driver::Driver::create(options_.driver, *std::move(recovered), *this, metrics_);
-  require(static_cast<bool>(created), "a driver cannot be made");
+  require(static_cast<bool>(created), "a driver cannot be created");
   life_->driver = *std::move(created);
   life_->process.post(SimTime(0), [this] {
     life_->driver->start();
@@ -293,7 +293,7 @@ void SimNode::failed(const Error& error) {
     });
     return;
   }
-  fail("node " + to_string(id()) + " cannot go on: " + error.message());
+  fail("node " + to_string(id()) + " stopped with an error: " + error.message());
 }
 
 // --- peers
@@ -319,7 +319,7 @@ void SimNode::on_message(Envelope envelope, StoreId store) {
   require(!options_.on_refused || options_.is_let_in(envelope.from, own),
           "identity: ",
           envelope.from,
-          " talks to another data directory of ",
+          " sends messages although it knows a different data directory of ",
           id());
   world_.marks.received(envelope, driver());
   life_->driver->receive(std::move(envelope), store);
@@ -336,7 +336,7 @@ void SimNode::on_peer(PeerReport report) {
   require(!is_told || life_->is_refused,
           "identity: ",
           id(),
-          " goes on with another data directory than the one that ",
+          " keeps running with a data directory that differs from the one that ",
           report.peer,
           " knows");
   plan_flush();

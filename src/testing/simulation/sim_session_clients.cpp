@@ -10,7 +10,7 @@ namespace {
 
 std::uint64_t stamp_of(const SimNode& node) {
   const auto* sessions = dynamic_cast<const SessionStateMachine*>(&node.state_machine());
-  require(sessions != nullptr, "sessions: node ", node.id(), " has none");
+  require(sessions != nullptr, "sessions: node ", node.id(), " has no session table");
   return sessions->clock()->now();
 }
 
@@ -70,7 +70,7 @@ void SimClients::open_session(std::uint64_t id, SimNode& node) {
                  if (code) return attempt_later(id, milliseconds(10), milliseconds(500));
                  const SessionAnswer answer = decode(proposed);
                  require(answer.status == SessionStatus::opened && answer.index == proposed.index,
-                         "sessions: none is opened at ",
+                         "sessions: no session was opened at ",
                          proposed.index);
                  sessions_[pending->second.client] = {SessionId{answer.index.value}};
                  attempt(id);
@@ -154,7 +154,7 @@ void SimClients::close_session(SessionId session, SimNode& node) {
   node.propose(encode(node, CloseSession{session}),
                [](error_code code, const driver::Proposed& proposed) {
                  require(code || decode(proposed).status == SessionStatus::closed,
-                         "sessions: one is not closed at ",
+                         "sessions: a session was not closed at ",
                          proposed.index);
                });
 }

@@ -39,7 +39,8 @@ struct SimTransport::Transfer {
     if (!header) return header.error();
     const auto body = record.subspan(wire::kRecordHeaderBytes);
     if (auto checked = wire::check_record_body(*header, body); !checked) return checked;
-    if (header->position != position) return Error(Errc::malformed, "a part is missing");
+    if (header->position != position)
+      return Error(Errc::malformed, "a part of the snapshot is missing");
     return header->kind == RecordKind::end ? sink->commit() : sink->write(body);
   }
 
@@ -78,7 +79,9 @@ void SimTransport::ask_receiver(const TransferPtr& transfer,
   // Whatever gets lost on the way, or in a process that was stopped.
   const auto is_answered = std::make_shared<bool>(false);
   process_.post(kTransferTimeout, [this, transfer, is_answered] {
-    if (!*is_answered) end_transfer(transfer, Error(Errc::timed_out, "nothing comes any more"));
+    if (!*is_answered)
+      end_transfer(transfer,
+                   Error(Errc::timed_out, "idle timeout: the peer has stopped sending data"));
   });
   process_.post(
       on_the_way + network_.delay(identity_.node, transfer->to),
@@ -174,7 +177,7 @@ void SimTransport::send_chunk(const TransferPtr& transfer) {
         network_.take_record(arrived);
         const bool is_damaged = arrived != record;
         auto taken = transfer->take(arrived, position);
-        require(!is_damaged || !taken, "snapshots: a damaged part is taken");
+        require(!is_damaged || !taken, "snapshots: a damaged part of a snapshot was accepted");
         marks_.hit_if(is_damaged, "snapshot: damaged on its way, and refused");
         if (taken && is_end) receiver.handler_.on_message(transfer->envelope, store);
         return taken;

@@ -141,7 +141,7 @@ void SimTransport::call(NodeId to) {
       process_.post(back, [this, to, attempt] {
         const auto still = peers_.find(to);
         if (still == peers_.end() || still->second->attempt != attempt) return;
-        fail(to, PeerState::refused, Error(Errc::peer_unreachable, "nobody listens"));
+        fail(to, PeerState::refused, Error(Errc::peer_unreachable, "connection refused"));
       });
       return;
     }
@@ -222,7 +222,7 @@ bool SimTransport::announce_too_much(NodeId to, std::uint32_t choice) {
   peer.writer->write_ping(ping);
   const std::vector<std::byte> bytes = bytes_of(ping);
   auto header = wire::decode_frame_header(bytes, peer.seed, kMaxMessageBytes);
-  require(header.has_value(), "frames: a ping is none");
+  require(header.has_value(), "frames: the header of a ping cannot be decoded");
   constexpr std::array kAnnounced = {std::uint32_t{kMaxMessageBytes} + 1, ~std::uint32_t{0}};
   header->kind = choice / 2 % 2 == 0 ? wire::FrameKind::bulk : wire::FrameKind::control;
   header->body_bytes = wire::kMaxFrameBodyBytes;
@@ -239,9 +239,9 @@ void SimTransport::send(Peer& peer, Envelope envelope) {
       kind == MessageClass::bulk ? link_options_.max_bulk_bytes : link_options_.max_control_bytes;
   // Also after a connection broke with whatever was queued for it.
   require(peer.link.queued_messages(kind) > 0 || peer.link.queued_bytes(kind) == 0,
-          "given back: no message is queued for ",
+          "limit accounting: no message is queued for ",
           peer.link.address().node,
-          ", and they count as ",
+          ", but the queue reports ",
           peer.link.queued_bytes(kind),
           " bytes");
   peer.link.send(std::move(envelope));
@@ -343,12 +343,12 @@ void SimTransport::arrived(NodeId from, std::vector<std::byte> bytes, SimOrigin 
           "frames: node ",
           identity_.node,
           origin == SimOrigin::liar ? " waits for a message over the limit, from "
-                                    : " takes what did not come now and here, from ",
+                                    : " accepts a corrupted, repeated or stale frame from ",
           from);
   require(origin != SimOrigin::liar || outcome.error() == Errc::message_too_large,
           "frames: node ",
           identity_.node,
-          " does not see that a message is over the limit: ",
+          " does not report that a message is over the limit: ",
           outcome.error().message());
   switch (origin) {
     case SimOrigin::sender:
@@ -433,7 +433,9 @@ void SimTransport::tick() {
   }
   marks_.hit_if(!stalled.empty(), "connection: nothing is taken any more");
   for (const NodeId id : stalled)
-    fail(id, PeerState::disconnected, Error(Errc::timed_out, "nothing is taken any more"));
+    fail(id,
+         PeerState::disconnected,
+         Error(Errc::timed_out, "write timeout: the peer has stopped reading data"));
   next_tick_ = process_.now() + kIdleTimeout / 4;
   process_.post(kIdleTimeout / 4, [this] { tick(); });
 }

@@ -114,7 +114,7 @@ void SimNode::require_unless_failing(const Result<void>& outcome) const {
   require(outcome || log_.is_excused(outcome.error()),
           "storage: node ",
           id(),
-          " asks its log for what it refuses: ",
+          " makes a request that its log refuses: ",
           outcome ? std::string() : outcome.error().message());
 }
 

@@ -74,7 +74,7 @@ void recover(SimCluster& cluster, const SimulationOptions& options) {
     });
     cluster.forsake_some();
   }
-  within(cluster, 10 * kLongestElection, "nobody leads all members", [&] {
+  within(cluster, 10 * kLongestElection, "no leader is followed by all members", [&] {
     return cluster.settled_leader() != nullptr;
   });
   const SpareCommands command = spare_commands(options);
@@ -94,7 +94,7 @@ void recover(SimCluster& cluster, const SimulationOptions& options) {
   within(cluster, seconds(16), "a request is not answered", [&] {
     return cluster.clients().pending() == 0;
   });
-  within(cluster, 10 * kLongestElection, "the members do not come to the same state", [&] {
+  within(cluster, 10 * kLongestElection, "the members do not converge to the same state", [&] {
     const auto members = cluster.members();
     return std::all_of(members.begin(), members.end(), [&](const SimNode* node) {
       return node->is_up() && members.front()->is_up() &&
@@ -134,7 +134,7 @@ SimulationReport simulate(const SimulationOptions& options) {
     return report;
   }
   if ((options.state_machine == nullptr) != (options.command == nullptr)) {
-    report.failure = "options: state_machine and command come together";
+    report.failure = "options: state_machine and command must be set together";
     return report;
   }
   const std::uint64_t rate = options.operations_per_second.value_or(1);
@@ -160,7 +160,7 @@ SimulationReport simulate(const SimulationOptions& options) {
   } catch (const CheckFailed& failure) {
     report.failure = failure.what();
   } catch (const std::exception& thrown) {
-    report.failure = std::string("state machine: it threw: ") + thrown.what();
+    report.failure = std::string("state machine: exception: ") + thrown.what();
   }
   cluster.fill(report);
   write_down(options, cluster, report);

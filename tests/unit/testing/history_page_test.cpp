@@ -45,7 +45,7 @@ std::size_t count(const std::string& text, const std::string& what) {
 TEST_CASE("The page names the first impossible operation, the reason and the core", "[history]") {
   const std::string page = page_of(stale_read());
 
-  CHECK_THAT(page, Contains("<h1>Seed 42: nobody could have seen list 3 like this</h1>"));
+  CHECK_THAT(page, Contains("<h1>Seed 42: the history of list 3 is not linearizable</h1>"));
   CHECK_THAT(page, Contains("<code>raftkit-sim --seed 42</code>"));
   CHECK_THAT(page, Contains("<code>abcdef0123456789</code>"));
   CHECK_THAT(page,
@@ -104,7 +104,7 @@ TEST_CASE("A page needs nothing that is outside of it", "[history]") {
   CHECK_FALSE(simulate({.seed = 2, .duration = std::chrono::seconds(10), .page = &out}).failure);
   const std::string page = out.str();
 
-  CHECK_THAT(page, Contains("<h1>Seed 2: nothing is wrong</h1>"));
+  CHECK_THAT(page, Contains("<h1>Seed 2: no violation found</h1>"));
   CHECK(data_of(page).find("ops")->items.size() > 50);
   for (const char* outside : {"src=", "href=", "url(", "@import", "import(", "fetch("})
     CHECK_THAT(page, !Contains(outside));

@@ -250,8 +250,7 @@ TEST_CASE("A search for a smaller contradiction that is cut off says so", "[hist
 
   CHECK(finding.kind == Kind::model);
   CHECK(ids(history, finding.core) == std::vector<std::uint64_t>{8});
-  CHECK(finding.core_says ==
-        "The search for a smaller part that is impossible by itself was cut off.");
+  CHECK(finding.core_says == "The search for a smaller non-linearizable subset reached its limit.");
 }
 
 TEST_CASE("A file that is no history is refused, with the line and what is wrong", "[history]") {
@@ -260,12 +259,12 @@ TEST_CASE("A file that is no history is refused, with the line and what is wrong
   const auto refused = [&](const std::string& what, const std::string& by) {
     return refusal(replaced(good, what, by));
   };
-  CHECK(refusal("") == "run.jsonl: it is empty");
-  CHECK(refused(R"("v":1)", R"("v":2)") == "run.jsonl:1: version 2 is not known, only 1");
+  CHECK(refusal("") == "run.jsonl: the file is empty");
+  CHECK(refused(R"("v":1)", R"("v":2)") == "run.jsonl:1: version 2 is not supported; it must be 1");
   CHECK(refused(R"("model":"list")", R"("model":"queue")") ==
         R"(run.jsonl:1: "model" must be one of none, list, not 'queue')");
   CHECK(refused(R"("type":"op")", R"("type":"header")") ==
-        "run.jsonl:2: the header must be the first line, and only that");
+        "run.jsonl:2: the header must be the first line and must not be repeated");
   CHECK(refused(R"("call":10000000)", R"("call":"ten")") ==
         R"(run.jsonl:2: "call" must be a whole number, not 'ten')");
   CHECK(refused(R"("ret":20000000)", R"("ret":null)") ==
@@ -284,7 +283,7 @@ TEST_CASE("A client that does two things at a time is refused", "[history]") {
   // Its second operation begins at 41 ms.
   CHECK(refusal(replaced(text, R"("ret":20000000)", R"("ret":42000000)")) ==
         "run.jsonl: client 1 calls operation 4 at 41000000, before its operation 1 ends at "
-        "42000000; a client does one thing at a time");
+        "42000000; the operations of one client must not overlap");
 }
 
 TEST_CASE("What ddmin leaves cannot be made smaller by one", "[history]") {

@@ -145,7 +145,7 @@ TEST_CASE("A log that does not sync loses what it acknowledged", "[storage][log]
       "a power loss at any change takes nothing that was acknowledged", subject);
 
   CHECK_FALSE(found.passed);
-  CHECK_THAT(found.what, Catch::Contains("the power is lost: it holds"));
+  CHECK_THAT(found.what, Catch::Contains("the power is lost: the store holds"));
 }
 
 TEST_CASE("A log that takes more after a failure is found out", "[storage][log]") {
@@ -212,7 +212,7 @@ TEST_CASE("A log that passes over an error of its directory is found out", "[sto
       "what is acknowledged after an operation that failed once is durable", subject);
 
   CHECK_FALSE(found.passed);
-  CHECK_THAT(found.what, Catch::Contains("gone with the power"));
+  CHECK_THAT(found.what, Catch::Contains("is missing after a power loss"));
 }
 
 TEST_CASE("A log that reads one entry after the other is found out", "[storage][log]") {

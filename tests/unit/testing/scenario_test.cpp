@@ -110,10 +110,10 @@ TEST_CASE("A scenario that cannot be read is refused, with line, value and remed
   CHECK(refusal("nodes 5", "# none") == "a.plan: a line like 'nodes 3' is missing");
   CHECK(refusal("rate 50", "rate 0") == "a.plan:4: 'rate 0 per second' must be at least 1");
   CHECK(refusal("expect 2 faults", "seed 8") ==
-        "a.plan:5: 'seed' was given in line 1 already; leave one of them");
-  CHECK(
-      refusal("split", "splitt")
-          .starts_with("a.plan:7: there is no fault 'splitt'; there are split, isolate_leader, "));
+        "a.plan:5: 'seed' was given in line 1 already; remove one of the two");
+  CHECK(refusal("split", "splitt")
+            .starts_with(
+                "a.plan:7: there is no fault 'splitt'; the faults are split, isolate_leader, "));
   CHECK(refusal("4294967295", "4294967296") ==
         "a.plan:7: 4294967296 is too large; it must be at most 4294967295");
   CHECK(
@@ -136,7 +136,7 @@ TEST_CASE("A scenario says what its run does not show", "[scenario]") {
   scenario.least_term = 5;
   CHECK(scenario.unmet(report) == "expected term 5 or a later one, got 4");
   scenario.expected_faults = 3;
-  CHECK(scenario.unmet(report) == "expected 3 faults that find something to do, got 2");
+  CHECK(scenario.unmet(report) == "expected 3 faults to take effect, got 2");
 }
 
 TEST_CASE("A run that fails is shrunk to a short plan that fails alike", "[scenario]") {

@@ -262,7 +262,8 @@ TEST_CASE("A state machine that loses something in a snapshot is caught", "[simu
 }
 
 TEST_CASE("A state machine that fails is caught, as it would stop a node", "[simulation]") {
-  CHECK(find_failure(Bug::capture_fails).value_or("").find("cannot go on") != std::string::npos);
+  CHECK(find_failure(Bug::capture_fails).value_or("").find("stopped with an error") !=
+        std::string::npos);
   CHECK(find_failure(Bug::throws).value_or("").starts_with("state machine"));
 }
 
