@@ -1,11 +1,11 @@
-// Where a store has its slow work done.
+// The executor for a store's slow background work.
 #pragma once
 
 #include <functional>
 
 namespace raftkit::storage {
 
-/// Takes work to be done later: by a thread, or by a simulated clock.
+/// Schedules a task to run later, on a thread or on a simulated clock.
 using Background = std::function<void(std::function<void()>)>;
 
 }  // namespace raftkit::storage

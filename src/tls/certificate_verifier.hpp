@@ -1,4 +1,4 @@
-// Verification of the other side's certificate chain: OpenSSL's checks, adjusted to those of etcd.
+// The verifier of the other side's certificate chain: OpenSSL's checks, adjusted to match etcd's.
 #pragma once
 
 #include <memory>
@@ -10,15 +10,15 @@
 
 namespace raftkit::tls {
 
-/// What a certificate must satisfy beyond OpenSSL's checks. Immutable.
+/// The requirements on a certificate beyond OpenSSL's checks. Immutable.
 struct Rules {
   std::vector<std::string> allowed_cns;
   std::vector<std::string> allowed_hostnames;
   std::vector<CrlPtr> crls;
 };
 
-/// By name and signature. Key identifiers do not count: many certificates have none, and a CA that
-/// was renewed with the same key may have other ones than its certificates name.
+/// Compares the issuer name and verifies the signature. Key identifiers are ignored: many
+/// certificates have none, and a CA that was renewed with the same key may have a different one.
 [[nodiscard]] bool is_issued_by(X509& certificate, const X509& issuer);
 
 /// Verifies the certificates of one connection. Owner: the connection.
@@ -26,21 +26,22 @@ class CertificateVerifier {
  public:
   explicit CertificateVerifier(std::shared_ptr<const Rules> rules) : rules_(std::move(rules)) {}
 
-  /// The other side is the server `host`. Without this call it is a client.
+  /// Verifies the other side as the server `host`. Without this call it is verified as a client.
   void expect_server(std::string host) { server_ = std::move(host); }
 
-  /// is_issued_by() while OpenSSL builds the chain, with a limit on the CPU time that one
-  /// connection can cause. An expired `issuer` gives way to a renewed one among the `shown`.
+  /// Applies is_issued_by() while OpenSSL builds the chain, and limits the CPU time that one
+  /// connection can consume. An expired `issuer` is skipped if the certificates that the other side
+  /// presented (`shown`) include a renewed one.
   [[nodiscard]] bool check_issuer(X509& certificate,
                                   const X509& issuer,
                                   const STACK_OF(X509) * shown);
-  /// OpenSSL calls it for each error that it finds, and with `is_good` for each certificate that
-  /// has passed, from the CA down.
+  /// OpenSSL's verify callback. OpenSSL calls it for each error, and with `is_good` set for each
+  /// certificate that has passed, from the CA down. Returns whether the handshake may continue.
   [[nodiscard]] bool verify(bool is_good, X509_STORE_CTX* store);
   [[nodiscard]] const std::string& why_refused() const { return why_; }
 
  private:
-  /// As in Go.
+  /// The same limit as in Go's crypto/x509.
   static constexpr int kMaxSignatureChecks = 100;
 
   struct Rejection {

@@ -1,4 +1,4 @@
-// One end of an encrypted connection.
+// One end of a TLS connection: a socket and its TLS engine.
 #pragma once
 
 #include <cstddef>
@@ -21,23 +21,23 @@
 
 namespace raftkit::tls {
 
-/// Keeps itself alive while something is under way. Owner: the thread or strand of its executor;
-/// after use_wire() the thread that waits.
+/// A channel keeps itself alive while an operation is pending. Owner: the thread or strand of its
+/// executor, or after use_wire() the thread that does the blocking I/O.
 class Channel : public std::enable_shared_from_this<Channel> {
  public:
   using Socket = boost::asio::ip::tcp::socket;
   using Handler = std::function<void(boost::system::error_code, std::size_t)>;
 
-  /// One that was accepted.
+  /// Creates the server side of an accepted connection.
   Channel(Socket socket, const Credentials& credentials);
-  /// One that was opened to `host`, whose certificate must be for it.
+  /// Creates the client side of a connection to `host`. The server's certificate must match `host`.
   Channel(Socket socket, const Credentials& credentials, const std::string& host);
 
   void prefer_http2() { engine_.prefer_http2(); }
   void async_handshake(std::function<void(Result<void>)> done);
   void async_read(boost::asio::mutable_buffer room, Handler handler);
   void async_write(const std::vector<boost::asio::const_buffer>& bytes, Handler handler);
-  /// As Stream's.
+  /// See Stream::watch().
   void watch(std::function<void()> done);
   void unwatch() { on_watched_ = nullptr; }
   [[nodiscard]] bool has_ended() const { return has_ended_; }
@@ -46,32 +46,32 @@ class Channel : public std::enable_shared_from_this<Channel> {
   [[nodiscard]] Socket& socket() { return socket_; }
   [[nodiscard]] const Socket& socket() const { return socket_; }
   [[nodiscard]] std::string_view protocol() const;
-  /// That the other side has shown; null: none.
+  /// Returns the other side's certificate, or null if it presented none.
   [[nodiscard]] CertificatePtr certificate() const;
 
-  // For a thread that may wait. After use_wire() it calls these alone.
+  // Blocking I/O. After use_wire(), only these functions may be called.
 
   void use_wire(PatientWire& wire) { wire_ = &wire; }
   std::size_t read(std::span<std::byte> room, boost::system::error_code& failed);
   std::size_t write(std::span<const std::byte> bytes, boost::system::error_code& failed);
-  /// Whether something has been received that read() has not given yet.
+  /// Returns whether there is received data that read() has not returned yet.
   [[nodiscard]] bool has_unread() const { return engine_.has_input(); }
 
  private:
   void shake_hands(Handler handler);
   [[nodiscard]] Error failure_of(const boost::system::error_code& failed) const;
-  /// A client that speaks HTTP is told so in words that it shows.
+  /// Sends a readable HTTP error to a client that sent plain HTTP.
   void answer_plain_http(std::function<void()> then);
-  /// Calls `then` with the socket's error, or when the engine has input; never at once.
+  /// Calls `then` when the engine has input or the socket fails, but never from inside this call.
   template <class Then>
   void await_input(Then then);
   void await_record();
   void on_watched(const boost::system::error_code& failed);
-  /// Up to a limit; the count says how much.
+  /// Encrypts at most kWriteBytes. The outcome's count is the number of bytes consumed.
   Engine::Outcome encrypt(const std::vector<boost::asio::const_buffer>& bytes);
-  /// Sends all of the engine's output, then reports `count`. One at a time.
+  /// Sends all of the engine's output, then reports `count`. Only one send may be pending.
   void send(std::size_t count, Handler handler);
-  /// What the socket does not take at once goes with the next write.
+  /// Sends pending TLS alerts without blocking. Any remainder is sent with the next write.
   void send_alerts();
   void post(Handler handler, const boost::system::error_code& failed);
 
@@ -90,7 +90,7 @@ class Channel : public std::enable_shared_from_this<Channel> {
     boost::asio::mutable_buffer room;
     Handler handler;
   };
-  std::optional<Reader> reader_;  ///< came while watch() waited
+  std::optional<Reader> reader_;  ///< a read that began while watch() was pending
 };
 
 }  // namespace raftkit::tls

@@ -1,4 +1,4 @@
-// Cipher suites by the names that etcd's options have.
+// The translation of etcd's cipher suite names into OpenSSL's cipher lists.
 #pragma once
 
 #include <string>
@@ -8,14 +8,14 @@
 
 namespace raftkit::tls {
 
-/// As OpenSSL wants them; empty: its own choice.
+/// Cipher lists in OpenSSL's syntax. A list is empty if no suite of its TLS version was chosen.
 struct Ciphers {
   std::string tls_1_2;
   std::string tls_1_3;
-  std::vector<std::string> weak;  ///< those that were left out
+  std::vector<std::string> weak;  ///< the weak suites that were ignored
 };
 
-/// Errors: invalid_option: a name that there is not, or nothing but weak ones.
+/// Errors: invalid_option if a name is unknown or all suites are weak.
 [[nodiscard]] Result<Ciphers> choose_ciphers(const std::vector<std::string>& names);
 
 }  // namespace raftkit::tls

@@ -1,4 +1,4 @@
-// The credentials in use, which are replaced when their files change.
+// The TLS credentials in use, which are reloaded when their files change.
 #pragma once
 
 #include <memory>
@@ -14,20 +14,20 @@
 
 namespace raftkit::tls {
 
-/// Owner: its Tls's.
+/// Owner: the Tls object that holds it.
 class CredentialStore {
  public:
   CredentialStore(TlsOptions options, std::shared_ptr<LogSink> log)
       : options_(std::move(options)), log_(std::move(log)) {}
 
-  /// Reads the files for the first time. As in etcd, an expired certificate is only warned of.
+  /// Reads the files for the first time. As in etcd, an expired certificate only causes a warning.
   /// Errors: invalid_option, naming the file or the value.
   [[nodiscard]] Result<void> open(WallTime now);
-  /// After open(). Reads the files if they have changed or the last attempt has failed, and warns
-  /// of expiry. Files that cannot be used change nothing.
+  /// Reloads the files if they have changed or the last attempt failed, and warns about expiry. If
+  /// the new files cannot be used, the previous credentials stay in use. Call it only after open().
   void refresh(WallTime now);
 
-  /// Null before open() has succeeded.
+  /// Returns null until open() has succeeded.
   [[nodiscard]] const Credentials* current() const { return credentials_.get(); }
 
  private:
@@ -40,7 +40,7 @@ class CredentialStore {
   std::shared_ptr<Credentials> credentials_;
   std::vector<FileStamp> stamps_;  ///< of the files that credentials_ came from
   ExpiryWarnings warnings_;
-  std::optional<std::string> failure_;  ///< why the last attempt has failed, as it was logged
+  std::optional<std::string> failure_;  ///< the logged error of the last reload
 };
 
 }  // namespace raftkit::tls

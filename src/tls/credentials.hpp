@@ -1,4 +1,4 @@
-// OpenSSL's contexts, made from the files that TlsOptions names.
+// The OpenSSL contexts that are built from the files in TlsOptions.
 #pragma once
 
 #include <memory>
@@ -16,13 +16,13 @@
 
 namespace raftkit::tls {
 
-/// Immutable; connections keep what they have begun with.
+/// Immutable. A connection keeps the credentials that it started with.
 struct Credentials {
-  boost::asio::ssl::context port;   ///< for connections that are accepted
-  boost::asio::ssl::context calls;  ///< for those that are opened
+  boost::asio::ssl::context port;   ///< for incoming connections
+  boost::asio::ssl::context calls;  ///< for outgoing connections
   std::shared_ptr<const Rules> rules;
   std::vector<Validity> validities = {};             ///< at most one for each role
-  std::vector<std::string> weak_cipher_suites = {};  ///< which were left out
+  std::vector<std::string> weak_cipher_suites = {};  ///< the suites that were ignored
 };
 
 /// Errors: invalid_option, naming the file or the value.

@@ -1,4 +1,4 @@
-// OpenSSL's part of one connection: bytes in, bytes out, no socket.
+// The TLS engine of one connection: OpenSSL on memory buffers, without a socket.
 #pragma once
 
 #include <cstddef>
@@ -16,34 +16,34 @@
 
 namespace raftkit::tls {
 
-/// What goes into one record.
+/// The maximum plaintext size of one TLS record.
 inline constexpr std::size_t kRecordBytes = std::size_t{16} << 10;
-/// What one write takes.
+/// The maximum plaintext size that one write accepts.
 inline constexpr std::size_t kWriteBytes = 4 * kRecordBytes;
-/// At most, with the cipher suites that raftkit offers.
+/// The maximum overhead of one TLS record with the cipher suites that raftkit offers.
 inline constexpr std::size_t kOverheadOfRecord = 32;
 
-/// At most, if all records but the last are full.
+/// Returns an upper bound on the encrypted size, provided that all records but the last are full.
 [[nodiscard]] constexpr std::size_t encrypted_size(std::size_t bytes) {
   return bytes + (bytes / kRecordBytes + 1) * kOverheadOfRecord;
 }
 
-/// Never waits. After each step the caller sends output(). Owner: its Channel's.
+/// The engine never blocks. After each step the caller sends output(). Owner: its Channel.
 class Engine {
  public:
   struct Outcome {
     boost::system::error_code failed;
     std::size_t count = 0;
   };
-  /// Empty: all input is used up, and the step has to be repeated with more.
+  /// A step is empty if all input is consumed. The caller then repeats it with more input.
   using Step = std::optional<Outcome>;
 
   /// Installs the callbacks by which the engines of `context` build chains and choose a protocol.
   static void prepare(SSL_CTX& context);
 
-  /// The server's side.
+  /// Creates the server side of a connection.
   Engine(SSL_CTX& context, std::shared_ptr<const Rules> rules);
-  /// The client's side of a connection to `host`, whose certificate must be for it.
+  /// Creates the client side of a connection to `host`. The server's certificate must match `host`.
   Engine(SSL_CTX& context, std::shared_ptr<const Rules> rules, const std::string& host);
   Engine(const Engine&) = delete;
   Engine& operator=(const Engine&) = delete;
@@ -51,34 +51,36 @@ class Engine {
   Engine& operator=(Engine&&) = delete;
   ~Engine() = default;
 
-  /// As Stream's.
+  /// See Stream::prefer_http2().
   void prefer_http2() { prefers_http2_ = true; }
   [[nodiscard]] Step shake_hands();
-  /// Of all records that have arrived, so that the reader answers them together. An error behind
-  /// them is for the next call. Errors: eof: the other side has ended.
+  /// Decrypts as many received records as fit, so that the reader can answer them together. An
+  /// error that follows those records is returned by the next call. Errors: eof if the other side
+  /// has closed the connection.
   [[nodiscard]] Step read(std::span<std::byte> room);
-  /// Ends as read() would, and takes nothing.
+  /// Completes when read() would, but consumes no data.
   [[nodiscard]] Step peek();
   [[nodiscard]] boost::system::error_code write(std::span<const std::byte> bytes);
-  /// Tells the other side that nothing more comes. Once.
+  /// Sends the close_notify alert. Call it at most once.
   void end();
 
-  /// Whether a step can get further without more from the other side.
+  /// Returns whether a step can make progress without more data from the other side.
   [[nodiscard]] bool has_input() const;
-  /// Only while !has_input(): where to receive, and how much has come.
+  /// The caller receives into input_room() and passes the byte count to on_received(). Both may be
+  /// called only while has_input() is false.
   [[nodiscard]] std::span<std::byte> input_room();
   void on_received(std::size_t count);
-  /// The caller removes what it sends.
+  /// Returns the bytes to be sent. The caller removes the bytes that it has sent.
   [[nodiscard]] std::vector<std::byte>& output() { return output_; }
 
   [[nodiscard]] SSL* connection() const { return connection_.get(); }
-  /// Why the other side's certificate was refused; empty: it was not.
+  /// Returns why the other side's certificate was refused, or an empty string if it was not.
   [[nodiscard]] const std::string& why_refused() const { return verifier_.why_refused(); }
 
  private:
   struct Callbacks;
 
-  /// `call` calls OpenSSL, which gives 1 for success.
+  /// Runs `call`, which wraps an OpenSSL function that returns 1 on success.
   template <class Call>
   Step attempt(const Call& call);
 
@@ -88,7 +90,7 @@ class Engine {
   std::span<const std::byte> unread_;  ///< of input_
   std::size_t large_reads_left_ = 0;   ///< until input_ shrinks
   std::vector<std::byte> output_;
-  boost::system::error_code failure_;  ///< after which OpenSSL must not be called
+  boost::system::error_code failure_;  ///< once set, OpenSSL must not be called
   std::unique_ptr<SSL, Free<SSL_free>> connection_;
 };
 

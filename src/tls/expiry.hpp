@@ -32,16 +32,17 @@ struct Validity {
 
 [[nodiscard]] Validity validity_of(const X509& certificate, CertificateRole role, std::string file);
 
-/// Of the CAs between the first certificate of `chain` and the `trusted` bundle, the one that
-/// expires first; null if neither list has the issuer. Other CAs of the bundle do not count, since
-/// bundles keep old ones.
+/// Returns the CA that expires first on the path from the first certificate of `chain` to the
+/// `trusted` bundle. Returns null if neither list has the issuer. Other CAs of the bundle are
+/// ignored, because bundles often keep old CAs.
 [[nodiscard]] const X509* first_issuer_to_expire(std::span<const CertificatePtr> chain,
                                                  std::span<const CertificatePtr> trusted);
 
-/// Such as "2030-01-31T12:00:00Z".
+/// Formats a time like "2030-01-31T12:00:00Z".
 [[nodiscard]] std::string utc_text(WallTime time);
 
-/// Warns of a certificate when its standing changes, and again once a day. Owner: its Tls's.
+/// Logs a warning when a certificate is not valid yet, expires soon or has expired, and repeats it
+/// once a day. Owner: the CredentialStore.
 class ExpiryWarnings {
  public:
   explicit ExpiryWarnings(std::vector<Validity> certificates = {});

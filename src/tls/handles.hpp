@@ -1,4 +1,4 @@
-// OpenSSL's objects with an owner.
+// Smart pointers for OpenSSL objects.
 #pragma once
 
 #include <memory>

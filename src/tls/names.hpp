@@ -11,18 +11,18 @@ namespace raftkit::tls {
 
 [[nodiscard]] bool is_ip_address(const std::string& host);
 
-/// Whether a subject alternative name covers `host`. An IP address matches IP entries only. A name
-/// matches DNS entries in any letter case and with or without a final dot; "*" stands for the whole
-/// first label. The common name never counts.
+/// Returns whether a subject alternative name matches `host`. An IP address matches IP entries
+/// only. A host name matches DNS entries in any letter case and with or without a final dot. "*"
+/// stands for the whole first label. The common name is never used.
 [[nodiscard]] bool is_for(const X509& certificate, const std::string& host);
 
-/// The DNS names and IP addresses among the subject alternative names.
+/// Returns the DNS names and IP addresses among the subject alternative names.
 [[nodiscard]] std::vector<std::string> hosts_of(const X509& certificate);
 
-/// The last one, if the subject has several; empty if it has none.
+/// Returns the subject's last common name (CN), or an empty string if it has none.
 [[nodiscard]] std::string common_name_of(const X509& certificate);
 
-/// For messages, such as "CN=etcd1".
+/// Returns the subject as text for messages, such as "CN=etcd1".
 [[nodiscard]] std::string subject_of(const X509& certificate);
 
 }  // namespace raftkit::tls

@@ -1,4 +1,4 @@
-// Certificates and keys out of files.
+// Readers for certificate, private key and CRL files.
 #pragma once
 
 #include <string>
@@ -10,15 +10,15 @@
 
 namespace raftkit::tls {
 
-// Errors of all: invalid_option, naming the file, and why it cannot be used.
+// Each reader fails with invalid_option, naming the file and why it cannot be used.
 
-/// All that the file has, at least one.
+/// Returns all certificates in a PEM file. The file must hold at least one.
 [[nodiscard]] Result<std::vector<CertificatePtr>> read_certificates(const std::string& path);
 [[nodiscard]] Result<KeyPtr> read_key(const std::string& path);
-/// In PEM or DER.
+/// Returns the CRLs in a PEM or DER file.
 [[nodiscard]] Result<std::vector<CrlPtr>> read_crls(const std::string& path);
 
-/// Why OpenSSL has just failed; its list of errors is empty then.
+/// Returns the reason for OpenSSL's latest failure and clears its error queue.
 [[nodiscard]] std::string last_error();
 
 }  // namespace raftkit::tls

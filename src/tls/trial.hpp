@@ -7,7 +7,8 @@
 
 namespace raftkit::tls {
 
-/// Each side shows its certificate and accepts any. Errors: invalid_option, with OpenSSL's reason.
+/// Each side presents its certificate and accepts any certificate.
+/// Errors: invalid_option, with OpenSSL's reason.
 [[nodiscard]] Result<void> try_handshake(SSL_CTX& port, SSL_CTX& calls);
 
 }  // namespace raftkit::tls

@@ -1,4 +1,4 @@
-// What lies below the encryption for a thread that may wait.
+// The interface for blocking I/O underneath a TLS connection.
 #pragma once
 
 #include <cstddef>
@@ -8,7 +8,7 @@
 
 namespace raftkit::tls {
 
-/// Moves bytes while the caller waits. Owner: the thread that waits.
+/// Reads and writes encrypted bytes, and blocks the calling thread. Owner: that thread.
 class PatientWire {
  public:
   PatientWire() = default;
@@ -18,7 +18,7 @@ class PatientWire {
   PatientWire& operator=(PatientWire&&) = delete;
   virtual ~PatientWire() = default;
 
-  /// At least one byte, or an error.
+  /// Both functions transfer at least one byte or set `failed`.
   virtual std::size_t read_wire(std::span<std::byte> room, boost::system::error_code& failed) = 0;
   virtual std::size_t write_wire(std::span<const std::byte> bytes,
                                  boost::system::error_code& failed) = 0;

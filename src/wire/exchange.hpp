@@ -1,5 +1,5 @@
-// Requests that are not in the log, and the replies to them, as bytes: a protocol-buffer head
-// (Exchange in raftkit.proto) and behind it what is asked or answered, as it is.
+// The wire encoding of unreplicated requests between nodes, and of their replies.
+// A protocol buffer head (Exchange in raftkit.proto) is followed by the unchanged body.
 #pragma once
 
 #include <cstddef>
@@ -14,7 +14,7 @@
 
 namespace raftkit::wire {
 
-/// One of them, with its addresses.
+/// A request or a reply, with its sender and receiver.
 struct Exchange {
   struct Request {
     Bytes body;
@@ -29,10 +29,10 @@ struct Exchange {
   std::variant<Request, Reply> content;
 };
 
-/// What it counts for in queues and against limits; never less than its bytes.
+/// Returns the size that queues and limits charge for it, which is at least its encoded size.
 [[nodiscard]] std::size_t size_bytes(const Exchange& exchange);
 
-/// Fills `encoded`, reusing its memory. Of an error only the code is kept.
+/// Fills `encoded` and reuses its memory. For an error reply, only the error code is encoded.
 void encode(const Exchange& exchange, EncodedMessage& encoded);
 
 /// Errors: malformed.

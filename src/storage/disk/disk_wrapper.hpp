@@ -1,4 +1,4 @@
-// Disks that stand in front of another one: override what should differ.
+// Base classes for disks that wrap another disk and override some of its operations.
 #pragma once
 
 #include <memory>

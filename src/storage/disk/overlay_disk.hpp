@@ -1,4 +1,4 @@
-// A disk to look at another one with, by programs that write: nothing reaches the other one.
+// A copy-on-write overlay for a disk: writes never reach the underlying disk.
 #pragma once
 
 #include <map>

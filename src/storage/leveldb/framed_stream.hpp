@@ -1,4 +1,4 @@
-// How the streams that LevelDB appends to (its log, its manifest) lie in their files.
+// The file format of the streams that LevelDB appends to (its log and its manifest).
 //
 // LevelDB's own format cannot tell the torn end of a file, which a power loss leaves when unsynced
 // sectors reach the disk in any order, from damage to bytes that were durable. Checking strictly it

@@ -1,4 +1,4 @@
-// LevelDB's operating system: files on a Disk, written so that what survives a crash is a prefix.
+// A leveldb::Env on a Disk, which writes files so that a crash leaves a prefix of the writes.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,4 @@
-// The log in LevelDB, for whoever wants no thread of its own in it.
+// The LevelDB log storage, for callers that run its background work themselves.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,4 @@
-// Reads a log out of LevelDB, and believes nothing that does not verify.
+// The reader of a log in LevelDB, which verifies every record.
 #pragma once
 
 #include <memory>

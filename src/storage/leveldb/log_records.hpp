@@ -1,4 +1,4 @@
-// How a log lies in a key-value store.
+// The record format of a log in a key-value store.
 //
 //   key    group u64 big-endian · kind u8 [· index u64 big-endian, for entries]
 //   value  version u8 · ... · crc32c u32 over the key and the value so far

@@ -1,4 +1,4 @@
-// A group of the log in a key-value store: what counts, and what is only not deleted yet.
+// The state of one Raft group in the key-value store: live entries and those not yet deleted.
 #pragma once
 
 #include <algorithm>

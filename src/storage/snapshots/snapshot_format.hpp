@@ -1,4 +1,4 @@
-// How a snapshot lies in its file.
+// The file format of a snapshot.
 //
 //   header  "rkitsnap" · version u32 · term u64 · index u64 · length u32 · an encoded Membership ·
 //           crc32c u32 over all of this

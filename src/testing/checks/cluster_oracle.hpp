@@ -1,4 +1,4 @@
-// What must hold in every cluster, whatever happens to it.
+// The checker of Raft's cluster-wide safety properties.
 #pragma once
 
 #include <map>

@@ -1,4 +1,4 @@
-// The one way in which a check fails.
+// The function that reports a violated invariant.
 #pragma once
 
 #include <string>

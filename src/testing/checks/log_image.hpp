@@ -1,4 +1,4 @@
-// What one node's disk holds.
+// A model of the content of one node's disk.
 #pragma once
 
 #include <optional>

@@ -1,4 +1,4 @@
-// Short ways to say what is to be persisted.
+// Builders for the batches that tests persist.
 #pragma once
 
 #include <algorithm>

@@ -1,5 +1,4 @@
-// Interrupts a store at each thing that it does to its disk: the loops that the suites for logs and
-// for snapshot stores share.
+// Crash and fault injection loops, shared by the suites for logs and for snapshot stores.
 #pragma once
 
 #include <array>
@@ -16,17 +15,19 @@ namespace raftkit::testing {
   return "at disk change " + std::to_string(nth);
 }
 
-/// `Run` says how far a store came with its script. Owner: one case.
+/// Runs a store's script repeatedly and interrupts it at each disk operation in turn. `Run` records
+/// how far the store got in the script. Owner: one test case.
 template <class Bench, class Run>
 struct Crashes {
-  /// Fails the case, with `when` in front, unless the store is as it must be after `run`.
+  /// Checks the store's state after `run`. A failure message begins with `when`.
   using Expect = std::function<void(const Run& run, const std::string& when)>;
 
   Bench& bench;
   std::function<Run()> run_script;
   std::function<void(const Run&)> expect_whole;  ///< after a run in which nothing failed
 
-  /// With several choices of what survives. Returns at how many changes.
+  /// Simulates a power loss at each disk change, with several choices of which unsynced writes
+  /// survive. Returns the number of disk changes.
   [[nodiscard]] std::size_t lose_power_at_each_change(const Expect& afterwards) const {
     const std::array fixed = {
         Survivors::none, Survivors::oldest, Survivors::newest, Survivors::all};
@@ -42,7 +43,7 @@ struct Crashes {
     }
   }
 
-  /// Returns how often.
+  /// Simulates a process kill at each disk change. Returns the number of kills.
   [[nodiscard]] std::size_t kill_at_each_change(const Expect& afterwards) const {
     for (std::uint64_t nth = 1;; ++nth) {
       const auto run = run_up_to_change(nth);
@@ -53,8 +54,8 @@ struct Crashes {
     }
   }
 
-  /// Each operation from the first opening on fails, once or for good; then the power is lost.
-  /// Returns how often.
+  /// Makes each disk operation fail in turn, once or permanently, beginning with those that open
+  /// the store. Simulates a power loss after each failure. Returns the number of failures.
   [[nodiscard]] std::size_t fail_each_operation(Errc code,
                                                 const Expect& at_once,
                                                 const Expect& afterwards) const {
@@ -90,7 +91,7 @@ struct Crashes {
     return run_into_fault(nth);
   }
 
-  /// Empty: the script ended before the fault.
+  /// Returns nothing if the script ended before it reached the fault.
   [[nodiscard]] std::optional<Run> run_into_fault(std::uint64_t nth) const {
     Run run = run_script();
     if (bench.faulty().matched() >= nth) return run;

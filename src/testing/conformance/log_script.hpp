@@ -1,4 +1,4 @@
-// What logs go through while their disk fails.
+// The script of writes that a log runs while disk faults are injected.
 #pragma once
 
 #include <cstdint>

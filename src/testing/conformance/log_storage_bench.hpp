@@ -1,4 +1,4 @@
-// What the cases for logs stand on.
+// The test fixture of the log storage suite.
 #pragma once
 
 #include "raftkit/testing/log_storage_conformance.hpp"

@@ -1,4 +1,4 @@
-// What snapshot stores go through while their disk fails, and what they must hold then.
+// The scripts that a snapshot store runs under disk faults, and their expected results.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// What the cases for snapshot stores stand on.
+// The test fixture of the snapshot store suite.
 #pragma once
 
 #include <string>

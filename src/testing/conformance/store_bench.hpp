@@ -1,4 +1,4 @@
-// What the suites for logs and for snapshot stores stand on.
+// The test fixture shared by the suites for logs and for snapshot stores.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// What runs the cases of a suite, each on a bench of its own.
+// The runner of a conformance suite, which gives each case its own fixture.
 #pragma once
 
 #include <exception>

@@ -1,4 +1,4 @@
-// What the cases of the transport suite are made of.
+// The test fixture of the transport suite.
 #pragma once
 
 #include <atomic>

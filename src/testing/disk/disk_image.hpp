@@ -1,4 +1,4 @@
-// What lies on a simulated disk, and what time and bad firmware make of it.
+// The content of a simulated disk, and functions that corrupt it.
 #pragma once
 
 #include <cstdint>

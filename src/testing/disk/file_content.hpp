@@ -1,4 +1,4 @@
-// What a file in memory holds.
+// The content of an in-memory file.
 #pragma once
 
 #include <algorithm>

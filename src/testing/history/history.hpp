@@ -1,5 +1,4 @@
-// What happened in a run, as its clients and a bystander saw it: a file for people, pages and other
-// checkers.
+// The history of a simulation run, and its file format for people, HTML pages and other checkers.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Is this history possible, and if not, what in it is not?
+// The check of a recorded history, which also finds the operations that contradict each other.
 #pragma once
 
 #include <cstddef>

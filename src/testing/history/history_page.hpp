@@ -1,4 +1,4 @@
-// A run as one page for a browser: what was impossible, and what happened around it.
+// The HTML report of a run, which shows a violation and the events around it.
 #pragma once
 
 #include <iosfwd>

@@ -1,4 +1,4 @@
-// Could this history have been produced by one copy of the object, one operation at a time?
+// A linearizability checker.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
-// What the built-in workload replicates: lists to which numbers are appended. Every answer depends
-// on everything before it, so that no mistake stays unseen.
+// The state machine of the built-in workload: lists to which numbers are appended.
+// Every answer depends on all earlier appends, so that no mistake stays unseen.
 #pragma once
 
 #include <array>

@@ -1,4 +1,4 @@
-// How a list behaves to its clients, for check_linearizable.
+// The sequential model of a list, for check_linearizable.
 #pragma once
 
 #include <cstdint>

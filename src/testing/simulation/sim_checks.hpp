@@ -1,5 +1,5 @@
-// What is checked while a simulation runs: the promises of every node against what it holds, and
-// all nodes against each other.
+// The safety checks of a running simulation.
+// They compare each node's promises with its state, and all nodes with each other.
 #pragma once
 
 #include <map>

@@ -1,4 +1,4 @@
-// Virtual time: what happens next, and when.
+// The virtual clock and event queue of a simulation.
 #pragma once
 
 #include <algorithm>

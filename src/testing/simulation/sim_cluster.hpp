@@ -1,4 +1,4 @@
-// All nodes of a simulation, and what goes wrong with them.
+// A simulated cluster: its nodes and the faults that are injected into them.
 #pragma once
 
 #include <map>

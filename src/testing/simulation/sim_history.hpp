@@ -1,4 +1,4 @@
-// Writes down what happens in a simulation.
+// The recorder of a simulation's history.
 #pragma once
 
 #include <optional>

@@ -1,4 +1,4 @@
-// The check that a cluster goes on serving while its leader's disk hangs.
+// The check that a cluster keeps serving while its leader's disk hangs.
 #pragma once
 
 #include <cstdint>

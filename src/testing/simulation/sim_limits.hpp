@@ -1,4 +1,4 @@
-// Whether a quiet cluster has given back all that its limits count.
+// The check that an idle cluster has released all capacity that its limits track.
 #pragma once
 
 #include <cstddef>
@@ -10,12 +10,13 @@
 
 namespace raftkit::testing {
 
-/// Makes a command for a node, a new one each time; of the built-in workload with so many bytes
-/// more.
+/// Creates a new command for a node on each call. For the built-in workload, `padding` adds that
+/// many bytes.
 using SpareCommands = std::function<Bytes(const SimNode&, std::size_t padding)>;
 
-/// What waited and was answered, refused, lost with a connection or given up must not count any
-/// more: a node takes as much at once as a new one would. Call it when no client asks for anything.
+/// Checks that each node accepts as many concurrent requests as a new node would. Requests that
+/// were answered, refused, lost with a connection or abandoned must no longer count against a
+/// limit. Call it only while no client sends requests.
 void check_limits(SimCluster& cluster, const SpareCommands& command);
 
 }  // namespace raftkit::testing

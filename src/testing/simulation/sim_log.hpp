@@ -1,5 +1,4 @@
-// What a simulated node keeps on its disk: its log and its snapshots. What was not synced may be
-// lost in a crash.
+// The log and snapshots of a simulated node. Unsynced writes may be lost in a crash.
 #pragma once
 
 #include <memory>

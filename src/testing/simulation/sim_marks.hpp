@@ -1,4 +1,4 @@
-// Rare situations, by name: a run that never gets into one has not tested what it is for.
+// Coverage marks: named counters of the rare situations that a simulation should reach.
 #pragma once
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// What a simulation did, as a line per event for people and as one number for comparing two runs.
+// The trace of a simulation: a line of text per event, and a hash for comparing two runs.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// A connection to whichever address of a host answers first.
+// Happy Eyeballs: a connection attempt that races the addresses of a host.
 #pragma once
 
 #include <cstddef>
@@ -12,23 +12,23 @@
 
 namespace raftkit::transport {
 
-/// The order in which they are tried: as given, but both families in turn, so that a host is
-/// reached soon when one of them leads nowhere. [RFC 8305, section 4]
+/// Returns the endpoints in the order in which to try them. The given order is kept, but IPv4 and
+/// IPv6 alternate, so that a broken address family causes little delay. [RFC 8305, section 4]
 [[nodiscard]] std::vector<tcp::endpoint> in_turn(const std::vector<asio::ip::address>& addresses,
                                                  std::uint16_t port);
 
-/// Tries one address after the other: the next as soon as one fails, or has not answered for a
-/// while, without giving that one up. Owner: the executor.
+/// Connects to the first address that answers. The next attempt starts when the previous one fails
+/// or has used up its head start. Earlier attempts keep running. Owner: the executor.
 class ConnectRace : public std::enable_shared_from_this<ConnectRace> {
  public:
-  /// The first connection that stands; or, when all have failed, why: connection_refused if any
-  /// address answered so, since then the host is there.
+  /// Receives the first established connection, or an error if all attempts failed. The error is
+  /// connection_refused if any address refused, because that shows that the host is up.
   using OnEnd = std::function<void(const boost::system::error_code&, tcp::socket)>;
 
-  /// How long an address may keep the next one waiting. [RFC 8305, section 5]
+  /// The time that one attempt gets before the next one starts. [RFC 8305, section 5]
   static constexpr std::chrono::milliseconds kHeadStart{250};
 
-  /// `endpoints`: at least one.
+  /// `endpoints` must not be empty.
   ConnectRace(asio::any_io_executor executor,
               std::vector<tcp::endpoint> endpoints,
               std::chrono::milliseconds head_start = kHeadStart);
@@ -45,11 +45,11 @@ class ConnectRace : public std::enable_shared_from_this<ConnectRace> {
   asio::any_io_executor executor_;
   std::vector<tcp::endpoint> endpoints_;
   std::chrono::milliseconds head_start_;
-  std::deque<tcp::socket> sockets_;  ///< of the attempts that were begun, in order
+  std::deque<tcp::socket> sockets_;  ///< one per started attempt, in order
   std::size_t failures_ = 0;
-  boost::system::error_code why_;  ///< of the failures, the one to report
+  boost::system::error_code why_;  ///< the failure to report
   asio::steady_timer timer_;
-  OnEnd on_end_;  ///< empty: over
+  OnEnd on_end_;  ///< empty once the race has ended
 };
 
 }  // namespace raftkit::transport

@@ -1,5 +1,4 @@
-// How two nodes find out whether they want to talk: an HTTP request that asks to go on in frames,
-// and its answer. Does no I/O.
+// The handshake between two nodes: an HTTP upgrade request and its response. Does no I/O.
 //
 //   GET /raftkit/stream HTTP/1.1            (/raftkit/snapshot: a snapshot follows, and nothing
 //   else) Connection: Upgrade Upgrade: raftkit/1 X-Etcd-Cluster-ID: cdf818194e3a8c32     of the

@@ -1,4 +1,4 @@
-// The calling side of every connection: connect, ask, read the answer.
+// The client side of every connection: it connects, sends a request and reads the response.
 #pragma once
 
 #include <array>

@@ -1,4 +1,4 @@
-// What the peer port tells anybody who asks: GET /version and GET /members, as etcd's does. No I/O.
+// The peer port's HTTP endpoints GET /version and GET /members, as in etcd. Does no I/O.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// From host names to addresses.
+// An asynchronous DNS resolver with a cache.
 #pragma once
 
 #include <functional>
@@ -15,20 +15,20 @@ namespace raftkit::transport {
 
 using Addresses = std::vector<asio::ip::address>;
 
-/// Looks each name up on a thread of its own, because a name server that does not answer keeps its
-/// caller for many seconds and cannot be interrupted. Nothing waits for such a thread, neither who
-/// asked nor the end of the executor's context. A name that was found once is answered at once with
-/// what was found last, while it is looked up again. Owner: the executor.
+/// Resolves each host name on its own thread, because an unresponsive name server blocks the caller
+/// for many seconds and cannot be interrupted. Neither the caller nor the shutdown of the
+/// executor's context waits for such a thread. A name that was resolved before is answered from the
+/// cache immediately, and is refreshed in the background. Owner: the executor.
 class Resolver {
  public:
   using OnResolved = std::function<void(const Result<Addresses>&)>;
-  /// Let go of it to hear no answer.
+  /// A handle for a pending lookup. Releasing it cancels the callback.
   using Query = std::shared_ptr<const OnResolved>;
 
-  /// More names than this are not looked up, or remembered, at a time.
+  /// The maximum number of names that are cached or being resolved at one time.
   static constexpr std::size_t kMaxNames = 64;
 
-  /// `look_up` empty: the system's.
+  /// If `look_up` is empty, the system's resolver is used.
   Resolver(asio::any_io_executor executor, NameLookup look_up);
   ~Resolver() { close(); }
   Resolver(const Resolver&) = delete;
@@ -36,17 +36,18 @@ class Resolver {
   Resolver(Resolver&&) = delete;
   Resolver& operator=(Resolver&&) = delete;
 
-  /// `on_resolved` is called once, not from inside this call, with at least one address or an
-  /// error: peer_unreachable, saying why · overloaded: no thread can be had, or too many names.
+  /// Calls `on_resolved` once, never from inside this call, with at least one address or an error.
+  /// Errors: peer_unreachable if the lookup failed, with the reason; overloaded if no thread can be
+  /// started or too many lookups are in progress.
   [[nodiscard]] Query resolve(const std::string& host, OnResolved on_resolved);
 
-  /// No query is answered any more, and no thread uses the executor.
+  /// Cancels all queries. After this call no lookup thread uses the executor.
   void close();
 
  private:
   struct Name {
     Addresses last_found;
-    bool is_looked_up = false;  ///< a thread is at it
+    bool is_looked_up = false;  ///< a lookup thread is running
     std::vector<std::weak_ptr<const OnResolved>> waiting;
   };
   struct Desk;

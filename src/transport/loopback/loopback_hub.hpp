@@ -1,4 +1,4 @@
-// Where the nodes of one process find each other.
+// The registry through which the loopback nodes of one process find each other.
 #pragma once
 
 #include <atomic>

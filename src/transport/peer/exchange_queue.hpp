@@ -1,4 +1,4 @@
-// Requests and replies that wait to be written to one peer.
+// The queue of requests and replies to be sent to one peer.
 #pragma once
 
 #include <cstddef>
@@ -13,12 +13,12 @@
 
 namespace raftkit::transport {
 
-/// First in, first out, and bounded by wire::size_bytes(). Owner: the executor.
+/// A FIFO queue with a limit on the total wire::size_bytes() of its items. Owner: the executor.
 class ExchangeQueue {
  public:
   explicit ExchangeQueue(std::size_t max_bytes) : max_bytes_(max_bytes) {}
 
-  /// One always fits. Errors: overloaded.
+  /// An empty queue accepts an item of any size. Errors: overloaded if the queue is full.
   [[nodiscard]] Result<void> push(wire::Exchange exchange) {
     const std::size_t size = wire::size_bytes(exchange);
     if (!waiting_.empty() && bytes_ + size > max_bytes_)

@@ -1,4 +1,4 @@
-// From whoever has messages to what one write sends.
+// The source of outgoing messages, and their batching into one write.
 #pragma once
 
 #include <optional>

@@ -1,4 +1,4 @@
-// One peer that messages go to: a PeerLink with a clock, a timer and somebody to tell.
+// The driver of one outgoing peer: a PeerLink with a clock, a timer and a report handler.
 #pragma once
 
 #include <memory>

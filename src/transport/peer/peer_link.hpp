@@ -1,4 +1,4 @@
-// The life of the connection to one peer, without the connection.
+// The state machine of the connection to one peer. Does no I/O.
 #pragma once
 
 #include <array>

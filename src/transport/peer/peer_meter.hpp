@@ -12,32 +12,32 @@
 
 namespace raftkit::transport {
 
-/// Round trips are measured with the pings that both sides send anyway. Each ping carries the time
-/// of its sender, and returns the time of the last ping from the other side, advanced by how long
-/// that was held. So no ping needs an answer of its own, and the clocks need not agree.
+/// Measures round-trip times with the pings that both sides send anyway. Each ping carries its
+/// sender's timestamp. It also echoes the timestamp of the other side's last ping, plus the time
+/// since that ping arrived. Pings therefore need no reply, and the clocks need not be synchronised.
 ///
-/// Reads no clock. Owner: the transport's executor.
+/// The class reads no clock. Owner: the transport's executor.
 class PeerMeter {
  public:
   using Time = std::chrono::steady_clock::time_point;
 
-  /// `sink` may be null; pings are echoed all the same.
+  /// `sink` may be null. Pings are still echoed then.
   explicit PeerMeter(std::unique_ptr<PeerMetricsSink> sink) : sink_(std::move(sink)) {}
 
   void add(PeerCounterMetric counter, std::uint64_t amount) {
     if (sink_ != nullptr) sink_->add(counter, amount);
   }
 
-  /// Whether the connection to the peer is established.
+  /// Records whether the connection to the peer is established.
   void set_outbound(bool is_open);
-  /// Whether the connection from the peer is established.
+  /// Records whether the connection from the peer is established.
   void set_inbound(bool is_open);
 
-  /// The times for a ping that is sent now.
+  /// Returns the timestamps for a ping that is sent now.
   [[nodiscard]] wire::PingTimes next_ping(Time now);
   void on_ping(wire::PingTimes times, Time now);
 
-  /// True for an active peer whose pings have no times, because it runs 0.2.0 or older.
+  /// Returns true if the peer is active but sends no timestamps, because it runs 0.2.0 or older.
   [[nodiscard]] bool needs_estimate() const {
     return sink_ != nullptr && is_active_ && !has_times_;
   }

@@ -1,4 +1,4 @@
-// All peers that messages go to.
+// The set of peers that this node sends messages to.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,4 @@
-// A socket for a thread that may wait, but not for ever.
+// A blocking socket with timeouts.
 #pragma once
 
 #include <atomic>

@@ -1,4 +1,4 @@
-// All snapshots that are on their way, to and from all peers.
+// The incoming and outgoing snapshot transfers of all peers.
 #pragma once
 
 #include <functional>

@@ -11,18 +11,19 @@
 
 namespace raftkit::transport {
 
-/// Runs while a peer is connected at a URL that the membership does not record. The peer is known
-/// to run then, so a failure says something about its address. Each round shakes hands at the
-/// recorded URLs in turn; rounds are TcpTransportOptions::backoff_max apart.
+/// Runs while a peer is connected at a URL that the membership does not record. The peer is then
+/// known to be up, so a failed probe points to a wrong address. Each round tries a handshake at
+/// each recorded URL in turn. Rounds are TcpTransportOptions::backoff_max apart.
 ///
 /// Owner: the executor.
 class AddressProbe : public std::enable_shared_from_this<AddressProbe> {
  public:
-  /// Never called from inside start(), and not after cancel().
+  /// The callbacks are never called from inside start() or after cancel().
   struct Callbacks {
-    /// The peer answered at this URL, and has closed our other connection for it. The probe ends.
+    /// The peer answered at this URL and has therefore closed this node's other connection to it.
+    /// The probe stops.
     std::function<void(const std::string&)> answered;
-    /// No URL answered; the argument counts such rounds from 1.
+    /// No URL answered in this round. The argument is the number of failed rounds so far.
     std::function<void(std::size_t)> round_failed;
   };
 

@@ -1,4 +1,4 @@
-// Where a caller may be called back, should it not be where the members know it.
+// Fallback URLs for a peer that is not reachable at the URLs in the membership.
 #pragma once
 
 #include "transport/asio.hpp"
@@ -7,9 +7,9 @@
 
 namespace raftkit::transport {
 
-/// The URLs that the caller was started with, except for addresses such as localhost if the call
-/// came from another machine. Nothing is guessed from `calls_from`: a port at that address may lie
-/// behind a relay that the operator wants all traffic to pass.
+/// Returns the URLs that the connecting peer was started with. Loopback addresses are omitted if
+/// the connection came from another machine. No URL is derived from the source address
+/// `calls_from`, because that could bypass a proxy through which the operator routes all traffic.
 [[nodiscard]] CallbackUrls callback_urls(const Hello& caller, const asio::ip::address& calls_from);
 
 }  // namespace raftkit::transport

@@ -1,4 +1,4 @@
-// Everybody who calls us.
+// The set of incoming connections on the peer port.
 #pragma once
 
 #include <functional>

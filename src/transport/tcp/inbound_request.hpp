@@ -1,4 +1,4 @@
-// A connection whose other end has not said yet what it wants.
+// An incoming connection whose HTTP request has not been read yet.
 #pragma once
 
 #include <array>

@@ -1,4 +1,4 @@
-// The addresses on which peers call.
+// The listening sockets of the peer port.
 #pragma once
 
 #include <functional>

@@ -11,8 +11,8 @@
 namespace raftkit::transport {
 
 /// Chooses between the URLs that the node was started with and those that the membership records.
-/// The former are announced as a move only until the membership has had one of them. Whatever the
-/// membership says after that is newer, so a node never takes back an operator's update.
+/// The node announces its configured URLs as a move only until the membership has recorded one of
+/// them. Any later change of the membership is newer, so a node never reverts an operator's update.
 ///
 /// Owner: the transport's executor.
 class OwnUrls {
@@ -21,7 +21,7 @@ class OwnUrls {
   /// `may_be_new`: see TcpTransportOptions::announces_move.
   OwnUrls(const LocalIdentity& self, bool may_be_new);
 
-  /// Call it whenever the membership may have changed. Null: it is not known yet.
+  /// Call it whenever the membership may have changed. `membership` is null if it is not known yet.
   void update(const MembershipPtr& membership);
   /// Sets the URL fields of `hello`.
   void advertise(Hello& hello) const;

@@ -1,4 +1,4 @@
-// What the parts of one TCP transport share.
+// The state that the parts of one TCP transport share.
 #pragma once
 
 #include <memory>
