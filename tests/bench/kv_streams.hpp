@@ -1,4 +1,4 @@
-// Load by calls with many messages.
+// Load generators for streaming calls: lease renewals and watches.
 #pragma once
 
 #include "bench/kv_load.hpp"

@@ -1,4 +1,4 @@
-// Where kvstore means to answer otherwise than etcd.
+// The intended differences between kvstore's and etcd's responses.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// What a client may ask for, generated; what fails is made smaller field by field.
+// Generated client requests, which are shrunk field by field after a failure.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// One of the two servers, as a client sees it whose first revision is that of an empty store.
+// A client of one of the two servers, with revisions counted from an empty store.
 #pragma once
 
 #include <memory>

@@ -1,4 +1,4 @@
-// Certificates for the members' peer ports, and authorities that make them.
+// Certificates for the members' peer ports, and the CAs that issue them.
 #pragma once
 
 #include <map>

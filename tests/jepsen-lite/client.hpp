@@ -1,4 +1,4 @@
-// What all clients have in common.
+// Helpers that all clients share: connections, deadlines and the outcome of a request.
 #pragma once
 
 #include <chrono>

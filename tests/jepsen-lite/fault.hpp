@@ -1,6 +1,7 @@
-// What can happen to a cluster: --faults. Each member is a host of its own then, a network
-// namespace whose packets jepsen-lite carries itself, and its disk is mounted in a namespace of
-// mounts: nothing on the machine changes, and all of it ends with the program.
+// The faults that --faults injects into a cluster.
+// Each member then runs in its own network namespace, whose packets jepsen-lite forwards itself,
+// and its disk is mounted in a mount namespace. Nothing on the machine changes, and all of it is
+// removed when the program exits.
 //
 // * partition: one member is cut off, or the leader; two halves, also with one member in both; only
 //   one direction (root)

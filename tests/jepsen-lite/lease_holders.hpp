@@ -1,4 +1,4 @@
-// Clients whose keys hang on a lease that they renew.
+// Clients whose keys are attached to a lease that they renew.
 #pragma once
 
 #include <atomic>

@@ -1,4 +1,4 @@
-// What the members run on: their network, disks, clocks and certificates.
+// The members' simulated machines: network, disks, clocks and certificates.
 #pragma once
 
 #include <chrono>

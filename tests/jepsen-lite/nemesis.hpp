@@ -1,4 +1,4 @@
-// What makes life hard for a cluster.
+// The nemesis, which injects faults into a cluster.
 #pragma once
 
 #include <chrono>

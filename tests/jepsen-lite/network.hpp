@@ -1,4 +1,4 @@
-// A host of its own for each member, in a network that can fail.
+// A network with fault injection, in which each member has its own host.
 #pragma once
 
 #include <cstddef>

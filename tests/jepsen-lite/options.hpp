@@ -1,4 +1,4 @@
-// What jepsen-lite is told to do.
+// The command-line options of jepsen-lite.
 #pragma once
 
 #include <chrono>

@@ -1,3 +1,4 @@
+// Helpers that run external programs.
 #pragma once
 
 #include <string>

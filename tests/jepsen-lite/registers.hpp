@@ -1,4 +1,4 @@
-// Registers have to be linearizable.
+// The register workload and its linearizability check.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// Faults of several kinds, some at a time, as a seed has it.
+// A seeded schedule of overlapping faults of several kinds.
 #pragma once
 
 #include <chrono>

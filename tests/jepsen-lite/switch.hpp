@@ -1,4 +1,4 @@
-// Carries frames between devices, as badly as it is told to.
+// A virtual network switch that forwards frames between devices and injects faults.
 #pragma once
 
 #include <atomic>

@@ -1,3 +1,4 @@
+// The exception for a missing prerequisite of a test.
 #pragma once
 
 #include <stdexcept>

@@ -1,4 +1,4 @@
-// Clients that want to hear of every change.
+// Watch clients that check that they receive every change.
 #pragma once
 
 #include <atomic>

@@ -1,4 +1,4 @@
-// Clients that know what a correct cluster says.
+// The interface of workloads that check the cluster's responses.
 #pragma once
 
 #include <cstdint>

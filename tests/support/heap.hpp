@@ -1,4 +1,4 @@
-// How much memory a piece of code keeps.
+// A measurement of the heap memory that a piece of code retains.
 #pragma once
 
 #include <cstddef>

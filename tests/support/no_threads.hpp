@@ -1,4 +1,4 @@
-// A system that has no thread left.
+// A guard that makes thread creation fail.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// Who reads what is on a disk.
+// A disk wrapper that records open files and the threads that read them.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// What disk and network cost without raftkit.
+// Baseline measurements of disk and network latency without raftkit.
 #pragma once
 
 #include <string>

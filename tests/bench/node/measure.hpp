@@ -1,4 +1,4 @@
-// Times, and processes that end with the benchmark.
+// Latency statistics, and child processes that exit with the benchmark.
 #pragma once
 
 #include <algorithm>

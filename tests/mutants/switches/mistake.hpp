@@ -1,5 +1,5 @@
-// What tests/mutants/sweep.py plants: `mistake::is(N)` is true where the program runs with
-// MISTAKE=N.
+// The run-time switch for the mutations that tests/mutants/sweep.py inserts.
+// `mistake::is(N)` is true if the program runs with MISTAKE=N.
 #pragma once
 
 #include <array>

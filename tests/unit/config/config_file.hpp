@@ -1,4 +1,4 @@
-// A configuration file and what comes of it.
+// Test helpers that write and parse a configuration file.
 #pragma once
 
 #include <filesystem>

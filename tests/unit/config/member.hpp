@@ -1,4 +1,4 @@
-// A member's options, and what comes of flags and variables for them.
+// A test fixture that parses flags and environment variables into a member's options.
 #pragma once
 
 #include <optional>

@@ -1,4 +1,4 @@
-// Keeps a store's background thread busy, as a long defragmentation would.
+// A guard that keeps a store's background thread busy, as a long defragmentation would.
 #pragma once
 
 #include <future>

@@ -1,4 +1,4 @@
-// A client of nghttp2's, on the other side of a Session.
+// An nghttp2 client that is connected to a Session.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// A member of a cluster as far as leases need one, with a clock that stands still.
+// A minimal cluster member for lease tests, with a manual clock.
 #pragma once
 
 #include <memory>

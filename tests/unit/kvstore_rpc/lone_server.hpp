@@ -1,4 +1,4 @@
-// A cluster of one that agrees at once, and its services, all on the thread of the test.
+// A one-member cluster that commits immediately, with its services, all on the test's thread.
 #pragma once
 
 #include <chrono>

@@ -1,4 +1,4 @@
-// kvstore's services in front of a real store, and of a cluster that the test plays.
+// kvstore's services on a real store and a fake cluster that the test controls.
 #pragma once
 
 #include <condition_variable>

@@ -1,4 +1,4 @@
-// A client of HTTP/1.1 that sees every byte.
+// An HTTP/1.1 client that exposes the raw bytes.
 #pragma once
 
 #include <string>

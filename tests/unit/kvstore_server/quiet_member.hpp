@@ -1,4 +1,4 @@
-// A member that is what the test says, with a real store.
+// A fake member with a real store, whose state the test sets.
 #pragma once
 
 #include <memory>

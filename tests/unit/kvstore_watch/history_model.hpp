@@ -1,4 +1,4 @@
-// What every revision changed, in the simplest words: the twin that watchers are compared with.
+// A reference model of the changes in each revision, with which watchers are compared.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Name servers that answer as a test wants, or not at all.
+// Fake name servers that answer as the test specifies, or not at all.
 #pragma once
 
 #include <chrono>

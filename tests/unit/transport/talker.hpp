@@ -1,4 +1,4 @@
-// A node for tests of requests beside the log.
+// A node for tests of unreplicated requests between nodes.
 #pragma once
 
 #include <algorithm>
