@@ -62,7 +62,7 @@ kvstore_layer(server
           rpc/unary_call.cpp rpc/version.cpp rpc/watch_service.cpp
           rpc/leases/late_answers.cpp rpc/leases/lease_checkpointer.cpp rpc/leases/lease_expiry.cpp rpc/leases/lease_keeper.cpp
           rpc/leases/lease_service.cpp
-          rpc/locks/contest.cpp rpc/locks/election_service.cpp rpc/locks/leader_observer.cpp rpc/locks/local_watch.cpp
+          rpc/locks/lock_waiter.cpp rpc/locks/election_service.cpp rpc/locks/leader_observer.cpp rpc/locks/local_watch.cpp
           rpc/locks/lock_service.cpp
           http/access.cpp http/target.cpp http/timed_stream.cpp http/websocket.cpp
           gateway/json_call.cpp gateway/json_error.cpp gateway/json_gateway.cpp gateway/json_stream.cpp gateway/paths.cpp

@@ -1,8 +1,8 @@
 #include "rpc/locks/election_service.hpp"
 
 #include "proto/election.pb.h"
-#include "rpc/locks/contest.hpp"
 #include "rpc/locks/leader_observer.hpp"
+#include "rpc/locks/lock_waiter.hpp"
 #include "rpc/unary_call.hpp"
 
 namespace kvstore {
@@ -33,11 +33,11 @@ void campaign(const Methods& methods,
               RecentWinners& winners,
               const std::shared_ptr<CampaignCall>& call) {
   const CampaignRequest& request = call->request;
-  const auto contestant = std::make_shared<Contestant>(
+  const auto waiter = std::make_shared<LockWaiter>(
       LocalClient(methods, call->executor()),
       winners,
-      Contestant::Entry{.name = request.name(), .lease = request.lease(), .value = request.value()},
-      [call](const Status& status, const Contestant::Entry& entry) {
+      LockWaiter::Entry{.name = request.name(), .lease = request.lease(), .value = request.value()},
+      [call](const Status& status, const LockWaiter::Entry& entry) {
         if (!status.is_ok()) return call->finish(status);
         *call->response.mutable_header() = entry.header;
         v3electionpb::LeaderKey& leader = *call->response.mutable_leader();
@@ -47,8 +47,8 @@ void campaign(const Methods& methods,
         leader.set_lease(entry.lease);
         call->finish();
       });
-  contestant->start();
-  call->on_over([contestant] { contestant->give_up(); });
+  waiter->start();
+  call->on_over([waiter] { waiter->give_up(); });
 }
 
 /// Carries out `request` and answers with its header, also if its condition does not hold and
@@ -93,7 +93,7 @@ void resign(const Methods& methods, const std::shared_ptr<ResignCall>& call) {
 void tell_leader(const Methods& methods, const std::shared_ptr<LeaderCall>& call) {
   LocalClient(methods, call->executor())
       .call<RangeResponse>("/etcdserverpb.KV/Range",
-                           first_in_contest(call->request.name()),
+                           first_waiter_request(call->request.name()),
                            [call](const Status& status, const RangeResponse& response) {
                              if (!status.is_ok()) return call->finish(status);
                              if (response.kvs().empty()) return call->finish(kNoLeader);

@@ -3,7 +3,7 @@
 #include <cstddef>
 #include <utility>
 
-#include "rpc/locks/contest.hpp"
+#include "rpc/locks/lock_waiter.hpp"
 
 namespace kvstore {
 
@@ -29,7 +29,7 @@ void LeaderObserver::stop() {
 void LeaderObserver::look() {
   client_.call<RangeResponse>(
       "/etcdserverpb.KV/Range",
-      first_in_contest(name_),
+      first_waiter_request(name_),
       [self = shared_from_this()](const Status& status, const RangeResponse& response) {
         if (self->has_stopped_) return;
         status.is_ok() ? self->on_looked(response) : self->call_.finish(status);
@@ -41,7 +41,7 @@ void LeaderObserver::on_looked(const RangeResponse& response) {
   WatchCreateRequest request;
   request.set_start_revision(next);
   if (response.kvs().empty()) {
-    const auto first = first_in_contest(name_);
+    const auto first = first_waiter_request(name_);
     request.set_key(first.key());
     request.set_range_end(first.range_end());
     request.add_filters(WatchCreateRequest::NODELETE);

@@ -1,7 +1,7 @@
 #include "rpc/locks/lock_service.hpp"
 
 #include "proto/lock.pb.h"
-#include "rpc/locks/contest.hpp"
+#include "rpc/locks/lock_waiter.hpp"
 #include "rpc/unary_call.hpp"
 
 namespace kvstore {
@@ -17,18 +17,18 @@ using UnlockCall = UnaryCall<UnlockRequest, UnlockResponse>;
 namespace {
 
 void take(const Methods& methods, RecentWinners& winners, const std::shared_ptr<LockCall>& call) {
-  const auto contestant = std::make_shared<Contestant>(
+  const auto waiter = std::make_shared<LockWaiter>(
       LocalClient(methods, call->executor()),
       winners,
-      Contestant::Entry{.name = call->request.name(), .lease = call->request.lease()},
-      [call](const Status& status, const Contestant::Entry& entry) {
+      LockWaiter::Entry{.name = call->request.name(), .lease = call->request.lease()},
+      [call](const Status& status, const LockWaiter::Entry& entry) {
         if (!status.is_ok()) return call->finish(status);
         *call->response.mutable_header() = entry.header;
         call->response.set_key(entry.key);
         call->finish();
       });
-  contestant->start();
-  call->on_over([contestant] { contestant->give_up(); });
+  waiter->start();
+  call->on_over([waiter] { waiter->give_up(); });
 }
 
 void release(const Methods& methods, const std::shared_ptr<UnlockCall>& call) {

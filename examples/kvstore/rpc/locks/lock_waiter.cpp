@@ -1,4 +1,4 @@
-#include "rpc/locks/contest.hpp"
+#include "rpc/locks/lock_waiter.hpp"
 
 #include <array>
 #include <charconv>
@@ -69,7 +69,7 @@ TxnRequest deletion_if(const std::string& key,
 
 }  // namespace
 
-RangeRequest first_in_contest(const std::string& name) {
+RangeRequest first_waiter_request(const std::string& name) {
   return one_of(name, RangeRequest::ASCEND);
 }
 
@@ -82,7 +82,7 @@ TxnRequest if_created_at(const std::string& key, std::int64_t revision) {
   return request;
 }
 
-void Contestant::start() {
+void LockWaiter::start() {
   if (entry_.lease != 0) return enter();
   etcdserverpb::LeaseGrantRequest request;
   request.set_ttl(kLeaseSeconds);
@@ -96,7 +96,7 @@ void Contestant::start() {
       });
 }
 
-void Contestant::give_up() {
+void LockWaiter::give_up() {
   if (done_ == nullptr) return;
   done_ = nullptr;
   has_given_up_ = true;
@@ -104,7 +104,7 @@ void Contestant::give_up() {
   if (std::exchange(watch_, nullptr) != nullptr) leave();
 }
 
-void Contestant::enter() {
+void LockWaiter::enter() {
   if (has_given_up_) return;
   entry_.key = key_of(entry_.name, entry_.lease);
   etcdserverpb::PutRequest put;
@@ -114,9 +114,9 @@ void Contestant::enter() {
   // A client that asks again, perhaps after it has lost the connection, keeps its place.
   TxnRequest request = if_created_at(entry_.key, 0);
   *request.add_success()->mutable_request_put() = put;
-  *request.add_success()->mutable_request_range() = first_in_contest(entry_.name);
+  *request.add_success()->mutable_request_range() = first_waiter_request(entry_.name);
   *request.add_failure()->mutable_request_range() = key_alone(entry_.key);
-  *request.add_failure()->mutable_request_range() = first_in_contest(entry_.name);
+  *request.add_failure()->mutable_request_range() = first_waiter_request(entry_.name);
   if (entry_.value) *request.add_failure()->mutable_request_txn() = replacement(put);
   client_.call<TxnResponse>(
       kTransact,
@@ -126,7 +126,7 @@ void Contestant::enter() {
       });
 }
 
-void Contestant::on_entered(const TxnResponse& response) {
+void LockWaiter::on_entered(const TxnResponse& response) {
   has_created_key_ = response.succeeded();
   entry_.revision = response.succeeded()
                         ? response.header().revision()
@@ -142,7 +142,7 @@ void Contestant::on_entered(const TxnResponse& response) {
 }
 
 /// Writes the key again, so that the call that created it leaves it alone: see leave().
-void Contestant::take_key_over() {
+void LockWaiter::take_key_over() {
   TxnRequest request = if_created_at(entry_.key, entry_.revision);
   etcdserverpb::PutRequest& put = *request.add_success()->mutable_request_put();
   put.set_key(entry_.key);
@@ -154,7 +154,7 @@ void Contestant::take_key_over() {
       });
 }
 
-void Contestant::look() {
+void LockWaiter::look() {
   TxnRequest request;
   RangeRequest& before = *request.add_success()->mutable_request_range();
   before = one_of(entry_.name, RangeRequest::DESCEND);
@@ -171,7 +171,7 @@ void Contestant::look() {
       });
 }
 
-void Contestant::on_looked(const TxnResponse& response) {
+void LockWaiter::on_looked(const TxnResponse& response) {
   if (has_given_up_) return leave();
   const auto& own = response.responses(1).response_range().kvs();
   // Its lease has ended, which the next attempt will say; or another call of the same client took
@@ -183,7 +183,7 @@ void Contestant::on_looked(const TxnResponse& response) {
 }
 
 /// Only the next one has to wake up when a key goes.
-void Contestant::wait_for(const std::string& key, std::int64_t revision) {
+void LockWaiter::wait_for(const std::string& key, std::int64_t revision) {
   WatchCreateRequest request;
   request.set_key(key);
   request.set_start_revision(revision);
@@ -194,7 +194,7 @@ void Contestant::wait_for(const std::string& key, std::int64_t revision) {
       });
 }
 
-void Contestant::on_event(const Status& status, const WatchResponse& response) {
+void LockWaiter::on_event(const Status& status, const WatchResponse& response) {
   // Also without an event if the revision is compacted by now.
   const bool has_news = !response.events().empty() || response.canceled();
   if (status.is_ok() && !has_news) return;
@@ -208,8 +208,8 @@ void Contestant::on_event(const Status& status, const WatchResponse& response) {
 // key, and gets the lock. Node 1 wakes up and finds the first call cancelled: it must not delete
 // the key now. So a key that is first goes only if this call has created it and no other has
 // written it since. Any other key holds no lock, and a call that still waits with it enters again.
-void Contestant::leave(int attempts) {
-  const RangeRequest all = first_in_contest(entry_.name);
+void LockWaiter::leave(int attempts) {
+  const RangeRequest all = first_waiter_request(entry_.name);
   TxnRequest request = if_created_at(all.key(), entry_.revision - 1);
   Compare& none_is_older = *request.mutable_compare(0);
   none_is_older.set_range_end(all.range_end());
@@ -229,7 +229,7 @@ void Contestant::leave(int attempts) {
       });
 }
 
-void Contestant::finish(const Status& status) {
+void LockWaiter::finish(const Status& status) {
   if (status.is_ok() && has_created_key_) winners_.add(entry_.revision);
   if (const Done done = std::exchange(done_, nullptr)) done(status, entry_);
 }

@@ -19,7 +19,7 @@
 namespace kvstore {
 
 /// The oldest key of a contest.
-[[nodiscard]] etcdserverpb::RangeRequest first_in_contest(const std::string& name);
+[[nodiscard]] etcdserverpb::RangeRequest first_waiter_request(const std::string& name);
 /// A transaction that does something only while `key` is the one that was created at `revision`; 0:
 /// while it is not there.
 [[nodiscard]] etcdserverpb::TxnRequest if_created_at(const std::string& key, std::int64_t revision);
@@ -42,7 +42,7 @@ class RecentWinners {
 };
 
 /// One client that takes part. Owner: the thread of its LocalClient.
-class Contestant : public std::enable_shared_from_this<Contestant> {
+class LockWaiter : public std::enable_shared_from_this<LockWaiter> {
  public:
   struct Entry {
     std::string name;
@@ -55,7 +55,7 @@ class Contestant : public std::enable_shared_from_this<Contestant> {
   using Done = std::function<void(const Status&, const Entry&)>;
 
   /// `winners` must outlive it.
-  Contestant(const LocalClient& client, RecentWinners& winners, Entry entry, Done done)
+  LockWaiter(const LocalClient& client, RecentWinners& winners, Entry entry, Done done)
       : client_(client), winners_(winners), entry_(std::move(entry)), done_(std::move(done)) {}
 
   /// `done` is called once, when it is first, or cannot be.
