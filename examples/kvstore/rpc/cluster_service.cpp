@@ -106,14 +106,14 @@ class Change : public std::enable_shared_from_this<Change> {
 
   void call_roll() {
     const MembershipPtr membership = context_.replica.status().membership;
-    async_call_roll(context_.replica,
-                    membership->all(),
-                    [self = shared_from_this(), membership](const Attendance& present) {
-                      self->carry_out({*membership,
-                                       present,
-                                       self->context_.strict_reconfig_check,
-                                       self->context_.max_learners});
-                    });
+    async_poll_progress(context_.replica,
+                        membership->all(),
+                        [self = shared_from_this(), membership](const MemberProgress& present) {
+                          self->carry_out({*membership,
+                                           present,
+                                           self->context_.strict_reconfig_check,
+                                           self->context_.max_learners});
+                        });
   }
 
   void carry_out(const Situation& situation) {

@@ -10,7 +10,7 @@
 #include "raftkit/membership_change.hpp"
 
 #include "grpc/status.hpp"
-#include "rpc/roll_call.hpp"
+#include "rpc/member_progress.hpp"
 
 namespace kvstore {
 
@@ -23,7 +23,7 @@ struct Reconfiguration {
 /// The members as they are, and who of them answers.
 struct Situation {
   const raftkit::Membership& membership;
-  const Attendance& present;
+  const MemberProgress& present;
   /// Whether a change that could cost the cluster its majority is refused.
   bool is_strict = true;
   std::size_t max_learners = 1;

@@ -12,8 +12,8 @@
 #include "rpc/leases/lease_service.hpp"
 #include "rpc/locks/election_service.hpp"
 #include "rpc/locks/lock_service.hpp"
+#include "rpc/member_progress.hpp"
 #include "rpc/propose.hpp"
-#include "rpc/roll_call.hpp"
 #include "rpc/watch_service.hpp"
 #include "state_machine/result.hpp"
 
@@ -119,7 +119,7 @@ void Services::answer(raftkit::NodeId from,
     case MemberRequest::kHash:
       return reply(encode(hash_responder_.answer(from, asked.hash())));
     case MemberRequest::kProgress:
-      return reply(answer_roll_call(context_.replica));
+      return reply(answer_progress_poll(context_.replica));
     case MemberRequest::REQUEST_NOT_SET:  // of a later version
       return reply(raftkit::Errc::not_supported);
   }

@@ -56,7 +56,7 @@ struct Group {
   [[nodiscard]] Situation unguarded() const { return {membership, present, false}; }
 
   raftkit::Membership membership;
-  Attendance present;
+  MemberProgress present;
 };
 
 Status addition_to(const Group& group) {
@@ -178,7 +178,7 @@ class Afflicted final : public Replica {
   void read_index(ReadDone /*done*/) override {}
   void request(NodeId to, raftkit::Bytes /*request*/, RequestDone done) override {
     if (to == NodeId{4}) return done(raftkit::Errc::peer_unreachable, {});
-    done({}, answer_roll_call(Afflicted(to)));
+    done({}, answer_progress_poll(Afflicted(to)));
   }
   [[nodiscard]] raftkit::NodeStatus status() const override {
     raftkit::NodeStatus status;
@@ -197,11 +197,11 @@ class Afflicted final : public Replica {
 
 TEST_CASE("A member whose disk is full or hangs counts as one that is down", "[kvstore][members]") {
   Afflicted asked(NodeId{GENERATE(1U, 2U, 3U)});
-  Attendance present;
-  async_call_roll(asked, {NodeId{1}, NodeId{2}, NodeId{3}, NodeId{4}}, [&](Attendance answered) {
-    present = std::move(answered);
-  });
-  CHECK(present == Attendance{{NodeId{1}, Index{10}}});
+  MemberProgress present;
+  async_poll_progress(asked,
+                      {NodeId{1}, NodeId{2}, NodeId{3}, NodeId{4}},
+                      [&](MemberProgress answered) { present = std::move(answered); });
+  CHECK(present == MemberProgress{{NodeId{1}, Index{10}}});
 }
 
 }  // namespace kvstore::test::reconfiguration_test
