@@ -58,7 +58,7 @@ kvstore_layer(watch
 kvstore_layer(server
   SOURCES json/base64.cpp json/json.cpp json/json_reader.cpp json/json_scanner.cpp
           rpc/alarms.cpp rpc/auth_service.cpp rpc/cluster_service.cpp rpc/health_service.cpp rpc/kv_service.cpp rpc/propose.cpp
-          rpc/readers.cpp rpc/reconfiguration.cpp rpc/required_leader.cpp rpc/member_progress.cpp rpc/room.cpp rpc/status.cpp
+          rpc/readers.cpp rpc/reconfiguration.cpp rpc/required_leader.cpp rpc/member_progress.cpp rpc/quota_check.cpp rpc/status.cpp
           rpc/unary_call.cpp rpc/version.cpp rpc/watch_service.cpp
           rpc/leases/late_answers.cpp rpc/leases/lease_checkpointer.cpp rpc/leases/lease_expiry.cpp rpc/leases/lease_keeper.cpp
           rpc/leases/lease_service.cpp

@@ -3,7 +3,7 @@
 #include <new>
 
 #include "rpc/propose.hpp"
-#include "rpc/room.hpp"
+#include "rpc/quota_check.hpp"
 #include "state_machine/reads.hpp"
 #include "state_machine/space.hpp"
 #include "state_machine/validate.hpp"
@@ -125,7 +125,7 @@ void range(const ServiceContext& context, std::shared_ptr<RangeCall> call) {
 
 void put(const ServiceContext& context, std::shared_ptr<PutCall> call) {
   if (const auto refused = validate(call->request)) return call->finish(to_status(*refused));
-  with_room(context, space_of(call->request), call, [&context, call] {
+  if_within_quota(context, space_of(call->request), call, [&context, call] {
     Command command;
     command.mutable_put()->Swap(&call->request);
     propose(context, command, call);
@@ -148,7 +148,7 @@ void transact(const ServiceContext& context, std::shared_ptr<TxnCall> call) {
         is_serializable(call->request) ? Consistency::serializable : Consistency::linearizable;
     return read(context, consistency, std::move(call));
   }
-  with_room(context, space_of(call->request), call, [&context, call] {
+  if_within_quota(context, space_of(call->request), call, [&context, call] {
     Command command;
     command.mutable_txn()->Swap(&call->request);
     propose(context, command, call);

@@ -26,11 +26,11 @@ class Quota {
   }
   /// The store has `used_bytes` now. False: there is no room.
   [[nodiscard]] bool admits(std::size_t bytes, std::uint64_t used_bytes) {
-    const bool has_room = used_bytes + bytes < most_bytes_;
-    const std::uint64_t left = has_room ? most_bytes_ - used_bytes - bytes : 0;
+    const bool fits = used_bytes + bytes < most_bytes_;
+    const std::uint64_t left = fits ? most_bytes_ - used_bytes - bytes : 0;
     allowance_ = static_cast<std::int64_t>(left / kParts);
-    if (has_room) is_full_ = false;
-    return has_room;
+    if (fits) is_full_ = false;
+    return fits;
   }
   /// Whether there was room since the last call.
   [[nodiscard]] bool is_newly_full() { return !is_full_.exchange(true); }

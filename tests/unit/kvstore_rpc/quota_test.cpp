@@ -5,7 +5,7 @@
 
 #include "lone_server.hpp"
 #include "member.hpp"
-#include "rpc/room.hpp"
+#include "rpc/quota_check.hpp"
 
 namespace kvstore::test {
 

@@ -10,7 +10,7 @@
 #include "lease/request.hpp"
 #include "mvcc/leases.hpp"
 #include "rpc/propose.hpp"
-#include "rpc/room.hpp"
+#include "rpc/quota_check.hpp"
 #include "state_machine/limits.hpp"
 #include "state_machine/space.hpp"
 
@@ -36,7 +36,7 @@ constexpr std::size_t kMaxRenewals = 10'000;
 void grant(const ServiceContext& context, const std::shared_ptr<GrantCall>& call) {
   const auto ttl = lease::ttl_of_request(call->request.ttl(), context.election_timeout);
   if (!ttl) return call->finish(to_status(ttl.error()));
-  with_room(context, kSpaceOfLease, call, [&context, call, ttl = *ttl] {
+  if_within_quota(context, kSpaceOfLease, call, [&context, call, ttl = *ttl] {
     const std::int64_t wanted = call->request.id();
     Command command;
     command.mutable_lease_grant()->set_id(wanted != 0 ? wanted : lease::new_lease_id());

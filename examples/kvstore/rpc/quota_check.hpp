@@ -15,10 +15,10 @@ namespace kvstore {
 
 /// Measures the store and calls `done`, on any thread, with ok if there is room for `bytes` more.
 /// Otherwise the alarm NOSPACE is raised first.
-void async_measure_room(const ServiceContext& context,
-                        std::size_t bytes,
-                        const std::string& client,
-                        std::function<void(const Status&)> done);
+void async_check_quota(const ServiceContext& context,
+                       std::size_t bytes,
+                       const std::string& client,
+                       std::function<void(const Status&)> done);
 
 /// Raises NOSPACE at a member that grows beyond its quota by the writes of other members' clients.
 /// Owner: one thread at a time.
@@ -38,12 +38,12 @@ class QuotaCheck {
 /// Calls `then` if there is room for `bytes` more, mostly at once, else refuses the call. What
 /// bytes: state_machine/space.hpp.
 template <class Call, class Then>
-void with_room(const ServiceContext& context,
-               std::size_t bytes,
-               const std::shared_ptr<Call>& call,
-               Then then) {
+void if_within_quota(const ServiceContext& context,
+                     std::size_t bytes,
+                     const std::shared_ptr<Call>& call,
+                     Then then) {
   if (bytes == 0 || context.quota->admits(bytes)) return then();
-  async_measure_room(
+  async_check_quota(
       context, bytes, call->client(), [call, then = std::move(then)](const Status& status) {
         status.is_ok() ? then() : call->finish(status);
       });

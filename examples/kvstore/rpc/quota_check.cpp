@@ -1,13 +1,13 @@
-#include "rpc/room.hpp"
+#include "rpc/quota_check.hpp"
 
 #include "rpc/alarms.hpp"
 
 namespace kvstore {
 
-void async_measure_room(const ServiceContext& context,
-                        std::size_t bytes,
-                        const std::string& client,
-                        std::function<void(const Status&)> done) {
+void async_check_quota(const ServiceContext& context,
+                       std::size_t bytes,
+                       const std::string& client,
+                       std::function<void(const Status&)> done) {
   // It asks the file system.
   context.readers.async_read(
       Readers::Kind::key,
@@ -23,7 +23,7 @@ void async_measure_room(const ServiceContext& context,
 void QuotaCheck::tick() {
   const std::uint64_t puts = context_.state_machine.operation_counts().puts();
   if (std::exchange(puts_, puts) == puts || context_.quota->most_bytes() == Quota::kNone) return;
-  async_measure_room(context_, 0, "the quota check", [](const Status&) {});
+  async_check_quota(context_, 0, "the quota check", [](const Status&) {});
 }
 
 }  // namespace kvstore
