@@ -129,7 +129,7 @@ std::vector<Readers::Read> Readers::take_out(const std::function<bool(const Wait
     return true;
   };
   for (Lane* lane : {&keys_, &ranges_, &history_}) {
-    std::erase_if(lane->without_room, take);
+    std::erase_if(lane->waiting_for_memory, take);
     std::erase_if(lane->queue, take);
   }
   for (auto& [name, client] : clients_)
@@ -141,8 +141,8 @@ std::vector<Readers::Read> Readers::take_out(const std::function<bool(const Wait
 /// Only as many as it takes to make room, and none while no range waits for it.
 std::vector<Readers::Holder> Readers::take_overdue() {
   std::vector<Holder> overdue;
-  if (ranges_.without_room.empty()) return overdue;
-  while (!has_room(ranges_) && !holders_.empty() && holders_.begin()->first.first <= elapsed_) {
+  if (ranges_.waiting_for_memory.empty()) return overdue;
+  while (!has_memory(ranges_) && !holders_.empty() && holders_.begin()->first.first <= elapsed_) {
     overdue.push_back(std::move(holders_.extract(holders_.begin()).mapped()));
     held_bytes_ -= overdue.back().bytes;
   }
@@ -155,13 +155,13 @@ Readers::Lane& Readers::lane_of(Kind kind) {
   return kind == Kind::key ? keys_ : ranges_;
 }
 
-bool Readers::has_room(const Lane& lane) const {
+bool Readers::has_memory(const Lane& lane) const {
   return &lane != &ranges_ || held_bytes_ < limits_.held_bytes;
 }
 
 void Readers::wake(Lane& lane) {
   const bool has_work = !lane.of_server.empty() || !lane.queue.empty() ||
-                        (has_room(lane) && !lane.without_room.empty());
+                        (has_memory(lane) && !lane.waiting_for_memory.empty());
   if (lane.idle_threads == 0 || !has_work) return;
   --lane.idle_threads;
   boost::asio::post(lane.pool, [this, &lane] { work(lane); });
@@ -179,12 +179,12 @@ void Readers::work(Lane& lane) {
       }
       wake(lane);
     }
-    next->must_be_small ? answer_or_wait_for_room(std::move(next->waiting))
+    next->must_be_small ? answer_or_wait_for_memory(std::move(next->waiting))
                         : next->waiting.read({});
   }
 }
 
-void Readers::answer_or_wait_for_room(Waiting range) {
+void Readers::answer_or_wait_for_memory(Waiting range) {
   if (std::exchange(range.hooks.answer_if_small, nullptr)()) return;
   std::unique_lock lock(mutex_);
   if (is_stopped_) {
@@ -192,7 +192,7 @@ void Readers::answer_or_wait_for_room(Waiting range) {
     return range.read(Errc::stopped);
   }
   ++waiting_;
-  ranges_.without_room.push_back(std::move(range));
+  ranges_.waiting_for_memory.push_back(std::move(range));
 }
 
 std::optional<Readers::Next> Readers::take_next(Lane& lane) {
@@ -201,9 +201,10 @@ std::optional<Readers::Next> Readers::take_next(Lane& lane) {
     lane.of_server.pop_front();
     return next;
   }
-  const bool may_be_large = has_room(lane);
+  const bool may_be_large = has_memory(lane);
   for (;;) {
-    auto& queue = may_be_large && !lane.without_room.empty() ? lane.without_room : lane.queue;
+    auto& queue =
+        may_be_large && !lane.waiting_for_memory.empty() ? lane.waiting_for_memory : lane.queue;
     if (queue.empty()) return std::nullopt;
     Waiting next = std::move(queue.front());
     queue.pop_front();
@@ -214,7 +215,7 @@ std::optional<Readers::Next> Readers::take_next(Lane& lane) {
       --waiting_;
       return Next{std::move(next), !may_be_large};
     } else {
-      lane.without_room.push_back(std::move(next));
+      lane.waiting_for_memory.push_back(std::move(next));
     }
   }
 }

@@ -118,7 +118,7 @@ class Readers : public std::enable_shared_from_this<Readers> {
     std::size_t idle_threads;
     std::deque<Read> of_server;
     std::deque<Waiting> queue;
-    std::deque<Waiting> without_room;  // ranges that wait until less is held
+    std::deque<Waiting> waiting_for_memory;  // ranges that wait until less is held
   };
   struct Client {
     std::size_t held_bytes = 0;
@@ -126,10 +126,10 @@ class Readers : public std::enable_shared_from_this<Readers> {
   };
 
   void work(Lane& lane);
-  void answer_or_wait_for_room(Waiting range);
+  void answer_or_wait_for_memory(Waiting range);
   [[nodiscard]] Lane& lane_of(Kind kind);
   // With the mutex held:
-  [[nodiscard]] bool has_room(const Lane& lane) const;
+  [[nodiscard]] bool has_memory(const Lane& lane) const;
   [[nodiscard]] std::optional<Next> take_next(Lane& lane);
   void wake(Lane& lane);
   /// Takes the reads of clients that `is_chosen` out of all queues.

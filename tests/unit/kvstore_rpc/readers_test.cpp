@@ -196,7 +196,7 @@ TEST_CASE("Reads that clients have given up leave every queue at the next tick",
   auto held = readers->hold("slow", kLimit);
   const Readers::Hooks given_up = {.is_given_up = [] { return true; }, .answer_if_small = {}};
   Read parked(*readers, Kind::range, "slow", given_up);
-  Read without_room(*readers, Kind::range, "other", given_up);
+  Read waiting_for_memory(*readers, Kind::range, "other", given_up);
   wait_for_ranges(*readers);
   Read wanted(
       *readers, Kind::range, "other", {.is_given_up = [] { return false; }, .answer_if_small = {}});
@@ -204,7 +204,7 @@ TEST_CASE("Reads that clients have given up leave every queue at the next tick",
   tick_at(*readers, 0);
 
   CHECK(parked.outcome() == Errc::timed_out);
-  CHECK(without_room.outcome() == Errc::timed_out);
+  CHECK(waiting_for_memory.outcome() == Errc::timed_out);
   CHECK_FALSE(Read(*readers, Kind::key, "other").outcome());
   held.reset();
   CHECK_FALSE(wanted.outcome());

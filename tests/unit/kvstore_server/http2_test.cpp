@@ -185,15 +185,15 @@ TEST_CASE("An unread JSON stream does not count among the answers that may be dr
   server.calls.front()->send(response);
   server.run_until_answered(stream);
 
-  std::promise<bool> has_room;
+  std::promise<bool> has_memory;
   server.readers->async_read(Readers::Kind::range,
                              "other",
-                             [&](raftkit::error_code) { has_room.set_value(true); },
+                             [&](raftkit::error_code) { has_memory.set_value(true); },
                              {.is_given_up = {}, .answer_if_small = [&] {
-                                has_room.set_value(false);
+                                has_memory.set_value(false);
                                 return true;
                               }});
-  CHECK(has_room.get_future().get());
+  CHECK(has_memory.get_future().get());
   server.readers->join();
 }
 
