@@ -21,9 +21,9 @@
 #include "metrics/raft_metrics.hpp"
 #include "metrics/slowness.hpp"
 #include "platform/service_manager.hpp"
+#include "process/descriptor_limited_disk.hpp"
 #include "process/descriptors.hpp"
 #include "process/process_end.hpp"
-#include "process/sparing_disk.hpp"
 #include "rpc/status.hpp"
 #include "rpc/version.hpp"
 #include "server/client_gate.hpp"
@@ -394,7 +394,8 @@ class Server {
   raftkit::storage::DiskCounters disk_counters_;
   std::unique_ptr<raftkit::storage::Disk> counted_disk_ =
       raftkit::storage::make_counting_disk(raftkit::storage::posix_disk(), disk_counters_);
-  std::unique_ptr<raftkit::storage::Disk> disk_ = make_sparing_disk(*counted_disk_, descriptors_);
+  std::unique_ptr<raftkit::storage::Disk> disk_ =
+      make_descriptor_limited_disk(*counted_disk_, descriptors_);
   std::unique_ptr<raftkit::Instance> instance_;
   KvStateMachine* state_machine_ = nullptr;  // the instance's
   std::shared_ptr<lease::Lessor> lessor_;

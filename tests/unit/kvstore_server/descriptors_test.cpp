@@ -1,7 +1,7 @@
 // How clients and files share the file descriptors.
 #include <catch2/catch.hpp>
 
-#include "process/sparing_disk.hpp"
+#include "process/descriptor_limited_disk.hpp"
 #include "server/client_gate.hpp"
 #include "support/watched_disk.hpp"
 #include "testing/disk/memory_disk.hpp"
@@ -64,7 +64,7 @@ TEST_CASE("A store with more tables than descriptors can be read", "[kvstore][se
   raftkit::testing::MemoryDisk memory;
   raftkit::test::WatchedDisk watched(memory);
   DescriptorShares shares(100);
-  const auto disk = make_sparing_disk(watched, shares);
+  const auto disk = make_descriptor_limited_disk(watched, shares);
   Files tables = make_tables(*disk, count);
 
   CHECK(watched.open_files() == 25);
@@ -81,7 +81,7 @@ TEST_CASE("Only tables are looked for by name again: other files may get another
           "[kvstore][server]") {
   raftkit::testing::MemoryDisk memory;
   DescriptorShares shares(0);
-  const auto disk = make_sparing_disk(memory, shares);
+  const auto disk = make_descriptor_limited_disk(memory, shares);
   for (const char* name : {"old.wal", "new.wal"}) {
     auto file = disk->open_writable(name, Disk::Open::create_new).value();
     REQUIRE(file->append(std::as_bytes(std::span(std::string_view(name)))));

@@ -1,4 +1,4 @@
-#include "process/sparing_disk.hpp"
+#include "process/descriptor_limited_disk.hpp"
 
 #include <string>
 #include <utility>
@@ -15,15 +15,15 @@ using raftkit::storage::ReadableFile;
 using raftkit::storage::WritableFile;
 
 /// Has one of the shares' descriptors.
-class KeptFile final : public ReadableFile {
+class HeldOpenFile final : public ReadableFile {
  public:
-  KeptFile(std::unique_ptr<ReadableFile> file, DescriptorShares& shares)
+  HeldOpenFile(std::unique_ptr<ReadableFile> file, DescriptorShares& shares)
       : file_(std::move(file)), shares_(shares) {}
-  KeptFile(const KeptFile&) = delete;
-  KeptFile& operator=(const KeptFile&) = delete;
-  KeptFile(KeptFile&&) = delete;
-  KeptFile& operator=(KeptFile&&) = delete;
-  ~KeptFile() override {
+  HeldOpenFile(const HeldOpenFile&) = delete;
+  HeldOpenFile& operator=(const HeldOpenFile&) = delete;
+  HeldOpenFile(HeldOpenFile&&) = delete;
+  HeldOpenFile& operator=(HeldOpenFile&&) = delete;
+  ~HeldOpenFile() override {
     file_.reset();
     shares_.give_back_from_reading();
   }
@@ -40,9 +40,9 @@ class KeptFile final : public ReadableFile {
 };
 
 /// Has a descriptor only while it is read.
-class NamedFile final : public ReadableFile {
+class ReopenedFile final : public ReadableFile {
  public:
-  NamedFile(Disk& disk, std::string path, std::uint64_t size)
+  ReopenedFile(Disk& disk, std::string path, std::uint64_t size)
       : disk_(disk), path_(std::move(path)), size_(size) {}
 
   [[nodiscard]] Result<std::size_t> read_at(std::uint64_t offset,
@@ -60,15 +60,16 @@ class NamedFile final : public ReadableFile {
 };
 
 /// Passes on whatever does not read.
-class SparingDisk final : public Disk {
+class DescriptorLimitedDisk final : public Disk {
  public:
-  SparingDisk(Disk& disk, DescriptorShares& shares) : disk_(disk), shares_(shares) {}
+  DescriptorLimitedDisk(Disk& disk, DescriptorShares& shares) : disk_(disk), shares_(shares) {}
 
   Result<std::unique_ptr<ReadableFile>> open_readable(const std::string& path) override {
     auto file = disk_.open_readable(path);
     if (!file || !path.ends_with(".ldb")) return file;
-    if (shares_.take_for_reading()) return std::make_unique<KeptFile>(*std::move(file), shares_);
-    return std::make_unique<NamedFile>(disk_, path, (*file)->size());
+    if (shares_.take_for_reading())
+      return std::make_unique<HeldOpenFile>(*std::move(file), shares_);
+    return std::make_unique<ReopenedFile>(disk_, path, (*file)->size());
   }
 
   Result<std::unique_ptr<WritableFile>> open_writable(const std::string& path, Open mode) override {
@@ -106,8 +107,8 @@ class SparingDisk final : public Disk {
 
 }  // namespace
 
-std::unique_ptr<Disk> make_sparing_disk(Disk& disk, DescriptorShares& shares) {
-  return std::make_unique<SparingDisk>(disk, shares);
+std::unique_ptr<Disk> make_descriptor_limited_disk(Disk& disk, DescriptorShares& shares) {
+  return std::make_unique<DescriptorLimitedDisk>(disk, shares);
 }
 
 }  // namespace kvstore

@@ -13,7 +13,7 @@ namespace kvstore {
 /// keep: LevelDB itself holds thousands of files open for each database. Only tables, since no
 /// other file is sure to be found under its name for as long as it is read. Both arguments must
 /// outlive it and its files.
-[[nodiscard]] std::unique_ptr<raftkit::storage::Disk> make_sparing_disk(
+[[nodiscard]] std::unique_ptr<raftkit::storage::Disk> make_descriptor_limited_disk(
     raftkit::storage::Disk& disk, DescriptorShares& shares);
 
 }  // namespace kvstore
