@@ -14,18 +14,18 @@ using raftkit::storage::FileLock;
 using raftkit::storage::ReadableFile;
 using raftkit::storage::WritableFile;
 
-/// Has one of the shares' descriptors.
+/// Has one of the budget' descriptors.
 class HeldOpenFile final : public ReadableFile {
  public:
-  HeldOpenFile(std::unique_ptr<ReadableFile> file, DescriptorShares& shares)
-      : file_(std::move(file)), shares_(shares) {}
+  HeldOpenFile(std::unique_ptr<ReadableFile> file, DescriptorBudget& budget)
+      : file_(std::move(file)), budget_(budget) {}
   HeldOpenFile(const HeldOpenFile&) = delete;
   HeldOpenFile& operator=(const HeldOpenFile&) = delete;
   HeldOpenFile(HeldOpenFile&&) = delete;
   HeldOpenFile& operator=(HeldOpenFile&&) = delete;
   ~HeldOpenFile() override {
     file_.reset();
-    shares_.give_back_from_reading();
+    budget_.give_back_from_reading();
   }
 
   [[nodiscard]] Result<std::size_t> read_at(std::uint64_t offset,
@@ -36,7 +36,7 @@ class HeldOpenFile final : public ReadableFile {
 
  private:
   std::unique_ptr<ReadableFile> file_;
-  DescriptorShares& shares_;
+  DescriptorBudget& budget_;
 };
 
 /// Has a descriptor only while it is read.
@@ -62,13 +62,13 @@ class ReopenedFile final : public ReadableFile {
 /// Passes on whatever does not read.
 class DescriptorLimitedDisk final : public Disk {
  public:
-  DescriptorLimitedDisk(Disk& disk, DescriptorShares& shares) : disk_(disk), shares_(shares) {}
+  DescriptorLimitedDisk(Disk& disk, DescriptorBudget& budget) : disk_(disk), budget_(budget) {}
 
   Result<std::unique_ptr<ReadableFile>> open_readable(const std::string& path) override {
     auto file = disk_.open_readable(path);
     if (!file || !path.ends_with(".ldb")) return file;
-    if (shares_.take_for_reading())
-      return std::make_unique<HeldOpenFile>(*std::move(file), shares_);
+    if (budget_.take_for_reading())
+      return std::make_unique<HeldOpenFile>(*std::move(file), budget_);
     return std::make_unique<ReopenedFile>(disk_, path, (*file)->size());
   }
 
@@ -102,13 +102,13 @@ class DescriptorLimitedDisk final : public Disk {
 
  private:
   Disk& disk_;
-  DescriptorShares& shares_;
+  DescriptorBudget& budget_;
 };
 
 }  // namespace
 
-std::unique_ptr<Disk> make_descriptor_limited_disk(Disk& disk, DescriptorShares& shares) {
-  return std::make_unique<DescriptorLimitedDisk>(disk, shares);
+std::unique_ptr<Disk> make_descriptor_limited_disk(Disk& disk, DescriptorBudget& budget) {
+  return std::make_unique<DescriptorLimitedDisk>(disk, budget);
 }
 
 }  // namespace kvstore

@@ -24,17 +24,17 @@ int raise_descriptor_limit() {
   return static_cast<int>(std::min(limit.rlim_cur, most));
 }
 
-DescriptorShares::DescriptorShares(int limit)
+DescriptorBudget::DescriptorBudget(int limit)
     : limit_(limit),
       kept_back_(std::min(kKeptBack, limit / kQuarter)),
       max_reading_(limit / kQuarter) {}
 
-bool DescriptorShares::is_enough_left(int accepted) const {
+bool DescriptorBudget::is_enough_left(int accepted) const {
   const int not_yet_taken = max_reading_ - reading_;
   return accepted < limit_ - kept_back_ - not_yet_taken;
 }
 
-bool DescriptorShares::take_for_reading() {
+bool DescriptorBudget::take_for_reading() {
   if (reading_++ < max_reading_) return true;
   --reading_;
   return false;

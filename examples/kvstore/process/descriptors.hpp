@@ -11,9 +11,9 @@ namespace kvstore {
 
 /// Divides them, so that clients and data never leave too few for what a member cannot do without:
 /// its log, its connections to the others, the files that its store is writing. Thread-safe.
-class DescriptorShares {
+class DescriptorBudget {
  public:
-  explicit DescriptorShares(int limit);
+  explicit DescriptorBudget(int limit);
 
   /// Whether a client may keep the connection that accept() has just given this number. The system
   /// gives out the lowest free number, so it tells how many clients and files use together.

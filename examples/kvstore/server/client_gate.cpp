@@ -16,7 +16,7 @@ constexpr std::chrono::seconds kComplaintInterval{10};
 }  // namespace
 
 bool ClientGate::admits(int descriptor, Time now) {
-  if (shares_.is_enough_left(descriptor)) return true;
+  if (budget_.is_enough_left(descriptor)) return true;
   has_none(now);
   return false;
 }
@@ -28,7 +28,7 @@ void ClientGate::has_none(Time now) {
             "clients_wait",
             "there are too few file descriptors for more connections: they wait until others are "
             "closed; or raise the limit (LimitNOFILE, ulimit -n)",
-            {{"limit", std::to_string(shares_.limit())}});
+            {{"limit", std::to_string(budget_.limit())}});
 }
 
 void ClientGate::has_refused(const std::string& client, const std::string& why, Time now) {

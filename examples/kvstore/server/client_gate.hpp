@@ -19,9 +19,9 @@ class ClientGate {
  public:
   using Time = std::chrono::steady_clock::time_point;
 
-  /// `shares` must outlive it.
-  ClientGate(const DescriptorShares& shares, std::shared_ptr<raftkit::LogSink> log)
-      : shares_(shares), log_(std::move(log)) {}
+  /// `budget` must outlive it.
+  ClientGate(const DescriptorBudget& budget, std::shared_ptr<raftkit::LogSink> log)
+      : budget_(budget), log_(std::move(log)) {}
 
   /// `descriptor`: the lowest number that was free when the client came.
   [[nodiscard]] bool admits(int descriptor, Time now);
@@ -31,7 +31,7 @@ class ClientGate {
   void has_none(Time now);
 
  private:
-  const DescriptorShares& shares_;
+  const DescriptorBudget& budget_;
   std::shared_ptr<raftkit::LogSink> log_;
   std::optional<Time> last_full_;
   Time next_complaint_;

@@ -389,7 +389,7 @@ class Server {
   HttpSite metrics_site_;
   HttpSite empty_site_;
 
-  DescriptorShares descriptors_{raise_descriptor_limit()};
+  DescriptorBudget descriptors_{raise_descriptor_limit()};
   ClientGate gate_{descriptors_, log_};
   raftkit::storage::DiskCounters disk_counters_;
   std::unique_ptr<raftkit::storage::Disk> counted_disk_ =

@@ -45,11 +45,11 @@ ClientGate::Time make_clients_wait(ClientGate& gate, int times, ClientGate::Time
 }  // namespace
 
 TEST_CASE("Clients leave descriptors to the member, as many as etcd's", "[kvstore][server]") {
-  const DescriptorShares many(40'000);
+  const DescriptorBudget many(40'000);
   CHECK(many.is_enough_left(20'000));
   CHECK_FALSE(many.is_enough_left(40'000 - 150));
 
-  DescriptorShares few(100);
+  DescriptorBudget few(100);
   CHECK(few.is_enough_left(49));
   CHECK_FALSE(few.is_enough_left(50));
   // What files have taken need not be kept for them any more.
@@ -63,8 +63,8 @@ TEST_CASE("A store with more tables than descriptors can be read", "[kvstore][se
   constexpr int count = 60;
   raftkit::testing::MemoryDisk memory;
   raftkit::test::WatchedDisk watched(memory);
-  DescriptorShares shares(100);
-  const auto disk = make_descriptor_limited_disk(watched, shares);
+  DescriptorBudget budget(100);
+  const auto disk = make_descriptor_limited_disk(watched, budget);
   Files tables = make_tables(*disk, count);
 
   CHECK(watched.open_files() == 25);
@@ -74,14 +74,14 @@ TEST_CASE("A store with more tables than descriptors can be read", "[kvstore][se
 
   tables.clear();
   CHECK(watched.open_files() == 0);
-  CHECK(shares.take_for_reading());
+  CHECK(budget.take_for_reading());
 }
 
 TEST_CASE("Only tables are looked for by name again: other files may get another's",
           "[kvstore][server]") {
   raftkit::testing::MemoryDisk memory;
-  DescriptorShares shares(0);
-  const auto disk = make_descriptor_limited_disk(memory, shares);
+  DescriptorBudget budget(0);
+  const auto disk = make_descriptor_limited_disk(memory, budget);
   for (const char* name : {"old.wal", "new.wal"}) {
     auto file = disk->open_writable(name, Disk::Open::create_new).value();
     REQUIRE(file->append(std::as_bytes(std::span(std::string_view(name)))));
@@ -98,8 +98,8 @@ TEST_CASE("A spell of clients that have to wait is one line in the log", "[kvsto
     int lines = 0;
   };
   const auto log = std::make_shared<Counter>();
-  const DescriptorShares shares(100);
-  ClientGate gate(shares, log);
+  const DescriptorBudget budget(100);
+  ClientGate gate(budget, log);
   const ClientGate::Time start;
 
   CHECK(gate.admits(10, start));

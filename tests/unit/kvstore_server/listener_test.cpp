@@ -41,7 +41,7 @@ class Port {
     bool serves_grpc = true;
   };
 
-  explicit Port(const Options& options) : shares_(options.descriptor_limit) {
+  explicit Port(const Options& options) : budget_(options.descriptor_limit) {
     ClientListener::Handlers handlers;
     if (options.serves_grpc)
       handlers.grpc = [this](raftkit::Stream stream) { grpc.emplace(std::move(stream)); };
@@ -113,8 +113,8 @@ class Port {
   }
 
   raftkit::test::TemporaryDirectory directory_;
-  DescriptorShares shares_;
-  ClientGate gate_{shares_, raftkit::null_log_sink()};
+  DescriptorBudget budget_;
+  ClientGate gate_{budget_, raftkit::null_log_sink()};
 
  public:
   boost::asio::io_context io;
