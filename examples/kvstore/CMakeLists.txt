@@ -67,7 +67,7 @@ kvstore_layer(server
           http/access.cpp http/target.cpp http/timed_stream.cpp http/websocket.cpp
           gateway/json_call.cpp gateway/json_error.cpp gateway/json_gateway.cpp gateway/json_stream.cpp gateway/paths.cpp
           metrics/call_metrics.cpp metrics/checks.cpp metrics/member_metrics.cpp metrics/metrics_page.cpp metrics/probes.cpp
-          metrics/process_metrics.cpp metrics/raft_metrics.cpp metrics/slowness.cpp
+          metrics/process_metrics.cpp metrics/raft_metrics.cpp metrics/slow_operation_log.cpp
           maintenance/auto_compaction.cpp maintenance/compaction_plan.cpp maintenance/corruption_check.cpp
           maintenance/feature_level.cpp maintenance/hash_exchange.cpp maintenance/hash_kv.cpp maintenance/hash_page.cpp
           maintenance/maintenance_service.cpp maintenance/quarantine.cpp

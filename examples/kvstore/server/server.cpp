@@ -19,7 +19,7 @@
 #include "maintenance/hash_exchange.hpp"
 #include "maintenance/hash_page.hpp"
 #include "metrics/raft_metrics.hpp"
-#include "metrics/slowness.hpp"
+#include "metrics/slow_operation_log.hpp"
 #include "platform/service_manager.hpp"
 #include "process/descriptor_limited_disk.hpp"
 #include "process/descriptors.hpp"

@@ -1,5 +1,5 @@
 // What took long is said in the log.
-#include "metrics/slowness.hpp"
+#include "metrics/slow_operation_log.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "metrics/slowness.hpp"
+#include "metrics/slow_operation_log.hpp"
 
 #include <string>
 #include <utility>
