@@ -75,7 +75,7 @@ kvstore_layer(server
           process/descriptor_limited_disk.cpp
           server/client_gate.cpp server/client_listener.cpp server/client_options.cpp server/http.cpp server/http1_reply.cpp
           server/http2_site.cpp server/http_routes.cpp server/monitoring.cpp server/options.cpp server/other_names.cpp
-          server/peer_programs.cpp server/server.cpp server/server_main.cpp server/services.cpp server/unused_options.cpp
+          server/peer_version.cpp server/server.cpp server/server_main.cpp server/services.cpp server/unused_options.cpp
   LIBRARIES kvstore_lease kvstore_watch kvstore_grpc)
 set_target_properties(kvstore_server PROPERTIES UNITY_BUILD_BATCH_SIZE 22)  # each takes about a minute
 if(TARGET absl::log_initialize)  # process/protobuf_log.cpp

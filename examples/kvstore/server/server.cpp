@@ -31,7 +31,7 @@
 #include "server/http.hpp"
 #include "server/http2_site.hpp"
 #include "server/monitoring.hpp"
-#include "server/peer_programs.hpp"
+#include "server/peer_version.hpp"
 #include "server/services.hpp"
 #include "state_machine/features.hpp"
 
@@ -189,7 +189,7 @@ class Server {
     launch.attributes[kLevelAttribute] = std::to_string(number_of(kNewestLevel));
     launch.program_version = number_of(kNewestLevel);
     launch.admit_program = [this](const raftkit::PeerProgram& peer) {
-      return admit_program(peer, *state_machine_);
+      return check_peer_version(peer, *state_machine_);
     };
     launch.admin_tool = "etcdctl";
     launch.version_json = version_json(options_.reported_version);

@@ -3,7 +3,7 @@
 
 #include "machine.hpp"
 #include "mvcc/leases.hpp"
-#include "server/peer_programs.hpp"
+#include "server/peer_version.hpp"
 #include "state_machine/features.hpp"
 
 namespace kvstore::test::feature_level_test {
@@ -137,16 +137,16 @@ TEST_CASE("A peer is admitted if its program knows the cluster's level", "[kvsto
   const raftkit::PeerProgram first_release = {raftkit::NodeId{9}, 0, 1};
   const raftkit::PeerProgram previous_release = {raftkit::NodeId{9}, 0, 2};
   Machine machine;
-  CHECK(admit_program(first_release, *machine));
+  CHECK(check_peer_version(first_release, *machine));
   change(machine, FeatureLevelChange::RAISE, kPrevious);
-  CHECK_FALSE(admit_program(first_release, *machine));
-  CHECK(admit_program(previous_release, *machine));
+  CHECK_FALSE(check_peer_version(first_release, *machine));
+  CHECK(check_peer_version(previous_release, *machine));
 
   change(machine, FeatureLevelChange::RAISE, kNewest);
-  CHECK_THAT(admit_program(previous_release, *machine).error().message(),
+  CHECK_THAT(check_peer_version(previous_release, *machine).error().message(),
              Catch::StartsWith("member 9 runs an older kvstore, which knows feature level 3, and "
                                "the cluster uses level 4"));
-  CHECK(admit_program({raftkit::NodeId{9}, kNewest, 2}, *machine));
+  CHECK(check_peer_version({raftkit::NodeId{9}, kNewest, 2}, *machine));
 }
 
 TEST_CASE("A checkpoint begins with the whole TTL, only falls, and goes with 0",

@@ -1,4 +1,4 @@
-#include "server/peer_programs.hpp"
+#include "server/peer_version.hpp"
 
 #include <string>
 
@@ -9,16 +9,16 @@ namespace kvstore {
 namespace {
 
 /// The releases before level 4 tell no version; they differ in the peer protocol.
-Level level_of_program(const raftkit::PeerProgram& peer) {
+Level level_of_peer(const raftkit::PeerProgram& peer) {
   if (peer.version != 0) return Level{peer.version};
   return peer.protocol_version >= 2 ? Level::alarms : Level::first_release;
 }
 
 }  // namespace
 
-raftkit::Result<void> admit_program(const raftkit::PeerProgram& peer,
-                                    const KvStateMachine& machine) {
-  const Level known = level_of_program(peer);
+raftkit::Result<void> check_peer_version(const raftkit::PeerProgram& peer,
+                                         const KvStateMachine& machine) {
+  const Level known = level_of_peer(peer);
   if (known >= kNewestLevel) return {};
   const std::uint32_t used = machine.feature_level().level;
   if (number_of(known) >= used) return {};

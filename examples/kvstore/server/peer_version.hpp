@@ -10,7 +10,7 @@ namespace kvstore {
 
 /// For LaunchOptions::admit_program. The released programs skip the commands that they do not know,
 /// so they must never get them. Errors: protocol_mismatch, with the remedy.
-[[nodiscard]] raftkit::Result<void> admit_program(const raftkit::PeerProgram& peer,
+[[nodiscard]] raftkit::Result<void> check_peer_version(const raftkit::PeerProgram& peer,
                                                   const KvStateMachine& machine);
 
 }  // namespace kvstore
