@@ -70,15 +70,15 @@ void add_store(raftkit::Metrics& metrics, const ServiceContext& context) {
 }
 
 /// Dashboards for etcd 3.3 and 3.4 query these names.
-void add_older_names(raftkit::Metrics& metrics, const Figures& figures) {
+void add_older_names(raftkit::Metrics& metrics, const MetricSources& sources) {
   const auto add = [&](const std::string& name, const raftkit::Metrics::Read& total) {
     metrics.counter(
         {"etcd_debugging_" + name, "The name of etcd_" + name + " in older dashboards."}, total);
   };
-  add("mvcc_put_total", figures.puts);
-  add("mvcc_delete_total", figures.deletes);
-  add("mvcc_txn_total", figures.transactions);
-  add("mvcc_range_total", figures.ranges);
+  add("mvcc_put_total", sources.puts);
+  add("mvcc_delete_total", sources.deletes);
+  add("mvcc_txn_total", sources.transactions);
+  add("mvcc_range_total", sources.ranges);
 }
 
 }  // namespace
@@ -88,43 +88,43 @@ void add_member_metrics(raftkit::Metrics& metrics, const ServiceContext& context
   add_store(metrics, context);
 }
 
-void add_figures(raftkit::Metrics& metrics, const Figures& figures) {
-  add_older_names(metrics, figures);
+void add_metric_sources(raftkit::Metrics& metrics, const MetricSources& sources) {
+  add_older_names(metrics, sources);
   metrics.counter({"etcd_mvcc_put_total", "Total number of puts seen by this member."},
-                  figures.puts);
+                  sources.puts);
   metrics.counter({"etcd_mvcc_delete_total", "Total number of deletes seen by this member."},
-                  figures.deletes);
+                  sources.deletes);
   metrics.counter({"etcd_mvcc_txn_total", "Total number of txns seen by this member."},
-                  figures.transactions);
+                  sources.transactions);
   metrics.counter({"etcd_mvcc_range_total", "Total number of ranges seen by this member."},
-                  figures.ranges);
+                  sources.ranges);
   metrics.gauge({"etcd_debugging_mvcc_watch_stream_total", "Total number of watch streams."},
-                figures.watch_streams);
+                sources.watch_streams);
   metrics.gauge({"etcd_debugging_mvcc_watcher_total", "Total number of watchers."},
-                figures.watchers);
+                sources.watchers);
   metrics.gauge(
       {"etcd_debugging_mvcc_slow_watcher_total", "Total number of unsynced slow watchers."},
-      figures.slow_watchers);
+      sources.slow_watchers);
   metrics.gauge(
       {"etcd_debugging_mvcc_pending_events_total", "Total number of pending events to be sent."},
-      figures.pending_events);
+      sources.pending_events);
   metrics.counter(
       {"etcd_debugging_mvcc_events_total", "Total number of events sent by this member."},
-      figures.events);
+      sources.events);
   metrics.counter({"etcd_debugging_lease_granted_total", "The total number of granted leases."},
-                  figures.leases_granted);
+                  sources.leases_granted);
   metrics.counter(
       {"etcd_debugging_lease_renewed_total", "The number of renewed leases seen by the leader."},
-      figures.leases_renewed);
+      sources.leases_renewed);
   metrics.counter({"etcd_debugging_lease_revoked_total", "The total number of revoked leases."},
-                  figures.leases_revoked);
+                  sources.leases_revoked);
   metrics.counter(
       {"etcd_debugging_server_lease_expired_total", "The total number of expired leases."},
-      figures.leases_expired);
+      sources.leases_expired);
   metrics.counter({"etcd_server_health_success", "The total number of successful health checks"},
-                  figures.health_successes);
+                  sources.health_successes);
   metrics.counter({"etcd_server_health_failures", "The total number of failed health checks"},
-                  figures.health_failures);
+                  sources.health_failures);
 }
 
 }  // namespace kvstore

@@ -7,8 +7,8 @@
 
 namespace kvstore {
 
-/// Figures that other parts of the server count. One that is not set is not shown.
-struct Figures {
+/// MetricSources that other parts of the server count. One that is not set is not shown.
+struct MetricSources {
   using Read = raftkit::Metrics::Read;
 
   // Commands applied by this member, also within transactions.
@@ -36,6 +36,6 @@ struct Figures {
 
 /// `context` must outlive the metrics.
 void add_member_metrics(raftkit::Metrics& metrics, const ServiceContext& context);
-void add_figures(raftkit::Metrics& metrics, const Figures& figures);
+void add_metric_sources(raftkit::Metrics& metrics, const MetricSources& sources);
 
 }  // namespace kvstore

@@ -15,25 +15,25 @@ raftkit::Metrics::Read read(Count count) {
 }
 
 /// Both must outlive them.
-Figures figures_of(const Services& services, const Probes::Counts& health) {
+MetricSources metric_sources_of(const Services& services, const Probes::Counts& health) {
   const OperationCounts& done = services.context().state_machine.operation_counts();
-  Figures figures;
-  figures.puts = read([&] { return done.puts(); });
-  figures.deletes = read([&] { return done.deletions(); });
-  figures.transactions = read([&] { return done.transactions(); });
-  figures.ranges = read([&] { return done.ranges(); });
-  figures.watch_streams = read([&] { return services.watch_counts().streams; });
-  figures.watchers = read([&] { return services.watch_counts().watchers; });
-  figures.slow_watchers = read([&] { return services.watch_counts().slow_watchers; });
-  figures.pending_events = read([&] { return services.watch_counts().pending_events; });
-  figures.events = read([&] { return services.watch_counts().events; });
-  figures.leases_granted = read([&] { return services.lease_counts().granted; });
-  figures.leases_renewed = read([&] { return services.lease_counts().renewed; });
-  figures.leases_revoked = read([&] { return services.lease_counts().revoked; });
-  figures.leases_expired = read([&] { return services.lease_counts().expired; });
-  figures.health_successes = read([&] { return health.successes.load(); });
-  figures.health_failures = read([&] { return health.failures.load(); });
-  return figures;
+  MetricSources sources;
+  sources.puts = read([&] { return done.puts(); });
+  sources.deletes = read([&] { return done.deletions(); });
+  sources.transactions = read([&] { return done.transactions(); });
+  sources.ranges = read([&] { return done.ranges(); });
+  sources.watch_streams = read([&] { return services.watch_counts().streams; });
+  sources.watchers = read([&] { return services.watch_counts().watchers; });
+  sources.slow_watchers = read([&] { return services.watch_counts().slow_watchers; });
+  sources.pending_events = read([&] { return services.watch_counts().pending_events; });
+  sources.events = read([&] { return services.watch_counts().events; });
+  sources.leases_granted = read([&] { return services.lease_counts().granted; });
+  sources.leases_renewed = read([&] { return services.lease_counts().renewed; });
+  sources.leases_revoked = read([&] { return services.lease_counts().revoked; });
+  sources.leases_expired = read([&] { return services.lease_counts().expired; });
+  sources.health_successes = read([&] { return health.successes.load(); });
+  sources.health_failures = read([&] { return health.failures.load(); });
+  return sources;
 }
 
 }  // namespace
@@ -47,7 +47,7 @@ Monitoring::Monitoring(boost::asio::io_context& io, raftkit::Metrics& metrics, S
                 read([&machine = services.context().state_machine] {
                   return machine.feature_level().level;
                 }));
-  add_figures(metrics, figures_of(services, probes_.health_counts()));
+  add_metric_sources(metrics, metric_sources_of(services, probes_.health_counts()));
 }
 
 void Monitoring::add_to(std::map<std::string, HttpPage>& pages) {

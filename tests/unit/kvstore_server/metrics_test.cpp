@@ -1,4 +1,4 @@
-// The figures that dashboards and alerts made for etcd ask for.
+// The sources that dashboards and alerts made for etcd ask for.
 #include <fstream>
 #include <iterator>
 #include <regex>
@@ -23,7 +23,7 @@ double seven() {
 }
 
 /// With everything set.
-Figures all_figures() {
+MetricSources all_figures() {
   return {seven,
           seven,
           seven,
@@ -55,7 +55,7 @@ struct AllMetrics : QuietMember {
     count_calls(methods, metrics);
     add_process_metrics(metrics);
     add_member_metrics(metrics, context);
-    add_figures(metrics, all_figures());
+    add_metric_sources(metrics, all_figures());
   }
 };
 
