@@ -30,42 +30,43 @@ nghttp2_nv header_field(std::string_view name, std::string_view value) {
   return {bytes(name), bytes(value), name.size(), value.size(), NGHTTP2_NV_FLAG_NONE};
 }
 
-Exchange::Exchange(Wire& wire, std::int32_t id, const RequestHead& head)
-    : wire_(&wire), id_(id), head_bytes_(head.is_too_large() ? 0 : head.bytes) {}
+Exchange::Exchange(ConnectionState& connection, std::int32_t id, const RequestHead& head)
+    : connection_(&connection), id_(id), head_bytes_(head.is_too_large() ? 0 : head.bytes) {}
 
 void Exchange::close() {
   release_reservation();
-  wire_->unreserved_bytes -= unreserved_bytes_;
-  wire_->parked.erase(id_);
-  wire_->yielded.erase(id_);
+  connection_->unreserved_bytes -= unreserved_bytes_;
+  connection_->parked.erase(id_);
+  connection_->yielded.erase(id_);
   if (is_waiting_) {
-    --wire_->waiting_calls;
+    --connection_->waiting_calls;
   } else {
-    wire_->unread_bytes -= out_.size();
+    connection_->unread_bytes -= out_.size();
   }
-  wire_ = nullptr;
+  connection_ = nullptr;
   on_close();
   out_ = {};
 }
 
 bool Exchange::start_waiting() {
-  if (wire_->waiting_calls >= wire_->methods.connection_rules().max_waiting_calls) return false;
-  ++wire_->waiting_calls;
+  if (connection_->waiting_calls >= connection_->methods.connection_rules().max_waiting_calls)
+    return false;
+  ++connection_->waiting_calls;
   is_waiting_ = true;
-  wire_->on_output();  // the session may have to announce more streams
+  connection_->on_output();  // the session may have to announce more streams
   return true;
 }
 
 bool Exchange::park(std::size_t max_unread_bytes) {
-  if (wire_->unread_bytes <= max_unread_bytes) return false;
-  wire_->parked.insert(id_);
+  if (connection_->unread_bytes <= max_unread_bytes) return false;
+  connection_->parked.insert(id_);
   return true;
 }
 
 bool Exchange::yield() {
-  if (wire_->inflated_bytes < kInflatedBytesPerTurn) return false;
-  wire_->yielded.insert(id_);
-  wire_->on_output();
+  if (connection_->inflated_bytes < kInflatedBytesPerTurn) return false;
+  connection_->yielded.insert(id_);
+  connection_->on_output();
   return true;
 }
 
@@ -75,7 +76,7 @@ bool Exchange::open_window(std::size_t stored_bytes, std::size_t message_bytes) 
   bool is_admitted = true;
   if (message_bytes > kStreamWindowBytes) {
     is_in_budget_ = true;
-    is_admitted = wire_->budget.reserve(id_, message_bytes);
+    is_admitted = connection_->budget.reserve(id_, message_bytes);
   }
   // One byte more than the message: some clients need an open window even to end their stream.
   const std::size_t needed = is_admitted ? message_bytes + 1 : 0;
@@ -83,27 +84,27 @@ bool Exchange::open_window(std::size_t stored_bytes, std::size_t message_bytes) 
   if (allowed <= stored_bytes) return true;
   const std::size_t room = std::min(allowed - stored_bytes, kMaxWindowBytes);
   const auto window = static_cast<std::size_t>(
-      std::max(0, nghttp2_session_get_stream_local_window_size(wire_->session, id_)));
+      std::max(0, nghttp2_session_get_stream_local_window_size(connection_->session, id_)));
   const bool is_due = stored_bytes + window < needed || 2 * window < room;
   if (!is_due || window >= room) return true;
   nghttp2_submit_window_update(
-      wire_->session, NGHTTP2_FLAG_NONE, id_, static_cast<std::int32_t>(room - window));
-  wire_->on_output();
+      connection_->session, NGHTTP2_FLAG_NONE, id_, static_cast<std::int32_t>(room - window));
+  connection_->on_output();
   return true;
 }
 
 /// False: this stream has grown, and the connection is beyond its limit.
 bool Exchange::count_unreserved(std::size_t bytes) {
   const std::size_t before = std::exchange(unreserved_bytes_, bytes);
-  wire_->unreserved_bytes = wire_->unreserved_bytes - before + bytes;
-  return bytes <= before ||
-         wire_->unreserved_bytes <= max_unreserved_bytes(wire_->methods.connection_rules());
+  connection_->unreserved_bytes = connection_->unreserved_bytes - before + bytes;
+  return bytes <= before || connection_->unreserved_bytes <=
+                                max_unreserved_bytes(connection_->methods.connection_rules());
 }
 
 void Exchange::release_reservation() {
   if (!std::exchange(is_in_budget_, false)) return;
-  wire_->budget.release(id_);
-  wire_->on_output();  // the session admits the next request then
+  connection_->budget.release(id_);
+  connection_->on_output();  // the session admits the next request then
 }
 
 void Exchange::respond(std::span<const nghttp2_nv> fields, Body body) {
@@ -118,10 +119,13 @@ void Exchange::respond(std::span<const nghttp2_nv> fields, Body body) {
                             void* /*user*/) {
     return static_cast<Exchange*>(data->ptr)->fill({frame, length}, *flags);
   };
-  nghttp2_submit_response(
-      wire_->session, id_, fields.data(), fields.size(), body == Body::none ? nullptr : &source);
+  nghttp2_submit_response(connection_->session,
+                          id_,
+                          fields.data(),
+                          fields.size(),
+                          body == Body::none ? nullptr : &source);
   has_responded_ = true;
-  wire_->on_output();
+  connection_->on_output();
 }
 
 void Exchange::end_output(std::vector<Field> trailers) {
@@ -133,20 +137,22 @@ void Exchange::end_output(std::vector<Field> trailers) {
 void Exchange::reset() {
   count_unread(std::exchange(out_, {}).size());
   has_output_ended_ = false;  // half a response must not look complete
-  nghttp2_submit_rst_stream(wire_->session, NGHTTP2_FLAG_NONE, id_, NGHTTP2_ENHANCE_YOUR_CALM);
-  wire_->on_output();
+  nghttp2_submit_rst_stream(
+      connection_->session, NGHTTP2_FLAG_NONE, id_, NGHTTP2_ENHANCE_YOUR_CALM);
+  connection_->on_output();
 }
 
 void Exchange::wake() {
-  if (std::exchange(is_deferred_, false)) nghttp2_session_resume_data(wire_->session, id_);
-  wire_->on_output();
+  if (std::exchange(is_deferred_, false)) nghttp2_session_resume_data(connection_->session, id_);
+  connection_->on_output();
 }
 
 ssize_t Exchange::fill(std::span<std::uint8_t> frame, std::uint32_t& flags) {
   const std::size_t before = out_.size();
   const std::size_t count = out_.take(frame);
   count_unread(before);
-  if (!has_output_ended_ && count > 0 && out_.size() <= kRoomBytes) wire_->with_room.push_back(id_);
+  if (!has_output_ended_ && count > 0 && out_.size() <= kRoomBytes)
+    connection_->with_room.push_back(id_);
   if (out_.size() > 0) return static_cast<ssize_t>(count);
   if (has_output_ended_) {
     flags |= NGHTTP2_DATA_FLAG_EOF;
@@ -166,11 +172,11 @@ void Exchange::submit_trailers() {
   fields.reserve(trailers_.size());
   for (const Field& field : trailers_)
     fields.push_back(header_field(field.name, field.value));
-  nghttp2_submit_trailer(wire_->session, id_, fields.data(), fields.size());
+  nghttp2_submit_trailer(connection_->session, id_, fields.data(), fields.size());
 }
 
 void Exchange::count_unread(std::size_t before) {
-  if (!is_waiting_) wire_->unread_bytes = wire_->unread_bytes - before + out_.size();
+  if (!is_waiting_) connection_->unread_bytes = connection_->unread_bytes - before + out_.size();
 }
 
 }  // namespace kvstore::http2

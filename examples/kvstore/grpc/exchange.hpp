@@ -28,7 +28,7 @@ inline constexpr std::size_t kStreamWindowBytes = 65'535;
 inline constexpr std::size_t kRequestBudgetBytes = std::size_t{32} << 20;
 
 /// The state that the streams of one connection share. Owner: the connection's thread.
-struct Wire {
+struct ConnectionState {
   const Methods& methods;
   Call::Executor executor;
   std::shared_ptr<const std::string> client;  ///< names the connection
@@ -58,7 +58,7 @@ struct Wire {
 /// connection's thread.
 class Exchange {
  public:
-  Exchange(Wire& wire, std::int32_t id, const RequestHead& head);
+  Exchange(ConnectionState& connection, std::int32_t id, const RequestHead& head);
   Exchange(const Exchange&) = delete;
   Exchange& operator=(const Exchange&) = delete;
   Exchange(Exchange&&) = delete;
@@ -76,7 +76,7 @@ class Exchange {
   virtual void tick(Clock::time_point /*now*/) {}
   /// The server stops: a waiting call ends with `why`.
   virtual void drain(const Status& /*why*/) {}
-  /// The stream is closed: the wire is not used any more.
+  /// The stream is closed: the connection is not used any more.
   void close();
 
   /// Whether the stream is reset when the response ends before the request.
@@ -86,7 +86,7 @@ class Exchange {
 
  protected:
   /// Null once the stream is closed.
-  [[nodiscard]] Wire* wire() const { return wire_; }
+  [[nodiscard]] ConnectionState* connection() const { return connection_; }
   [[nodiscard]] bool has_request_ended() const { return has_request_ended_; }
   [[nodiscard]] bool has_responded() const { return has_responded_; }
   [[nodiscard]] std::size_t unsent_bytes() const { return out_.size(); }
@@ -132,10 +132,10 @@ class Exchange {
   void count_unread(std::size_t before);
   [[nodiscard]] bool count_unreserved(std::size_t bytes);
 
-  Wire* wire_;
+  ConnectionState* connection_;
   std::int32_t id_;
   std::size_t head_bytes_;
-  std::size_t unreserved_bytes_ = 0;  // this stream's part of the wire's
+  std::size_t unreserved_bytes_ = 0;  // this stream's part of the connection's
   SendQueue out_;
   std::vector<Field> trailers_;
   bool has_request_ended_ = false;

@@ -43,11 +43,14 @@ std::vector<Field> trailers_of(const Status& status) {
 
 }  // namespace
 
-Http2Call::Http2Call(Wire& wire, std::int32_t id, RequestHead& head, Clock::time_point now)
-    : Call(wire.executor, wire.client),
-      Exchange(wire, id, head),
-      method_(wire.methods.find(head.path)),
-      in_(wire.methods.max_message_bytes()) {
+Http2Call::Http2Call(ConnectionState& connection,
+                     std::int32_t id,
+                     RequestHead& head,
+                     Clock::time_point now)
+    : Call(connection.executor, connection.client),
+      Exchange(connection, id, head),
+      method_(connection.methods.find(head.path)),
+      in_(connection.methods.max_message_bytes()) {
   check(head);
   if (is_finished_) return;
   metadata_ = std::move(head.fields);
@@ -78,7 +81,7 @@ void Http2Call::start() {
   if (is_finished_) return;
   observed_.start(method_->observer.get());
   if ((method_->open || method_->waits) && !start_waiting())
-    return finish(too_many_waiting_calls(wire()->methods.connection_rules()));
+    return finish(too_many_waiting_calls(connection()->methods.connection_rules()));
   if (method_->open) handler_ = method_->open(*this);
 }
 
@@ -105,7 +108,7 @@ void Http2Call::advance() {
 
 std::optional<std::string_view> Http2Call::next_message() {
   const auto message = in_.next();
-  wire()->inflated_bytes += in_.take_inflated_bytes();
+  connection()->inflated_bytes += in_.take_inflated_bytes();
   return message;
 }
 
@@ -143,7 +146,7 @@ void Http2Call::answer() {
 
 /// False: the call has ended.
 bool Http2Call::prepare_to_send() {
-  if (wire() == nullptr || is_finished_) return false;
+  if (connection() == nullptr || is_finished_) return false;
   if (!has_responded()) respond(kResponseFields, Body::follows);
   return true;
 }
@@ -158,7 +161,7 @@ void Http2Call::send(std::string_view message, std::shared_ptr<const void> owner
 }
 
 void Http2Call::finish(Status status) {
-  if (wire() == nullptr || std::exchange(is_finished_, true)) return;
+  if (connection() == nullptr || std::exchange(is_finished_, true)) return;
   observed_.end(status.code);
   if (is_delivered_) release_reservation();  // else the request is still stored
   std::vector<Field> trailers = trailers_of(status);
@@ -170,7 +173,7 @@ void Http2Call::finish(Status status) {
 }
 
 void Http2Call::abort() {
-  if (wire() == nullptr) return;
+  if (connection() == nullptr) return;
   is_finished_ = true;
   reset();
 }

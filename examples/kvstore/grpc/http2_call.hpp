@@ -18,7 +18,7 @@ namespace kvstore::http2 {
 class Http2Call final : public Call, public Exchange {
  public:
   /// Takes the fields out of `head`. The call's timeout counts from `now`.
-  Http2Call(Wire& wire, std::int32_t id, RequestHead& head, Clock::time_point now);
+  Http2Call(ConnectionState& connection, std::int32_t id, RequestHead& head, Clock::time_point now);
 
   /// Until then the request is only stored.
   void start();

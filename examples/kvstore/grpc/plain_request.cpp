@@ -12,11 +12,11 @@ constexpr std::size_t kMaxUnreadPlainBytes = std::size_t{256} << 20;
 
 }  // namespace
 
-PlainRequest::PlainRequest(Wire& wire,
+PlainRequest::PlainRequest(ConnectionState& connection,
                            std::int32_t id,
                            RequestHead head,
                            const PlainService& service)
-    : Exchange(wire, id, head), service_(service), head_(std::move(head)) {
+    : Exchange(connection, id, head), service_(service), head_(std::move(head)) {
   if (head_.is_too_large()) refuse("431");
 }
 
@@ -50,11 +50,11 @@ void PlainRequest::forget_request() {
 }
 
 bool PlainRequest::wait() {
-  return wire() != nullptr && start_waiting();
+  return connection() != nullptr && start_waiting();
 }
 
 void PlainRequest::begin(unsigned status, const std::vector<Field>& fields) {
-  if (wire() == nullptr) return;
+  if (connection() == nullptr) return;
   const std::string number = std::to_string(status);
   std::vector<nghttp2_nv> all = {header_field(":status", number)};
   for (const Field& field : fields)
@@ -63,22 +63,22 @@ void PlainRequest::begin(unsigned status, const std::vector<Field>& fields) {
 }
 
 void PlainRequest::write(std::string bytes, std::shared_ptr<const void> held) {
-  if (wire() == nullptr) return;
+  if (connection() == nullptr) return;
   add_output([&](SendQueue& out) { out.add_plain(std::move(bytes), std::move(held)); });
 }
 
 void PlainRequest::end() {
-  if (wire() == nullptr) return;
+  if (connection() == nullptr) return;
   release_reservation();
   end_output({});
 }
 
 void PlainRequest::abort() {
-  if (wire() != nullptr) reset();
+  if (connection() != nullptr) reset();
 }
 
 void PlainRequest::release_request() {
-  if (wire() != nullptr) release_reservation();
+  if (connection() != nullptr) release_reservation();
 }
 
 void PlainRequest::on_room() {

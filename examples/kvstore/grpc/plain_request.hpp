@@ -34,13 +34,16 @@ class PlainRequest final : public Exchange, public std::enable_shared_from_this<
   };
 
   /// `service` must outlive the stream.
-  PlainRequest(Wire& wire, std::int32_t id, RequestHead head, const PlainService& service);
+  PlainRequest(ConnectionState& connection,
+               std::int32_t id,
+               RequestHead head,
+               const PlainService& service);
 
   // Valid during PlainService::serve.
   [[nodiscard]] const RequestHead& head() const { return head_; }
   [[nodiscard]] std::string take_body() { return std::move(body_); }
-  [[nodiscard]] const Call::Executor& executor() const { return wire()->executor; }
-  [[nodiscard]] const std::string& client() const { return *wire()->client; }
+  [[nodiscard]] const Call::Executor& executor() const { return connection()->executor; }
+  [[nodiscard]] const std::string& client() const { return *connection()->client; }
 
   void listen(Listener listener) { listener_ = std::move(listener); }
   /// Declares, before any output, that the response may take for ever. False: the connection has

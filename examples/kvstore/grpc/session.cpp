@@ -142,70 +142,71 @@ Session::Session(const Methods& methods,
                  std::function<void()> on_output,
                  SessionOptions served)
     : options_(std::move(served)),
-      wire_{methods,
-            std::move(executor),
-            std::make_shared<const std::string>(std::move(client)),
-            std::move(on_output)} {
-  nghttp2_session_server_new2(&wire_.session, Callbacks::all(), this, options());
+      connection_{methods,
+                  std::move(executor),
+                  std::make_shared<const std::string>(std::move(client)),
+                  std::move(on_output)} {
+  nghttp2_session_server_new2(&connection_.session, Callbacks::all(), this, options());
   announce_streams();
-  nghttp2_session_set_local_window_size(wire_.session, NGHTTP2_FLAG_NONE, 0, kConnectionWindow);
+  nghttp2_session_set_local_window_size(
+      connection_.session, NGHTTP2_FLAG_NONE, 0, kConnectionWindow);
 }
 
 Session::~Session() {
   while (!exchanges_.empty())
     close(exchanges_.begin()->first);
-  nghttp2_session_del(wire_.session);
+  nghttp2_session_del(connection_.session);
 }
 
 // NOLINTNEXTLINE(readability-make-member-function-const): it changes what nghttp2 holds for it
 bool Session::receive(std::span<const std::uint8_t> bytes) {
-  return nghttp2_session_mem_recv(wire_.session, bytes.data(), bytes.size()) >= 0;
+  return nghttp2_session_mem_recv(connection_.session, bytes.data(), bytes.size()) >= 0;
 }
 
 void Session::produce(std::vector<std::uint8_t>& out, std::size_t limit) {
   if (is_silent()) return;
-  wire_.inflated_bytes = 0;
-  for (const std::int32_t id : std::exchange(wire_.yielded, {}))
+  connection_.inflated_bytes = 0;
+  for (const std::int32_t id : std::exchange(connection_.yielded, {}))
     exchanges_.at(id)->advance();
   make_room_for_waiting_calls();
-  while (const auto admitted = wire_.budget.admit_next())
+  while (const auto admitted = connection_.budget.admit_next())
     exchanges_.at(*admitted)->advance();
   const std::uint8_t* bytes = nullptr;
   while (out.size() < limit) {
-    const ssize_t count = nghttp2_session_mem_send(wire_.session, &bytes);
+    const ssize_t count = nghttp2_session_mem_send(connection_.session, &bytes);
     if (count <= 0) break;
     out.insert(out.end(), bytes, bytes + count);
   }
-  for (const std::int32_t id : std::exchange(wire_.with_room, {})) {
+  for (const std::int32_t id : std::exchange(connection_.with_room, {})) {
     if (const auto found = exchanges_.find(id); found != exchanges_.end()) found->second->on_room();
   }
-  if (wire_.unread_bytes > 0) return;
-  for (const std::int32_t id : std::exchange(wire_.parked, {}))
+  if (connection_.unread_bytes > 0) return;
+  for (const std::int32_t id : std::exchange(connection_.parked, {}))
     exchanges_.at(id)->advance();
 }
 
 /// The limit rises in steps, so that most connections never need a second SETTINGS frame. It never
 /// falls: nghttp2 ends a connection whose client opens a stream just as a lower limit takes effect.
 void Session::make_room_for_waiting_calls() {
-  const std::size_t step = std::max(1U, wire_.methods.connection_rules().max_calls / 4);
-  if (wire_.waiting_calls < extra_streams_ + step) return;
-  extra_streams_ = wire_.waiting_calls;
+  const std::size_t step = std::max(1U, connection_.methods.connection_rules().max_calls / 4);
+  if (connection_.waiting_calls < extra_streams_ + step) return;
+  extra_streams_ = connection_.waiting_calls;
   announce_streams();
 }
 
 // NOLINTNEXTLINE(readability-make-member-function-const): as receive()
 void Session::announce_streams() {
   const std::uint64_t streams =
-      std::min<std::uint64_t>(wire_.methods.connection_rules().max_calls + extra_streams_,
+      std::min<std::uint64_t>(connection_.methods.connection_rules().max_calls + extra_streams_,
                               std::numeric_limits<std::uint32_t>::max());
   const nghttp2_settings_entry setting{NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS,
                                        static_cast<std::uint32_t>(streams)};
-  nghttp2_submit_settings(wire_.session, NGHTTP2_FLAG_NONE, &setting, 1);
+  nghttp2_submit_settings(connection_.session, NGHTTP2_FLAG_NONE, &setting, 1);
 }
 
 bool Session::is_over() const {
-  return is_refused_ || (nghttp2_session_want_read(wire_.session) == 0 &&
-                         nghttp2_session_want_write(wire_.session) == 0);
+  return is_refused_ || (nghttp2_session_want_read(connection_.session) == 0 &&
+                         nghttp2_session_want_write(connection_.session) == 0);
 }
 
 void Session::release_calls() {
@@ -214,7 +215,7 @@ void Session::release_calls() {
     call->start();
     call->advance();
   }
-  wire_.on_output();
+  connection_.on_output();
 }
 
 void Session::drain(const Status& why) {
@@ -222,21 +223,21 @@ void Session::drain(const Status& why) {
   draining_ = why;
   for (const auto& [id, exchange] : exchanges_)
     exchange->drain(why);
-  nghttp2_submit_shutdown_notice(wire_.session);
+  nghttp2_submit_shutdown_notice(connection_.session);
   ping();  // the answer comes after all that the client sent before it knew
 }
 
 void Session::refuse_new_calls() {
   if (std::exchange(refuses_new_calls_, true)) return;
-  const std::int32_t last = nghttp2_session_get_last_proc_stream_id(wire_.session);
-  nghttp2_submit_goaway(wire_.session, NGHTTP2_FLAG_NONE, last, NGHTTP2_NO_ERROR, nullptr, 0);
-  wire_.on_output();
+  const std::int32_t last = nghttp2_session_get_last_proc_stream_id(connection_.session);
+  nghttp2_submit_goaway(connection_.session, NGHTTP2_FLAG_NONE, last, NGHTTP2_NO_ERROR, nullptr, 0);
+  connection_.on_output();
 }
 
 // NOLINTNEXTLINE(readability-make-member-function-const): as receive()
 void Session::ping() {
-  nghttp2_submit_ping(wire_.session, NGHTTP2_FLAG_NONE, nullptr);
-  wire_.on_output();
+  nghttp2_submit_ping(connection_.session, NGHTTP2_FLAG_NONE, nullptr);
+  connection_.on_output();
 }
 
 void Session::on_ping(bool is_answer) {
@@ -247,12 +248,12 @@ void Session::on_ping(bool is_answer) {
   const auto now = options_.now();
   const auto before = std::exchange(last_ping_, now);
   const bool is_too_soon =
-      before && now - *before < wire_.methods.connection_rules().min_client_ping_interval;
+      before && now - *before < connection_.methods.connection_rules().min_client_ping_interval;
   if (!is_too_soon || ++ping_strikes_ <= kMaxPingStrikes) return;
   is_refused_ = true;
-  nghttp2_submit_goaway(wire_.session,
+  nghttp2_submit_goaway(connection_.session,
                         NGHTTP2_FLAG_NONE,
-                        nghttp2_session_get_last_proc_stream_id(wire_.session),
+                        nghttp2_session_get_last_proc_stream_id(connection_.session),
                         NGHTTP2_ENHANCE_YOUR_CALM,
                         reinterpret_cast<const std::uint8_t*>(kTooManyPings.data()),
                         kTooManyPings.size());
@@ -268,15 +269,16 @@ void Session::open(std::int32_t id) {
   const bool is_plain = options_.plain.serve && !(options_.offers_grpc && head_.is_grpc);
   has_plain_request_ |= is_plain;
   std::shared_ptr<Exchange> exchange =
-      is_plain ? std::make_shared<PlainRequest>(wire_, id, std::exchange(head_, {}), options_.plain)
+      is_plain ? std::make_shared<PlainRequest>(
+                     connection_, id, std::exchange(head_, {}), options_.plain)
                : open_call(id);
   if (draining_) exchange->drain(*draining_);
-  nghttp2_session_set_stream_user_data(wire_.session, id, exchange.get());
+  nghttp2_session_set_stream_user_data(connection_.session, id, exchange.get());
   exchanges_.emplace(id, std::move(exchange));
 }
 
 std::shared_ptr<Exchange> Session::open_call(std::int32_t id) {
-  auto call = std::make_shared<Http2Call>(wire_, id, head_, options_.now());
+  auto call = std::make_shared<Http2Call>(connection_, id, head_, options_.now());
   if (options_.holds_calls) {
     held_.emplace(id, call.get());
   } else {

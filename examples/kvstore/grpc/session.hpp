@@ -72,7 +72,7 @@ class Session {
   [[nodiscard]] bool has_plain_request() const { return has_plain_request_; }
   [[nodiscard]] std::size_t call_count() const { return exchanges_.size(); }
   /// Whether a request that is not a waiting call has not got its whole answer yet.
-  [[nodiscard]] bool owes_answers() const { return exchanges_.size() > wire_.waiting_calls; }
+  [[nodiscard]] bool owes_answers() const { return exchanges_.size() > connection_.waiting_calls; }
 
  private:
   struct Callbacks;
@@ -85,7 +85,7 @@ class Session {
   void on_ping(bool is_answer);
 
   SessionOptions options_;
-  Wire wire_;
+  ConnectionState connection_;
   RequestHead head_;  // HTTP/2 sends one header block at a time
   std::unordered_map<std::int32_t, std::shared_ptr<Exchange>> exchanges_;
   std::map<std::int32_t, Http2Call*> held_;  // those of exchanges_ that wait for release_calls()
