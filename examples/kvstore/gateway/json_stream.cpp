@@ -9,7 +9,7 @@ namespace kvstore {
 namespace {
 
 /// A stream that has less than that to send is asked for more.
-constexpr std::size_t kJsonRoomBytes = std::size_t{16} << 10;
+constexpr std::size_t kJsonLowWaterBytes = std::size_t{16} << 10;
 /// The thread also runs the node, which a long body must not keep waiting.
 constexpr std::size_t kMessagesPerTurn = 256;
 
@@ -37,7 +37,7 @@ void JsonStream::deliver_some() {
     return;
   const std::size_t end_of_turn = delivered_ + kMessagesPerTurn;
   while (is_open() && delivered_ < messages_.size()) {
-    if (!handler_->has_room()) return;
+    if (!handler_->can_receive()) return;
     if (delivered_ == end_of_turn) {
       is_scheduled_ = true;
       return boost::asio::post(call_->executor(), [weak = weak_from_this()] {
@@ -55,9 +55,9 @@ void JsonStream::deliver_some() {
   if (const auto then = std::exchange(on_delivered_, nullptr); is_open()) then(*this);
 }
 
-void JsonStream::on_room() {
+void JsonStream::on_writable() {
   deliver_some();
-  if (is_open() && call_->waiting_bytes() <= kJsonRoomBytes) handler_->on_room();
+  if (is_open() && call_->waiting_bytes() <= kJsonLowWaterBytes) handler_->on_writable();
 }
 
 void JsonStream::abandon() {

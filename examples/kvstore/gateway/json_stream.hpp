@@ -54,7 +54,7 @@ class JsonStream final : public HttpSource, public std::enable_shared_from_this<
   /// The client sends no more.
   void end_requests() { handler_->receive_end(); }
 
-  void on_room() override;
+  void on_writable() override;
   void finish(const Status& why) { call_->finish(why); }
   /// The gateway ends before it.
   void abandon();

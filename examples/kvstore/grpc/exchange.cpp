@@ -8,7 +8,7 @@ namespace kvstore::http2 {
 namespace {
 
 // A stream that has less than that to send is asked for more.
-constexpr std::size_t kRoomBytes = std::size_t{16} << 10;
+constexpr std::size_t kLowWaterBytes = std::size_t{16} << 10;
 // So much may be decompressed for one connection in one turn of the loop, and one message more.
 constexpr std::size_t kInflatedBytesPerTurn = std::size_t{64} << 10;
 // Well below the largest window that HTTP/2 allows.
@@ -151,8 +151,8 @@ ssize_t Exchange::fill(std::span<std::uint8_t> frame, std::uint32_t& flags) {
   const std::size_t before = out_.size();
   const std::size_t count = out_.take(frame);
   count_unread(before);
-  if (!has_output_ended_ && count > 0 && out_.size() <= kRoomBytes)
-    connection_->with_room.push_back(id_);
+  if (!has_output_ended_ && count > 0 && out_.size() <= kLowWaterBytes)
+    connection_->writable.push_back(id_);
   if (out_.size() > 0) return static_cast<ssize_t>(count);
   if (has_output_ended_) {
     flags |= NGHTTP2_DATA_FLAG_EOF;

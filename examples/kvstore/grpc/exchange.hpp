@@ -48,7 +48,7 @@ struct ConnectionState {
   std::size_t inflated_bytes = 0;
   std::set<std::int32_t> yielded = {};
   /// Streams that have sent nearly all of their output.
-  std::vector<std::int32_t> with_room = {};
+  std::vector<std::int32_t> writable = {};
 };
 
 /// Refers to both texts; nghttp2 copies them when the field is submitted.
@@ -71,7 +71,7 @@ class Exchange {
   /// Serves what can be served now, and opens the window as far as the budget allows.
   virtual void advance() = 0;
   /// The client has taken nearly all output.
-  virtual void on_room() = 0;
+  virtual void on_writable() = 0;
   /// Gives up when the client's deadline has passed.
   virtual void tick(Clock::time_point /*now*/) {}
   /// The server stops: a waiting call ends with `why`.

@@ -115,7 +115,7 @@ std::optional<std::string_view> Http2Call::next_message() {
 /// Messages that are not delivered keep the window closed, so the client waits.
 void Http2Call::deliver() {
   if (unsent_bytes() >= StreamHandler::kPauseBytes) return;
-  while (!is_finished_ && handler_->has_room() && !yield()) {
+  while (!is_finished_ && handler_->can_receive() && !yield()) {
     const auto message = next_message();
     if (!message) {
       is_delivered_ = has_request_ended() && in_.failure().is_ok();
@@ -178,10 +178,10 @@ void Http2Call::abort() {
   reset();
 }
 
-void Http2Call::on_room() {
+void Http2Call::on_writable() {
   if (handler_ == nullptr) return;
   advance();  // first, or a handler that always has output would never hear its client
-  if (!is_finished_) handler_->on_room();
+  if (!is_finished_) handler_->on_writable();
 }
 
 void Http2Call::tick(Clock::time_point now) {

@@ -34,7 +34,7 @@ class Http2Call final : public Call, public Exchange {
   // Exchange
   void receive(std::string_view bytes) override;
   void advance() override;
-  void on_room() override;
+  void on_writable() override;
   void tick(Clock::time_point now) override;
   void drain(const Status& why) override;
 

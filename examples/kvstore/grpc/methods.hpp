@@ -35,10 +35,10 @@ class StreamHandler {
   /// The client sends no more.
   virtual void receive_end() = 0;
   /// What was sent is on its way, or nearly so: there is room for more.
-  virtual void on_room() {}
+  virtual void on_writable() {}
   /// False: the client's messages wait, and flow control makes the client wait. The question is
   /// asked again when something that the handler sent has gone out.
-  [[nodiscard]] virtual bool has_room() const { return true; }
+  [[nodiscard]] virtual bool can_receive() const { return true; }
 };
 
 struct Method {

@@ -81,8 +81,8 @@ void PlainRequest::release_request() {
   if (connection() != nullptr) release_reservation();
 }
 
-void PlainRequest::on_room() {
-  if (listener_.on_room) listener_.on_room();
+void PlainRequest::on_writable() {
+  if (listener_.on_writable) listener_.on_writable();
 }
 
 void PlainRequest::on_close() {

@@ -29,8 +29,8 @@ class PlainRequest final : public Exchange, public std::enable_shared_from_this<
  public:
   /// Neither is called inside a call to the request. Both are destroyed when the stream closes.
   struct Listener {
-    std::function<void()> on_room = nullptr;   ///< the client has taken nearly all output
-    std::function<void()> on_close = nullptr;  ///< the response is sent, or the client is gone
+    std::function<void()> on_writable = nullptr;  ///< the client has taken nearly all output
+    std::function<void()> on_close = nullptr;     ///< the response is sent, or the client is gone
   };
 
   /// `service` must outlive the stream.
@@ -64,7 +64,7 @@ class PlainRequest final : public Exchange, public std::enable_shared_from_this<
   // Exchange
   void receive(std::string_view bytes) override;
   void advance() override;
-  void on_room() override;
+  void on_writable() override;
   /// After a reset curl reports a broken stream in place of the status, so the rest is discarded.
   [[nodiscard]] bool cuts_request_short() const override { return false; }
 

@@ -168,7 +168,7 @@ void Session::produce(std::vector<std::uint8_t>& out, std::size_t limit) {
   connection_.inflated_bytes = 0;
   for (const std::int32_t id : std::exchange(connection_.yielded, {}))
     exchanges_.at(id)->advance();
-  make_room_for_waiting_calls();
+  raise_stream_limit();
   while (const auto admitted = connection_.budget.admit_next())
     exchanges_.at(*admitted)->advance();
   const std::uint8_t* bytes = nullptr;
@@ -177,8 +177,9 @@ void Session::produce(std::vector<std::uint8_t>& out, std::size_t limit) {
     if (count <= 0) break;
     out.insert(out.end(), bytes, bytes + count);
   }
-  for (const std::int32_t id : std::exchange(connection_.with_room, {})) {
-    if (const auto found = exchanges_.find(id); found != exchanges_.end()) found->second->on_room();
+  for (const std::int32_t id : std::exchange(connection_.writable, {})) {
+    if (const auto found = exchanges_.find(id); found != exchanges_.end())
+      found->second->on_writable();
   }
   if (connection_.unread_bytes > 0) return;
   for (const std::int32_t id : std::exchange(connection_.parked, {}))
@@ -187,7 +188,7 @@ void Session::produce(std::vector<std::uint8_t>& out, std::size_t limit) {
 
 /// The limit rises in steps, so that most connections never need a second SETTINGS frame. It never
 /// falls: nghttp2 ends a connection whose client opens a stream just as a lower limit takes effect.
-void Session::make_room_for_waiting_calls() {
+void Session::raise_stream_limit() {
   const std::size_t step = std::max(1U, connection_.methods.connection_rules().max_calls / 4);
   if (connection_.waiting_calls < extra_streams_ + step) return;
   extra_streams_ = connection_.waiting_calls;

@@ -80,7 +80,7 @@ class Session {
   void open(std::int32_t id);
   [[nodiscard]] std::shared_ptr<Exchange> open_call(std::int32_t id);
   void close(std::int32_t id);
-  void make_room_for_waiting_calls();
+  void raise_stream_limit();
   void announce_streams();
   void on_ping(bool is_answer);
 

@@ -28,7 +28,7 @@ class HttpSource {
   virtual ~HttpSource() = default;
 
   /// Something was taken by the client.
-  virtual void on_room() = 0;
+  virtual void on_writable() = 0;
 };
 
 /// Keeps itself alive while something is under way. Owner: the thread of the connection, unless

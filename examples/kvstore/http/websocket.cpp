@@ -161,7 +161,7 @@ class WebSocket final : public DuplexReply, public std::enable_shared_from_this<
       pieces_.pop_front();
       taken_ = 0;
     }
-    if (source_ != nullptr && !is_complete_) source_->on_room();
+    if (source_ != nullptr && !is_complete_) source_->on_writable();
     flush();
   }
 

@@ -34,7 +34,7 @@ class Pump : public std::enable_shared_from_this<Pump> {
     run();
   }
   void stop() { stream_->close(); }
-  [[nodiscard]] bool has_room() const { return stream_->answer_bytes() < kMaxUnreadAnswerBytes; }
+  [[nodiscard]] bool can_receive() const { return stream_->answer_bytes() < kMaxUnreadAnswerBytes; }
 
   void receive(std::string_view message) {
     WatchRequest request;
@@ -70,8 +70,8 @@ class WatchHandler final : public StreamHandler {
 
   void receive(std::string_view message) override { pump_->receive(message); }
   void receive_end() override {}  // it may go on to listen, as with etcd
-  void on_room() override { pump_->run(); }
-  [[nodiscard]] bool has_room() const override { return pump_->has_room(); }
+  void on_writable() override { pump_->run(); }
+  [[nodiscard]] bool can_receive() const override { return pump_->can_receive(); }
 
  private:
   std::shared_ptr<Pump> pump_;

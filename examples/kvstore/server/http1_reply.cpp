@@ -150,7 +150,7 @@ void Http1Reply::on_written(error_code failed, std::size_t count) {
     pieces_.pop_front();
   }
   stream_->expires_never();
-  if (source_ != nullptr && !is_complete_) source_->on_room();
+  if (source_ != nullptr && !is_complete_) source_->on_writable();
   flush();
 }
 

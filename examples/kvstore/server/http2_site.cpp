@@ -26,9 +26,9 @@ class Http2Reply final : public HttpReply, public std::enable_shared_from_this<H
         is_head_(stream_->head().method == "HEAD") {}
 
   void start() {
-    stream_->listen({.on_room =
+    stream_->listen({.on_writable =
                          [this] {
-                           if (source_ != nullptr) source_->on_room();
+                           if (source_ != nullptr) source_->on_writable();
                          },
                      .on_close = [self = shared_from_this()] { self->source_.reset(); }});
   }

@@ -35,7 +35,7 @@ class Flood final : public StreamHandler {
  public:
   Flood(Call& call, int& sent, bool& is_open) : call_(call), sent_(sent), is_open_(is_open) {
     is_open_ = true;
-    on_room();
+    on_writable();
   }
   Flood(const Flood&) = delete;
   Flood& operator=(const Flood&) = delete;
@@ -45,7 +45,7 @@ class Flood final : public StreamHandler {
 
   void receive(std::string_view /*message*/) override {}
   void receive_end() override {}
-  void on_room() override {
+  void on_writable() override {
     const auto message = std::make_shared<const std::string>(10'000, 'x');
     while (call_.waiting_bytes() < kRoom) {
       call_.send(*message, message);

@@ -17,8 +17,8 @@ constexpr std::size_t kMebibyte = std::size_t{1} << 20;
 /// Counts its messages, and answers each with itself.
 class Counter final : public StreamHandler {
  public:
-  Counter(Call& call, std::size_t& count, const bool& has_room)
-      : call_(call), count_(count), has_room_(has_room) {}
+  Counter(Call& call, std::size_t& count, const bool& can_receive)
+      : call_(call), count_(count), can_receive_(can_receive) {}
 
   void receive(std::string_view message) override {
     ++count_;
@@ -26,12 +26,12 @@ class Counter final : public StreamHandler {
     call_.send(*copy, copy);
   }
   void receive_end() override { call_.finish({}); }
-  [[nodiscard]] bool has_room() const override { return has_room_; }
+  [[nodiscard]] bool can_receive() const override { return can_receive_; }
 
  private:
   Call& call_;
   std::size_t& count_;
-  const bool& has_room_;
+  const bool& can_receive_;
 };
 
 /// Keeps calls until the test answers them.
@@ -39,7 +39,7 @@ struct Service {
   Methods methods;
   std::vector<std::shared_ptr<Call>> calls;
   std::size_t messages = 0;
-  bool has_room = true;
+  bool can_receive = true;
 
   explicit Service(const ConnectionRules& rules = {}) {
     const auto keep = [this](std::shared_ptr<Call> call, std::string_view) {
@@ -50,7 +50,7 @@ struct Service {
     methods.add("/Lock", {.answer = keep, .waits = true});
     methods.add("/Watch", {.open = [this](Call& call) {
                   calls.push_back(call.shared_from_this());
-                  return std::make_unique<Counter>(call, messages, has_room);
+                  return std::make_unique<Counter>(call, messages, can_receive);
                 }});
   }
   void answer_all() {
@@ -157,7 +157,7 @@ TEST_CASE("A stream's client waits while it does not read, or the handler has no
   Service service;
   Client client(service.methods);
   client.set_window(reads ? 1 << 24 : 0);
-  service.has_room = !reads;
+  service.can_receive = !reads;
   client.run();
   std::string bytes;
   for (int i = 0; i < 1000; ++i)
@@ -168,7 +168,7 @@ TEST_CASE("A stream's client waits while it does not read, or the handler has no
   CHECK(client.unsent(id) > bytes.size() - 3 * http2::kStreamWindowBytes);
 
   client.set_window(1 << 24);
-  service.has_room = true;
+  service.can_receive = true;
   service.calls.front()->send("", nullptr);
   client.run();
   CHECK(service.messages == 1000);

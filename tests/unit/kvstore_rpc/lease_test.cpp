@@ -117,12 +117,12 @@ TEST_CASE("A client with too many unanswered renewals has to wait, and its strea
   server.provide_lease(7);
   const auto stream = renew(server, 7);
   std::size_t sent = 1;
-  for (; stream->handler->has_room() && sent < 20'000; ++sent)
+  for (; stream->handler->can_receive() && sent < 20'000; ++sent)
     stream->handler->receive(renewal_of(7).SerializeAsString());
   CHECK(sent == 10'000);
 
   server.run_until([&] { return stream->responses.size() == sent; });
-  CHECK(stream->handler->has_room());
+  CHECK(stream->handler->can_receive());
   CHECK_FALSE(stream->status);
 }
 

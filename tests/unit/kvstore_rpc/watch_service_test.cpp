@@ -23,7 +23,7 @@ class UnreadWatch final : public Call {
     etcdserverpb::WatchRequest request;
     request.mutable_create_request()->set_key("a");
     const std::string message = request.SerializeAsString();
-    for (int i = 0; i < count && handler_->has_room(); ++i)
+    for (int i = 0; i < count && handler_->can_receive(); ++i)
       handler_->receive(message);
   }
 

@@ -64,7 +64,7 @@ class Echo final : public StreamHandler {
  public:
   struct Log {
     int ended_requests = 0;
-    int rooms = 0;
+    int writable_count = 0;
     int ends = 0;
     int requests = 0;
   };
@@ -91,7 +91,7 @@ class Echo final : public StreamHandler {
     call_.send(response);
   }
   void receive_end() override { ++log_.ended_requests; }
-  void on_room() override { ++log_.rooms; }
+  void on_writable() override { ++log_.writable_count; }
 
  private:
   Call& call_;
@@ -279,7 +279,7 @@ TEST_CASE("What a stream says is sent at once, and asks for more", "[kvstore][ga
   while (client.answer.find("\r\n1c\r\n{\"result\":{\"watch_id\":\"3\"}}\n\r\n") ==
          std::string::npos)
     server.io.run_one();
-  while (log.rooms == 0)
+  while (log.writable_count == 0)
     server.io.run_one();
   CHECK(log.ended_requests == 1);
   CHECK(log.ends == 0);
@@ -307,7 +307,7 @@ TEST_CASE("A stream is asked for more once the client has taken a large answer",
   while (client.answer.find("\"}}\n\r\n") == std::string::npos)
     server.io.run_one();
   server.io.poll();
-  CHECK(log.rooms > 0);
+  CHECK(log.writable_count > 0);
   client.close();
   server.io.run();
 }

@@ -129,7 +129,7 @@ class KeepAlive final : public std::enable_shared_from_this<KeepAlive> {
         });
   }
 
-  [[nodiscard]] bool has_room() const { return waiting_ < kMaxRenewals; }
+  [[nodiscard]] bool can_receive() const { return waiting_ < kMaxRenewals; }
 
   void end() {
     has_ended_ = true;
@@ -167,7 +167,7 @@ class KeepAliveHandler final : public StreamHandler {
     renewals_->renew(request.id());
   }
   void receive_end() override { renewals_->end(); }
-  [[nodiscard]] bool has_room() const override { return renewals_->has_room(); }
+  [[nodiscard]] bool can_receive() const override { return renewals_->can_receive(); }
 
  private:
   Call& call_;

@@ -124,8 +124,8 @@ class ObserveHandler final : public StreamHandler {
     observer_->start();
   }
   void receive_end() override {}  // as with every call that has one request
-  void on_room() override {
-    if (observer_ != nullptr) observer_->on_room();
+  void on_writable() override {
+    if (observer_ != nullptr) observer_->on_writable();
   }
 
  private:

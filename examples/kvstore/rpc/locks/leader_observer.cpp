@@ -17,7 +17,7 @@ constexpr std::size_t kMostWaitingBytes = std::size_t{1} << 20;
 
 }  // namespace
 
-void LeaderObserver::on_room() {
+void LeaderObserver::on_writable() {
   if (std::exchange(is_behind_, false)) look();
 }
 

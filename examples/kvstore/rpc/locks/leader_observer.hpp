@@ -19,7 +19,7 @@ class LeaderObserver : public std::enable_shared_from_this<LeaderObserver> {
       : client_(std::move(client)), call_(call), name_(std::move(name)) {}
 
   void start() { look(); }
-  void on_room();
+  void on_writable();
   void stop();
 
  private:
