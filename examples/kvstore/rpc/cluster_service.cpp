@@ -83,7 +83,7 @@ void serve_list(const ServiceContext& context,
 /// for.
 class Change : public std::enable_shared_from_this<Change> {
  public:
-  using Plan = std::function<Reconfiguration(const Situation&)>;
+  using Plan = std::function<Reconfiguration(const ClusterView&)>;
   using Done = std::function<void(const Status&, const MembershipPtr&)>;
 
   Change(const ServiceContext& context, const Call::Executor& executor, Plan plan, Done done)
@@ -116,8 +116,8 @@ class Change : public std::enable_shared_from_this<Change> {
                         });
   }
 
-  void carry_out(const Situation& situation) {
-    Reconfiguration made = plan_(situation);
+  void carry_out(const ClusterView& cluster_view) {
+    Reconfiguration made = plan_(cluster_view);
     if (!made.refusal.is_ok()) return done_(made.refusal, nullptr);
     context_.replica.change_membership(
         std::move(made.change),
@@ -149,7 +149,7 @@ Method changing(const ServiceContext& context, Plan plan) {
     std::make_shared<Change>(
         context,
         call->executor(),
-        [plan, call](const Situation& situation) { return plan(situation, call->request); },
+        [plan, call](const ClusterView& cluster_view) { return plan(cluster_view, call->request); },
         [call](const Status& refusal, const MembershipPtr& membership) {
           if (!refusal.is_ok()) return call->finish(refusal);
           list(*membership, call->response);
@@ -174,8 +174,8 @@ void serve_addition(const ServiceContext& context,
   std::make_shared<Change>(
       context,
       call->executor(),
-      [peer_urls, id = *id, learns = call->request.islearner()](const Situation& situation) {
-        return add_member(situation, id, peer_urls, learns);
+      [peer_urls, id = *id, learns = call->request.islearner()](const ClusterView& cluster_view) {
+        return add_member(cluster_view, id, peer_urls, learns);
       },
       [call, id = *id](const Status& refusal, const MembershipPtr& membership) {
         if (!refusal.is_ok()) return call->finish(refusal);
@@ -199,20 +199,20 @@ void add_cluster_methods(Methods& methods, const ServiceContext& context) {
                   context, [&context](const auto& call) { serve_addition(context, call); }));
   methods.add(service + "MemberRemove",
               changing<MemberRemoveRequest, MemberRemoveResponse>(
-                  context, [](const Situation& situation, const auto& request) {
-                    return remove_member(situation, NodeId{request.id()});
+                  context, [](const ClusterView& cluster_view, const auto& request) {
+                    return remove_member(cluster_view, NodeId{request.id()});
                   }));
   methods.add(service + "MemberUpdate",
               changing<MemberUpdateRequest, MemberUpdateResponse>(
-                  context, [](const Situation& situation, const auto& request) {
+                  context, [](const ClusterView& cluster_view, const auto& request) {
                     return update_member(
-                        situation, NodeId{request.id()}, urls_of(request.peerurls()));
+                        cluster_view, NodeId{request.id()}, urls_of(request.peerurls()));
                   }));
   methods.add(service + "MemberPromote",
               changing<MemberPromoteRequest, MemberPromoteResponse>(
-                  context, [&context](const Situation& situation, const auto& request) {
+                  context, [&context](const ClusterView& cluster_view, const auto& request) {
                     return promote_member(
-                        situation, NodeId{request.id()}, context.replica.status().commit);
+                        cluster_view, NodeId{request.id()}, context.replica.status().commit);
                   }));
 }
 

@@ -51,10 +51,10 @@ std::size_t started(const Membership& membership, NodeId other = {}) {
       std::count_if(membership.voters.begin(), membership.voters.end(), counts));
 }
 
-std::size_t answering(const Situation& situation) {
-  const auto& voters = situation.membership.voters;
+std::size_t answering(const ClusterView& cluster_view) {
+  const auto& voters = cluster_view.membership.voters;
   return static_cast<std::size_t>(std::count_if(voters.begin(), voters.end(), [&](NodeId voter) {
-    return situation.present.contains(voter);
+    return cluster_view.present.contains(voter);
   }));
 }
 
@@ -72,74 +72,74 @@ bool are_taken(const Membership& membership, NodeId id, const std::vector<std::s
 
 /// Why there should not be one more voter now. One that never starts would count against the
 /// others.
-Reconfiguration check_growth(const Situation& situation, std::size_t newly_started) {
-  const std::size_t voters = situation.membership.voters.size();
-  const std::size_t able = started(situation.membership) + newly_started;
+Reconfiguration check_growth(const ClusterView& cluster_view, std::size_t newly_started) {
+  const std::size_t voters = cluster_view.membership.voters.size();
+  const std::size_t able = started(cluster_view.membership) + newly_started;
   const bool is_first_addition =
       voters == 1 && able == 1;  // else one member could never become two
   if (able < majority(voters + 1) && !is_first_addition) return not_enough_started();
-  return answering(situation) < voters ? unhealthy() : Reconfiguration{};
+  return answering(cluster_view) < voters ? unhealthy() : Reconfiguration{};
 }
 
 }  // namespace
 
-Reconfiguration add_member(const Situation& situation,
+Reconfiguration add_member(const ClusterView& cluster_view,
                            NodeId id,
                            std::vector<std::string> peer_urls,
                            bool learns) {
-  const Membership& membership = situation.membership;
+  const Membership& membership = cluster_view.membership;
   if (peer_urls.empty())
     return refused(StatusCode::invalid_argument, "given member URLs are invalid");
-  if (situation.is_strict && !learns) {
-    if (auto checked = check_growth(situation, 0); !checked.refusal.is_ok()) return checked;
+  if (cluster_view.is_strict && !learns) {
+    if (auto checked = check_growth(cluster_view, 0); !checked.refusal.is_ok()) return checked;
   }
   if (membership.contains(id))
     return refused(StatusCode::failed_precondition, "member ID already exist");
   if (are_taken(membership, id, peer_urls))
     return refused(StatusCode::failed_precondition, "Peer URLs already exists");
-  if (learns && membership.learners.size() >= situation.max_learners)
+  if (learns && membership.learners.size() >= cluster_view.max_learners)
     return refused(StatusCode::failed_precondition, "too many learner members in cluster");
   const auto operation = learns ? MemberOperation::make_learner : MemberOperation::make_voter;
   return step(operation, {id, {}, std::move(peer_urls), {}, {}}, false);
 }
 
-Reconfiguration remove_member(const Situation& situation, NodeId id) {
-  const Membership& membership = situation.membership;
+Reconfiguration remove_member(const ClusterView& cluster_view, NodeId id) {
+  const Membership& membership = cluster_view.membership;
   if (!membership.contains(id)) return not_found();
-  if (situation.is_strict && membership.is_voter(id)) {
+  if (cluster_view.is_strict && membership.is_voter(id)) {
     const std::size_t voters = membership.voters.size();
     if (started(membership, id) < majority(voters - 1)) return not_enough_started();
     // One that is gone leaves nothing behind that could be missed.
-    if (situation.present.contains(id) && answering(situation) - 1 < majority(voters - 1))
+    if (cluster_view.present.contains(id) && answering(cluster_view) - 1 < majority(voters - 1))
       return unhealthy();
   }
   return step(MemberOperation::remove, {id, {}, {}, {}, {}}, true);
 }
 
-Reconfiguration update_member(const Situation& situation,
+Reconfiguration update_member(const ClusterView& cluster_view,
                               NodeId id,
                               std::vector<std::string> peer_urls) {
-  if (!situation.membership.contains(id)) return not_found();
+  if (!cluster_view.membership.contains(id)) return not_found();
   if (peer_urls.empty())
     return refused(StatusCode::invalid_argument, "given member URLs are invalid");
-  if (are_taken(situation.membership, id, peer_urls))
+  if (are_taken(cluster_view.membership, id, peer_urls))
     return refused(StatusCode::failed_precondition, "Peer URLs already exists");
   return step(MemberOperation::update, {id, {}, std::move(peer_urls), {}, {}}, true);
 }
 
-Reconfiguration promote_member(const Situation& situation, NodeId id, raftkit::Index newest) {
-  if (!situation.membership.contains(id)) return not_found();
-  if (!situation.membership.is_learner(id))
+Reconfiguration promote_member(const ClusterView& cluster_view, NodeId id, raftkit::Index newest) {
+  if (!cluster_view.membership.contains(id)) return not_found();
+  if (!cluster_view.membership.is_learner(id))
     return refused(StatusCode::failed_precondition, "can only promote a learner member");
-  const auto found = situation.present.find(id);
+  const auto found = cluster_view.present.find(id);
   const std::uint64_t applied =
-      found == situation.present.end() ? 0 : found->second.value_or(raftkit::Index{}).value;
+      found == cluster_view.present.end() ? 0 : found->second.value_or(raftkit::Index{}).value;
   if (applied < newest.value - newest.value / 10) {
     return refused(StatusCode::failed_precondition,
                    "can only promote a learner member which is in sync with leader");
   }
-  if (situation.is_strict) {
-    if (auto checked = check_growth(situation, 1); !checked.refusal.is_ok()) return checked;
+  if (cluster_view.is_strict) {
+    if (auto checked = check_growth(cluster_view, 1); !checked.refusal.is_ok()) return checked;
   }
   return step(MemberOperation::make_voter, {id, {}, {}, {}, {}}, true);
 }

@@ -21,7 +21,7 @@ struct Reconfiguration {
 };
 
 /// The members as they are, and who of them answers.
-struct Situation {
+struct ClusterView {
   const raftkit::Membership& membership;
   const MemberProgress& present;
   /// Whether a change that could cost the cluster its majority is refused.
@@ -30,16 +30,16 @@ struct Situation {
 };
 
 /// A new member at `peer_urls`, which are normalised() ones.
-[[nodiscard]] Reconfiguration add_member(const Situation& situation,
+[[nodiscard]] Reconfiguration add_member(const ClusterView& cluster_view,
                                          raftkit::NodeId id,
                                          std::vector<std::string> peer_urls,
                                          bool learns);
-[[nodiscard]] Reconfiguration remove_member(const Situation& situation, raftkit::NodeId id);
-[[nodiscard]] Reconfiguration update_member(const Situation& situation,
+[[nodiscard]] Reconfiguration remove_member(const ClusterView& cluster_view, raftkit::NodeId id);
+[[nodiscard]] Reconfiguration update_member(const ClusterView& cluster_view,
                                             raftkit::NodeId id,
                                             std::vector<std::string> peer_urls);
 /// Has a learner vote that has nearly as much as `newest`.
-[[nodiscard]] Reconfiguration promote_member(const Situation& situation,
+[[nodiscard]] Reconfiguration promote_member(const ClusterView& cluster_view,
                                              raftkit::NodeId id,
                                              raftkit::Index newest);
 

@@ -52,8 +52,8 @@ struct Group {
     membership.members.at(id - 1).name.clear();
     return with_absent(id);
   }
-  [[nodiscard]] Situation now() const { return {membership, present, true}; }
-  [[nodiscard]] Situation unguarded() const { return {membership, present, false}; }
+  [[nodiscard]] ClusterView now() const { return {membership, present, true}; }
+  [[nodiscard]] ClusterView unguarded() const { return {membership, present, false}; }
 
   raftkit::Membership membership;
   MemberProgress present;
@@ -97,7 +97,7 @@ TEST_CASE("One learner at a time is added, also while a voter does not answer",
   CHECK(add_member(full.now(), kNew, kUrls, true).refusal ==
         Status{StatusCode::failed_precondition, "etcdserver: too many learner members in cluster"});
 
-  Situation roomy = full.now();
+  ClusterView roomy = full.now();
   roomy.max_learners = 2;
   CHECK(add_member(roomy, kNew, kUrls, true).refusal == kOk);
 }
