@@ -73,7 +73,7 @@ kvstore_layer(server
           maintenance/maintenance_service.cpp maintenance/quarantine.cpp
           process/descriptors.cpp process/process_end.cpp process/protobuf_log.cpp process/socket_file.cpp
           process/descriptor_limited_disk.cpp
-          server/client_gate.cpp server/client_listener.cpp server/client_options.cpp server/http.cpp server/http1_reply.cpp
+          server/connection_limiter.cpp server/client_listener.cpp server/client_options.cpp server/http.cpp server/http1_reply.cpp
           server/http2_site.cpp server/http_routes.cpp server/monitoring.cpp server/options.cpp server/other_names.cpp
           server/peer_version.cpp server/server.cpp server/server_main.cpp server/services.cpp server/unused_options.cpp
   LIBRARIES kvstore_lease kvstore_watch kvstore_grpc)

@@ -46,7 +46,9 @@ struct ClientListener::Greeting {
   std::size_t count = 0;
 };
 
-ClientListener::ClientListener(boost::asio::io_context& io, ClientGate& gate, Handlers handlers)
+ClientListener::ClientListener(boost::asio::io_context& io,
+                               ConnectionLimiter& gate,
+                               Handlers handlers)
     : io_(io), acceptor_(io), retry_(io), gate_(gate), handlers_(std::move(handlers)) {}
 
 Result<void> ClientListener::listen(const raftkit::config::Url& url, const std::string& option) {
@@ -99,7 +101,7 @@ void ClientListener::accept() {
     if (!self->acceptor_.is_open()) return;
     if (!code) return self->admit(std::move(socket));
     // Out of descriptors: some connection has to close first, and asking at once would only spin.
-    self->gate_.has_none(std::chrono::steady_clock::now());
+    self->gate_.log_out_of_descriptors(std::chrono::steady_clock::now());
     self->later([self] { self->accept(); });
   });
 }
@@ -168,7 +170,7 @@ void ClientListener::report_refusal(TimedStream& stream, const std::string& why)
   } else {
     client << stream.stream().lowest_layer().remote_endpoint(gone);
   }
-  gate_.has_refused(client.str(), why, std::chrono::steady_clock::now());
+  gate_.log_failed_handshake(client.str(), why, std::chrono::steady_clock::now());
 }
 
 void ClientListener::read_greeting(const std::shared_ptr<Greeting>& greeting) {

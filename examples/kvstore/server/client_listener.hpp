@@ -13,7 +13,7 @@
 #include "http/timed_stream.hpp"
 #include "process/socket_file.hpp"
 #include "server/asio.hpp"
-#include "server/client_gate.hpp"
+#include "server/connection_limiter.hpp"
 
 namespace kvstore {
 
@@ -30,7 +30,7 @@ class ClientListener : public std::enable_shared_from_this<ClientListener> {
   };
 
   /// `gate` decides who is served; it must outlive the listener.
-  ClientListener(boost::asio::io_context& io, ClientGate& gate, Handlers handlers);
+  ClientListener(boost::asio::io_context& io, ConnectionLimiter& gate, Handlers handlers);
 
   /// Binds; connections are taken by the system but not answered yet. `option` is where the URL
   /// comes from. Errors: address_unavailable.
@@ -62,7 +62,7 @@ class ClientListener : public std::enable_shared_from_this<ClientListener> {
   boost::asio::io_context& io_;
   tcp::acceptor acceptor_;
   boost::asio::steady_timer retry_;
-  ClientGate& gate_;
+  ConnectionLimiter& gate_;
   Handlers handlers_;
   std::optional<raftkit::config::Url> url_;
   std::unique_ptr<SocketFile> socket_file_;

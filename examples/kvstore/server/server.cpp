@@ -26,8 +26,8 @@
 #include "process/process_end.hpp"
 #include "rpc/status.hpp"
 #include "rpc/version.hpp"
-#include "server/client_gate.hpp"
 #include "server/client_listener.hpp"
+#include "server/connection_limiter.hpp"
 #include "server/http.hpp"
 #include "server/http2_site.hpp"
 #include "server/monitoring.hpp"
@@ -390,7 +390,7 @@ class Server {
   HttpSite empty_site_;
 
   DescriptorBudget descriptors_{raise_descriptor_limit()};
-  ClientGate gate_{descriptors_, log_};
+  ConnectionLimiter gate_{descriptors_, log_};
   raftkit::storage::DiskCounters disk_counters_;
   std::unique_ptr<raftkit::storage::Disk> counted_disk_ =
       raftkit::storage::make_counting_disk(raftkit::storage::posix_disk(), disk_counters_);

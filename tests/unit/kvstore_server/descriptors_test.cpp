@@ -2,7 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "process/descriptor_limited_disk.hpp"
-#include "server/client_gate.hpp"
+#include "server/connection_limiter.hpp"
 #include "support/watched_disk.hpp"
 #include "testing/disk/memory_disk.hpp"
 
@@ -33,7 +33,9 @@ Files make_tables(Disk& disk, int count) {
 }
 
 /// Each time only for a moment. Returns when it is over.
-ClientGate::Time make_clients_wait(ClientGate& gate, int times, ClientGate::Time now) {
+ConnectionLimiter::Time make_clients_wait(ConnectionLimiter& gate,
+                                          int times,
+                                          ConnectionLimiter::Time now) {
   for (int i = 0; i < times; ++i) {
     now += std::chrono::seconds(10);
     CHECK_FALSE(gate.admits(99, now));
@@ -99,12 +101,12 @@ TEST_CASE("A spell of clients that have to wait is one line in the log", "[kvsto
   };
   const auto log = std::make_shared<Counter>();
   const DescriptorBudget budget(100);
-  ClientGate gate(budget, log);
-  const ClientGate::Time start;
+  ConnectionLimiter gate(budget, log);
+  const ConnectionLimiter::Time start;
 
   CHECK(gate.admits(10, start));
   CHECK(log->lines == 0);
-  const ClientGate::Time now = make_clients_wait(gate, 100, start);
+  const ConnectionLimiter::Time now = make_clients_wait(gate, 100, start);
   CHECK(log->lines == 1);
   CHECK_FALSE(gate.admits(99, now + std::chrono::hours(1)));
   CHECK(log->lines == 2);

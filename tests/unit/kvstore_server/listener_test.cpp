@@ -114,7 +114,7 @@ class Port {
 
   raftkit::test::TemporaryDirectory directory_;
   DescriptorBudget budget_;
-  ClientGate gate_{budget_, raftkit::null_log_sink()};
+  ConnectionLimiter gate_{budget_, raftkit::null_log_sink()};
 
  public:
   boost::asio::io_context io;

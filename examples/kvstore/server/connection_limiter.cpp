@@ -1,4 +1,4 @@
-#include "server/client_gate.hpp"
+#include "server/connection_limiter.hpp"
 
 #include <string>
 #include <utility>
@@ -15,13 +15,13 @@ constexpr std::chrono::seconds kComplaintInterval{10};
 
 }  // namespace
 
-bool ClientGate::admits(int descriptor, Time now) {
+bool ConnectionLimiter::admits(int descriptor, Time now) {
   if (budget_.is_enough_left(descriptor)) return true;
-  has_none(now);
+  log_out_of_descriptors(now);
   return false;
 }
 
-void ClientGate::has_none(Time now) {
+void ConnectionLimiter::log_out_of_descriptors(Time now) {
   const auto before = std::exchange(last_full_, now);
   if (before && now - *before < kQuiet) return;
   log_->log(raftkit::LogLevel::warn,
@@ -31,7 +31,9 @@ void ClientGate::has_none(Time now) {
             {{"limit", std::to_string(budget_.limit())}});
 }
 
-void ClientGate::has_refused(const std::string& client, const std::string& why, Time now) {
+void ConnectionLimiter::log_failed_handshake(const std::string& client,
+                                             const std::string& why,
+                                             Time now) {
   if (now < next_complaint_) {
     ++withheld_;
     return;

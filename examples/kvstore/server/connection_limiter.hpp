@@ -15,20 +15,20 @@ namespace kvstore {
 
 /// Lets clients wait while there are too few descriptors, and logs that once per spell. Owner:
 /// the thread that accepts connections.
-class ClientGate {
+class ConnectionLimiter {
  public:
   using Time = std::chrono::steady_clock::time_point;
 
   /// `budget` must outlive it.
-  ClientGate(const DescriptorBudget& budget, std::shared_ptr<raftkit::LogSink> log)
+  ConnectionLimiter(const DescriptorBudget& budget, std::shared_ptr<raftkit::LogSink> log)
       : budget_(budget), log_(std::move(log)) {}
 
   /// `descriptor`: the lowest number that was free when the client came.
   [[nodiscard]] bool admits(int descriptor, Time now);
   /// A client did not get through the handshake of an encrypted connection.
-  void has_refused(const std::string& client, const std::string& why, Time now);
+  void log_failed_handshake(const std::string& client, const std::string& why, Time now);
   /// There was not even a descriptor to accept the connection with.
-  void has_none(Time now);
+  void log_out_of_descriptors(Time now);
 
  private:
   const DescriptorBudget& budget_;
