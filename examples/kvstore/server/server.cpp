@@ -23,7 +23,7 @@
 #include "platform/service_manager.hpp"
 #include "process/descriptor_limited_disk.hpp"
 #include "process/descriptors.hpp"
-#include "process/process_end.hpp"
+#include "process/process_exit.hpp"
 #include "rpc/status.hpp"
 #include "rpc/version.hpp"
 #include "server/client_listener.hpp"
@@ -73,7 +73,7 @@ class Server {
       return raftkit::report(*log_, started.error());
     io_.run();
     close();
-    return end_process({signal_, exit_status_});
+    return exit_process({signal_, exit_status_});
   }
 
  private:
@@ -315,7 +315,7 @@ class Server {
   void stop(int signal) {
     if (std::exchange(is_stopping_, true)) return;
     signal_ = signal;
-    end_process_within(
+    exit_process_within(
         kStopTimeout + std::chrono::ceil<std::chrono::seconds>(options_.member.election_timeout),
         {signal_, exit_status_});
     if (signal != 0) {

@@ -14,10 +14,10 @@ struct StopReason {
 /// The exit status after `reason`. A signal ends the process here, by that signal, as its sender
 /// expects; but for process 1, which the kernel protects from that and which ends with 0, as
 /// etcd does.
-[[nodiscard]] int end_process(const StopReason& reason);
+[[nodiscard]] int exit_process(const StopReason& reason);
 
-/// Whatever else is still under way or hangs, the process ends after `time`, as end_process() would
-/// end it. Once per process.
-void end_process_within(std::chrono::seconds time, const StopReason& reason);
+/// Whatever else is still under way or hangs, the process ends after `time`, as exit_process()
+/// would end it. Once per process.
+void exit_process_within(std::chrono::seconds time, const StopReason& reason);
 
 }  // namespace kvstore

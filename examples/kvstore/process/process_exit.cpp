@@ -1,4 +1,4 @@
-#include "process/process_end.hpp"
+#include "process/process_exit.hpp"
 
 #include <csignal>
 #include <unistd.h>
@@ -31,11 +31,11 @@ extern "C" void end_now(int /*signal*/) {
 
 }  // namespace
 
-int end_process(const StopReason& reason) {
+int exit_process(const StopReason& reason) {
   return end(reason);
 }
 
-void end_process_within(std::chrono::seconds time, const StopReason& reason) {
+void exit_process_within(std::chrono::seconds time, const StopReason& reason) {
   last_reason = reason;
   // Not a thread that waits: there may be none to be had, and this works whatever the others do.
   (void)std::signal(SIGALRM, end_now);
