@@ -18,7 +18,7 @@ using raftkit::error_code;
 
 namespace {
 
-void read_store(const ServiceContext& context, const Verdict& done) {
+void read_store(const ServiceContext& context, const CheckCallback& done) {
   context.readers.async_read_for_server(Readers::Kind::key, [&context, done](error_code refused) {
     if (refused) return done(to_status(Error(refused)).text);
     etcdserverpb::RangeRequest request;
@@ -31,11 +31,11 @@ void read_store(const ServiceContext& context, const Verdict& done) {
 }  // namespace
 
 Check serializable_read(const ServiceContext& context) {
-  return [&context](const Verdict& done) { read_store(context, done); };
+  return [&context](const CheckCallback& done) { read_store(context, done); };
 }
 
 Check linearizable_read(const ServiceContext& context) {
-  return [&context](const Verdict& done) {
+  return [&context](const CheckCallback& done) {
     context.replica.read_index([&context, done](error_code failed) {
       if (failed) return done(to_status(Error(failed)).text);
       read_store(context, done);
@@ -44,13 +44,13 @@ Check linearizable_read(const ServiceContext& context) {
 }
 
 Check data_corruption(const ServiceContext& context) {
-  return [&context](const Verdict& done) {
+  return [&context](const CheckCallback& done) {
     done(is_named_corrupt(context) ? "alarm activated: CORRUPT" : "");
   };
 }
 
 Check non_learner(const ServiceContext& context) {
-  return [&context](const Verdict& done) {
+  return [&context](const CheckCallback& done) {
     const raftkit::NodeStatus status = context.replica.status();
     const bool is_learner =
         status.membership != nullptr && status.membership->is_learner(status.id);
@@ -59,10 +59,10 @@ Check non_learner(const ServiceContext& context) {
 }
 
 Check within(std::chrono::milliseconds limit, boost::asio::io_context& io, Check check) {
-  return [limit, &io, check = std::move(check)](const Verdict& done) {
+  return [limit, &io, check = std::move(check)](const CheckCallback& done) {
     const auto timer = std::make_shared<boost::asio::steady_timer>(io, limit);
-    const Verdict once = [is_answered = std::make_shared<std::atomic<bool>>(),
-                          done](const std::string& failure) {
+    const CheckCallback once = [is_answered = std::make_shared<std::atomic<bool>>(),
+                                done](const std::string& failure) {
       if (!is_answered->exchange(true)) done(failure);
     };
     timer->async_wait([once, timer](error_code cancelled) {

@@ -13,8 +13,8 @@
 namespace kvstore {
 
 /// Gets what is wrong, or nothing; once, on any thread.
-using Verdict = std::function<void(const std::string& failure)>;
-using Check = std::function<void(const Verdict&)>;
+using CheckCallback = std::function<void(const std::string& failure)>;
+using Check = std::function<void(const CheckCallback&)>;
 
 // `context` must outlive them.
 

@@ -80,13 +80,13 @@ void Probes::add_to(std::map<std::string, HttpPage>& pages) {
 }
 
 Check Probes::serves_clients() const {
-  return [this, read = linearizable_read(context_)](const Verdict& done) {
+  return [this, read = linearizable_read(context_)](const CheckCallback& done) {
     is_serving_ ? read(done) : done("this member is starting or stopping");
   };
 }
 
 void Probes::check_health(const std::string& query, const std::function<void(HttpAnswer)>& done) {
-  const Verdict answer = [this, done](const std::string& reason) {
+  const CheckCallback answer = [this, done](const std::string& reason) {
     ++(reason.empty() ? health_counts_.successes : health_counts_.failures);
     if (reason.empty()) return done({http::status::ok, kTextType, R"({"health":"true"})"});
     done({http::status::service_unavailable,
