@@ -36,9 +36,9 @@ Metadata metadata_of(const http::fields& fields) {
 }
 
 /// One answer, with its length.
-class WholeAnswer final : public JsonOutput {
+class SingleJsonOutput final : public JsonOutput {
  public:
-  explicit WholeAnswer(std::shared_ptr<HttpReply> reply) : reply_(std::move(reply)) {}
+  explicit SingleJsonOutput(std::shared_ptr<HttpReply> reply) : reply_(std::move(reply)) {}
 
   void write(JsonText message) override { message_ = std::move(message); }
   void end(const Status& status) override {
@@ -55,9 +55,9 @@ class WholeAnswer final : public JsonOutput {
 };
 
 /// An answer on each line, as they come. The reply owns the stream, and so this.
-class Lines final : public JsonOutput {
+class JsonLinesOutput final : public JsonOutput {
  public:
-  explicit Lines(std::weak_ptr<HttpReply> reply) : reply_(std::move(reply)) {}
+  explicit JsonLinesOutput(std::weak_ptr<HttpReply> reply) : reply_(std::move(reply)) {}
 
   void write(JsonText message) override {
     const auto reply = reply_.lock();
@@ -260,9 +260,9 @@ std::shared_ptr<JsonCall> JsonGateway::make_call(const Target& target,
                                                  const std::shared_ptr<HttpReply>& reply) {
   std::unique_ptr<JsonOutput> output;
   if (target.method->answer) {
-    output = std::make_unique<WholeAnswer>(reply);
+    output = std::make_unique<SingleJsonOutput>(reply);
   } else {
-    output = std::make_unique<Lines>(reply);
+    output = std::make_unique<JsonLinesOutput>(reply);
   }
   auto call = std::make_shared<JsonCall>(executor_,
                                          caller,
