@@ -3,8 +3,8 @@
 namespace kvstore {
 
 /// A timer that is set already goes on, and finds out then how long it has to wait.
-void TimedStream::expires_after(Clock::duration patience) {
-  deadline_ = Clock::now() + patience;
+void TimedStream::expires_after(Clock::duration timeout) {
+  deadline_ = Clock::now() + timeout;
   if (waits_until_ > deadline_) wait();
 }
 

@@ -26,11 +26,11 @@ class TimedStream : public std::enable_shared_from_this<TimedStream> {
   [[nodiscard]] raftkit::Stream& stream() { return stream_; }
 
   /// From now on, whatever is done.
-  void expires_after(Clock::duration patience);
+  void expires_after(Clock::duration timeout);
   void expires_never() { deadline_ = Clock::time_point::max(); }
   [[nodiscard]] bool has_expired() const { return has_expired_; }
   void close();
-  /// For one who has patience of their own; this is done with then.
+  /// For one who has timeout of their own; this is done with then.
   [[nodiscard]] raftkit::Stream release();
 
   template <class Buffers, class Token>

@@ -47,8 +47,8 @@ class TestReplica final : public Replica {
 /// With a lease, of which all members know.
 class LeaseMember {
  public:
-  LeaseMember(boost::asio::io_context& io, NodeId id, std::chrono::milliseconds patience)
-      : replica(id), keeper(io, replica, lessor_, {patience, kElectionTimeout, nullptr}) {
+  LeaseMember(boost::asio::io_context& io, NodeId id, std::chrono::milliseconds timeout)
+      : replica(id), keeper(io, replica, lessor_, {timeout, kElectionTimeout, nullptr}) {
     must(machine_.grant(7, 10));
   }
 
@@ -79,8 +79,8 @@ class LeaseMember {
 
 /// A follower that a client asks, and the leader that it knows.
 struct Pair {
-  explicit Pair(const char* level_of_leader, std::chrono::milliseconds patience = kElectionTimeout)
-      : follower(io, kFollower, patience), leader(io, kLeader, patience) {
+  explicit Pair(const char* level_of_leader, std::chrono::milliseconds timeout = kElectionTimeout)
+      : follower(io, kFollower, timeout), leader(io, kLeader, timeout) {
     auto members = std::make_shared<raftkit::Membership>();
     members->members.push_back({kLeader, "", {}, {}, {{kLevelAttribute, level_of_leader}}});
     follower.replica.now.membership = members;

@@ -200,7 +200,7 @@ class LoneServer : private Replica {
   LeaseKeeper lease_keeper_{io_,
                             *this,
                             lessor_,
-                            {.patience = std::chrono::milliseconds(100),
+                            {.timeout = std::chrono::milliseconds(100),
                              .election_timeout = std::chrono::hours(1),
                              .remove_checkpoint = [this](auto... arguments) {
                                checkpointer.remove(std::move(arguments)...);

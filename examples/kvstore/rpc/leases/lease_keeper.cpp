@@ -84,11 +84,11 @@ LeaseKeeper::LeaseKeeper(boost::asio::io_context& io,
       options_(std::move(options)),
       last_ticket_(random_ticket()),
       pause_(io),
-      late_(options_.patience) {}
+      late_(options_.timeout) {}
 
 void LeaseKeeper::ask(const LeaseQuestion& question, Done done) {
   unsent_.push_back(
-      {question, std::move(done), std::chrono::steady_clock::now() + options_.patience});
+      {question, std::move(done), std::chrono::steady_clock::now() + options_.timeout});
   unsent_.back().question.set_ticket(++last_ticket_);
   send_soon();
 }

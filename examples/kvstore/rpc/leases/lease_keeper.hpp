@@ -33,7 +33,7 @@ class LeaseKeeper {
   using Reply = std::function<void(raftkit::Result<raftkit::Bytes>)>;
 
   struct Options {
-    std::chrono::milliseconds patience;          ///< how long a question waits for a leader
+    std::chrono::milliseconds timeout;           ///< how long a question waits for a leader
     std::chrono::milliseconds election_timeout;  ///< how long a member waits for another's reply
     lease::RemoveCheckpoint remove_checkpoint;
   };
@@ -44,7 +44,7 @@ class LeaseKeeper {
               std::shared_ptr<lease::Lessor> lessor,
               Options options);
 
-  /// Asks the leader, and those after it, until one has answered or the patience is over. The
+  /// Asks the leader, and those after it, until one has answered or the timeout is over. The
   /// caller bounds how many questions wait. Errors: no_leader · timed_out · overloaded · stopped ·
   /// not_supported.
   void ask(const LeaseQuestion& question, Done done);
