@@ -1,4 +1,4 @@
-// A call that came as JSON.
+// A Call that arrived through the JSON gateway.
 #pragma once
 
 #include <cstddef>
@@ -19,16 +19,16 @@
 
 namespace kvstore {
 
-/// What a client sends beside its messages: names in lower case, and values.
+/// The metadata of a call, as pairs of a lower-case name and a value.
 using Metadata = std::vector<std::pair<std::string, std::string>>;
 
 /// A message in JSON.
 struct JsonText {
   std::string text;
-  std::shared_ptr<const void> held;  ///< to be kept with it
+  std::shared_ptr<const void> held;  ///< Must live as long as `text`.
 };
 
-/// Where a JsonCall's answers go. Owner: the call's thread.
+/// The destination of a JsonCall's responses. Owner: the call's thread.
 class JsonOutput {
  public:
   JsonOutput() = default;
@@ -39,34 +39,35 @@ class JsonOutput {
   virtual ~JsonOutput() = default;
 
   virtual void write(JsonText message) = 0;
-  /// Comes last, and once.
+  /// Called once, after the last write().
   virtual void end(const Status& status) = 0;
-  /// What the client has not taken.
+  /// The number of bytes that the client has not read yet.
   [[nodiscard]] virtual std::size_t waiting_bytes() const = 0;
-  /// For Readers::hold(): drops what the client has not taken, on any thread, also after end().
-  /// Empty for a stream, which limits its own output and is not counted.
+  /// Returns a function for Readers::hold() that drops the unread output. It may be called on any
+  /// thread, also after end(). A stream returns an empty function, because it limits its own output
+  /// and Readers does not count it.
   [[nodiscard]] virtual std::function<void()> dropper() const { return {}; }
 };
 
-/// Turns the answers into JSON: small ones at once, large ones on `workers`.
+/// Converts responses to JSON: small ones inline, large ones on `workers`.
 ///
-/// Those are not the threads that read for clients. Reads wait while too much of what was read is
-/// held; what makes it smaller must not wait behind them.
+/// The workers are separate from the reader threads. Reads wait while unread responses use too much
+/// memory, so the work that frees this memory must not queue behind them.
 class JsonCall final : public Call {
  public:
   struct Work {
     boost::asio::thread_pool& workers;
-    Readers& readers;  ///< count what is held
+    Readers& readers;  ///< Counts the memory of unread responses.
   };
   struct Caller {
-    std::string name;  ///< of the connection
+    std::string name;  ///< Identifies the connection.
     Metadata metadata;
   };
 
   /// Larger messages are converted on the workers.
   static constexpr std::size_t kSmall = std::size_t{16} << 10;
 
-  /// `response`: the type of the answers. `work` must outlive it.
+  /// `response` is the message type of the responses. `work` must outlive the call.
   JsonCall(Executor executor,
            Caller caller,
            const google::protobuf::Descriptor& response,
@@ -79,13 +80,13 @@ class JsonCall final : public Call {
   void finish(Status status) override;
   [[nodiscard]] std::size_t waiting_bytes() const override;
 
-  /// From now on it is counted. `observer` may be null.
+  /// Starts reporting the call to `observer`, which may be null.
   void observe(CallObserver* observer) { observed_.start(observer); }
-  /// Is to be told of each message that the method gets.
+  /// Must be called for each message that the method receives.
   void count_received(std::size_t bytes) { observed_.received(bytes); }
 
   [[nodiscard]] bool is_finished() const { return is_finished_; }
-  /// The client has gone.
+  /// Must be called when the client has disconnected.
   void close();
 
  private:
@@ -112,11 +113,11 @@ class JsonCall final : public Call {
   const Metadata metadata_;
   const google::protobuf::Descriptor& response_;
   const Work work_;
-  std::unique_ptr<JsonOutput> output_;  // null once it was told the end
+  std::unique_ptr<JsonOutput> output_;  // Null after its end() was called.
   const std::function<void()> drop_ = output_->dropper();
   ObservedCall observed_;
   std::deque<Encoded> queue_;
-  std::size_t waiting_bytes_ = 0;  // of the queue, and of what is being converted
+  std::size_t waiting_bytes_ = 0;  // Counts the queue and the message being converted.
   Status status_;
   bool is_converting_ = false;
   bool is_finished_ = false;

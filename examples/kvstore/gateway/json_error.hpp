@@ -1,4 +1,4 @@
-// How a call that came as JSON fails.
+// Error responses of the JSON gateway.
 #pragma once
 
 #include <string>
@@ -10,11 +10,11 @@ namespace kvstore {
 
 inline constexpr const char* kJsonType = "application/json";
 
-/// What HTTP says for a code of gRPC's.
+/// Returns the HTTP status for a gRPC status code.
 [[nodiscard]] boost::beast::http::status http_status(StatusCode code);
-/// The answer to a call that has had none.
+/// Returns the error response for a call that has sent nothing yet.
 [[nodiscard]] HttpAnswer json_error(const Status& status);
-/// The last line of an answer that consists of many.
+/// Returns the line that ends a streamed response with an error.
 [[nodiscard]] std::string json_error_line(const Status& status);
 
 }  // namespace kvstore

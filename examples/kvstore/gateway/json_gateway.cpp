@@ -17,9 +17,9 @@ using raftkit::Result;
 
 namespace {
 
-/// What is handed on to the methods begins with it.
+/// The prefix of the HTTP headers that are passed to the methods as metadata.
 constexpr std::string_view kMetadataPrefix = "grpc-metadata-";
-/// How long a stopping server waits for clients to take the last lines of their streams.
+/// How long a server that shuts down waits for clients to read the last lines of their streams.
 constexpr std::chrono::milliseconds kLastLineGrace{100};
 constexpr std::chrono::milliseconds kReplyPollInterval{5};
 
@@ -35,7 +35,7 @@ Metadata metadata_of(const http::fields& fields) {
   return metadata;
 }
 
-/// One answer, with its length.
+/// Writes a single response with a Content-Length.
 class SingleJsonOutput final : public JsonOutput {
  public:
   explicit SingleJsonOutput(std::shared_ptr<HttpReply> reply) : reply_(std::move(reply)) {}
@@ -54,7 +54,7 @@ class SingleJsonOutput final : public JsonOutput {
   JsonText message_;
 };
 
-/// An answer on each line, as they come. The reply owns the stream, and so this.
+/// Writes each response on its own line. The reply owns the stream, which owns this object.
 class JsonLinesOutput final : public JsonOutput {
  public:
   explicit JsonLinesOutput(std::weak_ptr<HttpReply> reply) : reply_(std::move(reply)) {}
@@ -93,8 +93,8 @@ class JsonLinesOutput final : public JsonOutput {
   bool has_begun_ = false;
 };
 
-/// What `body` says, as the method takes it. As with etcd, no object is an empty one, and what
-/// follows the only message is ignored.
+/// Parses `body` into the method's request messages. As in etcd, a body without an object is an
+/// empty request, and anything after the only message of a unary call is ignored.
 Result<MessageList> messages_in(std::string_view body,
                                 const google::protobuf::MethodDescriptor& method) {
   MessageList messages;
@@ -189,7 +189,7 @@ void JsonGateway::serve_messages(const std::string& path,
   read_messages(target, stream, reply);
 }
 
-/// Asks for the next message only when the method has taken the last one.
+/// Reads the next message only after the method has received the previous one.
 void JsonGateway::read_messages(const Target& target,
                                 const std::weak_ptr<JsonStream>& stream,
                                 const std::weak_ptr<DuplexReply>& reply) {

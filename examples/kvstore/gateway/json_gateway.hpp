@@ -1,4 +1,4 @@
-// etcd's JSON gateway: the methods of gRPC for plain HTTP and WebSocket clients.
+// etcd's JSON gateway, which offers the gRPC methods to plain HTTP and WebSocket clients.
 #pragma once
 
 #include <chrono>
@@ -29,39 +29,39 @@ class JsonGateway {
  public:
   using Request = HttpRequest;
 
-  /// Both must outlive it.
+  /// `methods` and `readers` must outlive the gateway.
   JsonGateway(Call::Executor executor, const Methods& methods, Readers& readers);
   JsonGateway(const JsonGateway&) = delete;
   JsonGateway& operator=(const JsonGateway&) = delete;
   JsonGateway(JsonGateway&&) = delete;
   JsonGateway& operator=(JsonGateway&&) = delete;
-  ~JsonGateway();  // ends all streams; nothing may run on the executor meanwhile
+  ~JsonGateway();  // Closes all streams. Nothing may run on the executor meanwhile.
 
-  /// From now on clients are served; before, they are told to come back.
+  /// Starts serving clients. Until then, requests are refused with UNAVAILABLE.
   void open() { is_open_ = true; }
-  /// `path` is the request's, one of the gateway's. `client` names the connection.
+  /// Serves `request`, whose `path` must be a gateway path. `client` identifies the connection.
   void serve(const std::string& path,
              Request request,
              std::string client,
              const std::shared_ptr<HttpReply>& reply);
-  /// The same for a client that sends its requests as messages of `reply`, after `upgrade`.
+  /// Like serve(), for a client that sends its requests as messages of `reply` after `upgrade`.
   void serve_messages(const std::string& path,
                       const Request& upgrade,
                       std::string client,
                       const std::shared_ptr<DuplexReply>& reply);
-  /// Ends the calls that might go on for ever, and takes no more requests. Calls `done`, if there
-  /// is one, as soon as the other calls have their answers, and after `limit` at the latest.
+  /// Finishes the calls that might never finish, and refuses new requests. Calls `done`, if it is
+  /// set, when the other calls have been answered or after `limit`, whichever comes first.
   void drain(const Status& why,
              std::chrono::nanoseconds limit = {},
              std::function<void()> done = nullptr);
 
-  /// Why no call at `path` would be served now.
+  /// Returns the error response if no call at `path` would be served now.
   [[nodiscard]] std::optional<HttpAnswer> refusal(const std::string& path) const;
-  /// What the largest message that the methods take needs as JSON.
+  /// The size in JSON of the largest message that the methods accept.
   [[nodiscard]] std::size_t max_request_bytes() const;
 
  private:
-  /// What a request asks for.
+  /// The method that a request calls.
   struct Target {
     const Method* method = nullptr;
     const google::protobuf::MethodDescriptor* descriptor = nullptr;
@@ -73,7 +73,7 @@ class JsonGateway {
 
   [[nodiscard]] std::variant<Target, HttpAnswer> find(const std::string& path,
                                                       boost::beast::http::verb verb) const;
-  /// A short text is read at once, a long one on the workers. `then` runs on the executor.
+  /// Parses a short text inline and a long one on the workers. `then` runs on the executor.
   void parse(const Target& target, std::string text, std::function<void(Messages)> then);
   void serve_body(const Target& target,
                   std::string body,
@@ -86,7 +86,7 @@ class JsonGateway {
   [[nodiscard]] std::shared_ptr<JsonCall> make_call(const Target& target,
                                                     const JsonCall::Caller& caller,
                                                     const std::shared_ptr<HttpReply>& reply);
-  /// Null: the call was refused and has ended.
+  /// Returns null if the call was refused and has finished.
   [[nodiscard]] std::shared_ptr<JsonStream> make_stream(const std::shared_ptr<JsonCall>& call,
                                                         HttpReply& reply);
   void read_messages(const Target& target,
@@ -99,8 +99,8 @@ class JsonGateway {
   const Call::Executor executor_;
   const Methods& methods_;
   Readers& readers_;
-  std::set<JsonStream*> streams_;  // that are there: their replies own them
-  // Each reply that is under way holds one of the two, so that their use counts tell how many are.
+  std::set<JsonStream*> streams_;  // The live streams, which their replies own.
+  // Each active reply holds one of these two pointers, so their use counts count the replies.
   const std::shared_ptr<const void> answering_ = std::make_shared<int>();
   const std::shared_ptr<const void> streaming_ = std::make_shared<int>();
   boost::asio::steady_timer timer_{executor_};

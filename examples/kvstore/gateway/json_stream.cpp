@@ -8,9 +8,9 @@ namespace kvstore {
 
 namespace {
 
-/// A stream that has less than that to send is asked for more.
+/// A stream with no more than this to send is asked for more.
 constexpr std::size_t kJsonLowWaterBytes = std::size_t{16} << 10;
-/// The thread also runs the node, which a long body must not keep waiting.
+/// The thread also runs the node, so a long body must not block it.
 constexpr std::size_t kMessagesPerTurn = 256;
 
 }  // namespace

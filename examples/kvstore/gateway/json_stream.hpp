@@ -1,4 +1,4 @@
-// A gateway call that may stay open for ever: a stream, or a call whose only answer waits.
+// A gateway call that may stay open indefinitely: a stream, or a unary call that blocks.
 #pragma once
 
 #include <cstddef>
@@ -35,28 +35,28 @@ class MessageList {
   std::vector<std::uint32_t> ends_;
 };
 
-/// Its reply owns it. Owner: the call's thread.
+/// The HttpReply of the call owns this object. Owner: the call's thread.
 class JsonStream final : public HttpSource, public std::enable_shared_from_this<JsonStream> {
  public:
-  /// It is in `all` until it is destroyed or abandoned.
+  /// The stream stays in `all` until it is destroyed or abandoned.
   JsonStream(std::set<JsonStream*>& all, std::shared_ptr<JsonCall> call);
   JsonStream(const JsonStream&) = delete;
   JsonStream& operator=(const JsonStream&) = delete;
   JsonStream(JsonStream&&) = delete;
   JsonStream& operator=(JsonStream&&) = delete;
-  ~JsonStream() override;  // ends the call
+  ~JsonStream() override;  // Finishes the call.
 
-  /// For a method with many messages; the next two need it.
+  /// Opens a streaming method. Must be called before deliver() and end_requests().
   void open(const Method& method) { handler_ = method.open(*call_); }
-  /// Gives `messages` to the method, a few in each turn of the loop and only while the client takes
-  /// the answers. Then calls `then`, unless the call has ended.
+  /// Passes `messages` to the method, a few in each turn of the event loop and only while the
+  /// client reads the responses. Then calls `then`, unless the call has finished.
   void deliver(MessageList messages, std::function<void(JsonStream&)> then);
-  /// The client sends no more.
+  /// Tells the method that the client sends no more messages.
   void end_requests() { handler_->receive_end(); }
 
   void on_writable() override;
   void finish(const Status& why) { call_->finish(why); }
-  /// The gateway ends before it.
+  /// Must be called if the gateway is destroyed before the stream.
   void abandon();
 
  private:
@@ -69,7 +69,7 @@ class JsonStream final : public HttpSource, public std::enable_shared_from_this<
   std::unique_ptr<StreamHandler> handler_;
   MessageList messages_;
   std::size_t delivered_ = 0;
-  std::function<void(JsonStream&)> on_delivered_;  // empty: there are no messages
+  std::function<void(JsonStream&)> on_delivered_;  // Empty when there are no messages.
   bool is_scheduled_ = false;
 };
 

@@ -69,7 +69,7 @@ constexpr std::array kRoutes = {
     Route{"election/resign", "/v3electionpb.Election/Resign"},
 };
 
-/// Empty: none of the gateway's.
+/// Returns an empty string if `path` has none of the gateway's prefixes.
 std::string_view prefix_of(std::string_view path) {
   const auto* const prefix =
       std::find_if(kPrefixes.begin(), kPrefixes.end(), [&](std::string_view each) {

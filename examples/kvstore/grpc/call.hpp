@@ -1,4 +1,4 @@
-// One call of a client, whichever way it came.
+// The server's side of one RPC, independent of its transport (gRPC, JSON or in-process).
 #pragma once
 
 #include <atomic>
@@ -16,15 +16,16 @@
 
 namespace kvstore {
 
-/// To be answered with any number of messages and then a status. Answers that come after the call
-/// has ended are dropped. Owner: the thread of executor(), unless said otherwise.
+/// A method answers a call with any number of messages and then a status. Messages that are sent
+/// after the call has finished are dropped. Owner: the thread of executor(), unless noted
+/// otherwise.
 class Call : public std::enable_shared_from_this<Call> {
  public:
   using Executor = boost::asio::io_context::executor_type;
 
   Call(Executor executor, std::string client)
       : Call(std::move(executor), std::make_shared<const std::string>(std::move(client))) {}
-  /// For thousands of calls of one client.
+  /// Shares the client's name, because one client can have thousands of calls.
   Call(Executor executor, std::shared_ptr<const std::string> client)
       : executor_(std::move(executor)), client_(std::move(client)) {}
   Call(const Call&) = delete;
@@ -35,26 +36,26 @@ class Call : public std::enable_shared_from_this<Call> {
 
   /// Threads: any.
   [[nodiscard]] const Executor& executor() const { return executor_; }
-  /// Names the connection. Threads: any.
+  /// Identifies the connection. Threads: any.
   [[nodiscard]] const std::string& client() const { return *client_; }
-  /// The client does not wait for an answer any more. Threads: any.
+  /// Whether the client has stopped waiting for a response. Threads: any.
   [[nodiscard]] bool is_over() const { return is_over_; }
-  /// Calls `then` once, when the client does not wait any more: also after it has its answer.
+  /// Calls `then` once, when the client stops waiting. This includes a call that was answered.
   void on_over(std::function<void()> then) {
     if (is_over_) return then();
     then_ = std::move(then);
   }
 
-  /// What the client sent under `name` beside its messages; empty: nothing.
+  /// Returns the value of the metadata `name`, or an empty string if the client sent none.
   [[nodiscard]] virtual std::string_view metadata(std::string_view name) const = 0;
 
   virtual void send(const google::protobuf::MessageLite& message) = 0;
-  /// An encoded message, which stays where it is until the client has it: `owner` keeps it there.
+  /// Sends an encoded message without copying it. `owner` keeps it alive until it has been sent.
   virtual void send(std::string_view message, std::shared_ptr<const void> owner) = 0;
   virtual void finish(Status status) = 0;
-  /// Ends the call, also after finish(), and frees what the client has not taken.
+  /// Aborts the call, also after finish(), and frees its unread output.
   virtual void abort() {}
-  /// What the client has not taken.
+  /// The number of bytes that the client has not read yet.
   [[nodiscard]] virtual std::size_t waiting_bytes() const = 0;
 
  protected:

@@ -1,4 +1,4 @@
-// Who counts calls.
+// An interface for observing calls, used by metrics and by the log of slow requests.
 #pragma once
 
 #include <chrono>
@@ -9,8 +9,8 @@
 
 namespace kvstore {
 
-/// Is told of the calls to one method, once for each thing that happens. Must not block. Owner: the
-/// thread of the calls.
+/// Receives each event of the calls to one method exactly once. Must not block. Owner: the thread
+/// of the calls.
 class CallObserver {
  public:
   CallObserver() = default;
@@ -26,10 +26,10 @@ class CallObserver {
   virtual void on_end(StatusCode code, std::chrono::nanoseconds took) = 0;
 };
 
-/// One call, told to its observer, if there is one. Owner: as the call.
+/// Reports the events of one call to its observer, if it has one. Owner: the call's thread.
 class ObservedCall {
  public:
-  /// `observer` must be there until the end.
+  /// `observer` must stay alive until end().
   void start(CallObserver* observer) {
     observer_ = observer;
     if (observer_ == nullptr) return;
@@ -42,7 +42,7 @@ class ObservedCall {
   void sent(std::size_t bytes) {
     if (observer_ != nullptr) observer_->on_sent(bytes);
   }
-  /// Counts once, whatever comes later.
+  /// Reports the end of the call. Only the first end() has an effect.
   void end(StatusCode code) {
     if (auto* observer = std::exchange(observer_, nullptr))
       observer->on_end(code, Clock::now() - begin_);

@@ -70,8 +70,8 @@ void Connection::tick() {
   if (draining_since_) go_on_draining(now);
 }
 
-/// The timeout counts from the ping, so a server that was held up itself drops no client unasked.
-/// Only differences are compared: an operator's durations may be too long to add to a time.
+/// The timeout starts at the ping, so a server that was stalled itself drops no client without
+/// pinging it. Only differences are compared, because a configured duration may overflow a time.
 void Connection::keep_alive(Clock::time_point now) {
   if (rules_.ping_interval.count() <= 0 || rules_.ping_timeout.count() <= 0) return;
   if (session_->is_silent()) return;
@@ -94,7 +94,8 @@ void Connection::go_on_draining(Clock::time_point now) {
   if (!is_delivering_answers()) close();
 }
 
-/// The end of a stream that the client does not read is not worth waiting for; an answer is.
+/// A shutdown waits for unread responses, but not for the end of a stream that the client does not
+/// read.
 bool Connection::is_delivering_answers() {
   if (session_ && session_->owes_answers()) return true;
   if (!has_answered_while_draining_) return false;
@@ -163,7 +164,7 @@ void Connection::on_written(error_code failed) {
   flush();
 }
 
-/// Closing now, with something unread, would take the last words back.
+/// Closing a socket with unread input would reset it and discard the last output.
 void Connection::end() {
   session_.reset();
   ending_since_ = now_();

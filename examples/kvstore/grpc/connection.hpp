@@ -1,4 +1,4 @@
-// A Session on a connection.
+// An HTTP/2 client connection: the socket I/O and keep-alive pings around a Session.
 #pragma once
 
 #include <chrono>
@@ -17,8 +17,8 @@
 
 namespace kvstore::http2 {
 
-/// One read and at most one write are under way, and keep it alive. Owner: the thread of its
-/// executor.
+/// One read and at most one write are pending at a time, and they keep the object alive. Owner: the
+/// thread of its executor.
 class Connection final : public std::enable_shared_from_this<Connection> {
  public:
   Connection(raftkit::Stream stream,
@@ -28,14 +28,14 @@ class Connection final : public std::enable_shared_from_this<Connection> {
              SessionOptions options = {});
 
   void start();
-  /// Session::release_calls().
+  /// Calls Session::release_calls().
   void release_calls();
-  /// Session::drain(). From then on tick() closes the connection once the client has its answers,
-  /// whether or not the client reacts.
+  /// Calls Session::drain(). From then on tick() closes the connection once the client has its
+  /// responses, whether or not the client reacts.
   void drain(const Status& why);
   void close();
-  /// At least once a second: pings a silent client, closes the connection if the client is gone,
-  /// and frees a large buffer.
+  /// Must be called at least once a second. Pings an idle client, closes the connection if the
+  /// client is gone, and frees a large buffer.
   void tick();
 
  private:
@@ -44,7 +44,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   void keep_alive(Clock::time_point now);
   void go_on_draining(Clock::time_point now);
   [[nodiscard]] bool is_delivering_answers();
-  /// After what else is ready in this turn of the loop, so that it goes out together.
+  /// Flushes after the other work in this turn of the event loop, so that one write sends it all.
   void flush_soon();
   void flush();
   void on_written(boost::system::error_code failed);
@@ -52,13 +52,14 @@ class Connection final : public std::enable_shared_from_this<Connection> {
 
   raftkit::Stream stream_;
   Call::Executor executor_;
-  /// A client that reads nothing does not answer either: what waits for it is dropped after both
-  /// ping_interval and ping_timeout.
+  /// A client that reads nothing cannot answer a ping either. Its pending output is dropped after
+  /// ping_interval plus ping_timeout.
   const ConnectionRules& rules_;
   std::function<Clock::time_point()> now_;
   std::vector<std::uint8_t> in_;
   std::vector<std::uint8_t> out_;
-  /// Only a read counts: the kernel of a frozen client accepts writes, too.
+  /// Only a read proves that the client is alive: the kernel of a frozen client still accepts
+  /// writes.
   Clock::time_point last_read_;
   Clock::time_point writing_since_;
   std::optional<Clock::time_point> pinged_at_;
@@ -67,7 +68,8 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   bool has_answered_while_draining_ = false;
   bool is_writing_ = false;
   bool is_flushing_soon_ = false;
-  std::optional<Session> session_;  // last: its calls use the members above as they end
+  // Declared last, because its calls use the members above when they finish.
+  std::optional<Session> session_;
 };
 
 }  // namespace kvstore::http2

@@ -54,7 +54,7 @@ void Connections::add(const std::shared_ptr<Connection>& connection) {
   wait();
 }
 
-/// One timer for all, and none while there is no client.
+/// All connections share one timer, which is not set while there is no client.
 void Connections::wait() {
   if (std::exchange(is_waiting_, true)) return;
   timer_.expires_after(draining_ ? kDrainTick : kTick);

@@ -1,4 +1,4 @@
-// All client connections that speak HTTP/2.
+// The set of all HTTP/2 client connections.
 #pragma once
 
 #include <chrono>
@@ -16,24 +16,25 @@
 
 namespace kvstore::http2 {
 
-/// Owner: the thread that runs `io`, alone.
+/// Owner: the only thread that runs `io`.
 class Connections {
  public:
-  /// Both must outlive the last run of `io`.
+  /// `io` and `methods` must outlive the last run of `io`.
   Connections(boost::asio::io_context& io, const Methods& methods)
       : io_(io), methods_(methods), timer_(io) {}
   Connections(const Connections&) = delete;
   Connections& operator=(const Connections&) = delete;
   Connections(Connections&&) = delete;
   Connections& operator=(Connections&&) = delete;
-  ~Connections();  // ends all calls, while the services that they use are still there
+  ~Connections();  // Finishes all calls while the services that they use still exist.
 
-  /// The client has not been read from.
+  /// Serves `stream`, from which nothing must have been read yet.
   void serve(raftkit::Stream stream, SessionOptions options = {});
-  /// Session::release_calls() for each.
+  /// Calls Session::release_calls() on each connection.
   void release_calls();
-  /// Connection::drain() for each, also for those that come later. Calls `done` when all are
-  /// closed: as soon as no call is under way, and after `limit` at the latest.
+  /// Calls Connection::drain() on each connection, including those accepted later. Calls `done`
+  /// when all are closed, which is as soon as no call is in progress, and after `limit` at the
+  /// latest.
   void drain(const Status& why, std::chrono::nanoseconds limit, std::function<void()> done);
 
  private:

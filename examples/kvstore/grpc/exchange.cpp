@@ -14,8 +14,8 @@ constexpr std::size_t kInflatedBytesPerTurn = std::size_t{64} << 10;
 // Well below the largest window that HTTP/2 allows.
 constexpr std::size_t kMaxWindowBytes = std::size_t{1} << 30;
 
-/// What the allowed number of calls can hold outside the budget. A client can exceed it only with
-/// the streams that it was given for its waiting calls.
+/// The memory that the allowed number of calls can use outside the budget. A client can exceed it
+/// only with the extra streams that it was granted for its waiting calls.
 std::size_t max_unreserved_bytes(const ConnectionRules& rules) {
   return std::max(rules.max_calls, ConnectionRules().max_calls) *
          (kMaxHeadBytes + kStreamWindowBytes);
@@ -93,7 +93,7 @@ bool Exchange::open_window(std::size_t stored_bytes, std::size_t message_bytes) 
   return true;
 }
 
-/// False: this stream has grown, and the connection is beyond its limit.
+/// Returns false if this stream has grown and the connection is over its limit.
 bool Exchange::count_unreserved(std::size_t bytes) {
   const std::size_t before = std::exchange(unreserved_bytes_, bytes);
   connection_->unreserved_bytes = connection_->unreserved_bytes - before + bytes;

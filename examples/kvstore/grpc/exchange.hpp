@@ -22,36 +22,38 @@ namespace kvstore::http2 {
 
 using Clock = std::chrono::steady_clock;
 
-/// HTTP/2's initial window. A client may send so much of each request without a reservation.
+/// HTTP/2's initial window. A client may send this much of each request without a reservation.
 inline constexpr std::size_t kStreamWindowBytes = 65'535;
-/// The budget for the larger requests of one connection, from their arrival to their answer.
+/// The memory budget for the larger requests of one connection, from their arrival to their
+/// response.
 inline constexpr std::size_t kRequestBudgetBytes = std::size_t{32} << 20;
 
 /// The state that the streams of one connection share. Owner: the connection's thread.
 struct ConnectionState {
   const Methods& methods;
   Call::Executor executor;
-  std::shared_ptr<const std::string> client;  ///< names the connection
-  std::function<void()> on_output;            ///< some stream has something to send
+  std::shared_ptr<const std::string> client;  ///< Identifies the connection.
+  std::function<void()> on_output;            ///< Called when a stream has something to send.
 
   nghttp2_session* session = nullptr;
   RequestBudget budget{kRequestBudgetBytes};
   /// Header fields, and request bytes within the streams' initial windows.
   std::size_t unreserved_bytes = 0;
-  /// Answers that the client has not taken. Waiting calls limit their own output instead.
+  /// Response bytes that the client has not read. Waiting calls limit their own output instead.
   std::size_t unread_bytes = 0;
-  /// Streams that may stay open for ever: watches, keep-alives, locks, campaigns.
+  /// The number of streams that may stay open indefinitely: watches, keep-alives, locks, campaigns.
   std::size_t waiting_calls = 0;
-  /// Streams whose requests are not served before the client has taken its answers.
+  /// Streams whose requests are not served until the client has read its responses.
   std::set<std::int32_t> parked = {};
-  /// What was decompressed in this turn of the loop, and the streams that wait for the next turn.
+  /// The bytes decompressed in this turn of the event loop, and the streams that wait for the next
+  /// turn.
   std::size_t inflated_bytes = 0;
   std::set<std::int32_t> yielded = {};
   /// Streams that have sent nearly all of their output.
   std::vector<std::int32_t> writable = {};
 };
 
-/// Refers to both texts; nghttp2 copies them when the field is submitted.
+/// The result refers to both strings. nghttp2 copies them when the field is submitted.
 [[nodiscard]] nghttp2_nv header_field(std::string_view name, std::string_view value);
 
 /// Does the flow control of the request and sends the response. A Session drives it. Owner: the
@@ -70,18 +72,18 @@ class Exchange {
   void receive_end() { has_request_ended_ = true; }
   /// Serves what can be served now, and opens the window as far as the budget allows.
   virtual void advance() = 0;
-  /// The client has taken nearly all output.
+  /// Called when the client has read nearly all output.
   virtual void on_writable() = 0;
-  /// Gives up when the client's deadline has passed.
+  /// Cancels the request if the client's deadline has passed.
   virtual void tick(Clock::time_point /*now*/) {}
-  /// The server stops: a waiting call ends with `why`.
+  /// Called when the server shuts down. A waiting call finishes with `why`.
   virtual void drain(const Status& /*why*/) {}
-  /// The stream is closed: the connection is not used any more.
+  /// Called when the stream has closed. The ConnectionState is not used after that.
   void close();
 
   /// Whether the stream is reset when the response ends before the request.
   [[nodiscard]] virtual bool cuts_request_short() const { return true; }
-  /// Whether this is a call that may stay open for ever.
+  /// Whether this is a waiting call, which is a call that may stay open indefinitely.
   [[nodiscard]] bool is_waiting() const { return is_waiting_; }
 
  protected:
@@ -91,20 +93,22 @@ class Exchange {
   [[nodiscard]] bool has_responded() const { return has_responded_; }
   [[nodiscard]] std::size_t unsent_bytes() const { return out_.size(); }
 
-  /// Makes this a waiting call, before any output. False: the connection has too many of them.
+  /// Marks this as a waiting call, before any output. Returns false if the connection has too many
+  /// of them.
   [[nodiscard]] bool start_waiting();
-  /// True: the client has more unread answers, and advance() is called when it has taken them.
+  /// Returns true if the client has more than `max_unread_bytes` of unread responses. advance() is
+  /// then called when the client has read them.
   [[nodiscard]] bool park(std::size_t max_unread_bytes);
-  /// True: the connection has had its share of this turn of the loop, and advance() is called in
-  /// the next. A few kilobytes of compressed requests can take seconds to parse, and the thread
-  /// also runs the node.
+  /// Returns true if the connection has used its share of this turn of the event loop. advance() is
+  /// then called in the next turn. A few kilobytes of compressed requests can take seconds to
+  /// parse, and the thread also runs the node.
   [[nodiscard]] bool yield();
 
-  /// Lets the client send as much as may be stored. `stored_bytes` of the request are in memory,
-  /// and begin with a message of `message_bytes` (0 if unknown). False: the connection holds too
-  /// much, and the request must be refused.
+  /// Opens the flow-control window as far as the request may be stored. `stored_bytes` of the
+  /// request are in memory, and begin with a message of `message_bytes` (0 if unknown). Returns
+  /// false if the connection uses too much memory, and the request must be refused.
   [[nodiscard]] bool open_window(std::size_t stored_bytes, std::size_t message_bytes);
-  /// The message that open_window() was told of takes no memory any more.
+  /// Must be called when the message that was passed to open_window() has been freed.
   void release_reservation();
 
   enum class Body { none, follows };
@@ -118,9 +122,9 @@ class Exchange {
     wake();
     return out_.size() - before;
   }
-  /// The response ends after what was added, with `trailers` if there are any.
+  /// Ends the response after the queued output, with `trailers` if there are any.
   void end_output(std::vector<Field> trailers);
-  /// Breaks the response off and frees it. gRPC clients report this as RESOURCE_EXHAUSTED.
+  /// Resets the stream and frees the response. gRPC clients report this as RESOURCE_EXHAUSTED.
   void reset();
 
  private:
@@ -135,11 +139,11 @@ class Exchange {
   ConnectionState* connection_;
   std::int32_t id_;
   std::size_t head_bytes_;
-  std::size_t unreserved_bytes_ = 0;  // this stream's part of the connection's
+  std::size_t unreserved_bytes_ = 0;  // This stream's part of the connection's total.
   SendQueue out_;
   std::vector<Field> trailers_;
   bool has_request_ended_ = false;
-  bool is_in_budget_ = false;  // it holds a reservation, or waits for one
+  bool is_in_budget_ = false;  // The stream holds a reservation or waits for one.
   bool is_waiting_ = false;
   bool has_responded_ = false;
   bool is_deferred_ = false;  // nghttp2 waits until there is something to send

@@ -70,7 +70,7 @@ void Http2Call::check(const RequestHead& head) {
   finish({StatusCode::unimplemented, "kvstore: " + head.path + " is not offered by this version"});
 }
 
-/// The request is no gRPC call.
+/// Refuses a request that is not a gRPC call.
 void Http2Call::refuse(std::string_view http_status) {
   is_finished_ = true;
   respond(std::array{header_field(":status", http_status)}, Body::none);
@@ -144,7 +144,7 @@ void Http2Call::answer() {
   if (is_waiting()) release_reservation();
 }
 
-/// False: the call has ended.
+/// Returns false if the call has finished.
 bool Http2Call::prepare_to_send() {
   if (connection() == nullptr || is_finished_) return false;
   if (!has_responded()) respond(kResponseFields, Body::follows);

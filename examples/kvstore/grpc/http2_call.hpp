@@ -1,4 +1,4 @@
-// A gRPC call that came over HTTP/2.
+// A gRPC call on an HTTP/2 stream.
 #pragma once
 
 #include <cstddef>
@@ -17,10 +17,10 @@ namespace kvstore::http2 {
 /// Driven by a Session. Owner: the connection's thread.
 class Http2Call final : public Call, public Exchange {
  public:
-  /// Takes the fields out of `head`. The call's timeout counts from `now`.
+  /// Moves the fields out of `head`. The call's timeout starts at `now`.
   Http2Call(ConnectionState& connection, std::int32_t id, RequestHead& head, Clock::time_point now);
 
-  /// Until then the request is only stored.
+  /// Starts the call. Until then the request is only buffered.
   void start();
 
   // Call
@@ -54,7 +54,7 @@ class Http2Call final : public Call, public Exchange {
   MessageReader in_;
   ObservedCall observed_;
   bool is_started_ = false;
-  bool is_delivered_ = false;  // the method has the whole request
+  bool is_delivered_ = false;  // The method has received the whole request.
   bool is_finished_ = false;
 };
 

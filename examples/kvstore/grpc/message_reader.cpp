@@ -22,7 +22,7 @@ void MessageReader::add(std::string_view bytes) {
   check_length();
 }
 
-/// As soon as it is known: what is too long need not arrive.
+/// Checks the length as soon as the prefix arrives, so that an oversized message is not buffered.
 void MessageReader::check_length() {
   if (size() < kPrefixBytes || !failure_.is_ok()) return;
   const std::size_t length = length_in(std::string_view(buffer_).substr(taken_));

@@ -1,4 +1,4 @@
-// gRPC's messages in the bytes of a call.
+// A parser that splits the bytes of a call into gRPC messages and decompresses them.
 #pragma once
 
 #include <cstddef>
@@ -11,31 +11,30 @@
 
 namespace kvstore::http2 {
 
-/// Each message follows a byte that tells whether it is compressed, and its length in four.
+/// Each message has a prefix: one byte that says whether it is compressed, and four for its length.
 inline constexpr std::size_t kPrefixBytes = 5;
 
 /// Owner: one thread at a time.
 class MessageReader {
  public:
-  /// `max_bytes`: of one message, compressed or not.
+  /// `max_bytes` limits each message, both before and after decompression.
   explicit MessageReader(std::size_t max_bytes) : max_bytes_(max_bytes) {}
 
-  /// With what the client compresses messages, if it does.
+  /// Sets the compression algorithm that the client uses, if any.
   void set_encoding(std::string_view encoding) { encoding_ = encoding; }
   void add(std::string_view bytes);
 
-  /// The next message that is there as a whole, valid until another one is asked for or bytes are
-  /// added.
+  /// Returns the next complete message. It is valid until the next call of next() or add().
   [[nodiscard]] std::optional<std::string_view> next();
   /// The size of the next message with its prefix; 0 until the prefix has arrived.
   [[nodiscard]] std::size_t next_size() const;
-  /// Why there will not be another one; ok if there may.
+  /// The error that has stopped the parser, or ok if more messages may follow.
   [[nodiscard]] const Status& failure() const { return failure_; }
-  /// Bytes that belong to no message that next() has given.
+  /// The number of buffered bytes that next() has not returned yet.
   [[nodiscard]] std::size_t size() const { return buffer_.size() - taken_; }
-  /// How much was decompressed since the last call, also in vain.
+  /// Returns the number of bytes decompressed since the last call, including failed attempts.
   [[nodiscard]] std::size_t take_inflated_bytes() { return std::exchange(inflated_bytes_, 0); }
-  /// Frees the memory of all that was added.
+  /// Frees all buffered bytes.
   void clear() {
     std::string().swap(buffer_);  // an assignment would keep the memory
     std::string().swap(inflated_);

@@ -1,4 +1,4 @@
-// What a server offers.
+// The table of a server's gRPC methods, and the limits for its client connections.
 #pragma once
 
 #include <chrono>
@@ -16,7 +16,7 @@
 
 namespace kvstore {
 
-/// The server's side of a call with many messages. Lives until the call has ended, for whatever
+/// The server's side of a streaming call. It lives until the call has finished, for whatever
 /// reason. Owner: the call's thread.
 class StreamHandler {
  public:
@@ -27,64 +27,67 @@ class StreamHandler {
   StreamHandler& operator=(StreamHandler&&) = delete;
   virtual ~StreamHandler() = default;
 
-  /// While the client leaves so many bytes of a call's answers unread, its messages wait.
+  /// While a call has this many bytes of unread responses, its incoming messages wait.
   static constexpr std::size_t kPauseBytes = std::size_t{64} << 10;
 
-  /// `message` is valid during the call of this function.
+  /// `message` is valid only until this function returns.
   virtual void receive(std::string_view message) = 0;
-  /// The client sends no more.
+  /// Called when the client sends no more messages.
   virtual void receive_end() = 0;
-  /// What was sent is on its way, or nearly so: there is room for more.
+  /// Called when nearly all output has been sent, so that the handler can send more.
   virtual void on_writable() {}
-  /// False: the client's messages wait, and flow control makes the client wait. The question is
-  /// asked again when something that the handler sent has gone out.
+  /// While this returns false, incoming messages wait and flow control blocks the client. It is
+  /// called again when some of the handler's output has been sent.
   [[nodiscard]] virtual bool can_receive() const { return true; }
 };
 
 struct Method {
-  /// For methods with one message and one answer. `message` is valid during the call.
+  /// Serves a unary method. `message` is valid only until the function returns.
   std::function<void(std::shared_ptr<Call> call, std::string_view message)> answer = nullptr;
-  /// For all others. The call outlives its handler.
+  /// Opens a streaming method. The call outlives its handler.
   std::function<std::unique_ptr<StreamHandler>(Call& call)> open = nullptr;
-  std::shared_ptr<CallObserver> observer = nullptr;  ///< null: calls are not counted
-  /// Its answer may take for ever: a server that stops does not wait for it.
+  std::shared_ptr<CallObserver> observer = nullptr;  ///< If null, calls are not counted.
+  /// Whether the method may block indefinitely. A server that shuts down does not wait for it.
   bool waits = false;
 };
 
-/// How a server treats the connections of its clients.
+/// Limits and keep-alive settings for client connections.
 struct ConnectionRules {
-  /// Of one connection at a time, beside its waiting calls; others wait at the client.
+  /// The most concurrent calls on one connection, not counting waiting calls. Further calls queue
+  /// at the client.
   std::uint32_t max_calls = 1'000;
-  /// Clients that ask more often for a sign of life are sent away, as by etcd; 0 or less: none is.
+  /// As in etcd, a client that pings more often than this is disconnected. 0 or less disables the
+  /// check.
   std::chrono::nanoseconds min_client_ping_interval = std::chrono::seconds(5);
-  /// A client that has been silent for so long is asked for a sign of life; 0 or less: none is.
+  /// The server pings a client that has been idle for this long. 0 or less disables pings.
   std::chrono::nanoseconds ping_interval = std::chrono::seconds(15);
-  /// And so long after that its connection is closed; 0 or less: no client is asked.
+  /// The time to wait for the reply to a ping before the connection is closed. 0 or less disables
+  /// pings.
   std::chrono::nanoseconds ping_timeout = std::chrono::seconds(15);
-  /// Streams, and calls of methods that wait, on one connection. A further one is refused.
+  /// The most streams and blocking calls on one connection. Further ones are refused.
   std::uint32_t max_waiting_calls = 100'000;
 };
 
-/// How a call beyond ConnectionRules::max_waiting_calls ends.
+/// Returns the status of a call that exceeds ConnectionRules::max_waiting_calls.
 [[nodiscard]] inline Status too_many_waiting_calls(const ConnectionRules& rules) {
   return {StatusCode::resource_exhausted,
           "kvstore: this connection has " + std::to_string(rules.max_waiting_calls) +
               " streams and waiting calls already; open another connection"};
 }
 
-/// By path, as in "/etcdserverpb.KV/Range".
+/// The methods by their paths, such as "/etcdserverpb.KV/Range".
 class Methods {
  public:
   void add(std::string path, Method method) {
     methods_.insert_or_assign(std::move(path), std::move(method));
   }
-  /// Shows each path with its method, which may be changed.
+  /// Calls `visit` with each path and its method, which `visit` may modify.
   template <class Visit>
   void for_each(Visit visit) {
     for (auto& [path, method] : methods_)
       visit(path, method);
   }
-  /// Null: it is not offered.
+  /// Returns null if there is no method at `path`.
   [[nodiscard]] const Method* find(std::string_view path) const {
     const auto found = methods_.find(path);
     return found == methods_.end() ? nullptr : &found->second;
@@ -96,7 +99,7 @@ class Methods {
     return found != methods_.end() && found->first.starts_with(begin);
   }
 
-  /// Of one message of a client: longer ones are refused. What etcd takes unless told otherwise.
+  /// Sets the size limit for one request message. The default is etcd's.
   void set_max_message_bytes(std::size_t bytes) { max_message_bytes_ = bytes; }
   [[nodiscard]] std::size_t max_message_bytes() const { return max_message_bytes_; }
   void set_connection_rules(const ConnectionRules& rules) { connection_rules_ = rules; }

@@ -16,9 +16,9 @@ namespace kvstore::http2 {
 
 class PlainRequest;
 
-/// What a connection does with such requests.
+/// The handler for the plain requests of a connection.
 struct PlainService {
-  /// Gets each request once it is complete. Empty: they are refused with 405 or 415.
+  /// Receives each request once it is complete. If empty, requests are refused with 405 or 415.
   std::function<void(const std::shared_ptr<PlainRequest>&)> serve = nullptr;
   std::size_t max_body_bytes = 0;  ///< a longer request is refused with 413
 };
@@ -27,10 +27,11 @@ struct PlainService {
 /// thread.
 class PlainRequest final : public Exchange, public std::enable_shared_from_this<PlainRequest> {
  public:
-  /// Neither is called inside a call to the request. Both are destroyed when the stream closes.
+  /// Neither function is called from within a call to the request. Both are destroyed when the
+  /// stream closes.
   struct Listener {
-    std::function<void()> on_writable = nullptr;  ///< the client has taken nearly all output
-    std::function<void()> on_close = nullptr;     ///< the response is sent, or the client is gone
+    std::function<void()> on_writable = nullptr;  ///< The client has read nearly all output.
+    std::function<void()> on_close = nullptr;     ///< The response is sent, or the client is gone.
   };
 
   /// `service` must outlive the stream.
@@ -46,26 +47,27 @@ class PlainRequest final : public Exchange, public std::enable_shared_from_this<
   [[nodiscard]] const std::string& client() const { return *connection()->client; }
 
   void listen(Listener listener) { listener_ = std::move(listener); }
-  /// Declares, before any output, that the response may take for ever. False: the connection has
-  /// too many such streams, or this one is closed.
+  /// Declares, before any output, that the response may take indefinitely long. Returns false if
+  /// the connection has too many such streams, or if this stream is closed.
   [[nodiscard]] bool wait();
   /// `fields` have names in lower case.
   void begin(unsigned status, const std::vector<Field>& fields);
-  /// `held` is kept until the client has the bytes.
+  /// `held` is kept alive until the bytes have been sent.
   void write(std::string bytes, std::shared_ptr<const void> held);
   void end();
-  /// Breaks the response off, and frees what the client has not taken.
+  /// Resets the stream and frees the unread output.
   void abort();
-  /// The body no longer counts against the connection's budget. Implied by the end of the response.
+  /// Releases the body's part of the connection's budget. The end of the response does this too.
   void release_request();
-  /// What the client has not taken.
+  /// The number of bytes that the client has not read yet.
   [[nodiscard]] std::size_t waiting_bytes() const { return unsent_bytes(); }
 
   // Exchange
   void receive(std::string_view bytes) override;
   void advance() override;
   void on_writable() override;
-  /// After a reset curl reports a broken stream in place of the status, so the rest is discarded.
+  /// After a reset curl reports a broken stream in place of the status, so the rest of the request
+  /// is discarded instead.
   [[nodiscard]] bool cuts_request_short() const override { return false; }
 
  private:
@@ -77,7 +79,7 @@ class PlainRequest final : public Exchange, public std::enable_shared_from_this<
   RequestHead head_;
   std::string body_;
   Listener listener_;
-  bool is_taken_ = false;  // it was served or refused
+  bool is_taken_ = false;  // The request was served or refused.
 };
 
 }  // namespace kvstore::http2

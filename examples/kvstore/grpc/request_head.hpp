@@ -33,8 +33,8 @@ struct RequestHead {
   std::string encoding;
   std::optional<std::chrono::nanoseconds> timeout;  ///< from grpc-timeout, if that is valid
   bool is_grpc = false;                             ///< by its content type
-  std::vector<Field> fields;  ///< all others that may matter; incomplete if is_too_large()
-  std::size_t bytes = 0;      ///< of all fields, kept or not
+  std::vector<Field> fields;  ///< The other relevant fields. Incomplete if is_too_large().
+  std::size_t bytes = 0;      ///< The size of all fields, including discarded ones.
 
   void add(std::string_view name, std::string_view value);
   /// Prepares for the next request, which reuses the memory of the strings.

@@ -10,7 +10,7 @@ namespace kvstore::http2 {
 
 namespace {
 
-/// Not compressed.
+/// Writes the prefix of an uncompressed message.
 void write_prefix(std::size_t length, char* out) {
   out[0] = 0;
   for (std::size_t i = 1; i < kPrefixBytes; ++i)

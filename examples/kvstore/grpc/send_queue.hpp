@@ -1,4 +1,4 @@
-// Encoded messages on their way to a client.
+// The queue of encoded messages that wait to be sent on one HTTP/2 stream.
 #pragma once
 
 #include <cstddef>
@@ -13,17 +13,17 @@
 
 namespace kvstore::http2 {
 
-/// Puts gRPC's prefix in front of each. Owner: one thread at a time.
+/// Adds gRPC's length prefix to each message. Owner: one thread at a time.
 class SendQueue {
  public:
   void add(const google::protobuf::MessageLite& message);
-  /// `owner` keeps `message` in place until it was taken.
+  /// `owner` keeps `message` alive until take() has consumed it.
   void add(std::string_view message, std::shared_ptr<const void> owner);
-  /// Adds bytes without a prefix, and keeps `held` until they were taken.
+  /// Adds bytes without a prefix, and keeps `held` alive until take() has consumed them.
   void add_plain(std::string bytes, std::shared_ptr<const void> held);
 
   [[nodiscard]] std::size_t size() const { return size_; }
-  /// Fills `buffer` from the front; returns how many bytes that were.
+  /// Moves bytes from the front of the queue into `buffer`, and returns their number.
   std::size_t take(std::span<std::uint8_t> buffer);
 
  private:
@@ -36,8 +36,8 @@ class SendQueue {
   };
 
   std::vector<Piece> pieces_;
-  std::size_t first_ = 0;  // of pieces_ that is left
-  std::size_t taken_ = 0;  // bytes of that one
+  std::size_t first_ = 0;  // The index of the first piece that is not consumed.
+  std::size_t taken_ = 0;  // The consumed bytes of that piece.
   std::size_t size_ = 0;
 };
 

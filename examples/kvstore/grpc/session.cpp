@@ -16,8 +16,8 @@ constexpr std::int32_t kConnectionWindow = 1 << 24;
 constexpr int kMaxPingStrikes = 2;
 constexpr std::string_view kTooManyPings = "too_many_pings";  // clients compare it
 
-/// All options of nghttp2 1.52 were looked at. Those for what a client does with a server do not
-/// matter here; these do, and the others are right as they are.
+/// Sets the options of nghttp2 1.52 that matter to a server. The others apply to clients or have
+/// suitable defaults.
 const nghttp2_option* options() {
   static const nghttp2_option* const made = [] {
     nghttp2_option* options = nullptr;

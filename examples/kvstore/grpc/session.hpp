@@ -1,4 +1,5 @@
-// The server side of one HTTP/2 connection, without the connection: bytes in, bytes out.
+// The server's protocol state of one HTTP/2 connection. It consumes and produces bytes, without
+// I/O.
 #pragma once
 
 #include <cstddef>
@@ -19,10 +20,10 @@
 namespace kvstore::http2 {
 
 struct SessionOptions {
-  /// False: `plain` gets gRPC's requests, too.
+  /// If false, gRPC requests also go to `plain`.
   bool offers_grpc = true;
   PlainService plain = {};
-  /// gRPC calls wait for Session::release_calls(), while plain requests are served.
+  /// If true, gRPC calls wait for Session::release_calls(), while plain requests are served.
   bool holds_calls = false;
   /// The only source of time for the session and its connection.
   std::function<Clock::time_point()> now = [] { return Clock::now(); };
@@ -31,8 +32,8 @@ struct SessionOptions {
 /// Owner: the thread of `executor`.
 class Session {
  public:
-  /// `methods` must outlive it. `client` names the connection. `on_output` is called when there is
-  /// something to produce().
+  /// `methods` must outlive the session. `client` identifies the connection. `on_output` is called
+  /// when there is something to produce().
   Session(const Methods& methods,
           Call::Executor executor,
           std::string client,
@@ -42,13 +43,13 @@ class Session {
   Session& operator=(const Session&) = delete;
   Session(Session&&) = delete;
   Session& operator=(Session&&) = delete;
-  ~Session();  // ends all calls
+  ~Session();  // Finishes all calls.
 
-  /// False: the client does not speak HTTP/2, or breaks its rules.
+  /// Returns false if the client does not speak HTTP/2 or violates the protocol.
   [[nodiscard]] bool receive(std::span<const std::uint8_t> bytes);
-  /// Appends what can be sent now, until `out` has not much more than `limit` bytes.
+  /// Appends the bytes that can be sent now to `out`, and stops soon after `out` exceeds `limit`.
   void produce(std::vector<std::uint8_t>& out, std::size_t limit);
-  /// Once everything was produced, the connection has no more use.
+  /// Whether the connection can be closed once all output has been produced.
   [[nodiscard]] bool is_over() const;
 
   /// Starts the calls that SessionOptions::holds_calls has kept waiting, and all later ones.
@@ -59,19 +60,19 @@ class Session {
     return options_.holds_calls && options_.offers_grpc && !has_plain_request_ && !draining_;
   }
 
-  /// Tells the client to send its next calls elsewhere, and ends waiting calls with `why`. Other
-  /// calls are answered, also those that the client sent before it knew.
+  /// Tells the client to send new calls elsewhere, and finishes waiting calls with `why`. Other
+  /// calls are answered, including those that the client sent before it got the notice.
   void drain(const Status& why);
-  /// After drain(): does not wait any longer for the client to confirm that it knows.
+  /// After drain(), stops waiting for the client to acknowledge the notice.
   void refuse_new_calls();
-  /// Asks for a sign of life.
+  /// Sends an HTTP/2 PING.
   void ping();
-  /// To be called about once a second: ends calls whose deadline has passed.
+  /// Must be called about once a second. Finishes the calls whose deadline has passed.
   void tick();
 
   [[nodiscard]] bool has_plain_request() const { return has_plain_request_; }
   [[nodiscard]] std::size_t call_count() const { return exchanges_.size(); }
-  /// Whether a request that is not a waiting call has not got its whole answer yet.
+  /// Whether any request other than a waiting call still lacks a part of its response.
   [[nodiscard]] bool owes_answers() const { return exchanges_.size() > connection_.waiting_calls; }
 
  private:

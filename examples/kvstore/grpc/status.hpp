@@ -1,4 +1,4 @@
-// How a call ends, in gRPC's words.
+// gRPC's status codes, and the status with which a call finishes.
 #pragma once
 
 #include <cstdint>

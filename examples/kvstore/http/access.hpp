@@ -1,4 +1,4 @@
-// Which hosts and which pages of other sites may be named in HTTP requests.
+// Access control for HTTP requests by their Host and Origin headers (CORS).
 #pragma once
 
 #include <string>
@@ -9,21 +9,21 @@
 
 namespace kvstore {
 
-/// --host-whitelist and --cors. Immutable.
+/// Implements --host-whitelist and --cors. Immutable.
 class HttpAccess {
  public:
-  HttpAccess() = default;  ///< admits all
-  /// None of either, or "*" among the hosts: all of them.
+  HttpAccess() = default;  ///< Allows all hosts and origins.
+  /// An empty list allows all hosts or all origins. A "*" among `hosts` also allows all hosts.
   HttpAccess(std::vector<std::string> hosts, std::vector<raftkit::config::Url> origins);
 
-  /// `host` as a request names the server, perhaps with a port. A page that has its name point to
-  /// this server names itself there.
+  /// Whether the Host header `host`, which may have a port, is allowed. This protects against DNS
+  /// rebinding, where the header has the name of the attacker's site.
   [[nodiscard]] bool admits(std::string_view host) const;
-  /// What a browser is told: the pages of which site may read the answer. Empty: none but the
-  /// server's own.
+  /// Returns the value of Access-Control-Allow-Origin for a request from `origin`. An empty string
+  /// means that only same-origin pages may read the response.
   [[nodiscard]] std::string allowed_origin(std::string_view origin) const;
-  /// Whether a page of `origin` may open a WebSocket to this server, which it names `host`.
-  /// Programs other than browsers send no origin, or the server's own.
+  /// Whether a web page from `origin` may open a WebSocket to this server, which it calls `host`.
+  /// Clients other than browsers send no origin, or the server's own.
   [[nodiscard]] bool admits_page(std::string_view origin, std::string_view host) const;
 
  private:

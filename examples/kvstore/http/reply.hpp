@@ -1,4 +1,4 @@
-// The answer to one HTTP request, whether it travels over HTTP/1.1, HTTP/2 or a WebSocket.
+// The response to one HTTP request, over HTTP/1.1, HTTP/2 or a WebSocket.
 #pragma once
 
 #include <cstddef>
@@ -16,8 +16,8 @@ namespace kvstore {
 
 using HttpRequest = boost::beast::http::request<boost::beast::http::string_body>;
 
-/// Writes an answer that goes on for long. It is destroyed when that is complete or the client
-/// gone, but never inside a call to the reply.
+/// The producer of a streamed response. It is destroyed when the response is complete or the client
+/// has disconnected, but never from within a call to the reply.
 class HttpSource {
  public:
   HttpSource() = default;
@@ -27,12 +27,12 @@ class HttpSource {
   HttpSource& operator=(HttpSource&&) = delete;
   virtual ~HttpSource() = default;
 
-  /// Something was taken by the client.
+  /// Called when the client has read some output.
   virtual void on_writable() = 0;
 };
 
-/// Keeps itself alive while something is under way. Owner: the thread of the connection, unless
-/// said otherwise.
+/// A reply keeps itself alive while an operation is pending. Owner: the thread of the connection,
+/// unless noted otherwise.
 class HttpReply {
  public:
   HttpReply() = default;
@@ -42,24 +42,26 @@ class HttpReply {
   HttpReply& operator=(HttpReply&&) = delete;
   virtual ~HttpReply() = default;
 
-  /// All at once. Threads: any.
+  /// Sends the whole response at once. Threads: any.
   virtual void answer(HttpAnswer answer) = 0;
 
-  /// Or piece by piece. While there is a source, it is noticed that the client goes. False: the
-  /// connection takes no further source, and the caller must answer() with a refusal.
+  /// Attaches a source that sends the response in pieces. While a source is attached, the reply
+  /// detects a disconnect. Returns false if the connection accepts no more sources. The caller must
+  /// then answer() with an error.
   [[nodiscard]] virtual bool attach(std::shared_ptr<HttpSource> source) = 0;
   virtual void begin(const std::string& type) = 0;
-  /// `held` is kept until the client has the piece.
+  /// `held` is kept alive until the piece has been sent.
   virtual void write(std::string piece, std::shared_ptr<const void> held) = 0;
   virtual void end() = 0;
-  /// What the client has not taken.
+  /// The number of bytes that the client has not read yet.
   [[nodiscard]] virtual std::size_t waiting_bytes() const = 0;
-  /// The source has no more use for the request, so the connection may receive other large ones.
+  /// Declares that the source no longer needs the request, so the connection may receive other
+  /// large ones.
   virtual void release_request() {}
-  /// A function for any thread that breaks the reply off, unless it is over by then.
+  /// Returns a function that aborts the reply if it is not complete yet. Any thread may call it.
   [[nodiscard]] virtual std::function<void()> closer() = 0;
 
-  /// Holds `token` until the reply is over.
+  /// Keeps `token` alive until the reply is complete or aborted.
   void keep(std::shared_ptr<const void> token) { token_ = std::move(token); }
 
  private:
@@ -69,7 +71,8 @@ class HttpReply {
 /// A reply during which the client can send messages. Each piece and each answer is one message.
 class DuplexReply : public HttpReply {
  public:
-  /// Calls `then` with the next message, never inside this call, and not if the client goes.
+  /// Calls `then` with the next message, but never from within this call. Does not call it if the
+  /// client disconnects.
   virtual void read(std::function<void(std::string)> then) = 0;
   /// Discards all further messages.
   virtual void ignore_rest() = 0;

@@ -1,4 +1,4 @@
-// What an HTTP/1.1 request asks for.
+// Parsers for the path and the query string of an HTTP request.
 #pragma once
 
 #include <optional>
@@ -8,12 +8,12 @@
 
 namespace kvstore {
 
-/// The path in a request's target, decoded and without its query. Proxies name the host, too, as in
-/// "http://host:2379/health". Empty: it cannot be decoded.
+/// Returns the decoded path of a request target without its query, or nothing if it cannot be
+/// decoded. Proxies also send the host, as in "http://host:2379/health".
 [[nodiscard]] std::optional<std::string> path_of(std::string_view target);
 
-/// What `query`, as in "exclude=a&exclude=b&verbose", says about `name`; an empty text where it has
-/// no value. What cannot be decoded is left out.
+/// Returns the values of the parameter `name` in `query`, such as "exclude=a&exclude=b&verbose". A
+/// parameter without a value gives an empty string. Values that cannot be decoded are skipped.
 [[nodiscard]] std::vector<std::string> query_values(std::string_view query, std::string_view name);
 
 }  // namespace kvstore

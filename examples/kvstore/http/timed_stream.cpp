@@ -2,7 +2,7 @@
 
 namespace kvstore {
 
-/// A timer that is set already goes on, and finds out then how long it has to wait.
+/// A timer that is already set keeps running, and checks the new deadline when it fires.
 void TimedStream::expires_after(Clock::duration timeout) {
   deadline_ = Clock::now() + timeout;
   if (waits_until_ > deadline_) wait();

@@ -1,4 +1,4 @@
-// A connection that does not wait for ever.
+// A client stream with a deadline.
 #pragma once
 
 #include <chrono>
@@ -11,7 +11,7 @@
 
 namespace kvstore {
 
-/// A Stream that closes itself when what is under way has taken too long: that fails then. Owner:
+/// A Stream that closes itself when its deadline passes, which fails its pending operations. Owner:
 /// the thread of its executor.
 class TimedStream : public std::enable_shared_from_this<TimedStream> {
  public:
@@ -25,12 +25,13 @@ class TimedStream : public std::enable_shared_from_this<TimedStream> {
   [[nodiscard]] executor_type get_executor() { return stream_.get_executor(); }
   [[nodiscard]] raftkit::Stream& stream() { return stream_; }
 
-  /// From now on, whatever is done.
+  /// Sets the deadline to `timeout` from now. Reads and writes do not extend it.
   void expires_after(Clock::duration timeout);
   void expires_never() { deadline_ = Clock::time_point::max(); }
   [[nodiscard]] bool has_expired() const { return has_expired_; }
   void close();
-  /// For one who has timeout of their own; this is done with then.
+  /// Hands the stream to a caller that has its own timeouts. This object must not be used
+  /// afterwards.
   [[nodiscard]] raftkit::Stream release();
 
   template <class Buffers, class Token>
@@ -48,7 +49,8 @@ class TimedStream : public std::enable_shared_from_this<TimedStream> {
   raftkit::Stream stream_;
   boost::asio::steady_timer timer_;
   Clock::time_point deadline_ = Clock::time_point::max();
-  Clock::time_point waits_until_ = Clock::time_point::max();  // max: it does not wait
+  // The maximum while the timer is not set.
+  Clock::time_point waits_until_ = Clock::time_point::max();
   bool has_expired_ = false;
 };
 

@@ -33,8 +33,7 @@ namespace {
 
 namespace websocket = boost::beast::websocket;
 
-/// One message is read ahead, so that a client that goes is noticed. Pending operations keep the
-/// object alive.
+/// Reads one message ahead to detect a disconnect. Pending operations keep the object alive.
 class WebSocket final : public DuplexReply, public std::enable_shared_from_this<WebSocket> {
  public:
   WebSocket(std::shared_ptr<TimedStream> stream, std::size_t max_message_bytes)

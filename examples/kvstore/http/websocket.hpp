@@ -12,8 +12,8 @@ namespace kvstore {
 
 [[nodiscard]] bool is_websocket_upgrade(const HttpRequest& request);
 
-/// Answers the upgrade `request`, and calls `serve` if the handshake succeeds. The end of the reply
-/// closes the connection, and so does a client's message of more than `max_message_bytes`.
+/// Answers the upgrade `request`, and calls `serve` if the handshake succeeds. The connection
+/// closes when the reply ends, or when the client sends a message of more than `max_message_bytes`.
 void accept_websocket(std::shared_ptr<TimedStream> stream,
                       const HttpRequest& request,
                       std::size_t max_message_bytes,

@@ -7,8 +7,8 @@
 
 namespace kvstore::json {
 
-/// Takes what the Go decoders in etcd's gateways take: the standard or the URL alphabet, with or
-/// without padding, line breaks anywhere, and any value in the unused bits at the end.
+/// Accepts what the Go decoders in etcd's gateways accept: the standard or the URL alphabet, with
+/// or without padding, line breaks anywhere, and any value in the unused bits at the end.
 [[nodiscard]] std::optional<std::string> decode_base64(std::string_view text);
 
 }  // namespace kvstore::json

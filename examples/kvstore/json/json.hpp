@@ -1,4 +1,4 @@
-// Protobuf's messages as JSON, the way etcd's gateway writes them.
+// Conversion between protobuf messages and JSON, in the format of etcd's gateway.
 #pragma once
 
 #include <string>
@@ -10,26 +10,27 @@
 
 namespace kvstore::json {
 
-/// How deep objects and arrays may be nested in a request. It admits transactions of 30 levels, the
-/// deepest whose answers protobuf can print.
+/// The maximum nesting depth of objects and arrays in a request. It allows transactions of 30
+/// levels, the deepest whose responses protobuf can print.
 inline constexpr int kMaxDepth = 96;
 
-/// Takes the next object from the front of `text`, in which any number may follow each other. What
-/// is no object, or not a complete one, is taken as a whole. Empty: there is nothing left.
+/// Removes the next object from the front of `text`, which may hold any number of objects, and
+/// returns it. If `text` does not begin with a complete object, returns all of it. Returns an empty
+/// string if nothing is left.
 [[nodiscard]] std::string_view take_object(std::string_view& text);
 
-/// The encoded message that `object` describes. Fields that `type` does not have are ignored.
-/// The time is proportional to the length of `object`, and the first error ends the reading.
-/// Errors: invalid_argument, with a sentence for the client.
+/// Returns the encoded message that `object` describes. Fields that `type` does not have are
+/// ignored. The time is proportional to the length of `object`, and parsing stops at the first
+/// error. Errors: invalid_argument, with a message for the client.
 [[nodiscard]] raftkit::Result<std::string> to_message(std::string_view object,
                                                       const google::protobuf::Descriptor& type);
 
-/// The other way round: fields are called as in the .proto file, and those without a value left
-/// out. Errors: corrupt_data: it is no such message.
+/// Converts an encoded message to JSON. Fields have their names from the .proto file, and those
+/// without a value are omitted. Errors: corrupt_data if `message` is not of `type`.
 [[nodiscard]] raftkit::Result<std::string> from_message(std::string_view message,
                                                         const google::protobuf::Descriptor& type);
 
-/// As a JSON string. Bytes that are not UTF-8 become U+FFFD.
+/// Returns `text` as a JSON string. Bytes that are not UTF-8 become U+FFFD.
 [[nodiscard]] std::string string_literal(const std::string& text);
 
 }  // namespace kvstore::json

@@ -55,7 +55,7 @@ std::optional<Number> parse_whole(std::string_view text) {
   return error == std::errc() && stop == end ? std::optional(number) : std::nullopt;
 }
 
-/// Also one that no type can hold.
+/// Whether `text` is a number, even one that fits no type.
 bool is_number(std::string_view text) {
   double number = 0;
   const char* const end = text.data() + text.size();
@@ -63,7 +63,7 @@ bool is_number(std::string_view text) {
   return error != std::errc::invalid_argument && stop == end;
 }
 
-/// Also takes 5.0 and 1e3, which languages without integers write. Returns the varint's value.
+/// Also accepts 5.0 and 1e3, which languages without integers write. Returns the varint's value.
 template <class Integer>
 std::optional<std::uint64_t> parse_integer(std::string_view text) {
   using Limits = std::numeric_limits<Integer>;
@@ -77,7 +77,8 @@ std::optional<std::uint64_t> parse_integer(std::string_view text) {
   return integer;
 }
 
-/// Empty: `text` is no value of `field`, or the field has a type that etcd's API does not use.
+/// Returns nothing if `text` is not a value of `field`, or etcd's API does not use the field's
+/// type.
 std::optional<std::uint64_t> varint_of(const FieldDescriptor& field, const std::string& text) {
   switch (field.type()) {
     case FieldDescriptor::TYPE_INT64:
@@ -107,7 +108,7 @@ const FieldDescriptor* field_named(const Descriptor& type, const std::string& na
   return nullptr;
 }
 
-/// The client's text in an error message, which should not be as long as the request.
+/// Shortens the client's text for an error message.
 std::string excerpt(const std::string& text) {
   constexpr std::size_t most = 40;
   return string_literal(text.size() <= most ? text : text.substr(0, most) + "...");
@@ -198,7 +199,7 @@ class RequestReader {
     return true;
   }
 
-  /// Go takes an array of numbers in place of base64.
+  /// Go accepts an array of numbers in place of base64.
   bool read_byte(std::string& out) {
     const auto number = in_.take_scalar();
     const auto byte = number ? parse_whole<std::uint8_t>(number->text) : std::nullopt;

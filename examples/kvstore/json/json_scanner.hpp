@@ -1,4 +1,4 @@
-// The tokens of a JSON text.
+// A tokenizer for JSON.
 #pragma once
 
 #include <cstddef>
@@ -25,7 +25,8 @@ class Scanner {
 
   /// Consumes `token` if it comes next.
   [[nodiscard]] bool take(std::string_view token);
-  /// Empty: something else comes next, or a string is malformed. Strings may have single quotes.
+  /// Returns nothing if the next token is no scalar or is a malformed string. Strings may have
+  /// single quotes.
   [[nodiscard]] std::optional<Scalar> take_scalar();
   [[nodiscard]] bool is_at_end();
   /// The number of bytes consumed.
