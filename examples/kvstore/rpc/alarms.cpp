@@ -26,8 +26,8 @@ void list(const ServiceContext& context, AlarmCall& call) {
   call.finish_without_header();
 }
 
-/// The alarm that this member shows while its log is full. It is not in the log, which takes
-/// nothing.
+/// The alarm that this member reports while it has no disk space for its log. It is not replicated,
+/// because the log accepts no entries then.
 std::optional<Alarm> full_log_alarm(const raftkit::NodeStatus& status) {
   if (!status.log_full) return std::nullopt;
   return Alarm{status.id.value, etcdserverpb::NOSPACE};

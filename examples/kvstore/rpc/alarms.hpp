@@ -1,4 +1,4 @@
-// What clients are told is wrong with members.
+// Alarms (NOSPACE and CORRUPT): listing, raising and clearing them.
 #pragma once
 
 #include <cstdint>
@@ -16,12 +16,12 @@ using AlarmCall = UnaryCall<etcdserverpb::AlarmRequest, etcdserverpb::AlarmRespo
 /// The member ID of a CORRUPT alarm when no majority tells which member's data are wrong.
 inline constexpr std::uint64_t kNoMemberNamed = 0;
 
-/// The alarms in the log, and NOSPACE while this member's log is full.
+/// Returns the replicated alarms, plus NOSPACE while this member has no disk space for its log.
 [[nodiscard]] mvcc::Alarms alarms_of(const ServiceContext& context);
-/// Whether the alarm CORRUPT names this member.
+/// Whether the CORRUPT alarm is raised for this member.
 [[nodiscard]] bool is_named_corrupt(const ServiceContext& context);
 
-/// Raises or ends an alarm through the log. Calls `done`, on any thread, whatever the outcome.
+/// Proposes to raise or clear an alarm. Calls `done`, on any thread, whatever the outcome.
 void propose_alarm(const ServiceContext& context,
                    etcdserverpb::AlarmRequest::AlarmAction action,
                    const mvcc::Alarm& alarm,
@@ -29,8 +29,9 @@ void propose_alarm(const ServiceContext& context,
 
 void serve_alarms(const ServiceContext& context, const std::shared_ptr<AlarmCall>& call);
 
-/// Has all members refuse what takes space, for this one has `used_bytes`. Calls `done`, on any
-/// thread, when they do, or if that cannot be had now.
+/// Raises NOSPACE because this member's store has reached `used_bytes`, so that all members refuse
+/// writes that need space. Calls `done`, on any thread, when the alarm is active or the proposal
+/// has failed.
 void raise_no_space(const ServiceContext& context,
                     std::uint64_t used_bytes,
                     std::function<void()> done);

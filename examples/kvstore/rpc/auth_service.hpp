@@ -1,4 +1,4 @@
-// etcdserverpb.Auth, as far as clients need it to learn that authentication is off.
+// The part of the etcdserverpb.Auth service that tells clients that authentication is disabled.
 #pragma once
 
 #include "grpc/methods.hpp"

@@ -13,7 +13,8 @@ bool parse(std::string_view message, HealthCheckRequest& request) {
   return request.ParseFromArray(message.data(), static_cast<int>(message.size()));
 }
 
-/// Tells once how the service is, which never changes, and ends with the client.
+/// Sends the service's status once, because it never changes, and stays open until the client
+/// leaves.
 class HealthWatch final : public StreamHandler {
  public:
   HealthWatch(const Methods& methods, Call& call) : methods_(methods), call_(call) {}

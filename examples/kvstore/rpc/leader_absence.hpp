@@ -1,4 +1,4 @@
-// For how long this member has known no leader.
+// A timer for how long this member has been without a leader.
 #pragma once
 
 #include <atomic>
@@ -6,7 +6,8 @@
 
 namespace kvstore {
 
-/// Tells an election, which clients need not notice, from a member that is cut off. Thread-safe.
+/// Distinguishes an election, which clients need not notice, from a partition that isolates this
+/// member. Thread-safe.
 class LeaderAbsence {
  public:
   using Clock = std::chrono::steady_clock;
@@ -19,7 +20,8 @@ class LeaderAbsence {
       since_ = now;
     }
   }
-  /// Also true of a member that has known no leader since its start.
+  /// Whether the member has had no leader for `time`. Also true if it has had none since it
+  /// started.
   [[nodiscard]] bool has_lasted(Clock::duration time, Clock::time_point now) const {
     return since_.load() <= now - time;
   }

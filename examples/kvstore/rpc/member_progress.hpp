@@ -1,4 +1,4 @@
-// Which members are there, and how far each is.
+// A poll of the members for their availability and their applied index.
 #pragma once
 
 #include <functional>
@@ -10,17 +10,17 @@
 
 namespace kvstore {
 
-/// Those that have answered and can write, with the last index that each has applied; a member of
-/// an earlier version does not say it.
+/// The members that answered and can write, each with its applied index. A member of an earlier
+/// version does not report the index.
 using MemberProgress = std::map<raftkit::NodeId, std::optional<raftkit::Index>>;
 
-/// Asks `members`, which may contain this one, and tells `done` when all have answered or an
-/// election timeout has passed. Owner: the thread on which `replica` completes.
+/// Polls `members`, which may include this one. Calls `done` when all have answered or an election
+/// timeout has passed. Owner: the thread on which `replica` completes.
 void async_poll_progress(Replica& replica,
                          const std::vector<raftkit::NodeId>& members,
                          std::function<void(MemberProgress)> done);
 
-/// What this member answers when another one calls.
+/// Returns this member's answer to another member's poll.
 [[nodiscard]] raftkit::Bytes answer_progress_poll(const Replica& replica);
 
 }  // namespace kvstore

@@ -1,4 +1,4 @@
-// Requests that change something, on their way through the log.
+// The write path: functions that propose a command to the Raft log and answer the call.
 #pragma once
 
 #include <memory>
@@ -13,17 +13,19 @@ namespace kvstore {
 
 [[nodiscard]] raftkit::Bytes encode(const google::protobuf::MessageLite& message);
 
-/// The only way into the log: proposes `command` if the cluster's feature level allows it, and may
-/// change it on the way. Errors: RequestError not_capable · those of Replica::propose().
+/// Proposes `command` if the cluster's feature level allows it, and may modify it first. Every
+/// command enters the log through this function. Errors: RequestError::not_capable, and those of
+/// Replica::propose().
 void submit(const ServiceContext& context, Command& command, Replica::ProposeDone done);
 
-/// What a client is told whose command failed with `code`.
+/// Returns the status for a client whose proposal failed with `code`.
 [[nodiscard]] Status failed_proposal(const Replica& replica, raftkit::error_code code);
 
-/// Larger results are not taken apart on the thread that keeps the cluster alive.
+/// Larger results are decoded on a reader thread, so that they do not block the node's thread.
 inline constexpr std::size_t kSmallResult = std::size_t{64} << 10;
 
-/// Sends `command` through the log and has `then` finish the call with its result, or refuses it.
+/// Proposes `command` and calls `then` to finish the call with the result. If the command fails,
+/// finishes the call with the error instead.
 template <class Call, class Then>
 void propose(const ServiceContext& context,
              Command& command,
@@ -39,7 +41,8 @@ void propose(const ServiceContext& context,
          [&context, call, finish](raftkit::error_code code, const ProposeResult& proposed) {
            if (code) return call->finish(failed_proposal(context.replica, code));
            if (proposed.result.size() <= kSmallResult) return finish(proposed);
-           // It has been done, so that it is answered even if nothing more is read.
+           // The command has been applied, so the call is answered even if the readers refuse the
+           // work.
            context.readers.async_read(
                Readers::Kind::range, call->client(), [finish, proposed](raftkit::error_code) {
                  finish(proposed);

@@ -1,4 +1,4 @@
-// How large the store may become.
+// The storage quota (--quota-backend-bytes).
 #pragma once
 
 #include <atomic>
@@ -8,23 +8,23 @@
 
 namespace kvstore {
 
-/// Says of most writes at once that there is room for them, since measuring the store takes longer
-/// than a write should: each time it was measured a part of the room that is left is allowed, and
-/// that is smaller the closer the end is. What comes through other members, who measure for
-/// themselves, has its place in the rest. Thread-safe.
+/// Admits most writes without measuring the store, because measuring takes longer than a write
+/// should. Each measurement allows a fraction of the remaining space to be written, so the
+/// allowance shrinks as the store nears the quota. The rest of the space covers writes through
+/// other members, which measure for themselves. Thread-safe.
 class Quota {
  public:
   static constexpr std::uint64_t kNone = std::numeric_limits<std::uint64_t>::max();
 
   explicit Quota(std::uint64_t most_bytes = kNone) : most_bytes_(most_bytes) {}
 
-  /// False: the store has to be measured.
+  /// Returns false if the store must be measured first.
   [[nodiscard]] bool admits(std::size_t bytes) {
     if (most_bytes_ == kNone) return true;
     const auto cost = static_cast<std::int64_t>(bytes);
     return allowance_.load() >= cost && allowance_.fetch_sub(cost) >= cost;
   }
-  /// The store has `used_bytes` now. False: there is no room.
+  /// Records that the store now uses `used_bytes`. Returns false if `bytes` more do not fit.
   [[nodiscard]] bool admits(std::size_t bytes, std::uint64_t used_bytes) {
     const bool fits = used_bytes + bytes < most_bytes_;
     const std::uint64_t left = fits ? most_bytes_ - used_bytes - bytes : 0;
@@ -32,7 +32,7 @@ class Quota {
     if (fits) is_full_ = false;
     return fits;
   }
-  /// Whether there was room since the last call.
+  /// Returns true on the first call since the store last had space.
   [[nodiscard]] bool is_newly_full() { return !is_full_.exchange(true); }
   [[nodiscard]] std::uint64_t most_bytes() const { return most_bytes_; }
 
@@ -41,7 +41,8 @@ class Quota {
 
   const std::uint64_t most_bytes_;
   std::atomic<bool> is_full_ = false;
-  std::atomic<std::int64_t> allowance_ = 0;  // to be written before it is measured again
+  // Bytes that may be written before the next measurement.
+  std::atomic<std::int64_t> allowance_ = 0;
 };
 
 }  // namespace kvstore

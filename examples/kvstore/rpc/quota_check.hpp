@@ -1,4 +1,4 @@
-// Requests that need room in the store.
+// Checks of writes and of the store's size against the storage quota.
 #pragma once
 
 #include <cstddef>
@@ -13,18 +13,18 @@
 
 namespace kvstore {
 
-/// Measures the store and calls `done`, on any thread, with ok if there is room for `bytes` more.
-/// Otherwise the alarm NOSPACE is raised first.
+/// Measures the store and calls `done`, on any thread, with ok if `bytes` more fit in the quota.
+/// Otherwise it raises the NOSPACE alarm before it calls `done` with the error.
 void async_check_quota(const ServiceContext& context,
                        std::size_t bytes,
                        const std::string& client,
                        std::function<void(const Status&)> done);
 
-/// Raises NOSPACE at a member that grows beyond its quota by the writes of other members' clients.
+/// Raises NOSPACE when writes through other members grow this member's store beyond its quota.
 /// Owner: one thread at a time.
 class QuotaCheck {
  public:
-  /// `context` must outlive it, and the readers' last read.
+  /// `context` must outlive this object and the readers' last read.
   explicit QuotaCheck(const ServiceContext& context) : context_(context) {}
 
   /// To be called about once a second. It measures the store if keys were put since the last time.
@@ -35,8 +35,8 @@ class QuotaCheck {
   std::uint64_t puts_ = 0;
 };
 
-/// Calls `then` if there is room for `bytes` more, mostly at once, else refuses the call. What
-/// bytes: state_machine/space.hpp.
+/// Calls `then`, usually at once, if `bytes` more fit in the quota. Otherwise refuses the call.
+/// state_machine/space.hpp computes `bytes` for a request.
 template <class Call, class Then>
 void if_within_quota(const ServiceContext& context,
                      std::size_t bytes,

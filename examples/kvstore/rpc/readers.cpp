@@ -14,7 +14,7 @@ using raftkit::Errc;
 
 namespace {
 
-/// Giving memory back takes a moment in which nothing can be allocated: worth it for so much.
+/// Returning memory to the system briefly blocks allocations, so it is done only for this much.
 constexpr std::size_t kWorthGivingBack = std::size_t{32} << 20;
 /// A tick looks at every read that waits, so more frequent ones are ignored.
 constexpr std::chrono::milliseconds kShortestReadersTick{500};
@@ -138,7 +138,8 @@ std::vector<Readers::Read> Readers::take_out(const std::function<bool(const Wait
   return taken;
 }
 
-/// Only as many as it takes to make room, and none while no range waits for it.
+/// Removes only as many responses as it takes to get below the limit, and none unless a range
+/// waits.
 std::vector<Readers::Holder> Readers::take_overdue() {
   std::vector<Holder> overdue;
   if (ranges_.waiting_for_memory.empty()) return overdue;

@@ -1,4 +1,4 @@
-// The threads that read the store for clients.
+// The thread pools that read the store for clients.
 #pragma once
 
 #include <chrono>
@@ -20,42 +20,43 @@
 
 namespace kvstore {
 
-/// Runs reads on threads of its own, since any read may have to wait for the disk, and bounds the
-/// memory of answers that clients do not take: while there is too much of it, the next large reads
-/// wait, and answers that are past their deadline are dropped to make room for them.
+/// Runs reads on its own threads, because any read may wait for the disk. It also bounds the memory
+/// of responses that clients have not read. Above the limit, large reads wait, and responses that
+/// are past their deadline are dropped to free memory for them.
 ///
-/// Who a client is, is the caller's choice: whatever names a connection. Thread-safe.
+/// The caller chooses the string that identifies a client, usually the name of a connection.
+/// Thread-safe.
 class Readers : public std::enable_shared_from_this<Readers> {
  public:
   struct Limits {
-    std::size_t threads = 2;  ///< for each kind of read
-    /// Of answers that wait for all clients; above it large ranges wait.
+    std::size_t threads = 2;  ///< For each kind of read.
+    /// The limit on the unread responses of all clients. Above it, large ranges wait.
     std::size_t held_bytes = std::size_t{256} << 20;
-    /// Of answers that wait for one client; above it nothing is read for that one.
+    /// The limit on the unread responses of one client. Above it, all reads of that client wait.
     std::size_t held_bytes_per_client = std::size_t{64} << 20;
-    std::size_t max_waiting = 100'000;  ///< reads of clients; more are refused
-    /// The deadline of an answer: this time, and a second more for each `bytes_per_second`.
+    std::size_t max_waiting = 100'000;  ///< The most queued client reads. More are refused.
+    /// A client must read a response within this time, plus one second for each `bytes_per_second`.
     std::chrono::seconds time_to_take{5};
     std::size_t bytes_per_second = std::size_t{16} << 20;
   };
-  /// Each kind has its own threads, so that a key need not wait for another client's range, nor
-  /// a watcher that needs the history.
+  /// Each kind has its own threads, so that a read of one key does not wait for another client's
+  /// range or for a watcher that reads history.
   enum class Kind { key, range, history };
-  /// Called once: without an error on one of the threads, and may read then; or at once, with
-  /// `overloaded`; or with `timed_out` if it is given up; or when everything ends, with `stopped`.
+  /// Called once. Without an error it runs on a reader thread and may read the store. Errors:
+  /// overloaded (at once), timed_out if the client has given up, stopped at shutdown.
   using Read = std::function<void(raftkit::error_code)>;
-  /// What else a caller can say about its read. Each may be empty.
+  /// Optional callbacks for a read. Each may be empty.
   struct Hooks {
     /// Whether the client has stopped waiting. Called with a mutex held: it must only read a flag.
     std::function<bool()> is_given_up;
-    /// Called on one of the threads if a range would have to wait for room. Returns true if the
-    /// answer was small and has been given; then Read is not called.
+    /// Called on a reader thread if a range would have to wait for memory. Returns true if the
+    /// response was small and has been sent. Read is then not called.
     std::function<bool()> answer_if_small;
   };
-  /// When an answer is due, and a number that makes it unique.
+  /// The time by which a response must be read, and a number that makes the pair unique.
   using Deadline = std::pair<std::chrono::nanoseconds, std::uint64_t>;
 
-  /// Counts an answer until it is destroyed. May outlive the readers.
+  /// Accounts for the memory of one response until it is destroyed. It may outlive the Readers.
   class Held {
    public:
     Held(std::weak_ptr<Readers> readers, std::string client, std::size_t bytes, Deadline deadline);
@@ -80,21 +81,21 @@ class Readers : public std::enable_shared_from_this<Readers> {
   ~Readers();
 
   void async_read(Kind kind, const std::string& client, Read read, Hooks hooks = {});
-  /// The server's own work. It goes ahead of clients' reads and no limit applies to it, so the only
-  /// error is `stopped`. The caller bounds how many there are.
+  /// Queues a read of the server itself. It runs before the clients' reads and no limit applies to
+  /// it, so the only error is `stopped`. The caller bounds the number of such reads.
   void async_read_for_server(Kind kind, Read read);
-  /// To be kept with an answer for as long as it takes memory. If the answer is past its deadline
-  /// while ranges wait for room, it stops counting for all clients and tick() calls `drop`, which
-  /// should end its call.
+  /// Accounts for a response. The caller keeps the result for as long as the response uses memory.
+  /// If the response is past its deadline while ranges wait for memory, it no longer counts against
+  /// the limit for all clients, and tick() calls `drop`, which should abort its call.
   [[nodiscard]] std::unique_ptr<Held> hold(const std::string& client,
                                            std::size_t bytes,
                                            std::function<void()> drop = {});
   /// To be called once a second or more often: enforces the deadlines, and removes the reads that
   /// clients have given up.
   void tick(std::chrono::steady_clock::time_point now);
-  /// Reads that wait are answered with `stopped`, later ones too; those under way go on.
+  /// Fails queued and future reads with `stopped`. Running reads continue.
   void stop();
-  /// After stop(): waits for those that are under way.
+  /// After stop(), waits for the running reads.
   void join();
 
  private:
@@ -118,11 +119,12 @@ class Readers : public std::enable_shared_from_this<Readers> {
     std::size_t idle_threads;
     std::deque<Read> of_server;
     std::deque<Waiting> queue;
-    std::deque<Waiting> waiting_for_memory;  // ranges that wait until less is held
+    std::deque<Waiting> waiting_for_memory;  // Ranges that wait until less memory is held.
   };
   struct Client {
     std::size_t held_bytes = 0;
-    std::deque<std::pair<Lane*, Waiting>> parked;  // until it has taken something
+    // Reads that wait for the client to read a response.
+    std::deque<std::pair<Lane*, Waiting>> parked;
   };
 
   void work(Lane& lane);
@@ -132,7 +134,7 @@ class Readers : public std::enable_shared_from_this<Readers> {
   [[nodiscard]] bool has_memory(const Lane& lane) const;
   [[nodiscard]] std::optional<Next> take_next(Lane& lane);
   void wake(Lane& lane);
-  /// Takes the reads of clients that `is_chosen` out of all queues.
+  /// Removes the client reads for which `is_chosen` is true from all queues, and returns them.
   [[nodiscard]] std::vector<Read> take_out(const std::function<bool(const Waiting&)>& is_chosen);
   [[nodiscard]] std::vector<Holder> take_overdue();
 
@@ -142,13 +144,13 @@ class Readers : public std::enable_shared_from_this<Readers> {
   std::mutex mutex_;  // guards everything below but the pools
   bool is_stopped_ = false;
   std::size_t waiting_ = 0;
-  std::size_t held_bytes_ = 0;  // of holders_
+  std::size_t held_bytes_ = 0;  // The total of holders_.
   std::map<Deadline, Holder> holders_;
   std::uint64_t holds_ = 0;
   std::chrono::nanoseconds elapsed_ = {};  // between the first tick and the last
   std::optional<std::chrono::steady_clock::time_point> last_tick_;
-  std::size_t released_bytes_ = 0;         // since memory was given back to the system
-  std::map<std::string, Client> clients_;  // for which something is held
+  std::size_t released_bytes_ = 0;         // Since memory was last returned to the system.
+  std::map<std::string, Client> clients_;  // The clients that have unread responses.
   Lane keys_;
   Lane ranges_;
   Lane history_{"kvstore-history", 1};

@@ -41,7 +41,7 @@ std::size_t majority(std::size_t voters) {
   return voters / 2 + 1;
 }
 
-/// Voters but `other` that have ever been started, and so may answer again.
+/// Counts the voters, except `other`, that have started at least once and so may answer again.
 std::size_t started(const Membership& membership, NodeId other = {}) {
   const auto counts = [&](NodeId voter) {
     const Member* member = membership.find(voter);
@@ -70,8 +70,7 @@ bool are_taken(const Membership& membership, NodeId id, const std::vector<std::s
       });
 }
 
-/// Why there should not be one more voter now. One that never starts would count against the
-/// others.
+/// Refuses one more voter if that is unsafe now. A voter that never starts still raises the quorum.
 Reconfiguration check_growth(const ClusterView& cluster_view, std::size_t newly_started) {
   const std::size_t voters = cluster_view.membership.voters.size();
   const std::size_t able = started(cluster_view.membership) + newly_started;

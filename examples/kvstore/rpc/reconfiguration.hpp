@@ -1,4 +1,4 @@
-// etcd's rules for who may come and go.
+// etcd's safety checks for adding, removing, updating and promoting members.
 #pragma once
 
 #include <cstddef>
@@ -14,22 +14,22 @@
 
 namespace kvstore {
 
-/// What a request comes to: a change, or why there is none.
+/// The result of a check: a membership change, or the reason why it is refused.
 struct Reconfiguration {
   Status refusal;
   raftkit::MembershipChange change = {};
 };
 
-/// The members as they are, and who of them answers.
+/// The current membership, and the members that answered the progress poll.
 struct ClusterView {
   const raftkit::Membership& membership;
   const MemberProgress& present;
-  /// Whether a change that could cost the cluster its majority is refused.
+  /// Whether a change that could cost the cluster its quorum is refused.
   bool is_strict = true;
   std::size_t max_learners = 1;
 };
 
-/// A new member at `peer_urls`, which are normalised() ones.
+/// Plans to add a member at `peer_urls`, which must come from normalised().
 [[nodiscard]] Reconfiguration add_member(const ClusterView& cluster_view,
                                          raftkit::NodeId id,
                                          std::vector<std::string> peer_urls,
@@ -38,13 +38,13 @@ struct ClusterView {
 [[nodiscard]] Reconfiguration update_member(const ClusterView& cluster_view,
                                             raftkit::NodeId id,
                                             std::vector<std::string> peer_urls);
-/// Has a learner vote that has nearly as much as `newest`.
+/// Plans to promote a learner, which must have nearly caught up with the index `newest`.
 [[nodiscard]] Reconfiguration promote_member(const ClusterView& cluster_view,
                                              raftkit::NodeId id,
                                              raftkit::Index newest);
 
-/// As members are known by them: each as a member would read it from its command line, ascending.
-/// Empty: others could not reach one of them.
+/// Returns the URLs in the form in which members store them: parsed as on the command line, and
+/// sorted. Returns an empty list if peers could not connect to one of them.
 [[nodiscard]] std::vector<std::string> normalised(const std::vector<std::string>& peer_urls);
 
 }  // namespace kvstore

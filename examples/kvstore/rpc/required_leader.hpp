@@ -1,4 +1,4 @@
-// Streams and waiting calls of clients that want to be told when their member is cut off.
+// etcd's "require leader" option for streams and blocking calls.
 #pragma once
 
 #include <chrono>
@@ -10,9 +10,9 @@
 
 namespace kvstore {
 
-/// Ends the calls whose clients have sent `hasleader` once this member has known no leader for
-/// three election timeouts, as etcd does, or has been unable to follow the log for ten: they go on
-/// at another member. Owner: the calls' thread.
+/// Finishes the calls whose clients sent the metadata `hasleader`, so that the clients can continue
+/// at another member. This happens when this member has had no leader for three election timeouts,
+/// as in etcd, or has been unable to follow the log for ten. Owner: the calls' thread.
 class RequiredLeader {
  public:
   using Clock = LeaderAbsence::Clock;
@@ -20,8 +20,8 @@ class RequiredLeader {
   /// `context` must outlive it.
   explicit RequiredLeader(const ServiceContext& context) : context_(context) {}
 
-  /// From now on it watches over every method of `methods` that streams or waits, and refuses the
-  /// streams that it would end. It must outlive the methods' calls.
+  /// Wraps every method of `methods` that streams or blocks, to track its calls. A new stream that
+  /// would be finished at once is refused. This object must outlive the methods' calls.
   void guard(Methods& methods);
   /// To be called about once a second.
   void tick(Clock::time_point now);
@@ -32,7 +32,7 @@ class RequiredLeader {
 
   const ServiceContext& context_;
   std::vector<std::weak_ptr<Call>> calls_;
-  Clock::time_point last_able_ = Clock::now();  // to write
+  Clock::time_point last_able_ = Clock::now();  // When this member was last able to write.
 };
 
 }  // namespace kvstore

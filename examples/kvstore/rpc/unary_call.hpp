@@ -1,4 +1,4 @@
-// Calls with one request and one response.
+// Unary calls, which have one request and one response.
 #pragma once
 
 #include <functional>
@@ -14,20 +14,19 @@
 
 namespace kvstore {
 
-/// The client wants answers only of a member that knows a leader. Without that, a member that is
-/// cut off would give it old data.
+/// Whether the client accepts responses only from a member that has a leader. Without this option,
+/// a partitioned member could return stale data.
 [[nodiscard]] bool requires_leader(const Call& call);
-/// Why a call may not be answered, whatever it asks: it requires a leader, and this member has
-/// known none for an election timeout. For so long a follower of etcd believes in a leader that has
-/// died.
+/// Returns an error if the call requires a leader and this member has had none for an election
+/// timeout. A follower of etcd believes in a dead leader for that long.
 [[nodiscard]] std::optional<Status> refusal(const Call& call, const ServiceContext& context);
 
-/// Encodes `response` on this thread, which may be any, and finishes the call with it. What is
-/// large counts as held for the client until that has taken it.
+/// Encodes `response` on the calling thread, which may be any, and finishes the call with it. A
+/// large response counts against the client's memory limit until the client has read it.
 void answer(const std::shared_ptr<Call>& call,
             const google::protobuf::MessageLite& response,
             Readers& readers);
-/// The same for an error.
+/// Finishes the call with an error, from any thread.
 void answer(const std::shared_ptr<Call>& call, Status error);
 
 /// Owner: one thread at a time, which may be any.
@@ -43,15 +42,15 @@ class UnaryCall {
   Request request;
   Response response;
 
-  /// Names the connection.
+  /// Identifies the connection.
   [[nodiscard]] const std::string& client() const { return call_->client(); }
-  /// The client waits no more for the answer.
+  /// Whether the client has stopped waiting for the response.
   [[nodiscard]] bool is_over() const { return call_->is_over(); }
-  /// Call::on_over(), executor().
+  /// See Call::on_over() and Call::executor().
   void on_over(std::function<void()> then) { call_->on_over(std::move(then)); }
   [[nodiscard]] const Call::Executor& executor() const { return call_->executor(); }
 
-  // Exactly one of these, once.
+  // Exactly one of the following functions must be called, once.
 
   void finish(Status error) { answer(call_, std::move(error)); }
   void finish() {
@@ -66,7 +65,8 @@ class UnaryCall {
   std::shared_ptr<Call> call_;
 };
 
-/// A method whose calls `serve` finishes, which it is given as shared pointers to UnaryCall.
+/// Returns a method that parses each request and passes a shared pointer to its UnaryCall to
+/// `serve`, which must finish the call.
 template <class Request, class Response, class Serve>
 [[nodiscard]] Method unary(const ServiceContext& context, Serve serve) {
   return {.answer = [&context, serve](std::shared_ptr<Call> call, std::string_view message) {

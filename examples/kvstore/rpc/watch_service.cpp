@@ -18,7 +18,7 @@ constexpr std::size_t kMaxWaitingBytes = std::size_t{64} << 10;
 // Of answers to a client that sends requests faster than it reads; its next requests wait.
 constexpr std::size_t kMaxUnreadAnswerBytes = std::size_t{1} << 20;
 
-/// Moves messages from the hub to the client, as it takes them.
+/// Moves messages from the hub to the client as fast as the client reads them.
 class Pump : public std::enable_shared_from_this<Pump> {
  public:
   explicit Pump(Call& call) : call_(call) {}

@@ -1,4 +1,4 @@
-// etcdserverpb.Watch: being told of changes.
+// The etcdserverpb.Watch service, which streams changes of keys to clients.
 #pragma once
 
 #include "grpc/methods.hpp"
@@ -6,11 +6,11 @@
 
 namespace kvstore {
 
-/// Call::client() of the server's own calls and watchers, which the limits for clients do not apply
-/// to.
+/// The value of Call::client() for the server's own calls and watchers. The limits for clients do
+/// not apply to them.
 inline constexpr const char* kServerAsClient = "the server itself";
 
-/// Both must outlive the methods.
+/// `hub` must outlive the methods.
 void add_watch_methods(Methods& methods, watch::Hub& hub);
 
 }  // namespace kvstore

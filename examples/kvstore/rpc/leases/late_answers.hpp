@@ -1,4 +1,4 @@
-// The leader's answers to lease questions that take longer than a member waits for one reply.
+// A cache of the leader's answers to lease questions that outlast the timeout of one peer request.
 #pragma once
 
 #include <chrono>
@@ -21,7 +21,7 @@ class PendingAnswer {
   using Done = std::function<void(const raftkit::Result<LeaseAnswer>&)>;
 
   void finish(const raftkit::Result<LeaseAnswer>& answer);
-  /// Calls `done` when the answer is there, perhaps at once. It replaces an earlier `done`.
+  /// Calls `done` when the answer is ready, possibly at once. It replaces an earlier `done`.
   void await(Done done);
 
  private:
@@ -29,8 +29,8 @@ class PendingAnswer {
   Done done_;
 };
 
-/// Keeps unfinished answers until their questions are repeated. If the leader began anew with each
-/// repetition, a slow disk would keep it from ever answering in time.
+/// Keeps unfinished answers until their questions are retried. If the leader started over with each
+/// retry, a slow disk would keep it from ever answering in time.
 ///
 /// Owner: the LeaseKeeper's thread.
 class LateAnswers {

@@ -1,4 +1,4 @@
-// The leader's proposals that record how long leases have left, and that remove such checkpoints.
+// Lease checkpoints: the leader's proposals that record the remaining TTLs, or remove such records.
 #pragma once
 
 #include <cstdint>
@@ -16,21 +16,21 @@
 
 namespace kvstore {
 
-/// Keeps one command in flight at a time, so that each is made from the state that it will meet.
-/// Owner: the thread that runs `io`, alone.
+/// Keeps one command in flight at a time, so that each command is built from the state to which it
+/// will be applied. Owner: the only thread that runs `io`.
 class LeaseCheckpointer {
  public:
   using Done = std::function<void(raftkit::error_code)>;
 
-  /// `io` and `context` must outlive it, and it must outlive the last run of `io`.
+  /// `io` and `context` must outlive this object, which must outlive the last run of `io`.
   LeaseCheckpointer(boost::asio::io_context& io,
                     const ServiceContext& context,
                     std::shared_ptr<lease::Lessor> lessor)
       : context_(context), lessor_(std::move(lessor)), timer_(io) {}
 
-  /// To be called for each change of leader, after the lessor has been told.
+  /// Must be called for each change of leader, after the lessor has been notified.
   void on_status(const raftkit::NodeStatus& status);
-  /// As lease::RemoveCheckpoint.
+  /// Implements lease::RemoveCheckpoint.
   void remove(raftkit::Term term, std::int64_t id, Done done);
   /// Records the checkpoints that are due now; the timer calls it.
   void record();
@@ -51,12 +51,13 @@ class LeaseCheckpointer {
   const std::shared_ptr<lease::Lessor> lessor_;
   boost::asio::steady_timer timer_;
 
-  // Of any member's leadership, as this one has seen it.
+  // These describe the terms of any leader, as this member has observed them.
   raftkit::Term newest_term_;
   lease::Clock::time_point term_began_ = lease::Clock::now();
   lease::Clock::duration previous_term_lasted_{0};
 
-  std::optional<raftkit::Term> term_;  // in which this member leads; the rest belongs to that term
+  // The term in which this member leads. The fields below belong to that term.
+  std::optional<raftkit::Term> term_;
   std::deque<Removal> removals_;
   int passes_due_ = 0;
   bool is_in_flight_ = false;

@@ -1,4 +1,4 @@
-// The leader's proposals to end the leases that have expired.
+// Lease expiry: the leader's proposals to revoke expired leases.
 #pragma once
 
 #include <cstdint>
@@ -14,18 +14,19 @@
 
 namespace kvstore {
 
-/// Owner: the thread that runs `io`, alone.
+/// Owner: the only thread that runs `io`.
 class LeaseExpiry {
  public:
-  /// `io` and `context` must outlive it, and it must outlive the last run of `io`.
+  /// `io` and `context` must outlive this object, which must outlive the last run of `io`.
   LeaseExpiry(boost::asio::io_context& io,
               const ServiceContext& context,
               std::shared_ptr<lease::Lessor> lessor)
       : context_(context), lessor_(std::move(lessor)), timer_(io) {}
 
-  /// To be called for each change of who leads.
+  /// Must be called for each change of leader.
   void on_status(const raftkit::NodeStatus& status);
-  /// Ends what has expired, and waits for the next. To be called when that has become earlier.
+  /// Proposes to revoke the expired leases, and sets the timer for the next expiry. Must be called
+  /// when the next expiry has become earlier.
   void check();
   void stop();
 

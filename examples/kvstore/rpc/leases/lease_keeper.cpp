@@ -38,7 +38,7 @@ LeaseAnswer no_such_lease() {
   return answer_of(-1, 0);
 }
 
-/// So that other members, and this one after a restart, use other tickets.
+/// A random start keeps the tickets apart from those of other members and of earlier runs.
 std::uint64_t random_ticket() {
   std::random_device random;
   return std::uniform_int_distribution<std::uint64_t>()(random);
@@ -52,7 +52,8 @@ bool takes_batches(const raftkit::NodeStatus& status, raftkit::NodeId leader) {
 
 }  // namespace
 
-/// The leader's reply to a batch, sent when it is complete or its caller is about to give up.
+/// The leader's reply to a batch. It is sent when it is complete or the caller is about to time
+/// out.
 struct LeaseKeeper::BatchReply {
   Reply reply;
   boost::asio::steady_timer timer;
@@ -93,7 +94,7 @@ void LeaseKeeper::ask(const LeaseQuestion& question, Done done) {
   send_soon();
 }
 
-/// After the rest of what the clients have sent, so that it travels together.
+/// Sends after the other pending client input is processed, so that the questions form one batch.
 void LeaseKeeper::send_soon() {
   if (unsent_.empty() || std::exchange(is_send_posted_, true)) return;
   boost::asio::post(io_, [this] {
@@ -254,9 +255,9 @@ void LeaseKeeper::answer_as_leader(const LeaseQuestion& question, Done done) {
   });
 }
 
-/// As lease::Confirm, with one read for all questions that have come together. A term has one
-/// leader, and no leader leads twice in one: if this member leads in it after the round, the round
-/// was its own.
+/// Implements lease::Confirm with one read round for all questions that arrived together. A term
+/// has one leader, which never regains leadership within it. So if this member leads in that term
+/// after the round, the round was its own.
 void LeaseKeeper::confirm(raftkit::Term term, std::function<void(error_code)> done) {
   unconfirmed_.push_back({term, std::move(done)});
   if (unconfirmed_.size() > 1) return;

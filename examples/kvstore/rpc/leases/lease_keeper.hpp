@@ -1,5 +1,5 @@
-// Renewals and remaining times of leases. Only the leader can answer, so the other members forward
-// their clients' questions to it, in batches.
+// Lease renewals and TTL queries. Only the leader can answer them, so the other members forward
+// their clients' questions to it in batches.
 #pragma once
 
 #include <chrono>
@@ -25,30 +25,30 @@
 
 namespace kvstore {
 
-/// Owner: the thread that runs `io`, alone. The replica must complete its calls on that thread.
+/// Owner: the only thread that runs `io`. The replica must complete its calls on that thread.
 class LeaseKeeper {
  public:
-  /// Called once, on the owner's thread, perhaps within the call.
+  /// Called once, on the owner's thread, possibly before ask() returns.
   using Done = std::function<void(const raftkit::Result<LeaseAnswer>&)>;
   using Reply = std::function<void(raftkit::Result<raftkit::Bytes>)>;
 
   struct Options {
-    std::chrono::milliseconds timeout;           ///< how long a question waits for a leader
-    std::chrono::milliseconds election_timeout;  ///< how long a member waits for another's reply
+    std::chrono::milliseconds timeout;           ///< How long a question waits for a leader.
+    std::chrono::milliseconds election_timeout;  ///< How long a member waits for a peer's reply.
     lease::RemoveCheckpoint remove_checkpoint;
   };
 
-  /// `io` and `replica` must outlive it, and it must outlive the last run of `io`.
+  /// `io` and `replica` must outlive this object, which must outlive the last run of `io`.
   LeaseKeeper(boost::asio::io_context& io,
               Replica& replica,
               std::shared_ptr<lease::Lessor> lessor,
               Options options);
 
-  /// Asks the leader, and those after it, until one has answered or the timeout is over. The
-  /// caller bounds how many questions wait. Errors: no_leader · timed_out · overloaded · stopped ·
-  /// not_supported.
+  /// Asks the leader, and retries with its successors until one answers or Options::timeout has
+  /// passed. The caller bounds the number of waiting questions. Errors: no_leader, timed_out,
+  /// overloaded, stopped, not_supported.
   void ask(const LeaseQuestion& question, Done done);
-  /// To be called with what another member has asked this one.
+  /// Answers the questions that another member has forwarded to this one.
   void answer(const LeaseQuestion& question, const Reply& reply);
   void answer(const LeaseQuestions& questions, const Reply& reply);
 
@@ -71,11 +71,11 @@ class LeaseKeeper {
   void send();
   void forward_batch(raftkit::NodeId leader);
   void forward_one(raftkit::NodeId leader);
-  /// Tells the client, or has the question asked again after a pause.
+  /// Passes the answer to the client, or retries the question after a pause.
   void finish(Inquiry inquiry, const raftkit::Result<LeaseAnswer>& answer);
-  /// Errors: not_leader · those of a read round.
+  /// Errors: not_leader, and those of a read round.
   void answer_as_leader(const LeaseQuestion& question, Done done);
-  /// Goes on with the answer if the question is a repetition, and begins it otherwise.
+  /// Returns the pending answer if the question is a retry, and starts a new one otherwise.
   std::shared_ptr<PendingAnswer> work_on(const LeaseQuestion& question);
   void reply_in_part(BatchReply& batch);
   void confirm(raftkit::Term term, std::function<void(raftkit::error_code)> done);

@@ -51,7 +51,7 @@ void revoke(const ServiceContext& context, const std::shared_ptr<RevokeCall>& ca
   propose(context, command, call);
 }
 
-/// Has `fill` read what was applied last, and finishes the call with it.
+/// Calls `fill` to read the latest applied state, and finishes the call with the result.
 template <class Call, class Fill>
 void read(const ServiceContext& context, const std::shared_ptr<Call>& call, Fill fill) {
   context.replica.read_index([&context, call, fill](error_code unable) {
@@ -105,7 +105,8 @@ void list_leases(const ServiceContext& context,
   });
 }
 
-/// The renewals of one client, each answered as soon as it is certain. Owner: the call's thread.
+/// The renewals of one client. Each is answered as soon as it is confirmed. Owner: the call's
+/// thread.
 class KeepAlive final : public std::enable_shared_from_this<KeepAlive> {
  public:
   KeepAlive(const ServiceContext& context, LeaseKeeper& keeper, Call& call)

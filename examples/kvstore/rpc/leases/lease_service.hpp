@@ -1,4 +1,4 @@
-// etcdserverpb.Lease: keys that go with their client.
+// The etcdserverpb.Lease service: granting, renewing, revoking and listing leases.
 #pragma once
 
 #include "grpc/methods.hpp"
@@ -7,7 +7,7 @@
 
 namespace kvstore {
 
-/// All must outlive the methods.
+/// `context` and `keeper` must outlive the methods.
 void add_lease_methods(Methods& methods, const ServiceContext& context, LeaseKeeper& keeper);
 
 }  // namespace kvstore

@@ -1,4 +1,4 @@
-// A client that is told who leads in an election.
+// The stream behind Election.Observe, which reports the leader of an election.
 #pragma once
 
 #include <cstdint>
@@ -10,11 +10,11 @@
 
 namespace kvstore {
 
-/// Sends each leader and what it proclaims; of a client that reads slowly only the last. Owner: the
-/// call's thread.
+/// Sends each leader and each value that it proclaims. A client that reads slowly gets only the
+/// latest. Owner: the call's thread.
 class LeaderObserver : public std::enable_shared_from_this<LeaderObserver> {
  public:
-  /// Until stop(), `call` must be there.
+  /// `call` must stay alive until stop().
   LeaderObserver(LocalClient client, Call& call, std::string name)
       : client_(std::move(client)), call_(call), name_(std::move(name)) {}
 
@@ -25,7 +25,7 @@ class LeaderObserver : public std::enable_shared_from_this<LeaderObserver> {
  private:
   void look();
   void on_looked(const etcdserverpb::RangeResponse& response);
-  /// Returns whether there may be more.
+  /// Sends `key` to the client, and returns whether more may be sent.
   bool show(const etcdserverpb::ResponseHeader& header, const mvccpb::KeyValue& key);
   void on_event(const Status& status, const etcdserverpb::WatchResponse& response);
 
@@ -34,7 +34,7 @@ class LeaderObserver : public std::enable_shared_from_this<LeaderObserver> {
   std::string name_;
   std::int64_t shown_revision_ = 0;
   bool has_stopped_ = false;
-  bool is_behind_ = false;  // looks again when there is room
+  bool is_behind_ = false;  // The leader is read again when the stream becomes writable.
   std::unique_ptr<LocalWatch> watch_;
 };
 

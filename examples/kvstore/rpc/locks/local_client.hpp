@@ -1,4 +1,4 @@
-// Calls of the server to itself, for services that are made of others.
+// An in-process client, for services that are built on other services.
 #pragma once
 
 #include <functional>
@@ -15,7 +15,7 @@
 
 namespace kvstore {
 
-/// The client's side of a call with one answer. Owner: the thread of its executor.
+/// The client's side of a unary call. Owner: the thread of its executor.
 template <class Response>
 class LocalCall final : public Call {
  public:
@@ -34,7 +34,7 @@ class LocalCall final : public Call {
   void finish(Status status) override {
     if (is_over()) return;
     set_over();
-    // etcd's services lose it on the way through a client of their own.
+    // etcd's services lose the status code in their own in-process client.
     if (!status.is_ok()) status.code = StatusCode::unknown;
     boost::asio::post(executor(), [self = shared_from_this(), this, status = std::move(status)] {
       done_(status, response_);
@@ -47,11 +47,11 @@ class LocalCall final : public Call {
   Response response_;
 };
 
-/// One watcher. Ends when it is destroyed, which `on_event` may do. Owner: the thread of its
-/// executor.
+/// One in-process watcher. Destroying it cancels the watch, and `on_event` may destroy it. Owner:
+/// the thread of its executor.
 class LocalWatch {
  public:
-  /// A status that is not ok, or an answer that says `canceled`, is the last there is.
+  /// An error status, or a response with `canceled` set, is the last event.
   using OnEvent = std::function<void(const Status&, const etcdserverpb::WatchResponse&)>;
 
   LocalWatch(const Methods& methods,
@@ -68,7 +68,7 @@ class LocalWatch {
   class Stream;
 
   std::shared_ptr<Stream> call_;
-  std::unique_ptr<StreamHandler> handler_;  // before its call ends
+  std::unique_ptr<StreamHandler> handler_;  // Destroyed before its call.
 };
 
 /// Owner: the thread of `executor`.
@@ -78,7 +78,7 @@ class LocalClient {
   LocalClient(const Methods& methods, Call::Executor executor)
       : methods_(&methods), executor_(std::move(executor)) {}
 
-  /// `done` is called on the executor, never within this call.
+  /// Calls the unary method at `path`. `done` runs on the executor, never from within this call.
   template <class Response, class Request>
   void call(std::string_view path,
             const Request& request,
@@ -88,7 +88,8 @@ class LocalClient {
     if (method == nullptr) return started->finish({StatusCode::unimplemented, std::string(path)});
     method->answer(started, request.SerializeAsString());
   }
-  /// The same for `on_event`. The first answer says that the watcher is there.
+  /// Starts a watch. `on_event` runs like `done` above. The first response confirms the watcher's
+  /// creation.
   [[nodiscard]] std::unique_ptr<LocalWatch> watch(const etcdserverpb::WatchCreateRequest& request,
                                                   LocalWatch::OnEvent on_event) const {
     return std::make_unique<LocalWatch>(*methods_, executor_, request, std::move(on_event));

@@ -5,8 +5,8 @@ namespace kvstore {
 
 using etcdserverpb::WatchResponse;
 
-/// What the service sees of the watcher. What it says arrives later, so that the watcher can be
-/// destroyed by the one who hears it.
+/// The Call that the Watch service sees. It delivers responses asynchronously, so that their
+/// receiver may destroy the watcher.
 class LocalWatch::Stream final : public Call {
  public:
   Stream(Executor executor, OnEvent on_event)

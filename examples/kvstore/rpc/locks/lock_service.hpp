@@ -1,4 +1,4 @@
-// v3lockpb.Lock: locks for clients that leave the rules of a contest to the server.
+// The v3lockpb.Lock service: distributed locks for clients, run by the server.
 #pragma once
 
 #include "grpc/methods.hpp"
@@ -6,8 +6,8 @@
 
 namespace kvstore {
 
-/// Made of the methods of KV, Lease and Watch. `methods` must stay in place, and `context` outlive
-/// it.
+/// The service is built on the KV, Lease and Watch methods. `methods` must not be moved afterwards,
+/// and `context` must outlive it.
 void add_lock_methods(Methods& methods, const ServiceContext& context);
 
 }  // namespace kvstore

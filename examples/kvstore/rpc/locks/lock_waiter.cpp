@@ -25,7 +25,7 @@ std::string key_of(const std::string& name, std::int64_t lease) {
   return name + "/" + std::string(digits.data(), written.ptr);
 }
 
-/// One key of the contest, by the revision in which it was created.
+/// Returns a request for the oldest or the newest key under `name`, by create revision.
 RangeRequest one_of(const std::string& name, RangeRequest::SortOrder order) {
   RangeRequest request;
   request.set_key(name + "/");
@@ -42,7 +42,7 @@ RangeRequest key_alone(const std::string& key) {
   return request;
 }
 
-/// Puts `value` unless that is what the key has.
+/// Returns a transaction that does `put` unless the key already has that value.
 TxnRequest replacement(const etcdserverpb::PutRequest& put) {
   TxnRequest request;
   Compare& compare = *request.add_compare();
@@ -141,7 +141,7 @@ void LockWaiter::on_entered(const TxnResponse& response) {
   first.create_revision() == entry_.revision ? finish({}) : look();
 }
 
-/// Writes the key again, so that the call that created it leaves it alone: see leave().
+/// Writes the key again, so that the call that created it does not delete it. See leave().
 void LockWaiter::take_key_over() {
   TxnRequest request = if_created_at(entry_.key, entry_.revision);
   etcdserverpb::PutRequest& put = *request.add_success()->mutable_request_put();
@@ -182,7 +182,7 @@ void LockWaiter::on_looked(const TxnResponse& response) {
   before.empty() ? finish({}) : wait_for(before[0].key(), response.header().revision() + 1);
 }
 
-/// Only the next one has to wake up when a key goes.
+/// Watches only the key ahead, so that a deletion wakes only the next waiter.
 void LockWaiter::wait_for(const std::string& key, std::int64_t revision) {
   WatchCreateRequest request;
   request.set_key(key);

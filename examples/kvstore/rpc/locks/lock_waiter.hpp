@@ -1,8 +1,8 @@
-// Clients that want the same thing, which one of them has at a time.
+// The queue of waiters behind the Lock and Election services.
 //
-// Each of them puts a key, NAME/LEASE with the lease in hexadecimal, and the one whose key was
-// created first has what the name stands for. These are the rules of etcd's clients, some of which
-// do all this by themselves.
+// Each waiter puts the key NAME/LEASE, with the lease ID in hexadecimal. The waiter whose key was
+// created first holds the lock or leads the election. etcd's clients follow the same protocol, and
+// some of them implement it themselves.
 #pragma once
 
 #include <cstddef>
@@ -18,15 +18,15 @@
 
 namespace kvstore {
 
-/// The oldest key of a contest.
+/// Returns a request for the oldest key under `name`, which is the key of the current holder.
 [[nodiscard]] etcdserverpb::RangeRequest first_waiter_request(const std::string& name);
-/// A transaction that does something only while `key` is the one that was created at `revision`; 0:
-/// while it is not there.
+/// Returns a transaction whose condition is that `key` was created at `revision`. With revision 0,
+/// the condition is that `key` does not exist.
 [[nodiscard]] etcdserverpb::TxnRequest if_created_at(const std::string& key, std::int64_t revision);
 
-/// The keys that calls at this member have created and won with, by their revisions. Such a call
-/// has ended, and cannot delete its key any more. Forgetting one costs a write. Owner: the calls'
-/// thread.
+/// The create revisions of the keys with which calls at this member have acquired a lock. Such a
+/// call has finished and can no longer delete its key. A forgotten revision costs one extra write.
+/// Owner: the calls' thread.
 class RecentWinners {
  public:
   void add(std::int64_t revision) {
@@ -41,16 +41,17 @@ class RecentWinners {
   std::set<std::int64_t> revisions_;
 };
 
-/// One client that takes part. Owner: the thread of its LocalClient.
+/// One Lock or Campaign call that waits for its turn. Owner: the thread of its LocalClient.
 class LockWaiter : public std::enable_shared_from_this<LockWaiter> {
  public:
   struct Entry {
     std::string name;
-    std::int64_t lease = 0;                    ///< 0: a new one, for a minute
-    std::optional<std::string> value = {};     ///< of the key, also if that is there already
-    std::string key = {};                      ///< from here on: what becomes of it
-    std::int64_t revision = 0;                 ///< in which the key was created
-    etcdserverpb::ResponseHeader header = {};  ///< of the answer that said that it is first
+    std::int64_t lease = 0;                 ///< If 0, a new lease of one minute is granted.
+    std::optional<std::string> value = {};  ///< Written even if the key already exists.
+    std::string key = {};                   ///< This field and those below are results.
+    std::int64_t revision = 0;              ///< The key's create revision.
+    /// From the response that showed the key to be first.
+    etcdserverpb::ResponseHeader header = {};
   };
   using Done = std::function<void(const Status&, const Entry&)>;
 
@@ -58,10 +59,10 @@ class LockWaiter : public std::enable_shared_from_this<LockWaiter> {
   LockWaiter(const LocalClient& client, RecentWinners& winners, Entry entry, Done done)
       : client_(client), winners_(winners), entry_(std::move(entry)), done_(std::move(done)) {}
 
-  /// `done` is called once, when it is first, or cannot be.
+  /// Joins the queue. Calls `done` once, when this waiter is first or has failed.
   void start();
-  /// Unless `done` was called: it will not be, and the key goes, unless another call of the same
-  /// client may have won with it.
+  /// Cancels the wait, unless `done` was already called. `done` is then never called. The key is
+  /// deleted, unless another call of the same client may have acquired the lock with it.
   void give_up();
 
  private:
@@ -81,7 +82,7 @@ class LockWaiter : public std::enable_shared_from_this<LockWaiter> {
   Done done_;
   bool has_created_key_ = false;
   bool has_given_up_ = false;
-  std::unique_ptr<LocalWatch> watch_;  // of the key before this one
+  std::unique_ptr<LocalWatch> watch_;  // Watches the key ahead of this one.
 };
 
 }  // namespace kvstore
