@@ -1,4 +1,4 @@
-// History that goes by itself.
+// Automatic compaction of the store's history (--auto-compaction-retention).
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ namespace kvstore {
 /// Carries out a CompactionPlan. Owner: the thread that runs `io`.
 class AutoCompaction {
  public:
-  /// Both must outlive it, and it must outlive the last run of `io`.
+  /// `io` and `context` must outlive this object, which must outlive the last run of `io`.
   AutoCompaction(boost::asio::io_context& io,
                  const ServiceContext& context,
                  std::shared_ptr<raftkit::LogSink> log)
@@ -37,7 +37,7 @@ class AutoCompaction {
   const ServiceContext& context_;
   std::shared_ptr<raftkit::LogSink> log_;
   boost::asio::steady_timer timer_;
-  std::unique_ptr<CompactionPlan> plan_;  // null: nothing is to be done, or not any more
+  std::unique_ptr<CompactionPlan> plan_;  // Null if auto-compaction is disabled or stopped.
 };
 
 }  // namespace kvstore

@@ -28,9 +28,9 @@ std::optional<std::int64_t> parse_number(const std::string& text) {
   return number;
 }
 
-/// Keeps the history of a stretch of time. Notes the newest revision ten times in it, or every six
-/// minutes if it is longer than an hour, and compacts at the oldest note: first after the whole
-/// stretch, then once in it, or every hour.
+/// Keeps the history of a retention period. It samples the current revision ten times per period,
+/// or every six minutes if the period is longer than an hour. It compacts at the oldest sample:
+/// first after a whole period, then once per period, or every hour if the period is longer.
 class Periodic final : public CompactionPlan {
  public:
   Periodic(nanoseconds time, const Moment& start)

@@ -1,4 +1,4 @@
-// How much history is kept, and when the rest goes: as etcd's compactor has it.
+// The schedule of automatic compaction, which follows etcd's compactor.
 #pragma once
 
 #include <chrono>
@@ -11,7 +11,7 @@
 
 namespace kvstore {
 
-/// What is kept; both 0: everything.
+/// The amount of history to keep. If both fields are 0, all history is kept.
 struct Retention {
   std::chrono::nanoseconds time{0};
   std::int64_t revisions = 0;
@@ -21,13 +21,14 @@ struct Retention {
 [[nodiscard]] raftkit::Result<Retention> parse_retention(const std::string& mode,
                                                          const std::string& text);
 
-/// Every member has one, so that each knows what to do when it leads. Owner: one thread at a time.
+/// Every member runs a plan, so that it knows where to compact when it becomes the leader. Owner:
+/// one thread at a time.
 class CompactionPlan {
  public:
   using Time = std::chrono::steady_clock::time_point;
   struct Moment {
     Time time;
-    std::int64_t revision = 0;  ///< the newest
+    std::int64_t revision = 0;  ///< The current revision.
     bool is_leader = false;
   };
 
@@ -38,15 +39,16 @@ class CompactionPlan {
   CompactionPlan& operator=(CompactionPlan&&) = delete;
   virtual ~CompactionPlan() = default;
 
-  /// From the start to the first call of next(), and from each to the following one.
+  /// The delay before the first call of next(), and between calls.
   [[nodiscard]] virtual std::chrono::nanoseconds interval() const = 0;
-  /// Where to compact now, if at all.
+  /// Returns the revision at which to compact now, if any.
   [[nodiscard]] virtual std::optional<std::int64_t> next(const Moment& now) = 0;
-  /// What next() said last has been done. Otherwise next() soon says something again.
+  /// Reports that the compaction that next() returned last has succeeded. Without this call, next()
+  /// soon returns a revision again.
   virtual void on_compacted(Time now) = 0;
 };
 
-/// Null: everything is kept.
+/// Returns null if `retention` keeps all history.
 [[nodiscard]] std::unique_ptr<CompactionPlan> make_compaction_plan(
     const Retention& retention, const CompactionPlan::Moment& start);
 

@@ -41,7 +41,7 @@ std::size_t started_count(const raftkit::Membership& membership) {
   return static_cast<std::size_t>(std::count_if(members.begin(), members.end(), has_started));
 }
 
-/// The members that are known to hold what a majority holds.
+/// Returns the members whose data are known to match those of a majority.
 std::set<std::uint64_t> sound_members(const std::vector<mvcc::HashReport>& reports,
                                       const mvcc::Agreement& agreement) {
   std::set<std::uint64_t> sound;
@@ -57,7 +57,7 @@ std::set<std::uint64_t> sound_members(const std::vector<mvcc::HashReport>& repor
 
 }  // namespace
 
-/// One comparison under way.
+/// One comparison in progress.
 struct CorruptionCheck::Round {
   raftkit::NodeStatus status;  // when it began
   std::int64_t revision = 0;

@@ -1,4 +1,4 @@
-// Members compare what they hold.
+// The corruption check, which compares the hashes of the members' data.
 #pragma once
 
 #include <chrono>
@@ -19,31 +19,31 @@
 
 namespace kvstore {
 
-/// Asks a member for the hash of everything up to `revision`, and calls `done` once, on any thread.
-/// Errors: corrupt_data, io_error: that member cannot read its store · others: it gives no answer.
+/// Asks a member for the hash of its data up to `revision`, and calls `done` once, on any thread.
+/// Errors: corrupt_data and io_error mean that the member cannot read its store. Other errors mean
+/// that it gave no answer.
 using AskMember =
     std::function<void(const raftkit::Member& member,
                        std::int64_t revision,
                        std::function<void(const raftkit::Result<etcdserverpb::HashKVResponse>&)>)>;
 
-/// Says in the log which members hold something else than the others, raises the alarm CORRUPT for
-/// them, and ends it for those that agree again. Owner: the
-/// thread that runs `io`.
+/// Logs the members whose data differ from the others' and raises the CORRUPT alarm for them.
+/// Clears the alarm for members that agree again. Owner: the thread that runs `io`.
 class CorruptionCheck {
  public:
-  /// All must outlive it, and it must outlive the last run of `io`.
+  /// `io` and `context` must outlive this object, which must outlive the last run of `io`.
   CorruptionCheck(boost::asio::io_context& io,
                   const ServiceContext& context,
                   AskMember ask,
                   std::shared_ptr<raftkit::LogSink> log)
       : io_(io), context_(context), ask_(std::move(ask)), log_(std::move(log)), timer_(io) {}
 
-  /// Compares once in each `period`, if this member leads then; 0: never.
+  /// Compares once per `period` while this member is the leader. 0 disables the periodic check.
   void start(std::chrono::nanoseconds period);
   void stop();
 
-  /// Compares now. Calls `done` once, on `io`. Errors: corrupt_data: this member cannot read its
-  /// own store · unavailable · as Node::async_read_index().
+  /// Compares now, and calls `done` once, on `io`. Errors: corrupt_data if this member cannot read
+  /// its own store, unavailable, and those of Node::async_read_index().
   using Done = std::function<void(const raftkit::Result<mvcc::Agreement>&)>;
   void compare(Done done);
 
@@ -66,12 +66,12 @@ class CorruptionCheck {
   std::shared_ptr<raftkit::LogSink> log_;
   boost::asio::steady_timer timer_;
   std::chrono::nanoseconds period_{0};
-  std::set<raftkit::NodeId> silent_;  // who did not answer last time: that was logged
+  std::set<raftkit::NodeId> silent_;  // Members whose failure to answer was already logged.
   bool has_met_read_error_ = false;
 };
 
-/// After a comparison at the start: whether it is safe to serve what `self` holds. A comparison
-/// that could not be made does not forbid it, as in etcd.
+/// Whether member `self` may serve its data after the check at startup. As in etcd, it may if the
+/// check could not be completed.
 [[nodiscard]] bool may_serve(const raftkit::Result<mvcc::Agreement>& agreement, std::uint64_t self);
 
 }  // namespace kvstore

@@ -1,4 +1,4 @@
-// Raises the cluster's feature level after an upgrade, and lowers it for a rollback.
+// Changes of the cluster's feature level: raising it after an upgrade, lowering it for a rollback.
 #pragma once
 
 #include <memory>
@@ -10,12 +10,12 @@
 
 namespace kvstore {
 
-/// Proposes a higher level as soon as all members have published it (up to that of 0.2.0,
-/// all that have started), and logs each change. Owner: the thread on which the replica completes
-/// reads and proposals.
+/// Proposes a higher level as soon as all members have published it, and logs each change. Up to
+/// the level of 0.2.0, only the members that have started need to publish it. Owner: the thread on
+/// which the replica completes reads and proposals.
 class LevelRaiser {
  public:
-  /// `context` must outlive it, and it must outlive the replica's last completion.
+  /// `context` must outlive this object, which must outlive the replica's last completion.
   explicit LevelRaiser(const ServiceContext& context) : context_(context) {}
 
   /// To be called when the membership changes, and about once a second.

@@ -19,7 +19,7 @@ using raftkit::Result;
 
 namespace {
 
-/// One question, repeated until it is answered. Lives in the callbacks that it waits for.
+/// One hash request, repeated until it is answered. Its pending callbacks keep it alive.
 class HashPoll : public std::enable_shared_from_this<HashPoll> {
  public:
   HashPoll(boost::asio::io_context& io, Replica& replica, raftkit::NodeId member, HashKvDone done)

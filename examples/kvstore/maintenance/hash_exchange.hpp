@@ -1,4 +1,4 @@
-// How members ask each other for the hash of their data, over the peer connection.
+// The exchange of data hashes between members, over the peer connection.
 #pragma once
 
 #include <cstdint>
@@ -12,24 +12,25 @@
 
 namespace kvstore {
 
-/// Asks `member` until it has hashed everything up to `revision`, and calls `done` once, on `io`.
-/// `replica` must outlive the last run of `io`. Errors: corrupt_data: that member cannot read its
-/// store · others: it gives no answer, and the message says why.
+/// Polls `member` until it has hashed its data up to `revision`, and calls `done` once, on `io`.
+/// `replica` must outlive the last run of `io`. Errors: corrupt_data means that the member cannot
+/// read its store. Other errors mean that it gave no answer, and their message says why.
 void async_ask_hash(boost::asio::io_context& io,
                     Replica& replica,
                     raftkit::NodeId member,
                     std::int64_t revision,
                     HashKvDone done);
 
-/// The other side. It remembers the last question of each member. Owner: the thread that runs `io`.
+/// Answers the hash requests of other members. It remembers the last request of each member. Owner:
+/// the thread that runs `io`.
 class HashResponder {
  public:
-  /// Both must outlive it, and it must outlive the last run of `io`.
+  /// `io` and `context` must outlive this object, which must outlive the last run of `io`.
   HashResponder(boost::asio::io_context& io, const ServiceContext& context)
       : io_(io), context_(context) {}
 
-  /// What is known so far. For a new question it begins to hash, as soon as this member has applied
-  /// all that is committed.
+  /// Returns the result so far. For a new question it starts hashing as soon as this member has
+  /// applied all committed entries.
   [[nodiscard]] HashAnswer answer(raftkit::NodeId from, const HashQuestion& question);
 
  private:

@@ -1,4 +1,4 @@
-// What this member holds, as one number: for clients and for other members.
+// The hash of this member's key-value data, for clients (HashKV) and for the corruption check.
 #pragma once
 
 #include <cstdint>
@@ -13,18 +13,18 @@ namespace kvstore {
 
 using HashKvDone = std::function<void(const raftkit::Result<etcdserverpb::HashKVResponse>&)>;
 
-/// The hash of everything up to `revision`; 0: up to the newest. Without a `hash_revision` there is
-/// no hash: the revision is compacted, or not reached yet. Calls `done` once, on any thread.
-/// Errors: as mvcc::Hasher::start().
+/// Hashes the data up to `revision`, or up to the current revision if that is 0. A response without
+/// a `hash_revision` has no hash, because the revision is compacted or not reached yet. Calls
+/// `done` once, on any thread. Errors: those of mvcc::Hasher::start().
 void async_hash_kv(const ServiceContext& context,
                    std::int64_t revision,
                    mvcc::Hasher::Pace pace,
                    HashKvDone done);
-/// The same for a comparison: slowly, and after this member has applied all that is committed.
-/// Errors, too: as Replica::read_index().
+/// Like async_hash_kv(), for the corruption check. It hashes at a low rate, after this member has
+/// applied all committed entries. Further errors: those of Replica::read_index().
 void async_hash_committed(const ServiceContext& context, std::int64_t revision, HashKvDone done);
 
-/// Whether an error of these means that the member cannot read its store.
+/// Whether an error of the functions above means that the member cannot read its store.
 [[nodiscard]] inline bool is_damage(const raftkit::Error& error) {
   return error == raftkit::Errc::corrupt_data || error == raftkit::Errc::io_error;
 }

@@ -55,7 +55,7 @@ void defragment(const ServiceContext& context, const std::shared_ptr<DefragmentC
   });
 }
 
-/// Of everything that is there, as clients see it: not of files, which differ between members.
+/// Hashes all data as clients see them. It does not hash the files, which differ between members.
 void hash(const ServiceContext& context, const std::shared_ptr<HashCall>& call) {
   async_hash_kv(
       context, 0, mvcc::Hasher::Pace::full, [call](const raftkit::Result<HashKVResponse>& answer) {

@@ -1,4 +1,4 @@
-// etcdserverpb.Maintenance: how this member is, and what can be done for it.
+// The etcdserverpb.Maintenance service: status, alarms, hashes and other administrative calls.
 #pragma once
 
 #include "grpc/methods.hpp"

@@ -73,7 +73,7 @@ void Quarantine::end_alarms_of_removed_members() const {
   }
 }
 
-/// A leader ends leases by its own data, and sends that data to others as snapshots.
+/// A leader expires leases based on its own data, and sends those data to others in snapshots.
 void Quarantine::hand_over_leadership() {
   const raftkit::NodeStatus status = context_.replica.status();
   if (status.role != raftkit::Role::leader) return;

@@ -1,4 +1,4 @@
-// What the alarm CORRUPT does to the member that it names.
+// The quarantine of a member for which the CORRUPT alarm is raised.
 #pragma once
 
 #include <cstddef>
@@ -10,20 +10,21 @@
 
 namespace kvstore {
 
-/// While the alarm stands, this member serves no keys, leases or locks, and does not lead. It still
-/// votes, replicates, and answers operators. Owner: the calls' thread.
+/// While the alarm is active, this member serves no keys, leases or locks, and does not lead. It
+/// still votes, replicates, and answers operators. Owner: the calls' thread.
 class Quarantine {
  public:
   /// `context` must outlive it.
   explicit Quarantine(const ServiceContext& context) : context_(context) {}
 
-  /// From now on it guards those of `methods` that serve data. It must outlive their calls.
+  /// Wraps those of `methods` that serve data, so that they refuse calls during a quarantine. This
+  /// object must outlive their calls.
   void guard(Methods& methods);
-  /// To be called about once a second. A leader also ends the alarms of members that were removed.
+  /// Must be called about once a second. A leader also clears the alarms of removed members.
   void tick();
 
  private:
-  /// False: the call was refused.
+  /// Returns false if it has refused the call.
   [[nodiscard]] bool admit(Call& call) const;
   void hand_over_leadership();
   void end_alarms_of_removed_members() const;

@@ -1,4 +1,4 @@
-// Calls of clients, as go-grpc-prometheus counts them for etcd.
+// Metrics of gRPC calls, with the names that go-grpc-prometheus gives them in etcd.
 #pragma once
 
 #include "raftkit/prometheus.hpp"
@@ -7,7 +7,7 @@
 
 namespace kvstore {
 
-/// Counts the calls to everything that is in `methods` now. `metrics` must outlive them.
+/// Counts the calls to all methods that are in `methods` now. `metrics` must outlive the methods.
 void count_calls(Methods& methods, raftkit::Metrics& metrics);
 
 }  // namespace kvstore

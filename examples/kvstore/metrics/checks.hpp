@@ -1,4 +1,4 @@
-// What can be asked of a member to see how it is.
+// The health checks behind /health, /livez and /readyz.
 #pragma once
 
 #include <chrono>
@@ -12,21 +12,21 @@
 
 namespace kvstore {
 
-/// Gets what is wrong, or nothing; once, on any thread.
+/// Receives the reason for a failure, or an empty string on success. Called once, on any thread.
 using CheckCallback = std::function<void(const std::string& failure)>;
 using Check = std::function<void(const CheckCallback&)>;
 
-// `context` must outlive them.
+// `context` must outlive the checks.
 
-/// This member can read its store.
+/// Passes if this member can read its store.
 [[nodiscard]] Check serializable_read(const ServiceContext& context);
-/// It can also catch up with the cluster.
+/// Passes if this member can also catch up with the cluster's commit index.
 [[nodiscard]] Check linearizable_read(const ServiceContext& context);
-/// The alarm CORRUPT does not name this member.
+/// Passes if the CORRUPT alarm is not raised for this member.
 [[nodiscard]] Check data_corruption(const ServiceContext& context);
 [[nodiscard]] Check non_learner(const ServiceContext& context);
 
-/// Fails after `limit`. `io` must outlive it.
+/// Returns `check` with the timeout `limit`. `io` must outlive the result.
 [[nodiscard]] Check within(std::chrono::milliseconds limit,
                            boost::asio::io_context& io,
                            Check check);

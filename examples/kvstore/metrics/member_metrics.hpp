@@ -1,4 +1,4 @@
-// What a member and its store are like.
+// Metrics of the member and its store, under etcd's names.
 #pragma once
 
 #include "raftkit/prometheus.hpp"
@@ -7,7 +7,8 @@
 
 namespace kvstore {
 
-/// MetricSources that other parts of the server count. One that is not set is not shown.
+/// Functions that read the counters of other parts of the server. A metric whose function is not
+/// set is not exported.
 struct MetricSources {
   using Read = raftkit::Metrics::Read;
 
@@ -19,17 +20,17 @@ struct MetricSources {
 
   Read watch_streams = nullptr;
   Read watchers = nullptr;
-  Read slow_watchers = nullptr;   ///< that still get the past
-  Read pending_events = nullptr;  ///< that clients have not taken
-  Read events = nullptr;          ///< sent so far
+  Read slow_watchers = nullptr;   ///< Watchers that are catching up with history.
+  Read pending_events = nullptr;  ///< Events that clients have not read.
+  Read events = nullptr;          ///< Events sent so far.
 
-  // Leases, so far.
+  // Totals of lease operations.
   Read leases_granted = nullptr;
   Read leases_renewed = nullptr;
   Read leases_revoked = nullptr;
   Read leases_expired = nullptr;
 
-  // Answers of /health.
+  // Totals of /health responses.
   Read health_successes = nullptr;
   Read health_failures = nullptr;
 };

@@ -1,4 +1,4 @@
-// Where Prometheus reads the metrics.
+// The /metrics endpoint for Prometheus.
 #pragma once
 
 #include "raftkit/prometheus.hpp"
@@ -8,7 +8,7 @@
 
 namespace kvstore {
 
-/// Both must outlive it.
+/// `metrics` and `readers` must outlive the endpoint.
 [[nodiscard]] HttpPage make_metrics_page(raftkit::Metrics& metrics, Readers& readers);
 
 }  // namespace kvstore

@@ -23,7 +23,7 @@ bool has_value(const std::vector<std::string>& values, const std::string& value)
   return std::find(values.begin(), values.end(), value) != values.end();
 }
 
-/// Empty: no alarm but those in `excluded`.
+/// Returns an empty string if there is no alarm other than those in `excluded`.
 std::string raised_alarm(const ServiceContext& context, const std::vector<std::string>& excluded) {
   const std::uint64_t self = context.replica.status().id.value;
   for (const mvcc::Alarm& alarm : alarms_of(context)) {
@@ -37,7 +37,7 @@ std::string raised_alarm(const ServiceContext& context, const std::vector<std::s
   return {};
 }
 
-/// Some checks, one after the other.
+/// One run of a list of checks, in sequence.
 struct Round {
   std::vector<std::pair<std::string, Check>> checks;
   bool is_verbose = false;

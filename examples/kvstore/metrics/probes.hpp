@@ -1,4 +1,4 @@
-// What monitoring and orchestrators ask: /health, /livez, /readyz.
+// The health endpoints /health, /livez and /readyz.
 #pragma once
 
 #include <atomic>
@@ -15,10 +15,10 @@
 
 namespace kvstore {
 
-/// Everything must outlive the pages.
+/// This object and the arguments of its constructor must outlive the endpoints.
 class Probes {
  public:
-  /// How often /health was good, and was not. Thread-safe.
+  /// The numbers of successful and failed /health checks. Thread-safe.
   struct Counts {
     std::atomic<std::uint64_t> successes = 0;
     std::atomic<std::uint64_t> failures = 0;
@@ -27,17 +27,17 @@ class Probes {
   Probes(boost::asio::io_context& io, const ServiceContext& context) : io_(io), context_(context) {}
 
   void add_to(std::map<std::string, HttpPage>& pages);
-  /// While false, the member is alive but not ready. At first it is false.
+  /// While `is_serving` is false, the member is alive but not ready. It is false initially.
   void set_serving(bool is_serving) { is_serving_ = is_serving; }
   [[nodiscard]] const Counts& health_counts() const { return health_counts_; }
 
  private:
   using NamedChecks = std::vector<std::pair<std::string, Check>>;
 
-  /// A linearizable read, as a client would get it.
+  /// Returns a check that does a linearizable read, as a client would.
   [[nodiscard]] Check serves_clients() const;
   void check_health(const std::string& query, const std::function<void(HttpAnswer)>& done);
-  /// One page for all of them, and one for each.
+  /// Adds one endpoint that runs all `checks`, and one endpoint for each check.
   void add_checks(std::map<std::string, HttpPage>& pages,
                   const std::string& path,
                   const NamedChecks& checks) const;

@@ -1,4 +1,4 @@
-// What the process takes of its host.
+// Metrics of the process: CPU time, memory, file descriptors and start time.
 #pragma once
 
 #include "raftkit/prometheus.hpp"

@@ -1,4 +1,4 @@
-// What raftkit measures, under etcd's names.
+// raftkit's metrics, under etcd's names.
 #pragma once
 
 #include <memory>

@@ -1,4 +1,4 @@
-// Lines in the log about what took long.
+// Log lines for slow requests and slow apply batches.
 #pragma once
 
 #include <chrono>
@@ -11,15 +11,15 @@
 
 namespace kvstore {
 
-/// Passes everything on to `inner`, and logs when applying a batch of commands took longer than
-/// `limit`; 0 or less: never.
+/// Returns a sink that forwards everything to `inner`, and logs when applying a batch of commands
+/// takes longer than `limit`. A limit of 0 or less disables the log.
 [[nodiscard]] std::shared_ptr<raftkit::MetricsSink> log_slow_batches(
     std::shared_ptr<raftkit::MetricsSink> inner,
     std::chrono::nanoseconds limit,
     std::shared_ptr<raftkit::LogSink> log);
 
-/// Has the log say when one of these methods took longer than `limit` for its answer; 0 or less:
-/// never. Not those that may take for ever. Who observes the methods now goes on to do so.
+/// Logs each unary call of `methods` that takes longer than `limit`, except for methods that may
+/// block indefinitely. A limit of 0 or less disables the log. Existing observers keep working.
 void log_slow_calls(Methods& methods,
                     std::chrono::nanoseconds limit,
                     const std::shared_ptr<raftkit::LogSink>& log);

@@ -14,7 +14,7 @@ using raftkit::storage::FileLock;
 using raftkit::storage::ReadableFile;
 using raftkit::storage::WritableFile;
 
-/// Has one of the budget' descriptors.
+/// A file that stays open and holds one of the budget's descriptors.
 class HeldOpenFile final : public ReadableFile {
  public:
   HeldOpenFile(std::unique_ptr<ReadableFile> file, DescriptorBudget& budget)
@@ -39,7 +39,7 @@ class HeldOpenFile final : public ReadableFile {
   DescriptorBudget& budget_;
 };
 
-/// Has a descriptor only while it is read.
+/// A file that is opened for each read.
 class ReopenedFile final : public ReadableFile {
  public:
   ReopenedFile(Disk& disk, std::string path, std::uint64_t size)
@@ -59,7 +59,7 @@ class ReopenedFile final : public ReadableFile {
   std::uint64_t size_;
 };
 
-/// Passes on whatever does not read.
+/// Forwards all operations other than open_readable() unchanged.
 class DescriptorLimitedDisk final : public Disk {
  public:
   DescriptorLimitedDisk(Disk& disk, DescriptorBudget& budget) : disk_(disk), budget_(budget) {}

@@ -1,4 +1,4 @@
-// A disk for stores with more files than there are descriptors.
+// A Disk wrapper that limits the number of open LevelDB table files.
 #pragma once
 
 #include <memory>
@@ -9,10 +9,10 @@
 
 namespace kvstore {
 
-/// `disk`, with LevelDB's tables opened for each read once `budget` has no descriptor for them to
-/// keep: LevelDB itself holds thousands of files open for each database. Only tables, since no
-/// other file is sure to be found under its name for as long as it is read. Both arguments must
-/// outlive it and its files.
+/// Returns a wrapper of `disk` that reopens a LevelDB table for each read once `budget` has no
+/// descriptor left to keep it open. LevelDB itself would keep thousands of files open for each
+/// database. Only tables are reopened, because no other file is sure to keep its name while it is
+/// read. Both arguments must outlive the wrapper and its files.
 [[nodiscard]] std::unique_ptr<raftkit::storage::Disk> make_descriptor_limited_disk(
     raftkit::storage::Disk& disk, DescriptorBudget& budget);
 

@@ -1,25 +1,26 @@
-// File descriptors: how many there are, and how clients and files share them.
+// The limit on file descriptors, and its division between client connections and files.
 #pragma once
 
 #include <atomic>
 
 namespace kvstore {
 
-/// Lifts this process' soft limit to its hard one, as Go's programs do, and says what it is now.
-/// The soft one is low for the sake of programs that use select(); nothing here does.
+/// Raises the process's soft limit to its hard limit, as Go programs do, and returns the new limit.
+/// The soft limit is low for the sake of programs that use select(), which kvstore does not.
 [[nodiscard]] int raise_descriptor_limit();
 
-/// Divides them, so that clients and data never leave too few for what a member cannot do without:
-/// its log, its connections to the others, the files that its store is writing. Thread-safe.
+/// Divides the descriptors so that clients and table files always leave enough for what a member
+/// needs: its log, its peer connections, and the files that its store is writing. Thread-safe.
 class DescriptorBudget {
  public:
   explicit DescriptorBudget(int limit);
 
-  /// Whether a client may keep the connection that accept() has just given this number. The system
-  /// gives out the lowest free number, so it tells how many clients and files use together.
+  /// Whether a client may keep the connection for which accept() has just returned `accepted`. The
+  /// kernel returns the lowest free number, so the number tells how many descriptors are in use.
   [[nodiscard]] bool is_enough_left(int accepted) const;
 
-  /// One for a file that could also be opened for each read. False: there is none.
+  /// Reserves a descriptor to keep a file open that could also be reopened for each read. Returns
+  /// false if none is left.
   [[nodiscard]] bool take_for_reading();
   void give_back_from_reading() { --reading_; }
 

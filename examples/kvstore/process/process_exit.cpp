@@ -10,7 +10,7 @@ namespace {
 // Read by a signal handler. Written before its signal can arrive, and never again.
 StopReason last_reason;  // NOLINT(cppcoreguidelines-avoid-non-const-global-variables)
 
-/// Only what a signal handler may call.
+/// Calls only async-signal-safe functions.
 int end(const StopReason& reason) {
   if (reason.signal == 0 || reason.exit_status != 0) return reason.exit_status;
   if (::getpid() == 1) return 0;

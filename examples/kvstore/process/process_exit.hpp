@@ -1,23 +1,23 @@
-// How the process ends: with which status, and in any case.
+// The exit of the process: its exit status, and a deadline for the shutdown.
 #pragma once
 
 #include <chrono>
 
 namespace kvstore {
 
-/// Why a member stops.
+/// The reason why a member stops.
 struct StopReason {
-  int signal = 0;       ///< the one that was received, if any
-  int exit_status = 0;  ///< without a signal, or if the member failed as well
+  int signal = 0;       ///< The signal that was received, if any.
+  int exit_status = 0;  ///< Applies without a signal, or if the member also failed.
 };
 
-/// The exit status after `reason`. A signal ends the process here, by that signal, as its sender
-/// expects; but for process 1, which the kernel protects from that and which ends with 0, as
-/// etcd does.
+/// Returns the exit status for `reason`. After a signal, the process instead terminates here by
+/// that signal, as the sender expects. Process 1 is the exception: the kernel protects it from such
+/// signals, so it exits with 0, as etcd does.
 [[nodiscard]] int exit_process(const StopReason& reason);
 
-/// Whatever else is still under way or hangs, the process ends after `time`, as exit_process()
-/// would end it. Once per process.
+/// Makes the process exit after `time` as exit_process() would, even if the shutdown hangs. May be
+/// called only once per process.
 void exit_process_within(std::chrono::seconds time, const StopReason& reason);
 
 }  // namespace kvstore

@@ -9,8 +9,8 @@ namespace kvstore {
 
 /// Without it protobuf writes raw lines to standard error, for example for each request with
 /// invalid UTF-8. Clients can cause these at will and get an error anyway, so they are logged at
-/// level debug; only a fatal one is an error. A process has at most one at a time, which must
-/// outlive all other threads that use protobuf. Immutable.
+/// level debug. Only a fatal message is logged as an error. A process has at most one ProtobufLog
+/// at a time, which must outlive all other threads that use protobuf. Immutable.
 class ProtobufLog {
  public:
   explicit ProtobufLog(std::shared_ptr<raftkit::LogSink> log);

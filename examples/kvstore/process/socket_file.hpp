@@ -12,7 +12,7 @@
 
 namespace kvstore {
 
-/// Owns the file, and removes it when destroyed. Owner: its listener's.
+/// Owns the file, and removes it when destroyed. Owner: the thread of its listener.
 class SocketFile {
  public:
   /// Makes `acceptor` listen at `path`. Its connections have the type of TCP sockets, which read
@@ -21,7 +21,7 @@ class SocketFile {
   [[nodiscard]] static raftkit::Result<std::unique_ptr<SocketFile>> listen(
       const std::string& path, boost::asio::ip::tcp::acceptor& acceptor);
 
-  /// `path` exists.
+  /// `path` must exist.
   explicit SocketFile(std::string path);
   SocketFile(const SocketFile&) = delete;
   SocketFile& operator=(const SocketFile&) = delete;

@@ -7,10 +7,10 @@ namespace kvstore {
 
 namespace {
 
-/// So long with room for clients ends the spell.
+/// A shortage is over after this long with enough descriptors.
 constexpr std::chrono::minutes kQuiet{1};
 
-/// Clients that are refused try again and again.
+/// Refused clients keep retrying, so the log line is rate-limited.
 constexpr std::chrono::seconds kComplaintInterval{10};
 
 }  // namespace

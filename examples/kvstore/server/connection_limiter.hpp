@@ -1,4 +1,4 @@
-// Whether one more client can be served.
+// A limit on client connections by free file descriptors, and the log of refused connections.
 #pragma once
 
 #include <chrono>
@@ -13,8 +13,8 @@
 
 namespace kvstore {
 
-/// Lets clients wait while there are too few descriptors, and logs that once per spell. Owner:
-/// the thread that accepts connections.
+/// Makes new clients wait while there are too few descriptors, and logs this once per shortage.
+/// Owner: the thread that accepts connections.
 class ConnectionLimiter {
  public:
   using Time = std::chrono::steady_clock::time_point;
@@ -23,11 +23,11 @@ class ConnectionLimiter {
   ConnectionLimiter(const DescriptorBudget& budget, std::shared_ptr<raftkit::LogSink> log)
       : budget_(budget), log_(std::move(log)) {}
 
-  /// `descriptor`: the lowest number that was free when the client came.
+  /// Whether a new client may be served. `descriptor` was the lowest free number when it connected.
   [[nodiscard]] bool admits(int descriptor, Time now);
-  /// A client did not get through the handshake of an encrypted connection.
+  /// Logs that a client's TLS handshake failed, at most once in ten seconds.
   void log_failed_handshake(const std::string& client, const std::string& why, Time now);
-  /// There was not even a descriptor to accept the connection with.
+  /// Logs a shortage of descriptors. The listener calls it when accept() fails for lack of one.
   void log_out_of_descriptors(Time now);
 
  private:

@@ -108,7 +108,7 @@ void Http1Reply::put(std::string bytes, std::shared_ptr<const void> held) {
   pieces_.push_back({std::move(bytes), std::move(held)});
 }
 
-/// After what else is written in this turn of the loop, so that it goes out together.
+/// Flushes after the other writes in this turn of the event loop, so that one write sends them all.
 void Http1Reply::flush_soon() {
   if (std::exchange(is_flushing_soon_, true)) return;
   boost::asio::post(stream_->get_executor(), [self = shared_from_this()] {
@@ -154,8 +154,7 @@ void Http1Reply::on_written(error_code failed, std::size_t count) {
   flush();
 }
 
-/// Waits for the end of what the client sends. As with etcd, a client that ends only its own side
-/// of the connection has gone, too.
+/// Detects a disconnect. As in etcd, a client that closes only its sending side counts as gone.
 void Http1Reply::watch() {
   stream_->stream().watch([self = shared_from_this()] {
     // If it is the next request, that has to wait, and only a write shows whether the client is

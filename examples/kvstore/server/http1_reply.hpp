@@ -1,4 +1,4 @@
-// The answer to one request of HTTP/1.1.
+// The response to one HTTP/1.1 request.
 #pragma once
 
 #include <cstddef>
@@ -14,19 +14,20 @@
 
 namespace kvstore {
 
-/// Gives a client as long for each piece as it gives an idle one. Owner: as HttpReply.
+/// The timeout for writing each piece equals the timeout of an idle connection. Owner: as
+/// HttpReply.
 class Http1Reply final : public HttpReply, public std::enable_shared_from_this<Http1Reply> {
  public:
-  /// What the request says about it.
+  /// The properties of the request that shape the response.
   struct Form {
     bool is_http10 = false;
-    bool is_head = false;              ///< nothing but the head is wanted
+    bool is_head = false;              ///< The client wants only the headers.
     std::string allowed_origin = "*";  ///< HttpAccess::allowed_origin()
     bool keeps_alive = true;           ///< another request may follow
   };
 
-  /// `done` is called when the client has been sent everything, with whether another request may
-  /// follow; not if the client has gone.
+  /// `done` is called when the whole response has been sent, with whether another request may
+  /// follow. It is not called if the client has disconnected.
   Http1Reply(std::shared_ptr<TimedStream> stream, Form form, std::function<void(bool)> done);
 
   void answer(HttpAnswer answer) override;
@@ -57,7 +58,7 @@ class Http1Reply final : public HttpReply, public std::enable_shared_from_this<H
   std::function<void(bool)> done_;
   std::shared_ptr<HttpSource> source_;
   std::deque<Piece> pieces_;
-  std::size_t taken_ = 0;  // of the first piece
+  std::size_t taken_ = 0;  // The bytes of the first piece that were sent.
   std::size_t waiting_bytes_ = 0;
   bool is_flushing_soon_ = false;
   bool is_writing_ = false;

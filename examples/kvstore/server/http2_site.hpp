@@ -1,4 +1,4 @@
-// A site's pages and gateway over HTTP/2.
+// The HTTP/2 adapter for an HttpSite's endpoints and JSON gateway.
 #pragma once
 
 #include "raftkit/stream.hpp"

@@ -1,4 +1,4 @@
-// The routing of HTTP requests to a site's pages and gateway, for all versions of HTTP.
+// The routing of HTTP requests to a site's endpoints and gateway, for all versions of HTTP.
 #pragma once
 
 #include <cstddef>
@@ -16,7 +16,7 @@ namespace kvstore {
 
 /// The connection that a request came on.
 struct HttpPeer {
-  std::string name;  ///< no other connection has it at the same time
+  std::string name;  ///< Unique among the open connections.
   bool is_encrypted = false;
 };
 
@@ -24,16 +24,16 @@ struct HttpPeer {
   return {text.data(), text.size()};
 }
 
-/// The longest request body that `site` takes.
+/// The size of the longest request body that `site` accepts.
 [[nodiscard]] std::size_t max_body_bytes(const HttpSite& site);
-/// An answer that only names its status.
+/// Returns a response that only names its status.
 [[nodiscard]] HttpAnswer plain_answer(boost::beast::http::status status);
 /// The header fields of `answer`, except for its length. `allowed_origin` comes from HttpAccess.
 [[nodiscard]] std::vector<http2::Field> fields_of(const HttpAnswer& answer,
                                                   const std::string& allowed_origin);
 
-/// The answer to a request for a host that `site` does not admit. With TLS any host is admitted:
-/// the client has checked the certificate.
+/// Returns the error response if `site` does not allow the request's host. With TLS any host is
+/// allowed, because the client has checked the certificate.
 [[nodiscard]] std::optional<HttpAnswer> host_refusal(const HttpSite& site,
                                                      const HttpRequest& request,
                                                      const HttpPeer& peer);

@@ -14,7 +14,7 @@ raftkit::Metrics::Read read(Count count) {
   return [count] { return static_cast<double>(count()); };
 }
 
-/// Both must outlive them.
+/// `services` and `health` must outlive the result.
 MetricSources metric_sources_of(const Services& services, const Probes::Counts& health) {
   const OperationCounts& done = services.context().state_machine.operation_counts();
   MetricSources sources;

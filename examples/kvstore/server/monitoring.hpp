@@ -1,4 +1,4 @@
-// What monitoring and orchestrators ask of a member: its metrics, and how it is.
+// The monitoring endpoints of a member: /metrics and the health probes.
 #pragma once
 
 #include <map>
@@ -14,11 +14,12 @@ namespace kvstore {
 
 class Monitoring {
  public:
-  /// Counts the calls to `services` from now on. Everything must outlive the pages.
+  /// Starts counting the calls to `services`. This object and all arguments must outlive the
+  /// endpoints.
   Monitoring(boost::asio::io_context& io, raftkit::Metrics& metrics, Services& services);
 
   void add_to(std::map<std::string, HttpPage>& pages);
-  /// Probes::set_serving().
+  /// Calls Probes::set_serving().
   void set_serving(bool is_serving) { probes_.set_serving(is_serving); }
 
  private:

@@ -8,7 +8,8 @@ namespace kvstore {
 
 namespace {
 
-/// The releases before level 4 tell no version; they differ in the peer protocol.
+/// The releases before level 4 send no version, but they differ in the version of the peer
+/// protocol.
 Level level_of_peer(const raftkit::PeerProgram& peer) {
   if (peer.version != 0) return Level{peer.version};
   return peer.protocol_version >= 2 ? Level::alarms : Level::first_release;

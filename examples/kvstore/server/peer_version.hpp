@@ -1,4 +1,4 @@
-// Keeps members whose program is too old for the cluster's feature level off the peer connections.
+// A check that rejects peers whose kvstore version is too old for the cluster's feature level.
 #pragma once
 
 #include "raftkit/result.hpp"
@@ -8,9 +8,9 @@
 
 namespace kvstore {
 
-/// For LaunchOptions::admit_program. The released programs skip the commands that they do not know,
-/// so they must never get them. Errors: protocol_mismatch, with the remedy.
+/// Implements LaunchOptions::admit_program. The released versions skip commands that they do not
+/// know, so they must never receive them. Errors: protocol_mismatch, with the remedy.
 [[nodiscard]] raftkit::Result<void> check_peer_version(const raftkit::PeerProgram& peer,
-                                                  const KvStateMachine& machine);
+                                                       const KvStateMachine& machine);
 
 }  // namespace kvstore

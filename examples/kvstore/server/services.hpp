@@ -1,4 +1,4 @@
-// All that answers the calls of clients, and of other members.
+// The set of services that answer the calls of clients and the requests of other members.
 #pragma once
 
 #include <memory>
@@ -18,10 +18,11 @@
 
 namespace kvstore {
 
-/// Owner: the thread that runs `io`, alone.
+/// Owner: the only thread that runs `io`.
 class Services {
  public:
-  /// `io` and what `context` refers to must outlive it, and it must outlive the last run of `io`.
+  /// `io` and everything that `context` refers to must outlive this object, which must outlive the
+  /// last run of `io`.
   Services(boost::asio::io_context& io,
            ServiceContext context,
            std::shared_ptr<lease::Lessor> lessor);
@@ -34,7 +35,7 @@ class Services {
   void on_status(const raftkit::NodeStatus& status);
   /// To be called when the lessor has a lease that expires earlier than all others.
   void on_earlier_expiry() { lease_expiry_.check(); }
-  /// To be called with what another member has asked this one.
+  /// Answers a request from another member.
   void answer(raftkit::NodeId from, const raftkit::Bytes& request, const LeaseKeeper::Reply& reply);
 
   [[nodiscard]] watch::HubCounters watch_counts() const { return hub_.counters(); }

@@ -1,4 +1,4 @@
-// The sources that dashboards and alerts made for etcd ask for.
+// The metrics that dashboards and alerts made for etcd query.
 #include <fstream>
 #include <iterator>
 #include <regex>
@@ -23,7 +23,7 @@ double seven() {
 }
 
 /// With everything set.
-MetricSources all_figures() {
+MetricSources all_sources() {
   return {seven,
           seven,
           seven,
@@ -55,7 +55,7 @@ struct AllMetrics : QuietMember {
     count_calls(methods, metrics);
     add_process_metrics(metrics);
     add_member_metrics(metrics, context);
-    add_metric_sources(metrics, all_figures());
+    add_metric_sources(metrics, all_sources());
   }
 };
 
