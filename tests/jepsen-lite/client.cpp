@@ -13,7 +13,7 @@ Outcome outcome_of(const grpc::Status& status) {
   const std::string& text = status.error_message();
   for (const char* each : {"etcdserver: leader changed",
                            "etcdserver: no leader",
-                           "etcdserver: no room for the log on this member's device",
+                           "etcdserver: no disk space for the Raft log on this member",
                            "etcdserver: server stopped",
                            "etcdserver: too many requests"}) {
     if (text == each) return Outcome::did_not_happen;

@@ -120,7 +120,7 @@ def client_that_does_not_read(cluster):
         connection.recv(1)
         process.send_signal(signal.SIGTERM)
         ended(process, -signal.SIGTERM)
-    expect(cluster.log(0), "stopped: closed everything")
+    expect(cluster.log(0), "stopped: shutdown complete")
 
 
 def disk_that_does_not_answer(cluster):
@@ -154,7 +154,7 @@ def process_1_of_a_container(cluster):
     with open(f"/proc/{process.pid}/task/{process.pid}/children", encoding="ascii") as children:
         os.kill(int(children.read()), signal.SIGTERM)
     ended(process, 0)
-    expect(cluster.log(0), "stopped: closed everything")
+    expect(cluster.log(0), "stopped: shutdown complete")
 
 
 def page(cluster, member, path):

@@ -160,7 +160,7 @@ def members_compare_what_they_hold(cluster):
     must(["put", "k", "still right"], cluster.client(0))
 
     cluster.kill(2)
-    refused(cluster, 2, 1, "this member may hold wrong data", experimental_initial_corrupt_check="true")
+    refused(cluster, 2, 1, "this member's data may be corrupt", experimental_initial_corrupt_check="true")
 
 
 def options_without_effect(cluster):

@@ -336,7 +336,7 @@ def full_disk(cluster):
                 acknowledged += 1
         expect(cluster.log(2), "kept in reserve", "proposals are refused until disk space is freed")
         refusal = etcdctl(["put", "small", "x"], cluster.client(2))
-        expect(refusal.stderr.decode(), "no room for the log on this member's device")
+        expect(refusal.stderr.decode(), "no disk space for the Raft log on this member")
         expect(etcdctl(["get", "big0", "--consistency=s", "--keys-only"], cluster.client(2)).stdout.decode(),
                "big0")
         if http_status(cluster.client(2) + "/health") != 503:

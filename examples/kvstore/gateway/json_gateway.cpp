@@ -140,7 +140,7 @@ std::variant<JsonGateway::Target, HttpAnswer> JsonGateway::find(const std::strin
       google::protobuf::DescriptorPool::generated_pool()->FindMethodByName(full_name);
   if (method != nullptr && descriptor != nullptr) return Target{method, descriptor};
   return json_error(
-      {StatusCode::unimplemented, "kvstore: " + name + " is not offered by this version"});
+      {StatusCode::unimplemented, "kvstore: " + name + " is not implemented in this version"});
 }
 
 std::optional<HttpAnswer> JsonGateway::refusal(const std::string& path) const {

@@ -67,7 +67,8 @@ void Http2Call::check(const RequestHead& head) {
   if (head.method != "POST") return refuse("405");
   if (!head.is_grpc) return refuse("415");
   if (method_ != nullptr) return;
-  finish({StatusCode::unimplemented, "kvstore: " + head.path + " is not offered by this version"});
+  finish(
+      {StatusCode::unimplemented, "kvstore: " + head.path + " is not implemented in this version"});
 }
 
 /// Refuses a request that is not a gRPC call.
@@ -101,7 +102,7 @@ void Http2Call::advance() {
   if (is_finished_) in_.clear();
   if (open_window(in_.size(), in_.next_size())) return;
   finish({StatusCode::resource_exhausted,
-          "kvstore: the unfinished requests of this connection take too much memory; spread the "
+          "kvstore: the incomplete requests on this connection use too much memory; spread the "
           "calls over more connections"});
   in_.clear();
 }

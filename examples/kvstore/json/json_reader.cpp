@@ -172,7 +172,7 @@ class RequestReader {
         const auto* other = std::exchange(chosen[static_cast<std::size_t>(oneof->index())], field);
         if (other != nullptr)
           return fail(name_of(type) + " has both " + name_of(*other) + " and " + name +
-                      "; give one");
+                      "; set only one of them");
       }
       return read_field(*field, depth + 1, out);
     });
@@ -221,7 +221,7 @@ class RequestReader {
     const auto bytes = field.type() == FieldDescriptor::TYPE_BYTES ? decode_base64(value->text)
                                                                    : valid_utf8(value->text);
     if (!bytes)
-      return fail(name_of(field) + " must be in base64, which " + excerpt(value->text) + " is not");
+      return fail(name_of(field) + " must be in base64, but its value is " + excerpt(value->text));
     put_bytes(field, *bytes, out);
     return true;
   }
@@ -230,8 +230,8 @@ class RequestReader {
     if (field.enum_type() != nullptr)
       return fail("unknown value " + excerpt(text) + " for enum " +
                   std::string(field.enum_type()->full_name()));
-    return fail(name_of(field) + " must be of type " + std::string(field.type_name()) + ", which " +
-                excerpt(text) + " is not");
+    return fail(name_of(field) + " must be of type " + std::string(field.type_name()) +
+                ", but its value is " + excerpt(text));
   }
 
   bool skip_value(int depth) {

@@ -69,12 +69,12 @@ void AutoCompaction::finish(std::int64_t revision, const Result<void>& outcome) 
     plan_->on_compacted(std::chrono::steady_clock::now());
     log_->log(LogLevel::info,
               "history_compacted",
-              "what is older than --auto-compaction-retention is removed",
+              "compacted the history that is older than --auto-compaction-retention",
               {{"revision", std::to_string(revision)}});
   } else {
     log_->log(LogLevel::warn,
               "auto_compaction_failed",
-              "history is not compacted; it will be tried again",
+              "automatic compaction failed and will be retried",
               {{"error", outcome.error().message()}});
   }
   wait();

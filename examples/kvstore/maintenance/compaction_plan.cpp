@@ -93,9 +93,10 @@ Result<Retention> parse_time(const std::string& text) {
   } else if (raftkit::config::bind(retention.time)->set(text)) {
     if (retention.time.count() == 0 || retention.time >= kShortestTime) return retention;
   }
-  return Error(Errc::invalid_option,
-               "--auto-compaction-retention=" + text +
-                   ": not a number of hours, and not a duration such as 30m, of 100ms at least");
+  return Error(
+      Errc::invalid_option,
+      "--auto-compaction-retention=" + text +
+          ": the value must be a number of hours, or a duration of at least 100ms such as 30m");
 }
 
 }  // namespace
@@ -108,9 +109,10 @@ Result<Retention> parse_retention(const std::string& mode, const std::string& te
   }
   const auto revisions = parse_number(text);
   if (revisions) return Retention{.time = {}, .revisions = *revisions};
-  return Error(Errc::invalid_option,
-               "--auto-compaction-retention=" + text +
-                   ": with --auto-compaction-mode=revision it is a number of revisions");
+  return Error(
+      Errc::invalid_option,
+      "--auto-compaction-retention=" + text +
+          ": with --auto-compaction-mode=revision the value must be a number of revisions");
 }
 
 std::unique_ptr<CompactionPlan> make_compaction_plan(const Retention& retention,

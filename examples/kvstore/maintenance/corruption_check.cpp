@@ -121,12 +121,12 @@ void CorruptionCheck::take(const RoundPtr& round,
     round->unreadable.push_back(member.id.value);
     log_->log(LogLevel::error,
               "store_unreadable",
-              name_of(member) + " cannot read all that it holds",
+              name_of(member) + " cannot read all of its data",
               {{"reason", hash.error().message()}});
   } else if (!hash) {
     if (hash.error() != Errc::stopped) miss(member, hash.error().message());
   } else if (hash->header().member_id() != member.id.value) {
-    miss(member, "another member answers in its place");
+    miss(member, "a member with a different ID answered");
   } else {
     round->reports.push_back(report_of(*hash));
     silent_.erase(member.id);
@@ -143,7 +143,7 @@ void CorruptionCheck::miss(const Member& member, const std::string& reason) {
   if (!silent_.insert(member.id).second) return;
   log_->log(LogLevel::warn,
             "member_not_compared",
-            "it is not known whether " + name_of(member) + " holds the same as the others",
+            "the corruption check could not compare the data of " + name_of(member),
             {{"reason", reason}});
 }
 
@@ -205,10 +205,10 @@ void CorruptionCheck::log_difference(const Round& round, raftkit::NodeId id, boo
   const Member* member = round.status.membership->find(id);
   log_->log(LogLevel::error,
             "members_differ",
-            name_of(*member) + (is_majority ? " holds other data than most members, and serves no "
-                                              "clients from now on: replace it"
-                                            : " holds other data than this member, and there is no "
-                                              "majority to tell which of them is right"),
+            name_of(*member) + (is_majority ? " has data that differ from those of the majority, "
+                                              "and stops serving clients; replace that member"
+                                            : " has data that differ from this member's, and no "
+                                              "majority shows which data are correct"),
             {{"revision", std::to_string(round.revision)}});
 }
 

@@ -89,9 +89,9 @@ void LevelRaiser::log_change() {
   context_.log->log(
       is_held ? raftkit::LogLevel::warn : raftkit::LogLevel::info,
       is_held ? "feature_level_held" : "feature_level",
-      is_held ? "the cluster is ready for a rollback, and uses no feature that kvstore "
-                "0.2.0 lacks until the downgrade is cancelled"
-              : "the cluster uses the features of this level",
+      is_held ? "the cluster is ready for a rollback; it uses only the features of kvstore 0.2.0 "
+                "until the downgrade is cancelled"
+              : "the cluster now uses this feature level",
       {{"level", std::to_string(now.level)}, {"newest", std::to_string(number_of(kNewestLevel))}});
 }
 

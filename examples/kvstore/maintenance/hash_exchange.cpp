@@ -46,7 +46,8 @@ class HashPoll : public std::enable_shared_from_this<HashPoll> {
   }
 
   void on_reply(error_code code, const raftkit::Bytes& reply) {
-    if (code == Errc::not_supported) return done_(Error(code, "it runs an older version"));
+    if (code == Errc::not_supported)
+      return done_(Error(code, "the member runs an older version of kvstore"));
     HashAnswer answer;
     if (!code && !parse(reply.span(), answer)) code = Errc::malformed;
     failures_ = code ? failures_ + 1 : 0;
@@ -55,7 +56,8 @@ class HashPoll : public std::enable_shared_from_this<HashPoll> {
     if (answer.has_unreadable()) return done_(Error(Errc::corrupt_data, answer.unreadable()));
     if (answer.has_unavailable()) return done_(Error(Errc::unavailable, answer.unavailable()));
     if (std::chrono::steady_clock::now() - began_ > kLongestHash)
-      return done_(Error(Errc::timed_out, "it has not finished its hash in 30 minutes"));
+      return done_(
+          Error(Errc::timed_out, "the member did not finish hashing its data within 30 minutes"));
     timer_.expires_after(std::exchange(pause_, std::min(2 * pause_, kLongestPause)));
     timer_.async_wait([self = shared_from_this()](error_code) { self->ask(); });
   }

@@ -53,7 +53,9 @@ HttpAnswer page_of(const Result<HashKVResponse>& hash) {
 HttpPage make_hash_page(const ServiceContext& context) {
   return [&context](const std::string& query, const std::function<void(HttpAnswer)>& done) {
     const auto revision = revision_in(query);
-    if (!revision) return done(sentence(http::status::bad_request, "ask for revision=NUMBER"));
+    if (!revision)
+      return done(
+          sentence(http::status::bad_request, "the query string must contain revision=NUMBER"));
     async_hash_committed(
         context, *revision, [done](const Result<HashKVResponse>& hash) { done(page_of(hash)); });
   };

@@ -50,11 +50,12 @@ void Quarantine::tick() {
   end_alarms_of_removed_members();
   const bool is_named = is_named_corrupt(context_);
   if (std::exchange(is_logged_, is_named) != is_named) {
-    context_.log->log(is_named ? raftkit::LogLevel::error : raftkit::LogLevel::info,
-                      is_named ? "quarantined" : "quarantine_ended",
-                      is_named ? "the alarm CORRUPT names this member, so it serves no data: "
-                                 "remove it from the cluster, and add it again without its data"
-                               : "the alarm CORRUPT has ended, and this member serves data again");
+    context_.log->log(
+        is_named ? raftkit::LogLevel::error : raftkit::LogLevel::info,
+        is_named ? "quarantined" : "quarantine_ended",
+        is_named ? "the CORRUPT alarm is raised for this member, so it serves no data; remove it "
+                   "from the cluster, and add it again with an empty data directory"
+                 : "the CORRUPT alarm is cleared, and this member serves data again");
   }
   if (!is_named) return;
   for (const auto& each : std::exchange(lasting_calls_, {})) {

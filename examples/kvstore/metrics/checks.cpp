@@ -66,7 +66,7 @@ Check within(std::chrono::milliseconds limit, boost::asio::io_context& io, Check
       if (!is_answered->exchange(true)) done(failure);
     };
     timer->async_wait([once, timer](error_code cancelled) {
-      if (!cancelled) once("no answer in time");
+      if (!cancelled) once("the check timed out");
     });
     check([&io, timer, once](const std::string& failure) {
       once(failure);

@@ -55,7 +55,7 @@ void add_store(raftkit::Metrics& metrics, const ServiceContext& context) {
                  "Total size of the underlying database physically allocated in bytes."},
                 [&store] { return static_cast<double>(store.sizes().file_bytes); });
   metrics.gauge({"etcd_debugging_mvcc_db_total_size_in_bytes",
-                 "The name of etcd_mvcc_db_total_size_in_bytes in older dashboards."},
+                 "Alias of etcd_mvcc_db_total_size_in_bytes for older dashboards."},
                 [&store] { return static_cast<double>(store.sizes().file_bytes); });
   metrics.gauge({"etcd_mvcc_db_total_size_in_use_in_bytes",
                  "Total size of the underlying database logically in use in bytes."},
@@ -72,8 +72,8 @@ void add_store(raftkit::Metrics& metrics, const ServiceContext& context) {
 /// Dashboards for etcd 3.3 and 3.4 query these names.
 void add_older_names(raftkit::Metrics& metrics, const MetricSources& sources) {
   const auto add = [&](const std::string& name, const raftkit::Metrics::Read& total) {
-    metrics.counter(
-        {"etcd_debugging_" + name, "The name of etcd_" + name + " in older dashboards."}, total);
+    metrics.counter({"etcd_debugging_" + name, "Alias of etcd_" + name + " for older dashboards."},
+                    total);
   };
   add("mvcc_put_total", sources.puts);
   add("mvcc_delete_total", sources.deletes);

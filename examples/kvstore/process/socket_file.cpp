@@ -32,13 +32,13 @@ raftkit::Result<void> remove_stale_socket(const LocalProtocol::endpoint& endpoin
   struct stat found {};
   if (::lstat(path.c_str(), &found) != 0) return {};
   if (!S_ISSOCK(found.st_mode))
-    return socket_unavailable("a file that is no socket is in the way: choose another path");
+    return socket_unavailable("the path exists and is not a socket; choose another path");
   const int error =
       platform::probe_unix_socket(*endpoint.data(), static_cast<socklen_t>(endpoint.size()));
   if (error == 0)
     return socket_unavailable("another process listens there ('ss -xlp' shows which)");
   if (error == ECONNREFUSED && ::unlink(path.c_str()) == 0) return {};
-  return socket_unavailable("the socket that is there cannot be replaced: remove it");
+  return socket_unavailable("the existing socket file cannot be replaced; remove it");
 }
 
 }  // namespace
@@ -55,8 +55,8 @@ raftkit::Result<std::unique_ptr<SocketFile>> SocketFile::listen(
   local.open(endpoint.protocol(), failed);
   if (!failed) local.bind(endpoint, failed);
   if (failed)
-    return socket_unavailable(failed.message() +
-                              ": its directory must exist and be writable for this process");
+    return socket_unavailable(
+        failed.message() + ": the socket's directory must exist and be writable for this process");
   auto file = std::make_unique<SocketFile>(path);
   local.listen(LocalProtocol::acceptor::max_listen_connections, failed);
   if (!failed) acceptor.assign(boost::asio::ip::tcp::v4(), local.release(), failed);

@@ -46,7 +46,8 @@ void change(const ServiceContext& context, const std::shared_ptr<AlarmCall>& cal
         full_log_alarm(context.replica.status()) == Alarm{request.memberid(), request.alarm()};
     if (request.action() == AlarmRequest::DEACTIVATE && is_found)
       return call->finish({StatusCode::failed_precondition,
-                           "kvstore: this alarm ends by itself when its cause does"});
+                           "kvstore: this NOSPACE alarm cannot be disarmed; it clears "
+                           "automatically when the member has disk space for its Raft log again"});
     call->finish_without_header();
   });
 }
@@ -95,8 +96,8 @@ void raise_no_space(const ServiceContext& context,
   if (context.quota->is_newly_full()) {
     context.log->log(raftkit::LogLevel::error,
                      "no_space",
-                     "the store is as large as --quota-backend-bytes permits: nothing can be put "
-                     "before space is freed and the alarm is disarmed",
+                     "the store has reached --quota-backend-bytes; puts are refused until space is "
+                     "freed and the NOSPACE alarm is disarmed",
                      {{"used", std::to_string(used_bytes)},
                       {"quota", std::to_string(context.quota->most_bytes())}});
   }

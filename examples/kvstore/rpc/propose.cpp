@@ -50,8 +50,8 @@ Status failed_proposal(const Replica& replica, raftkit::error_code code) {
   Status status = to_status(raftkit::Error(code));
   if (is_open && replica.status().log_full) {
     status.text +=
-        ", since there is no room for the log on this member's device; it may be done once there "
-        "is";
+        ", because this member has no disk space for the Raft log; the request may still be "
+        "applied once space is freed";
   }
   return status;
 }

@@ -55,7 +55,7 @@ Status to_status(const raftkit::Error& error) {
     return {StatusCode::resource_exhausted, "etcdserver: too many requests"};
   if (error == Errc::out_of_space) {
     return {StatusCode::resource_exhausted,
-            "etcdserver: no room for the log on this member's device"};
+            "etcdserver: no disk space for the Raft log on this member"};
   }
   if (error == Errc::command_too_large) {
     return {StatusCode::invalid_argument, "etcdserver: request is too large"};

@@ -152,8 +152,8 @@ void ClientListener::encrypt(tcp::socket socket) {
   stream->expires_after(kHandshakeTimeout);
   stream->stream().async_handshake([self = shared_from_this(), stream](const Result<void>& done) {
     if (!done) {
-      self->report_refusal(*stream,
-                           stream->has_expired() ? "no handshake in time" : done.error().message());
+      self->report_refusal(
+          *stream, stream->has_expired() ? "the handshake timed out" : done.error().message());
       return stream->close();
     }
     // The bytes decide, not ALPN: some clients and proxies speak another protocol than they agreed.

@@ -26,8 +26,8 @@ void ConnectionLimiter::log_out_of_descriptors(Time now) {
   if (before && now - *before < kQuiet) return;
   log_->log(raftkit::LogLevel::warn,
             "clients_wait",
-            "there are too few file descriptors for more connections: they wait until others are "
-            "closed; or raise the limit (LimitNOFILE, ulimit -n)",
+            "too few file descriptors are free, so new client connections wait until others close; "
+            "raise the limit (LimitNOFILE, ulimit -n) to serve more clients",
             {{"limit", std::to_string(budget_.limit())}});
 }
 
@@ -41,7 +41,7 @@ void ConnectionLimiter::log_failed_handshake(const std::string& client,
   next_complaint_ = now + kComplaintInterval;
   log_->log(raftkit::LogLevel::warn,
             "client_refused",
-            "a client could not make an encrypted connection",
+            "the TLS handshake with a client failed",
             {{"client", client},
              {"error", why},
              {"withheld", std::to_string(std::exchange(withheld_, 0))}});

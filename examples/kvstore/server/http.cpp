@@ -122,8 +122,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
       refused = HttpAnswer{
           http::status::forbidden,
           kTextType,
-          "Pages of '" + std::string(request[http::field::origin]) +
-              "' may not use this server. If they should, add that URL to its --cors.\n"};
+          "Requests from the origin '" + std::string(request[http::field::origin]) +
+              "' are not allowed. To allow them, add that origin to the server's --cors.\n"};
     }
     if (!refused) refused = site_.gateway->refusal(path);
     if (refused) return make_reply(false)->answer(*std::move(refused));

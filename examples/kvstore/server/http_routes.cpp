@@ -56,10 +56,11 @@ std::optional<HttpAnswer> host_refusal(const HttpSite& site,
                                        const HttpPeer& peer) {
   const std::string_view host = text_of(request[http::field::host]);
   if (peer.is_encrypted || site.access.admits(host)) return std::nullopt;
-  return HttpAnswer{http::status::misdirected_request,
-                    kTextType,
-                    "This server is not known as '" + std::string(host) +
-                        "'. If it should be, add that name to its --host-whitelist.\n"};
+  return HttpAnswer{
+      http::status::misdirected_request,
+      kTextType,
+      "The host name '" + std::string(host) +
+          "' is not allowed. To allow it, add it to the server's --host-whitelist.\n"};
 }
 
 void route(const HttpSite& site,

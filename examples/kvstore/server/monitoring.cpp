@@ -43,10 +43,10 @@ Monitoring::Monitoring(boost::asio::io_context& io, raftkit::Metrics& metrics, S
   count_calls(services.methods(), metrics);
   add_process_metrics(metrics);
   add_member_metrics(metrics, services.context());
-  metrics.gauge({"kvstore_feature_level", "The feature level of the cluster, as applied here."},
-                read([&machine = services.context().state_machine] {
-                  return machine.feature_level().level;
-                }));
+  metrics.gauge(
+      {"kvstore_feature_level", "The feature level of the cluster that this member has applied."},
+      read(
+          [&machine = services.context().state_machine] { return machine.feature_level().level; }));
   add_metric_sources(metrics, metric_sources_of(services, probes_.health_counts()));
 }
 

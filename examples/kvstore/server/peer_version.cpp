@@ -25,9 +25,10 @@ raftkit::Result<void> check_peer_version(const raftkit::PeerProgram& peer,
   if (number_of(known) >= used) return {};
   return raftkit::Error(
       raftkit::Errc::protocol_mismatch,
-      "member " + to_string(peer.node) + " runs an older kvstore, which knows feature level " +
-          std::to_string(number_of(known)) + ", and the cluster uses level " +
-          std::to_string(used) + ": upgrade that member, or prepare a rollback first (upgrade.md)");
+      "member " + to_string(peer.node) + " runs an older kvstore, which supports feature level " +
+          std::to_string(number_of(known)) + ", but the cluster uses level " +
+          std::to_string(used) +
+          ": upgrade that member, or prepare a rollback first (see docs/upgrade.md)");
 }
 
 }  // namespace kvstore

@@ -161,7 +161,7 @@ class Server {
       log_->log(LogLevel::warn, "tls_ignored", tls.error().message());
       return open_tls({});
     }
-    if (!tls) return Error(tls.error().code(), "encryption for clients: " + tls.error().message());
+    if (!tls) return Error(tls.error().code(), "client TLS: " + tls.error().message());
     tls_ = *std::move(tls);
     tls_->start_checks(io_.get_executor());
     return {};
@@ -285,7 +285,10 @@ class Server {
     check_->compare([this](const Result<mvcc::Agreement>& agreement) {
       if (is_stopping_) return;
       if (may_serve(agreement, instance_->node().status().id.value)) return serve();
-      log_->log(LogLevel::error, "server_failed", "this member may hold wrong data: see above");
+      log_->log(LogLevel::error,
+                "server_failed",
+                "the initial corruption check failed, so this member's data may be corrupt; see "
+                "the log lines above");
       exit_status_ = 1;
       stop(0);
     });
@@ -368,7 +371,7 @@ class Server {
     subscription_ = {};
     log_->log(LogLevel::info,
               "stopped",
-              "closed everything",
+              "shutdown complete",
               {{"file_syncs", std::to_string(disk_counters_.file_syncs)},
                {"written_bytes", std::to_string(disk_counters_.written_bytes)}});
     io_.stop();

@@ -146,8 +146,8 @@ class Cluster {
 };
 
 const std::string kDiffers =
-    "members_differ: c (3) holds other data than most members, and serves no clients from now on: "
-    "replace it";
+    "members_differ: c (3) has data that differ from those of the majority, and stops serving "
+    "clients; replace that member";
 
 /// Members 1 and 3 differ, and 2 does not say which of them is right.
 void check_differing_without_majority(Cluster& cluster) {
@@ -223,7 +223,7 @@ TEST_CASE("A member that cannot be asked is mentioned once, and the others are c
   for (int round = 0; round < 2; ++round)
     check_differing_without_majority(cluster);
   CHECK(cluster.log().contain(
-      "member_not_compared: it is not known whether b (2) holds the same as the others"));
+      "member_not_compared: the corruption check could not compare the data of b (2)"));
   CHECK(cluster.log().size() == 2);
   CHECK(cluster.alarms() == std::vector{kNoMemberNamed});
 
@@ -254,7 +254,7 @@ TEST_CASE("A member that cannot read its store raises an alarm", "[kvstore][corr
   REQUIRE(agreement);
   CHECK(agreement->differing.empty());
   CHECK(cluster.alarms() == std::vector<std::uint64_t>{2});
-  CHECK(cluster.log().contain("store_unreadable: b (2) cannot read all that it holds"));
+  CHECK(cluster.log().contain("store_unreadable: b (2) cannot read all of its data"));
 
   cluster.heal();
   REQUIRE(cluster.compare());

@@ -144,8 +144,8 @@ TEST_CASE("A peer is admitted if its program knows the cluster's level", "[kvsto
 
   change(machine, FeatureLevelChange::RAISE, kNewest);
   CHECK_THAT(check_peer_version(previous_release, *machine).error().message(),
-             Catch::StartsWith("member 9 runs an older kvstore, which knows feature level 3, and "
-                               "the cluster uses level 4"));
+             Catch::StartsWith("member 9 runs an older kvstore, which supports feature level 3, "
+                               "but the cluster uses level 4"));
   CHECK(check_peer_version({raftkit::NodeId{9}, kNewest, 2}, *machine));
 }
 

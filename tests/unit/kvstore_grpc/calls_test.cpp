@@ -128,7 +128,8 @@ TEST_CASE("What cannot be served is refused, and says why", "[kvstore][grpc]") {
     return client.answer(id).status() + " " + client.answer(id).text();
   };
 
-  CHECK(refused("/test/No", framed("")) == "12 kvstore: /test/No is not offered by this version");
+  CHECK(refused("/test/No", framed("")) ==
+        "12 kvstore: /test/No is not implemented in this version");
   CHECK(refused("/test/Echo", "") == "13 grpc: this method takes exactly one message");
   CHECK(refused("/test/Echo", framed("a") + framed("b")) ==
         "13 grpc: this method takes exactly one message");

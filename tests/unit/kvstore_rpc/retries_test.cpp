@@ -53,7 +53,8 @@ TEST_CASE("A write that waits for room on the device is answered with the cause"
   const grpc::Status status = reply.get().status;
   CHECK(status.error_code() == StatusCode::UNAVAILABLE);
   CHECK(status.error_message().find("etcdserver: request timed out") == 0);
-  CHECK((status.error_message().find("no room for the log") != std::string::npos) == is_full);
+  CHECK((status.error_message().find("no disk space for the Raft log") != std::string::npos) ==
+        is_full);
 }
 
 TEST_CASE("A write is answered with what applying it gave", "[kvstore][rpc]") {

@@ -192,7 +192,7 @@ TEST_CASE("A socket in use and a file of another kind are left alone", "[kvstore
   std::ofstream(directory / "file") << "data";
 
   CHECK_THAT(refusal("socket"), Contains("another process listens"));
-  CHECK_THAT(refusal("file"), Contains("no socket"));
+  CHECK_THAT(refusal("file"), Contains("is not a socket"));
   CHECK_THAT(refusal("missing/socket"), Contains("directory must exist"));
   CHECK_THAT(refusal(std::string(108, 'a')), Contains("at most 107 bytes"));
   CHECK(std::filesystem::is_socket(directory / "socket"));

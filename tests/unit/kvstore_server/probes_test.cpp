@@ -66,7 +66,7 @@ TEST_CASE("/health does not wait for long", "[kvstore][probes]") {
   ProbedMember member;
   member.replica.is_silent = true;
   CHECK(member.ask("/health") ==
-        R"(503 {"health":"false","reason":"RANGE ERROR:no answer in time"})");
+        R"(503 {"health":"false","reason":"RANGE ERROR:the check timed out"})");
 }
 
 TEST_CASE("Without a leader a member is healthy only for itself", "[kvstore][probes]") {

@@ -53,7 +53,7 @@ LocalWatch::LocalWatch(const Methods& methods,
     : call_(std::make_shared<Stream>(executor, std::move(on_event))) {
   const Method* method = methods.find("/etcdserverpb.Watch/Watch");
   if (method == nullptr) {
-    call_->finish({StatusCode::unimplemented, "there is no Watch"});
+    call_->finish({StatusCode::unimplemented, "the Watch service is not available"});
     return;
   }
   handler_ = method->open(*call_);
