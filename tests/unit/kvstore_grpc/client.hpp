@@ -1,4 +1,4 @@
-// An nghttp2 client that is connected to a Session.
+// An nghttp2 client that exchanges bytes with a Session in memory.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +20,7 @@ namespace kvstore::test {
 class Client {
  public:
   using Fields = std::vector<std::pair<std::string, std::string>>;
-  /// What has come back on one stream.
+  /// The response received on one stream.
   struct Answer {
     std::map<std::string, std::string> fields;  // headers and trailers
     std::string bytes;
@@ -41,7 +41,7 @@ class Client {
 
   /// Begins a call and sends `bytes`. More may follow if `is_last` is false. Returns its number.
   std::int32_t call(std::string_view path, const std::string& bytes, bool is_last = true);
-  /// With fields in place of those of the same name, or besides them.
+  /// Like the call above, with extra header fields that replace the defaults of the same name.
   std::int32_t call(std::string_view path,
                     const std::string& bytes,
                     const Fields& fields,
@@ -49,19 +49,19 @@ class Client {
   void send(std::int32_t id, const std::string& bytes, bool is_last);
   void cancel(std::int32_t id);
   void ping();
-  /// How many bytes of an answer may come without being taken.
+  /// Sets the flow-control window: how many bytes of a response may arrive before take() is called.
   void set_window(std::uint32_t bytes);
-  /// Takes what has come on a stream, so that as much again may come.
+  /// Consumes `bytes` of a stream's response, so that the server may send as many again.
   void take(std::int32_t id, std::size_t bytes);
 
-  /// Gives the server all that can be sent, as in one read, and takes nothing from it.
+  /// Passes all pending output to the server as one read, and receives nothing from it.
   void send_all();
-  /// Carries everything to and fro, and runs what was posted, until nothing moves any more.
+  /// Exchanges bytes in both directions and runs posted handlers until there is nothing left to do.
   void run();
 
   [[nodiscard]] const Answer& answer(std::int32_t id) { return answers_[id]; }
   [[nodiscard]] const std::string& goaway() const { return goaway_; }
-  /// What flow control has not let the client send on a stream yet.
+  /// The number of bytes that flow control has kept the client from sending on a stream.
   [[nodiscard]] std::size_t unsent(std::int32_t id) const { return bodies_.at(id)->bytes.size(); }
 
   boost::asio::io_context io;

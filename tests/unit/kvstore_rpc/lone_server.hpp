@@ -1,4 +1,4 @@
-// A one-member cluster that commits immediately, with its services, all on the test's thread.
+// A single-member cluster that commits at once, with its services, all on the test's thread.
 #pragma once
 
 #include <chrono>
@@ -31,7 +31,7 @@
 
 namespace kvstore::test {
 
-/// The client's side of a call, which may go away.
+/// The client's side of a call, which the test can cancel.
 template <class Response>
 class Asked final : public Call {
  public:
@@ -61,7 +61,7 @@ class Asked final : public Call {
   std::unique_ptr<StreamHandler> handler;
 };
 
-/// Its clock stands still.
+/// The server's clock advances only when the test calls advance().
 class LoneServer : private Replica {
  public:
   LoneServer() {
@@ -83,7 +83,7 @@ class LoneServer : private Replica {
     quarantine.guard(methods_);
   }
 
-  /// It leads in the next term.
+  /// Makes the member the leader of the next term.
   void elect_again() {
     ++now.term.value;
     machine.set_term(now.term.value);
@@ -105,7 +105,7 @@ class LoneServer : private Replica {
     }
     return asked;
   }
-  /// Does everything that there is to do until `condition` holds.
+  /// Runs pending work until `condition` holds.
   void run_until(const std::function<bool()>& condition) {
     const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
     while (!condition()) {
@@ -113,20 +113,20 @@ class LoneServer : private Replica {
       io_.run_one_for(std::chrono::milliseconds(100));
     }
   }
-  /// The same until the call has ended. Its only response.
+  /// Runs until the call has finished, and returns its only response.
   template <class Response>
   Response wait_for(const std::shared_ptr<Asked<Response>>& asked) {
     run_until([&] { return asked->status.has_value(); });
     if (!asked->status->is_ok()) throw std::runtime_error(asked->status->text);
     return asked->responses.at(0);
   }
-  /// The same. Why it was refused.
+  /// Runs until the call has finished, and returns why it was refused.
   template <class Response>
   Status refusal_of(const std::shared_ptr<Asked<Response>>& asked) {
     run_until([&] { return asked->status.has_value(); });
     return *asked->status;
   }
-  /// Grants `id` to a client that brings its own, unless there is that lease.
+  /// Grants the lease `id` unless it exists, for a client that brings its own lease.
   void provide_lease(std::int64_t id) {
     if (mvcc::find_lease(*machine.view(), id).value()) return;
     LeaseGrantRequest request;
@@ -135,7 +135,7 @@ class LoneServer : private Replica {
     (void)wait_for(
         ask<etcdserverpb::LeaseGrantResponse>("/etcdserverpb.Lease/LeaseGrant", request));
   }
-  /// Ends the leases that have expired by then.
+  /// Advances the clock, and revokes the leases that have expired by then.
   void advance(std::chrono::seconds time) {
     now_ += time;
     lease_expiry_.check();
@@ -146,9 +146,9 @@ class LoneServer : private Replica {
 
   Machine machine;
   raftkit::NodeStatus now;
-  bool requires_leader = false;            ///< the clients from now on
-  std::vector<raftkit::NodeId> transfers;  ///< to which members it has offered leadership
-  /// How the cluster ends each round of reads, and each proposal, from now on.
+  bool requires_leader = false;            ///< Applies to calls that start from now on.
+  std::vector<raftkit::NodeId> transfers;  ///< The targets of its leadership transfers.
+  /// The results of all future read rounds and proposals.
   raftkit::error_code read_failure;
   raftkit::error_code write_failure;
   int failed_writes = 0;

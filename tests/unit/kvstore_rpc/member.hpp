@@ -1,4 +1,4 @@
-// kvstore's services on a real store and a fake cluster that the test controls.
+// kvstore's services with a real store and a scripted cluster.
 #pragma once
 
 #include <condition_variable>
@@ -25,7 +25,7 @@
 
 namespace kvstore::test {
 
-/// Keeps what it is asked for until the test answers it. Thread-safe.
+/// Queues each request until the test answers it. Thread-safe.
 class ScriptedReplica final : public Replica {
  public:
   struct Proposal {
@@ -61,7 +61,7 @@ class ScriptedReplica final : public Replica {
   void set(const std::function<void(raftkit::NodeStatus&)>& what) {
     change([&] { what(status_); });
   }
-  /// Wait for what the services ask. Throw if the client was answered without.
+  /// These wait for the services' next request. They throw if the client was answered without one.
   [[nodiscard]] Proposal next_proposal() { return next(proposals_); }
   [[nodiscard]] ReadDone next_read() { return next(reads_); }
   void client_asks() {
@@ -99,7 +99,7 @@ class ScriptedReplica final : public Replica {
   bool is_answered_ = false;
 };
 
-/// What a client gets.
+/// The outcome of a call, as the client sees it.
 template <class Response>
 struct Reply {
   grpc::Status status;

@@ -1,4 +1,4 @@
-// An HTTP/1.1 client that exposes the raw bytes.
+// A raw HTTP/1.1 client, which shows every byte of a response.
 #pragma once
 
 #include <string>
@@ -23,15 +23,15 @@ class HttpClientConnection {
     boost::asio::async_write(
         socket_, boost::asio::buffer(sent_ = request), [](auto /*failed*/, auto /*count*/) {});
   }
-  /// No more will be sent after it.
+  /// Sends the connection's last request.
   void send_last(const std::string& request) {
     boost::asio::async_write(
         socket_, boost::asio::buffer(sent_ = request), [this](auto failed, auto /*count*/) {
           if (!failed) socket_.shutdown(tcp::socket::shutdown_send, failed);
         });
   }
-  /// Everything that is answered, until the server ends the connection. Then the client does so,
-  /// too: the server waits for that.
+  /// Reads until the server closes its side. Then closes the client's side, which the server waits
+  /// for.
   void read() {
     boost::asio::async_read(socket_,
                             boost::asio::dynamic_buffer(answer),

@@ -1,4 +1,4 @@
-// A fake member with a real store, whose state the test sets.
+// A member with a real store and a status that the test sets.
 #pragma once
 
 #include <memory>
