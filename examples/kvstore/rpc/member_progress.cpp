@@ -14,7 +14,7 @@ namespace {
 
 struct ProgressPoll {
   std::function<void(MemberProgress)> done;
-  std::size_t missing;  // who has not been count_reply of
+  std::size_t missing;  // the replies that are still expected
   MemberProgress present = {};
 
   void count_reply() {
