@@ -117,11 +117,11 @@ Cflags: -I\${includedir}
           COMPONENT raftkit_library)
 endfunction()
 
-raftkit_pkg_config(raftkit-core "The protocol of raftkit alone: RawNode, without threads, files and sockets" raftkit_core)
+raftkit_pkg_config(raftkit-core "raftkit's Raft protocol core (RawNode), which uses no threads, files or sockets" raftkit_core)
 raftkit_pkg_config(raftkit-node "raftkit's Node with the TCP transport and the write-ahead log"
                    raftkit_runtime raftkit_transport raftkit_wal)
 if(TARGET raftkit_testing)
-  raftkit_pkg_config(raftkit-testing "Simulated clusters under faults, for state machines of raftkit's users" raftkit_testing)
+  raftkit_pkg_config(raftkit-testing "raftkit's cluster simulator and conformance suites" raftkit_testing)
 endif()
 if(TARGET raftkit)
   raftkit_pkg_config(raftkit "${PROJECT_DESCRIPTION}" raftkit)

@@ -11,11 +11,12 @@ set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 
 set(CPACK_DEBIAN_RAFTKIT_LIBRARY_PACKAGE_NAME libraftkit-dev)
 set(CPACK_DEBIAN_RAFTKIT_LIBRARY_PACKAGE_SECTION libdevel)
-set(CPACK_DEBIAN_RAFTKIT_LIBRARY_DESCRIPTION "Raft consensus for C++20, embeddable
-Headers, static libraries, a CMake package and files for pkg-config: a
-replicated state machine that is configured like etcd, the protocol alone,
-and simulated clusters to test state machines in. With the manual, and with
-raftkit-inspect, which checks a stopped member's data.")
+set(CPACK_DEBIAN_RAFTKIT_LIBRARY_DESCRIPTION "embeddable Raft consensus library for C++20
+raftkit replicates a state machine across a cluster and is configured like
+etcd. It also provides the Raft protocol without I/O, and a cluster simulator
+for testing state machines. This package contains the headers, the static
+libraries, the CMake and pkg-config files, the manual, and raftkit-inspect,
+which verifies the data of a stopped member.")
 # The static libraries work only with the Boost and the protobuf that they were built with.
 string(REGEX MATCH "^(.*\\.)([0-9]+)$" ignored ${Protobuf_VERSION})
 math(EXPR next_patch "${CMAKE_MATCH_2} + 1")
@@ -40,9 +41,10 @@ if(RAFTKIT_BUILD_EXAMPLES)
   set(CPACK_DEBIAN_RAFTKIT_SERVER_PACKAGE_NAME kvstore)
   set(CPACK_DEBIAN_RAFTKIT_SERVER_PACKAGE_SECTION database)
   set(CPACK_DEBIAN_RAFTKIT_SERVER_DESCRIPTION "replicated key-value store with etcd's v3 API
-A member of a cluster as a service. The clients are etcd's, and so are the
-options, in /etc/default/kvstore. With raftkit-inspect, which looks at a
-stopped member's data.")
+This package runs one member of a kvstore cluster as a systemd service.
+kvstore works with etcd's clients and accepts etcd's options, which are set in
+/etc/default/kvstore. The package also contains raftkit-inspect, which
+verifies the data of a stopped member.")
   set(CPACK_DEBIAN_RAFTKIT_SERVER_PACKAGE_DEPENDS adduser)
   set(CPACK_DEBIAN_RAFTKIT_SERVER_PACKAGE_RECOMMENDS etcd-client)
   set(CPACK_DEBIAN_RAFTKIT_SERVER_PACKAGE_SHLIBDEPS ON)
