@@ -20,7 +20,8 @@ import time
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 sys.path.insert(0, str(HERE.parent / "scenario"))
-import hosts  # noqa: E402  pylint: disable=wrong-import-position
+import containers  # noqa: E402  pylint: disable=wrong-import-position
+from cases import NOT_INSTALLED, Failed  # noqa: E402  pylint: disable=wrong-import-position
 
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "raftkit/debian-12"
 TOOLS = ["etcd-client", "g++", "cmake", "make", "ninja-build", "git", "ca-certificates"]
@@ -28,13 +29,13 @@ APT = "DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recomme
 INSTALL_SECONDS = 600
 
 
-class BareHost(hosts.Host):
+class BareHost(containers.Host):
     """Debian's own files below, and what the test writes above them."""
 
     def _install(self):
         for folder in ("root", "above", "work"):
             (self.directory / folder).mkdir(parents=True)
-        hosts.must("mount", "-t", "overlay", "overlay", f"{self.directory}/root", "-o",
+        containers.must("mount", "-t", "overlay", "overlay", f"{self.directory}/root", "-o",
                    f"lowerdir={CACHE}/tree,upperdir={self.directory}/above,workdir={self.directory}/work")
         self.cgroup.mkdir()
 
@@ -42,15 +43,15 @@ class BareHost(hosts.Host):
         return []
 
     def _connect(self):
-        hosts.must("ip", "netns", "add", self.name)
-        hosts.must("ip", "-n", self.name, "link", "set", "lo", "up")
+        containers.must("ip", "netns", "add", self.name)
+        containers.must("ip", "-n", self.name, "link", "set", "lo", "up")
 
-    def expect(self, command, wanted="", seconds=hosts.STEP_SECONDS):
+    def expect(self, command, wanted="", seconds=containers.STEP_SECONDS):
         """The command succeeds, and its output has the wanted pattern."""
         result = self.run(command, seconds)
-        hosts.show(self.name, command, result.stdout if len(result.stdout) < 2000 else "..." + result.stdout[-2000:])
+        containers.show(self.name, command, result.stdout if len(result.stdout) < 2000 else "..." + result.stdout[-2000:])
         if result.returncode != 0 or not re.search(wanted, result.stdout):
-            raise hosts.Failed(f"'{command}' ends with status {result.returncode}; wanted: {wanted or 'success'}")
+            raise Failed(f"'{command}' ends with status {result.returncode}; wanted: {wanted or 'success'}")
 
 
 def try_server(host):
@@ -92,13 +93,13 @@ def try_library(host):
 
 def inside(options):
     """As process 1 of the namespaces."""
-    cgroup = hosts.furnish_namespaces(options.cgroup)
+    cgroup = containers.furnish_namespaces(options.cgroup)
     host = BareHost("bare", options.directory, pathlib.Path(options.directory, "checkout"), cgroup)
     try:
         host.boot()
         try_server(host)
         try_library(host)
-    except (hosts.Failed, subprocess.SubprocessError) as reason:
+    except (Failed, subprocess.SubprocessError) as reason:
         print("--- the end of its journal:", host.run("journalctl --no-pager --lines=40").stdout, sep="\n")
         print(f"FAILED: {reason}")
         return 1
@@ -113,7 +114,7 @@ def make_packages(build, folder):
     (folder / "newer").mkdir()
     server = next(folder.glob("kvstore_*.deb"))
     with tempfile.TemporaryDirectory() as unpacked:
-        hosts.must("dpkg-deb", "--raw-extract", server, unpacked)
+        containers.must("dpkg-deb", "--raw-extract", server, unpacked)
         control = pathlib.Path(unpacked, "DEBIAN/control")
         control.write_text(re.sub(r"(?m)^Version: (.*)$", r"Version: \1+newer", control.read_text()))
         subprocess.run(["dpkg-deb", "--build", unpacked, folder / "newer"], check=True, stdout=subprocess.DEVNULL)
@@ -151,12 +152,12 @@ def main():
     options = parser.parse_args()
     if options.cgroup:
         return inside(options)
-    reason = hosts.missing()
+    reason = containers.missing()
     if not reason and shutil.which("mmdebstrap") is None:
         reason = "mmdebstrap is not installed (Debian package mmdebstrap)"
     if reason:
         print(f"SKIPPED: {reason}")
-        return hosts.NOT_INSTALLED
+        return NOT_INSTALLED
 
     started = time.monotonic()
     with tempfile.TemporaryDirectory(prefix="raftkit-packages-") as directory:
@@ -170,7 +171,7 @@ def main():
             if (ROOT / name).is_file():
                 (checkout / name).parent.mkdir(parents=True, exist_ok=True)
                 shutil.copy(ROOT / name, checkout / name)
-        status = hosts.run_in_namespaces(__file__, f"--directory={directory}")
+        status = containers.run_in_namespaces(__file__, f"--directory={directory}")
     if status == 0:
         print(f"the packages work on a bare Debian 12 ({time.monotonic() - started:.0f} s)")
     return status

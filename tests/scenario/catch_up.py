@@ -22,6 +22,7 @@ import time
 import urllib.request
 
 from members import NAMES, START_SECONDS, Cluster, etcdctl, wait_until
+from steps import member_status
 
 NOT_INSTALLED = 77
 MIB = 1 << 20
@@ -150,22 +151,17 @@ def contents(cluster, member, first):
     return json.loads(result.stdout).get("kvs")
 
 
-def status(cluster, member):
-    result = etcdctl(["endpoint", "status", "-w", "json"], cluster.client(member))
-    return json.loads(result.stdout)[0]["Status"] if result.returncode == 0 else None
-
-
 def run(cluster, mib, bound, cuts):
     cluster.start()
-    leader = status(cluster, 0)["leader"]
-    victim = next(i for i in range(len(NAMES)) if status(cluster, i)["header"]["member_id"] != leader)
+    leader = member_status(cluster, 0)["leader"]
+    victim = next(i for i in range(len(NAMES)) if member_status(cluster, i)["header"]["member_id"] != leader)
     others = [i for i in range(len(NAMES)) if i != victim]
     # What a member needs without any state.
     empty = Memory(cluster.processes[victim]).first
     cluster.kill(victim)
     count = fill(cluster, others[0], mib)
 
-    goal = status(cluster, others[0])["raftIndex"]
+    goal = member_status(cluster, others[0])["raftIndex"]
     started = time.monotonic()
     memories = {member: Memory(cluster.processes[member]) for member in others}
     memories[victim] = Memory(cluster.start_member(victim))
@@ -203,7 +199,7 @@ def has_applied(cluster, member, index):
     process = cluster.processes[member]
     if process.poll() is not None:
         raise Failed(f"{NAMES[member]} ended, with status {process.returncode}")
-    seen = status(cluster, member)
+    seen = member_status(cluster, member)
     return seen is not None and seen.get("raftAppliedIndex", 0) >= index
 
 

@@ -14,29 +14,14 @@ import sys
 import urllib.error
 import urllib.request
 
+from cases import Failed, Skipped, expect, run
+from http2_frames import GREETING, request_everything
 from members import environment, etcdctl, wait_until
-from refusals import Failed, Skipped, expect, run
+from steps import start_alone
 
-GREETING = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + bytes([0, 0, 0, 4, 0, 0, 0, 0, 0])
 STOP_SECONDS = 15
 MIB = b"x" * (1 << 20)
 NEW_FILE_MIB = 40  # well beyond the write buffer, after which the store begins another file
-
-
-def frame(kind, flags, stream, content):
-    return len(content).to_bytes(3, "big") + bytes([kind, flags]) + stream.to_bytes(4, "big") + content
-
-
-def request_everything(place):
-    """A connection on which all keys have been asked for and not read."""
-    path = b"/etcdserverpb.KV/Range"
-    headers = (b"\x83\x86" + b"\x04" + bytes([len(path)]) + path + b"\x01\x01a" +
-               b"\x0f\x10\x10application/grpc" + b"\x00\x02te\x08trailers")
-    message = b"\x0a\x01\x00\x12\x01\x00"  # from the zero byte on
-    connection = socket.create_connection(place.split(":"))
-    connection.sendall(GREETING + frame(1, 4, 1, headers) +
-                       frame(0, 1, 1, b"\0" + len(message).to_bytes(4, "big") + message))
-    return connection
 
 
 def behind(cluster, command):
@@ -46,12 +31,6 @@ def behind(cluster, command):
     subprocess.run(["install", "/dev/stdin", path], input=f'#!/bin/sh\n{command} "{cluster.program}" "$@"\n', text=True,
                    check=True)
     cluster.program = path
-
-
-def start_alone(cluster, **changed):
-    process = cluster.start_member(0, initial_cluster=f"alpha={cluster.peer(0)}", **changed)
-    cluster.wait_until_healthy(0)
-    return process
 
 
 def ended(process, status):

@@ -16,12 +16,11 @@ import urllib.error
 import urllib.request
 import warnings
 
-import authority
+import certificates
 import members
-from clients import start_alone
-from limits import must, status
+from cases import Failed, expect, run
 from members import wait_until
-from refusals import Failed, expect, refused, run
+from steps import must, refused, start_alone, status
 
 TIMEOUT = 20
 SILENT = 300
@@ -325,15 +324,15 @@ CASES = [silent_connections, members_and_clients, certificate_that_changes, cert
 def main():
     global AUTHORITY, STRANGERS
     with tempfile.TemporaryDirectory() as place:
-        AUTHORITY = authority.Authority(f"{place}/authority")
-        STRANGERS = authority.Authority(f"{place}/strangers")
+        AUTHORITY = certificates.CertificateAuthority(f"{place}/authority")
+        STRANGERS = certificates.CertificateAuthority(f"{place}/strangers")
         STRANGERS.issue("client")
         for name in ("member", "client", "revoked"):
             AUTHORITY.issue(name)
         for host in range(3):
             AUTHORITY.issue(f"host{host}", f"IP:127.0.0.{host + 1}")
-        AUTHORITY.issue("expired", period=authority.PAST)
-        AUTHORITY.issue("early", period=authority.FUTURE)
+        AUTHORITY.issue("expired", period=certificates.PAST)
+        AUTHORITY.issue("early", period=certificates.FUTURE)
         AUTHORITY.revoke("revoked")
         members.CERTIFICATES.update(ETCDCTL_CACERT=AUTHORITY.path("ca.pem"), ETCDCTL_CERT=AUTHORITY.path("client.pem"),
                                     ETCDCTL_KEY=AUTHORITY.path("client.key"))

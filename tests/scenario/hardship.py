@@ -19,9 +19,10 @@ import sys
 import threading
 import time
 
-from clients import GREETING, request_everything
+from cases import NOT_INSTALLED, Failed
+from http2_frames import GREETING, request_everything
 from members import NAMES, Cluster, etcdctl, wait_until
-from refusals import NOT_INSTALLED, Failed
+from steps import hashes
 
 KEYS = 2000
 VALUE_BYTES = 4000
@@ -160,13 +161,6 @@ class Hardship:
                 print(f"{NAMES[member]} ended: {last[0]}", flush=True)
                 self.happened["members that stopped"] += 1
                 self.start(member)
-
-
-def hashes(cluster):
-    """What each member says of its newest revision."""
-    answers = [json.loads(etcdctl(["endpoint", "hashkv", "-w", "json"], cluster.client(member)).stdout)[0]["HashKV"]
-               for member in range(len(NAMES))]
-    return [(answer["header"]["revision"], answer["compact_revision"], answer["hash"]) for answer in answers]
 
 
 def main():

@@ -3,34 +3,15 @@
 
 Exit status: 0 all cases hold, 1 not, 77 etcdctl is not installed.
 """
-import json
 import os
 import sys
 
-from clients import start_alone
+from cases import Failed, expect, run
 from members import NAMES, etcdctl, wait_until
-from refusals import Failed, expect, http_status, run
+from steps import http_status, must, refusal, start_alone, status
 
 MIB = 1 << 20
 EXCEEDED = "etcdserver: mvcc: database space exceeded"
-
-
-def must(arguments, endpoints, stdin=b""):
-    done = etcdctl(arguments, endpoints, stdin)
-    if done.returncode != 0:
-        raise Failed(f"{arguments}: {done.stderr.decode()}")
-    return done.stdout.decode()
-
-
-def refusal(arguments, endpoints, stdin=b""):
-    done = etcdctl(arguments, endpoints, stdin)
-    if done.returncode == 0:
-        raise Failed(f"{arguments} was not refused")
-    return done.stderr.decode()
-
-
-def status(endpoints):
-    return json.loads(must(["endpoint", "status", "-w", "json"], endpoints))[0]["Status"]
 
 
 def operations_of_a_transaction(cluster):

@@ -3,10 +3,9 @@ import json
 import signal
 import time
 
-from catch_up import status
-from hardship import hashes
+from cases import Failed
 from members import NAMES, START_SECONDS, STOP_SECONDS, etcdctl, wait_until
-from refusals import Failed
+from steps import hashes, member_status
 from traffic import encoded
 
 KEYS = 3000  # of each prefix
@@ -84,7 +83,7 @@ class MixedCluster:
         return newest
 
     def leader(self):
-        seen = [status(self.cluster, member) for member in range(len(NAMES))]
+        seen = [member_status(self.cluster, member) for member in range(len(NAMES))]
         return next((member for member, of in enumerate(seen) if of and of["header"]["member_id"] == of["leader"]), None)
 
     def lead(self, member):

@@ -20,9 +20,9 @@ import sys
 import time
 
 import pages
+from cases import NOT_INSTALLED, Failed
 from members import NAMES, START_SECONDS, Cluster, environment, etcdctl, wait_until
 from mixed_cluster import KEYS, SMALL_LOG, TRIES, MixedCluster, check_hashes, check_writes
-from refusals import NOT_INSTALLED, Failed
 from traffic import ABANDONED, Services, Watcher, Writers
 
 PREVIOUS_RELEASE = "a66942f"

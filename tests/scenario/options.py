@@ -10,10 +10,9 @@ import shutil
 import sys
 import urllib.request
 
-from clients import start_alone
-from limits import must, refusal
+from cases import Failed, expect, run
 from members import etcdctl, wait_until
-from refusals import Failed, expect, refused, run
+from steps import must, refusal, refused, start_alone
 
 
 def get(place, path="/version", **headers):

@@ -11,12 +11,9 @@ import threading
 import time
 import urllib.request
 
-from clients import start_alone
-from limits import must, refusal
+from cases import Failed, expect, run
 from members import NAMES, etcdctl, wait_until
-from refusals import Failed, ended, expect, refused, run
-
-REMOVED = 3  # the exit status
+from steps import REMOVED, ended, must, refusal, refused, start_alone
 
 
 def members(cluster, asked=0):

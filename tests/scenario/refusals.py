@@ -7,65 +7,22 @@ runs, that the others go on and the member comes back once the cause is gone.
 Exit status: 0 all cases hold, 1 not, 77 etcdctl is not installed. As root the cases that need a file
 system of their own run, too; otherwise they are skipped and said to be.
 """
-import argparse
-import concurrent.futures
 import glob
 import hashlib
 import json
 import os
-import queue
 import shutil
 import socket
 import subprocess
 import sys
 import time
-import urllib.error
-import urllib.request
 
-from members import Cluster, etcdctl, wait_until
+from cases import Failed, Skipped, expect, run
+from members import etcdctl, wait_until
+from steps import END_SECONDS, ended, http_status, refused
 
-NOT_INSTALLED = 77
-END_SECONDS = 30
 LEVELDB = ["--log-storage=leveldb"]
 NOT_LOCAL = "http://203.0.113.7:2379"  # an address of the documentation's net: nobody has it
-
-
-class Failed(Exception):
-    """A case does not hold."""
-
-
-def expect(text, *wanted):
-    for each in wanted:
-        if each not in text:
-            raise Failed(f"'{each}' is missing in:\n" + "\n".join(text.splitlines()[-12:]))
-
-
-def refused(cluster, member, status, *wanted, **changed):
-    """Starts the member with the changed options; it must end with `status` and say `wanted`."""
-    before = len(cluster.log(member)) if os.path.exists(f"{cluster.data(member)}.log") else 0
-    process = cluster.start_member(member, **changed)
-    ended(cluster, member, process, status, before, *wanted)
-
-
-def ended(cluster, member, process, status, before, *wanted):
-    try:
-        found = process.wait(END_SECONDS)
-    except subprocess.TimeoutExpired:
-        raise Failed(f"it runs on; it should have said {wanted}") from None
-    cluster.processes[member] = None
-    said = cluster.log(member)[before:]
-    expect(said, *wanted)
-    if found != status:
-        raise Failed(f"exit status {found}, not {status}:\n{said}")
-
-
-def http_status(place):
-    """Of GET http://PLACE."""
-    try:
-        with urllib.request.urlopen(f"http://{place}", timeout=END_SECONDS) as answer:
-            return answer.status
-    except urllib.error.HTTPError as error:
-        return error.code
 
 
 def unknown_flag(cluster):
@@ -357,10 +314,6 @@ def full_disk(cluster):
             raise Failed(f"{acknowledged} writes were acknowledged, and {len(count)} are there")
 
 
-class Skipped(Exception):
-    """The case cannot run here."""
-
-
 class Stopping:
     """Stops a cluster at the end of the context, before what it stands on is taken away."""
 
@@ -416,60 +369,6 @@ CASES = [
     other_log_than_before, only_stopped_members_are_inspected,
     unsynced_state_is_made_again, old_copy, full_disk,
 ]
-
-
-def title(case):
-    return case.__name__.replace("_", " ")
-
-
-def holds(options, ports, number, case):
-    """Runs one case on a cluster of its own, and prints what came of it."""
-    directory = os.path.abspath(f"{options.directory}/{number}")
-    port = ports.get()
-    cluster = Cluster(os.path.abspath(options.kvstore), directory, port)
-    cluster.inspect = os.path.abspath(options.inspect)
-    started = time.monotonic()
-    try:
-        case(cluster)
-        verdict = "ok"
-    except Skipped as reason:
-        verdict = f"SKIPPED: {reason}"
-    except (Failed, RuntimeError) as reason:
-        verdict = f"FAILED: {reason}"
-        cluster.show_logs()
-    finally:
-        cluster.stop()
-        ports.put(port)
-    if verdict == "ok":
-        shutil.rmtree(directory)  # all of them together are several GiB
-    print(f"{title(case)}: {verdict} ({time.monotonic() - started:.1f} s)", flush=True)
-    return not verdict.startswith("FAILED")
-
-
-def run(cases, description, directory, *needed):
-    """The program of a script with cases: prints what came of each, and returns the exit status. `needed` are options for
-    other programs than the server."""
-    parser = argparse.ArgumentParser(description=description.splitlines()[0])
-    parser.add_argument("--kvstore", required=True, help="the program")
-    parser.set_defaults(inspect="")
-    for name in needed:
-        parser.add_argument(f"--{name}", required=True, help=f"the program raftkit-{name}")
-    parser.add_argument("--directory", default=directory, help="for data and logs of the cases that fail; removed first")
-    parser.add_argument("--port", type=int, default=24300, help="the first of eight per job on 127.0.0.1")
-    parser.add_argument("--jobs", type=int, default=1, help="cases at a time; they wait more than they work")
-    parser.add_argument("--case", default="", help="only those whose title contains this")
-    options = parser.parse_args()
-    if shutil.which("etcdctl") is None:
-        print("SKIPPED: etcdctl is not installed (Debian package etcd-client)")
-        return NOT_INSTALLED
-    chosen = [case for case in cases if options.case in title(case)]
-    ports = queue.SimpleQueue()
-    for job in range(options.jobs):
-        ports.put(options.port + 8 * job)
-    with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
-        failures = sum(pool.map(lambda numbered: not holds(options, ports, *numbered), enumerate(chosen)))
-    print(f"{len(chosen)} cases, {failures} failed")
-    return 1 if failures or not chosen else 0
 
 
 if __name__ == "__main__":

@@ -12,10 +12,9 @@ import subprocess
 import sys
 
 import pages
-from limits import must, status
+from cases import Failed, expect, run, title
 from members import STEP_SECONDS, environment, wait_until
-from reconfigurations import REMOVED
-from refusals import Failed, ended, expect, run, title
+from steps import REMOVED, ended, must, status
 
 PREFIX = "runbook: "
 BLOCKS = pages.blocks("docs/operations.md")

@@ -1,4 +1,4 @@
-"""An authority of certificates for tests: what openssl makes, good and bad."""
+"""A certificate authority (CA) for tests. It uses openssl to issue valid, expired and revoked certificates."""
 import os
 import subprocess
 
@@ -24,8 +24,8 @@ NOW = ("20200101000000Z", "20991231000000Z")
 FUTURE = ("20990101000000Z", "20991231000000Z")
 
 
-class Authority:
-    """Its files are in a directory of its own; those of a certificate are NAME.pem and NAME.key."""
+class CertificateAuthority:
+    """The CA keeps its files in one directory. A certificate is NAME.pem there, and its key is NAME.key."""
 
     def __init__(self, directory):
         self.directory = os.path.abspath(directory)
@@ -48,7 +48,7 @@ class Authority:
         return self.path(f"{name}.pem"), self.path(f"{name}.key")
 
     def revoke(self, *names):
-        """Returns the path of the list of revoked certificates."""
+        """Returns the path of the CRL."""
         own = ("ca", "-config", "openssl.cnf", "-cert", "ca.pem", "-keyfile", "ca.key")
         for name in names:
             self._openssl(*own, "-revoke", f"{name}.pem")
