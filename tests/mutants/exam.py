@@ -31,16 +31,13 @@ import json
 import os
 import pathlib
 import re
-import resource
 import signal
 import subprocess
 import sys
-import tempfile
-import time
 
+from running import ROOT, NoExam, Run, kill_group, sources
 from score_page import LANES, is_met, read_header, summary, write_page
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 HERE = ROOT / "tests/mutants"
 WORK = ROOT / "build/mutants"
 TREE = WORK / "tree"
@@ -48,9 +45,6 @@ BIN = TREE / "build/release/bin"
 RESULTS = WORK / "results"
 PAGE = WORK / "score.md"
 GIVEN_SCENARIOS = ROOT.parent / "shared/conformance/data"
-
-# Its example is compiled.
-BUILT_PAGE = "docs/embedding.md"
 
 # Those with threads and clocks of their own come last: most often another one has noticed by then.
 UNIT = ["unit_core", "unit_driver", "unit_wire", "unit_base", "unit_sessions", "unit_assembly", "unit_kvstore_rpc",
@@ -64,60 +58,8 @@ PROGRAMS = UNIT + ["raftkit-conformance", "property_cores", "raftkit-sim"]
 UNIT_LIMIT, CONFORMANCE_LIMIT, PROPERTY_LIMIT = (180, 360), (20, 60), (120, 300)
 PROPERTY_CASES = 500
 SIMULATOR_CPU_SECONDS = 300
-MEMORY_BYTES = 8 << 30
 # The core is one translation unit, and compiled again for most mutants: like this in a third of the time.
 ADDED = {"src/core/CMakeLists.txt": b"target_compile_options(raftkit_core PRIVATE -O1 -g0)\n"}
-
-
-class NoExam(Exception):
-    pass
-
-
-def kill_group(process):
-    try:
-        os.killpg(process.pid, signal.SIGKILL)
-    except ProcessLookupError:
-        pass
-
-
-class Run:
-    """One program: how it ended, what it said, what it took."""
-
-    def __init__(self, command, limit, environment=None):
-        cpu, clock = limit
-
-        def confine():
-            resource.setrlimit(resource.RLIMIT_CPU, (cpu, cpu + 2))
-            resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-            resource.setrlimit(resource.RLIMIT_AS, (MEMORY_BYTES, MEMORY_BYTES))
-
-        with tempfile.TemporaryFile() as output:
-            process = subprocess.Popen([str(word) for word in command], stdout=output, stderr=subprocess.STDOUT,
-                                       stdin=subprocess.DEVNULL, env={**os.environ, **(environment or {})},
-                                       preexec_fn=confine, start_new_session=True)
-            end = time.monotonic() + clock
-            self.is_hung = False
-            try:
-                while True:
-                    pid, status, usage = os.wait4(process.pid, os.WNOHANG)
-                    if pid != 0:
-                        break
-                    if time.monotonic() > end and not self.is_hung:
-                        self.is_hung = True
-                        kill_group(process)
-                    time.sleep(0.01)
-            except BaseException:
-                kill_group(process)
-                raise
-            process.returncode = os.waitstatus_to_exitcode(status)
-            output.seek(0)
-            self.output = output.read().decode(errors="replace")
-        self.status = process.returncode
-        self.cpu = usage.ru_utime + usage.ru_stime
-        self.is_hung = self.is_hung or self.status == -signal.SIGXCPU
-
-    def ending(self):
-        return "hang" if self.is_hung else f"signal {-self.status}" if self.status < 0 else f"status {self.status}"
 
 
 def invariant_in(text):
@@ -211,14 +153,6 @@ RUN_LANE = {"unit": unit_lane, "conformance": conformance_lane, "property": prop
 
 
 # --- sources and programs
-
-def sources():
-    listed = subprocess.run(["git", "-C", ROOT, "ls-files", "-co", "--exclude-standard", "-z"], capture_output=True,
-                            check=True).stdout.decode().split("\0")
-    # A new mutant, or a page, changes nothing that is examined.
-    return {name for name in listed if name and (ROOT / name).is_file()
-            and (name == BUILT_PAGE or not name.startswith(("docs/", "tests/mutants/")))}
-
 
 def content_of(name):
     return (ROOT / name).read_bytes() + ADDED.get(name, b"")

@@ -28,7 +28,7 @@ import sys
 import tempfile
 
 import planting
-from exam import NoExam, ROOT, Run, sources
+from running import ROOT, NoExam, Run, sources
 
 HERE = pathlib.Path(__file__).resolve().parent
 WORK = ROOT / "build/sweep"
