@@ -93,6 +93,7 @@ if(RAFTKIT_INSTALL)
   install(FILES package/kvstore.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 ${component})
   install(FILES package/kvstore.bash RENAME kvstore
           DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions ${component})
+  install(FILES deploy/alerts.yml deploy/grafana.json DESTINATION ${CMAKE_INSTALL_DATADIR}/kvstore ${component})
   # Only in the Debian package, whose prefix is /usr.
   install(FILES package/kvstore.service DESTINATION lib/systemd/system ${component} EXCLUDE_FROM_ALL)
   install(FILES package/kvstore.default RENAME kvstore DESTINATION ../etc/default ${component} EXCLUDE_FROM_ALL)

@@ -29,6 +29,8 @@ compare "files of the server" <<'END'
 ./usr/share/bash-completion/completions/kvstore
 ./usr/share/doc/kvstore/copyright
 ./usr/share/doc/kvstore/kvstore.yaml
+./usr/share/kvstore/alerts.yml
+./usr/share/kvstore/grafana.json
 ./usr/share/man/man1/kvstore.1.gz
 ./usr/share/man/man1/raftkit-inspect.1.gz
 END

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Three hosts with systemd, set up and handled as docs/operations.md says, command by command.
+"""Three hosts with systemd, set up and handled as docs/operations.md and docs/troubleshooting.md say.
 
 The hosts are containers that systemd-nspawn boots: with a root directory of their own over this machine's /usr, and the
 addresses that the shipped units name, in a network of their own. All of it lives in namespaces that end with the test.
@@ -22,6 +22,7 @@ from cases import NOT_INSTALLED, Failed
 from containers import ADDRESSES, STEP_SECONDS, Host, furnish_namespaces, missing, must, run_in_namespaces, show
 
 PAGE = "docs/operations.md"
+TROUBLESHOOTING = "docs/troubleshooting.md"
 UNITS = "examples/kvstore/deploy"
 JOURNAL = "journalctl --unit='kvstore-*' --output=cat --no-pager --lines=25"
 # These only look, so that they can be asked again until the answer is what the page says.
@@ -55,9 +56,9 @@ def set_up(hosts, shown):
                 raise Failed(f"'{done[-1][0]}' fails on {host.name}")
 
 
-def follow(hosts, text):
+def follow(hosts, page, block):
     """Does what the page does, and compares what it shows."""
-    for name, command, shown in pages.session(text):
+    for name, command, shown in pages.session(pages.blocks(page)[block]):
         host = hosts[name]
         if command == "reboot":
             show(name, command, "")
@@ -70,7 +71,7 @@ def follow(hosts, text):
             said = host.run(command).stdout
         show(name, command, said)
         if not pages.matches(shown, said):
-            raise Failed(f"{PAGE} shows something else:\n{shown}")
+            raise Failed(f"{page} shows something else:\n{shown}")
 
 
 def check_packages(program, text):
@@ -113,8 +114,8 @@ def inside(options):
         with concurrent.futures.ThreadPoolExecutor(len(hosts)) as pool:
             list(pool.map(Host.boot, hosts.values()))
         set_up(hosts, text["install on a host"])
-        for name in ("use, reboot and kill", "unit of another host"):
-            follow(hosts, text[name])
+        follow(hosts, PAGE, "use, reboot and kill")
+        follow(hosts, TROUBLESHOOTING, "unit of another host")
     except (Failed, subprocess.SubprocessError) as reason:
         for host in hosts.values():
             print(f"--- the end of the journal of {host.name}:", host.run(JOURNAL).stdout, sep="\n")
@@ -142,7 +143,7 @@ def main():
     status = run_in_namespaces(__file__, f"--kvstore={os.path.abspath(options.kvstore)}", f"--directory={directory}")
     if status == 0:
         shutil.rmtree(directory)
-        print(f"all is as {PAGE} says ({time.monotonic() - started:.1f} s)")
+        print(f"all is as the pages say ({time.monotonic() - started:.1f} s)")
     return status
 
 

@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
-"""The runbooks of docs/operations.md, typed as they stand there: each must do what the page promises.
+"""Runs the commands of runbooks.md, tls.md and backup.md in docs/, and checks that each runbook does what its page says.
 
-The hosts of the page are 127.0.0.1 and the addresses after it.
+The addresses 10.0.0.x of the pages become 127.0.0.x.
 
 Exit status: 0 all cases hold, 1 not, 77 etcdctl is not installed.
 """
+import json
+import os
 import pathlib
 import shutil
 import ssl
@@ -17,7 +19,7 @@ from members import STEP_SECONDS, environment, wait_until
 from steps import REMOVED, ended, must, status
 
 PREFIX = "runbook: "
-BLOCKS = pages.blocks("docs/operations.md")
+BLOCKS = pages.blocks("docs/runbooks.md") | pages.blocks("docs/tls.md") | pages.blocks("docs/backup.md")
 
 
 class Operator:
@@ -35,7 +37,7 @@ class Operator:
         """With the addresses and directories of this test."""
         for shown, here in (("10.0.0.", "127.0.0."), (":2379", f":{self.cluster.port}"),
                             (":2380", f":{self.cluster.port + 1}"), ("/var/lib/kvstore", self.cluster.directory),
-                            ("/etc/kvstore", f"{self.cluster.directory}/keys")):
+                            ("/etc/kvstore", f"{self.cluster.directory}/keys"), ("/var/backups", self.cluster.directory)):
             text = text.replace(shown, here)
         return text
 
@@ -89,6 +91,16 @@ class Operator:
         member = self.cluster.names.index(name)
         self.cluster.kill(member)
         shutil.rmtree(f"{self.cluster.data(member)}/member/wal")
+
+    def lose_all(self):
+        """Kills all members and deletes their data directories."""
+        for member in range(len(self.cluster.names)):
+            self.cluster.kill(member)
+            shutil.rmtree(self.cluster.data(member))
+
+    def keys(self, *options):
+        """All keys with their values, revisions and leases, as etcdctl prints them."""
+        return json.loads(must(["get", "", "--prefix", "-w", "json", *options], self.client(1))).get("kvs", [])
 
     def client(self, host):
         return self.filled(f"10.0.0.{host}:2379")
@@ -190,11 +202,11 @@ def encrypt_a_running_cluster(cluster):
     operator.put("after", host=2)
 
 
-def change_a_certificate(cluster):
+def rotate_a_certificate(cluster):
     operator = encrypt(cluster)
     host, port = operator.filled("10.0.0.1:2380").split(":")
     before = ssl.get_server_certificate((host, int(port)))
-    operator.follow("change a certificate")
+    operator.follow("rotate a certificate")
     wait_until("the new certificate is shown", lambda: ssl.get_server_certificate((host, int(port))) != before)
     operator.expect_members(1, "https", etcd0=1, etcd1=2, etcd2=3)
 
@@ -205,25 +217,69 @@ def give_a_member_with_a_certificate_a_new_address(cluster):
     operator.expect_members(1, "https", etcd0=1, etcd1=2, etcd2=4)
 
 
-def go_on_without_a_majority(cluster):
+def recover_from_a_loss_of_quorum(cluster):
     """Others are added to what is left."""
     operator = Operator(cluster)
     operator.put("before")
     operator.expect_members(1, etcd0=1, etcd1=2, etcd2=3)
     operator.lose("etcd1")
     operator.lose("etcd2")
-    operator.follow("go on without a majority")
+    operator.follow("recover from a loss of quorum")
     operator.expect_members(1, etcd0=1)
     operator.follow("add a member")
     operator.expect_members(4, etcd0=1, etcd3=4)
 
 
+def fill(operator):
+    """Writes keys that a backup could mishandle: overwritten, empty, binary, large, and attached to a lease."""
+    client = operator.client(1)
+    operator.put("before")
+    must(["put", "before", "again"], client)
+    must(["put", "empty", ""], client)
+    must(["put", os.fsdecode(b"binary \xff\n")], client, bytes(range(256)))
+    must(["put", "large"], client, b"x" * (1 << 20))
+    must(["put", "leased", "x", "--lease", must(["lease", "grant", "600"], client).split()[1]], client)
+
+
+def export_and_import_the_keys(cluster):
+    operator = Operator(cluster)
+    fill(operator)
+    wanted = [(each["key"], each.get("value")) for each in operator.keys() if "lease" not in each]
+    operator.follow("export the keys")
+    operator.lose_all()
+    operator.follow("bootstrap")
+    operator.follow("import the keys")
+    if [(each["key"], each.get("value")) for each in operator.keys()] != wanted:
+        raise Failed("the imported keys differ from the exported keys without a lease")
+
+
+def copy_and_restore_a_data_directory(cluster):
+    operator = Operator(cluster)
+    fill(operator)
+    wanted = operator.keys(), operator.keys("--rev=2")
+    must(["get", "leased"], operator.client(3))  # a linearizable read waits until etcd2 has applied all writes
+    cluster.terminate(2)
+    operator.follow("copy a data directory")
+    operator.put("after the backup", host=3)
+    operator.lose_all()
+    operator.follow("restore a data directory")
+    if (operator.keys(), operator.keys("--rev=2")) != wanted:
+        raise Failed("the restored keys or their history differ from those at the time of the backup")
+    expect(must(["lease", "list"], operator.client(1)), "found 1 leases")
+    operator.follow("add a member")
+    operator.expect_members(4, etcd2=1, etcd3=4)
+
+
 CASES = [bootstrap, add_a_member, promote_a_learner, remove_a_member, replace_a_lost_member, move_the_leader,
-         give_a_member_a_new_address, encrypt_a_running_cluster, change_a_certificate,
-         give_a_member_with_a_certificate_a_new_address, go_on_without_a_majority]
+         give_a_member_a_new_address, encrypt_a_running_cluster, rotate_a_certificate,
+         give_a_member_with_a_certificate_a_new_address, recover_from_a_loss_of_quorum, export_and_import_the_keys,
+         copy_and_restore_a_data_directory]
+# A case follows the runbook of its own name. These runbooks share a case with their counterpart.
+PAIRED = ["export the keys", "import the keys", "copy a data directory", "restore a data directory"]
 
 
 if __name__ == "__main__":
-    if untested := {name for name in BLOCKS if name.startswith(PREFIX)} - {PREFIX + title(case) for case in CASES}:
+    tested = {PREFIX + name for name in [*map(title, CASES), *PAIRED]}
+    if untested := {name for name in BLOCKS if name.startswith(PREFIX)} - tested:
         sys.exit(f"no case for {untested}")
     sys.exit(run(CASES, __doc__, "runbooks.data"))

@@ -1,0 +1,178 @@
+# Prometheus alert rules for kvstore. docs/monitoring.md explains the metrics and shows how to load this file.
+#
+# The rules expect one job for each cluster, with a name that begins with "kvstore". The quorum rules treat every target of
+# the job as a voter. The latency thresholds assume the default --heartbeat-interval of 100 ms.
+groups:
+  - name: kvstore-availability
+    rules:
+      - alert: KvstoreMemberDown
+        expr: up{job=~"kvstore.*"} == 0
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: Prometheus cannot scrape the member {{ $labels.instance }}.
+          description: Check the host and the member's log. Restart the member, or replace it if its data is lost.
+
+      # The delay leaves time for a reboot or an upgrade of one member.
+      - alert: KvstoreQuorumAtRisk
+        expr: |
+          sum by (job) (up{job=~"kvstore.*"}) == floor(count by (job) (up{job=~"kvstore.*"}) / 2) + 1
+          and min by (job) (up{job=~"kvstore.*"}) == 0
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: The cluster {{ $labels.job }} will lose its quorum if one more member fails.
+          description: Only {{ $value }} members are up. Restart or replace the failed members before you stop any other.
+
+      - alert: KvstoreQuorumLost
+        expr: avg by (job) (up{job=~"kvstore.*"}) <= 0.5
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: Half or more of the members of {{ $labels.job }} are down.
+          description: The cluster cannot write without a quorum. Restart the members, or see the runbook for a loss of quorum.
+
+      - alert: KvstoreNoLeader
+        expr: etcd_server_has_leader{job=~"kvstore.*"} == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The member {{ $labels.instance }} knows no leader.
+          description: It cannot serve writes or linearizable reads. Either it is cut off, or the cluster has lost its quorum.
+
+      - alert: KvstoreFrequentLeaderChanges
+        expr: max by (job) (increase(etcd_server_leader_changes_seen_total{job=~"kvstore.*"}[15m])) > 4
+        labels:
+          severity: warning
+        annotations:
+          summary: The leader of {{ $labels.job }} changed {{ $value | printf "%.0f" }} times in 15 minutes.
+          description: Check the disk latency, the network and the CPU load. If they are normal, raise --election-timeout.
+
+      # The counters change only while something requests /health.
+      - alert: KvstoreHealthCheckFailing
+        expr: |
+          rate(etcd_server_health_failures{job=~"kvstore.*"}[3m]) > 0
+          and rate(etcd_server_health_success{job=~"kvstore.*"}[3m]) == 0
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: Every request to /health fails on {{ $labels.instance }}.
+          description: The response of /health gives the reason. Also run "etcdctl alarm list" and check the free disk space.
+
+  - name: kvstore-network
+    rules:
+      - alert: KvstorePeerUnreachable
+        expr: etcd_network_active_peers{job=~"kvstore.*"} == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The member {{ $labels.instance }} is not connected to its peer {{ $labels.Remote }}.
+          description: If the peer is running, check its peer URL, the firewall and the TLS certificates.
+
+      - alert: KvstoreSlowPeerNetwork
+        expr: histogram_quantile(0.99, rate(etcd_network_peer_round_trip_time_seconds_bucket{job=~"kvstore.*"}[5m])) > 0.1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Round trips from {{ $labels.instance }} to its peer {{ $labels.To }} are slow.
+          description: The 99th percentile is {{ $value | humanizeDuration }}. Slow round trips delay writes and can cause elections.
+
+      - alert: KvstoreSnapshotTransfersFailing
+        expr: increase(etcd_network_snapshot_send_failures{job=~"kvstore.*"}[30m]) > 2
+        labels:
+          severity: warning
+        annotations:
+          summary: The member {{ $labels.instance }} repeatedly fails to send a snapshot to its peer {{ $labels.To }}.
+          description: The peer cannot catch up without the snapshot. Check the network and the peer's disk space.
+
+  - name: kvstore-storage
+    rules:
+      - alert: KvstoreSlowFsync
+        expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~"kvstore.*"}[5m])) > 0.1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Syncing the Raft log to disk is slow on {{ $labels.instance }}.
+          description: The 99th percentile is {{ $value | humanizeDuration }}. Use an SSD, or give the log its own device with --wal-dir.
+
+      - alert: KvstoreApplyBacklog
+        expr: |
+          etcd_server_proposals_committed_total{job=~"kvstore.*"}
+          - etcd_server_proposals_applied_total{job=~"kvstore.*"} > 5000
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The member {{ $labels.instance }} has not applied {{ $value }} committed entries.
+          description: Its store cannot keep up with the log. Check the disk and the CPU load, and look for very large requests.
+
+      - alert: KvstoreQuotaFillingUp
+        expr: |
+          etcd_mvcc_db_total_size_in_use_in_bytes{job=~"kvstore.*"}
+          / etcd_server_quota_backend_bytes{job=~"kvstore.*"} > 0.8
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The store of {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its quota.
+          description: Compact the history, delete keys, or raise --quota-backend-bytes.
+
+      - alert: KvstoreQuotaAlmostExhausted
+        expr: |
+          etcd_mvcc_db_total_size_in_use_in_bytes{job=~"kvstore.*"}
+          / etcd_server_quota_backend_bytes{job=~"kvstore.*"} > 0.95
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The store of {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its quota.
+          description: At the quota the cluster refuses all puts. Compact the history, delete keys, or raise --quota-backend-bytes.
+
+  - name: kvstore-clients
+    rules:
+      - alert: KvstoreProposalsFailing
+        expr: rate(etcd_server_proposals_failed_total{job=~"kvstore.*"}[5m]) > 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: On {{ $labels.instance }}, {{ $value | printf "%.1f" }} proposals fail per second.
+          description: Look for leader changes, a full disk or overload.
+
+      - alert: KvstoreRequestsFailing
+        expr: |
+          sum by (job, instance) (rate(grpc_server_handled_total{job=~"kvstore.*", grpc_type="unary",
+            grpc_code=~"Unavailable|DeadlineExceeded|ResourceExhausted|Internal|DataLoss"}[5m]))
+          / sum by (job, instance) (rate(grpc_server_handled_total{job=~"kvstore.*", grpc_type="unary"}[5m])) > 0.05
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: On {{ $labels.instance }}, {{ $value | humanizePercentage }} of the requests fail with a server-side error.
+          description: The labels grpc_code and grpc_method of grpc_server_handled_total show which requests fail.
+
+      # With a small limit, clients can use only three quarters of the descriptors, so the threshold is below that.
+      - alert: KvstoreFileDescriptorsLow
+        expr: process_open_fds{job=~"kvstore.*"} / process_max_fds{job=~"kvstore.*"} > 0.7
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The member {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors.
+          description: New clients wait when none are left. Raise LimitNOFILE, or find the client that leaks connections.
+
+      - alert: KvstoreCertificateExpiresSoon
+        expr: kvstore_certificate_expiry_timestamp_seconds{job=~"kvstore.*"} - time() < 14 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: The {{ $labels.role }} certificate of the {{ $labels.port }} port on {{ $labels.instance }} needs renewal.
+          description: It expires within 14 days or has expired. Overwrite its files, and the member reloads them without a restart.
