@@ -65,6 +65,22 @@ ensure_etcd() {
   PATH=$PATH:$folder/usr/bin
 }
 
+# ensure_promtool: puts promtool, which checks the alert rules, on the PATH. Debian 13 has a package of that name. Debian 12
+# ships it in the package prometheus, whose installation would start a server, so the package is only unpacked.
+ensure_promtool() {
+  ! command -v promtool >/dev/null || return 0
+  local folder=${XDG_CACHE_HOME:-$HOME/.cache}/raftkit/promtool package=promtool
+  if [ ! -x "$folder/usr/bin/promtool" ]; then
+    mkdir -p "$folder"
+    apt-cache show prometheus >/dev/null 2>&1 || apt-get update >"$folder/log" 2>&1 || true
+    apt-cache show promtool 2>/dev/null | grep '^Package: promtool$' >/dev/null || package=prometheus
+    echo "unpacking the Debian package $package in $folder"
+    (cd "$folder" && apt-get download "$package" && dpkg --extract "$package"_*.deb . && rm "$package"_*.deb) \
+      >>"$folder/log" 2>&1 || fail "cannot get promtool; see $folder/log"
+  fi
+  PATH=$PATH:$folder/usr/bin
+}
+
 # ensure_clang_format: clang-format 14, because each version formats a little differently. Debian 13 does not have it, so
 # Debian 12's packages are unpacked where tests/tidy/check_format.sh looks for them.
 ensure_clang_format() {

@@ -26,6 +26,8 @@ if(RAFTKIT_BUILD_EXAMPLES)
   set(kvstore_directory ${PROJECT_SOURCE_DIR}/examples/kvstore)
   add_test(NAME tidy/units COMMAND ${kvstore_directory}/deploy/verify.sh $<TARGET_FILE:kvstore>)
   set_tests_properties(tidy/units PROPERTIES LABELS tidy)
+  add_test(NAME tidy/alerts COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/alerts/check.py)
+  set_tests_properties(tidy/alerts PROPERTIES LABELS tidy SKIP_RETURN_CODE 77)
   # All its ports lie below those that the system gives to clients.
   set(data ${CMAKE_CURRENT_BINARY_DIR}/quickstart)
   add_test(NAME cluster/quickstart

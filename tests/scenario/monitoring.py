@@ -1,0 +1,64 @@
+#!/usr/bin/env python3
+"""Compares docs/monitoring.md, the alert rules and the dashboard with what real members report.
+
+Exit status: 0 all cases pass, 1 one fails, 77 etcdctl is not installed.
+"""
+import re
+import sys
+import urllib.request
+
+import pages
+from cases import Failed, run
+from certificates import CertificateAuthority
+from members import STEP_SECONDS, wait_until
+from steps import http_status
+
+PAGE = "docs/monitoring.md"
+FILES_WITH_METRICS = [PAGE, "examples/kvstore/deploy/alerts.yml", "examples/kvstore/deploy/grafana.json"]
+METRIC = re.compile(r"\b(?:etcd|grpc_server|kvstore|os|process)_[a-z0-9_]+")
+
+
+def text_of(path):
+    return (pages.ROOT / path).read_text(encoding="utf-8")
+
+
+def metrics_of(cluster, member):
+    """The names of all series, and of the histograms that they belong to."""
+    with urllib.request.urlopen(f"{cluster.client_url(member)}/metrics", timeout=STEP_SECONDS) as response:
+        series = set(re.findall(r"^\w+", response.read().decode(), re.MULTILINE))
+    return series | {name.removesuffix("_bucket") for name in series}
+
+
+def every_named_metric_exists(cluster):
+    """The member has peers and a TLS port, because some metrics exist only then."""
+    certificate, key = CertificateAuthority(f"{cluster.directory}/ca").issue("server")
+    cluster.start_member(0, cert_file=certificate, key_file=key,
+                         listen_client_urls=f"{cluster.client_url(0)},https://127.0.0.1:{cluster.port + 6}")
+    cluster.start_member(1)
+    cluster.start_member(2)
+    cluster.wait_until_healthy()
+    exported = metrics_of(cluster, 0)
+    for path in FILES_WITH_METRICS:
+        named = set(METRIC.findall(text_of(path)))
+        if not named:
+            raise Failed(f"{path} names no metric")
+        if unknown := named - exported:
+            raise Failed(f"{path} names metrics that the member does not export: {', '.join(sorted(unknown))}")
+
+
+def probes_differ_without_a_quorum(cluster):
+    """Every probe that the page names succeeds with a quorum. Without one, only the local probes succeed."""
+    cluster.start()
+    for path in sorted(set(re.findall(r"`(/(?:health|livez|readyz)[^`]*)`", text_of(PAGE)))):
+        if (found := http_status(cluster.client(0) + path)) != 200:
+            raise Failed(f"{path} returns {found} in a healthy cluster")
+    cluster.kill(1)
+    cluster.kill(2)
+    wait_until("/health fails", lambda: http_status(f"{cluster.client(0)}/health") == 503)
+    for path, wanted in (("/livez", 200), ("/health?serializable=true", 200), ("/readyz", 503)):
+        if (found := http_status(cluster.client(0) + path)) != wanted:
+            raise Failed(f"{path} returns {found} without a quorum, not {wanted}")
+
+
+if __name__ == "__main__":
+    sys.exit(run([every_named_metric_exists, probes_differ_without_a_quorum], __doc__, "monitoring.data"))
