@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # Builds kvstore, runs a cluster of three nodes on this machine, and shows that etcdctl can use it.
-# Installs what is missing (Debian 12 or 13, as root) and says what. Ctrl-C stops the nodes.
+# As root on Debian 12 or 13, it lists and installs the missing packages. Ctrl-C stops the nodes.
 #
 # usage: examples/kvstore/quickstart.sh [OPTION]...
-#   --data DIR        where data and logs are kept, and found again next time (default: ./kvstore-quickstart)
-#   --port N          the first node serves clients on N and the other nodes on N+1; the second node on
-#                     N+20000 and N+20001, the third on N+30000 and N+30001 (default: 2379)
+#   --data DIR        directory for data and logs, which the next run reuses (default: ./kvstore-quickstart)
+#   --port N          the first node uses client port N and peer port N+1. The second node uses
+#                     N+20000 and N+20001, and the third N+30000 and N+30001 (default: 2379)
 #   --once            stop after the demonstration
 #   --server PROGRAM  run this kvstore instead of building one
-#   --help            show this
+#   --help            show this help
 # shellcheck disable=SC1091,SC2154 # what debian_packages.sh defines
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
@@ -48,7 +48,7 @@ parse_arguments() {
   [ -n "$data" ] || fail "--data needs the name of a directory"
   data=$(realpath -m "$data")
   if [ -n "$server" ]; then
-    if [ ! -f "$server" ] || [ ! -x "$server" ]; then fail "--server: $server is no program"; fi
+    if [ ! -f "$server" ] || [ ! -x "$server" ]; then fail "--server: $server is not an executable file"; fi
     server=$(realpath "$server")
   fi
 }
@@ -59,8 +59,8 @@ complain_of_port() {
     pid=$(cat "$data/$name.pid" 2>/dev/null) && kill -0 "$pid" 2>/dev/null && running+=("$pid")
   done
   [ ${#running[@]} -eq 0 ] ||
-    fail "the cluster in $data runs already; stop it with Ctrl-C where it was started, or with: kill ${running[*]}"
-  fail "port $1 is in use, perhaps by an etcd or another quickstart; stop it, or choose others with --port N"
+    fail "the cluster in $data is already running; stop it with Ctrl-C where it was started, or with: kill ${running[*]}"
+  fail "port $1 is in use, perhaps by an etcd or another quickstart; stop it, or choose other ports with --port N"
 }
 
 # Before anything is installed or built: most runs that fail, fail here.
@@ -73,7 +73,7 @@ check_data_and_ports() {
     fail "--port must be a number from 1 to 35534, not '$port'"
   fi
   [ "$port" = "${recorded:-$port}" ] ||
-    fail "the cluster in $data was made with --port $recorded; leave --port out, or choose another --data DIR"
+    fail "the cluster in $data was created with --port $recorded; leave --port out, or choose another --data DIR"
   for i in "${!names[@]}"; do
     offset=${offsets[i]}
     client_urls+=("http://127.0.0.1:$((port + offset))")
@@ -143,7 +143,7 @@ died() {
   local i=$1 how
   status=0
   wait "${shells[i]}" || status=$?
-  how="ended with status $status"
+  how="exited with status $status"
   if [ "$status" -gt 128 ]; then how="was killed by signal $((status - 128))"; fi
   echo "${names[i]} (pid ${pids[i]}) $how; its last log lines:"
   { grep -v ' | option: ' "$data/${names[i]}.log" || true; } | tail -n 5 | sed 's/^/    /'
@@ -161,7 +161,7 @@ stop_nodes() {
     [ -n "${pids[i]}" ] || continue
     while is_alive "$i" && [ $SECONDS -lt $deadline ]; do sleep 0.1; done
     if is_alive "$i"; then
-      echo "${names[i]} did not stop within $stop_seconds s and is killed" >&2
+      echo "${names[i]} did not stop within $stop_seconds s and is being killed" >&2
       kill -KILL "${pids[i]}" 2>/dev/null || true
     else
       ended+=("${names[i]}")
@@ -170,7 +170,7 @@ stop_nodes() {
     pids[i]=
     rm -f "$data/${names[i]}.pid"
   done
-  if [ ${#ended[@]} -gt 0 ]; then echo "stopped ${ended[*]}; the data stay in $data"; fi
+  if [ ${#ended[@]} -gt 0 ]; then echo "stopped ${ended[*]}; the data is kept in $data"; fi
 }
 
 on_signal() {
@@ -192,7 +192,7 @@ start_cluster() {
     until etcdctl --endpoints="${client_urls[i]}" --command-timeout=1s endpoint health >/dev/null 2>&1; do
       if ! is_alive "$i"; then
         died "$i" >&2
-        fail "${names[i]} did not come up, see above"
+        fail "${names[i]} did not start; see its log lines above"
       fi
       [ $SECONDS -lt $deadline ] ||
         fail "${names[i]} is not ready after $ready_seconds s; see $data/${names[i]}.log"
@@ -219,7 +219,7 @@ demonstrate() {
   show --endpoints="${client_urls[0]}" put greeting "$value"
   show --endpoints="${client_urls[2]}" get greeting
   [ "$(etcdctl --endpoints="${client_urls[2]}" get greeting --print-value-only)" = "$value" ] ||
-    fail "${names[2]} does not have what ${names[0]} acknowledged"
+    fail "${names[2]} does not return the value that ${names[0]} acknowledged"
 }
 
 leader() {
@@ -241,9 +241,9 @@ explain() {
 
 The cluster runs until Ctrl-C. In another terminal:
   export ETCDCTL_API=3 ETCDCTL_ENDPOINTS=$endpoints
-  etcdctl put KEY VALUE    # and get, del, txn, compaction, member list
+  etcdctl put KEY VALUE    # also try get, del, txn, compaction, member list
   etcdctl endpoint health
-  kill -9 ${pids[i]}            # ${names[i]} leads now: the others go on, and it is back after $restart_seconds s
+  kill -9 ${pids[i]}            # ${names[i]} is the leader. The others keep serving, and it restarts after $restart_seconds s
 Logs: $data/etcd[012].log
 END
 }
@@ -257,7 +257,7 @@ stay() {
     for i in "${!names[@]}"; do
       if [ -n "${restart_at[i]}" ] && [ $SECONDS -ge "${restart_at[i]}" ]; then
         restart_at[i]=
-        echo "starting ${names[i]} again"
+        echo "restarting ${names[i]}"
         start_node "$i"
       elif [ -n "${pids[i]}" ] && ! is_alive "$i"; then
         echo
@@ -265,12 +265,12 @@ stay() {
         if [ "$status" -gt 128 ]; then
           restart_at[i]=$((SECONDS + restart_seconds))
         else
-          echo "it is not started again: the cause would be the same"
+          echo "${names[i]} is not restarted, because it would fail in the same way"
         fi
       fi
     done
   done
-  fail "no node is left"
+  fail "all nodes have exited"
 }
 
 parse_arguments "$@"

@@ -76,7 +76,7 @@ def try_server(host):
     host.expect("systemctl stop kvstore && raftkit-inspect --verify /var/lib/kvstore/etcd0.etcd", "no damage found")
     host.expect("apt-get remove --yes kvstore && ls /var/lib/kvstore", "default.etcd\netcd0.etcd")
     host.expect(f"{APT} ./packages/kvstore_*.deb && systemctl is-active kvstore", "\nactive")
-    host.expect("apt-get purge --yes kvstore </dev/null", r"data in /var/lib/kvstore are left")
+    host.expect("apt-get purge --yes kvstore </dev/null", r"data in /var/lib/kvstore and the user kvstore were kept")
     host.expect("test ! -e /etc/default/kvstore && test -d /var/lib/kvstore/etcd0.etcd && ! systemctl status kvstore")
 
 
