@@ -11,19 +11,19 @@ using State = Watcher::State;
 namespace {
 
 constexpr std::size_t kMaxTogether = 1000;
-constexpr std::size_t kPieceBytes = std::size_t{256} << 10;
+constexpr std::size_t kBatchBytes = std::size_t{256} << 10;
 // While clients leave too much of the history unread.
-constexpr std::size_t kSmallPieceBytes = std::size_t{16} << 10;
+constexpr std::size_t kSmallBatchBytes = std::size_t{16} << 10;
 
 /// Returns whether the piece could be read.
-bool read_piece(const History& history,
+bool read_batch(const History& history,
                 std::vector<Seeker>& seekers,
                 std::size_t bytes,
                 Composer& composer) {
   try {
-    Piece piece(history, seekers, bytes);
-    if (!piece.read()) return false;
-    piece.compose(composer);
+    HistoryBatch batch(history, seekers, bytes);
+    if (!batch.read()) return false;
+    batch.compose(composer);
     return true;
   } catch (const std::bad_alloc&) {
     return false;
@@ -51,7 +51,7 @@ void Registry::read() {
   const auto admission =
       is_short_of_room ? Outbox::Admission::only_if_empty : Outbox::Admission::unless_full;
   const bool has_read =
-      read_piece(history, seekers, is_short_of_room ? kSmallPieceBytes : kPieceBytes, *composer);
+      read_batch(history, seekers, is_short_of_room ? kSmallBatchBytes : kBatchBytes, *composer);
   history = {};  // end() promises that the store may be closed
   {
     const Turn turn(*this);
@@ -72,9 +72,9 @@ std::vector<Seeker> Registry::choose(History& history) {
   takes_nearest_ = !takes_nearest_;
   auto at = behind.begin();
   if (takes_nearest_) {
-    at = behind.lower_bound({behind.rbegin()->first - Piece::kMaxRevisions + 1, nullptr});
+    at = behind.lower_bound({behind.rbegin()->first - HistoryBatch::kMaxRevisions + 1, nullptr});
   }
-  std::int64_t end = at->first + Piece::kMaxRevisions;
+  std::int64_t end = at->first + HistoryBatch::kMaxRevisions;
   if (const Retained* retained = retained_for(at->first)) {
     history = retained->history;
     end = std::min(end, history.view->compacted() + 1);

@@ -1,4 +1,4 @@
-#include "watch/piece.hpp"
+#include "watch/history_batch.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -21,7 +21,7 @@ constexpr std::size_t kMaxComposedBytes = std::size_t{4} << 20;
 
 }  // namespace
 
-Piece::Piece(const History& history, std::vector<Seeker>& seekers, std::size_t bytes)
+HistoryBatch::HistoryBatch(const History& history, std::vector<Seeker>& seekers, std::size_t bytes)
     : view_(*history.view),
       oldest_(history.oldest),
       seekers_(seekers),
@@ -38,7 +38,7 @@ Piece::Piece(const History& history, std::vector<Seeker>& seekers, std::size_t b
   end_ = begin_;
 }
 
-Result<void> Piece::read() {
+Result<void> HistoryBatch::read() {
   std::vector<mvcc::KeyRange> ranges;
   for (const Seeker& each : seekers_) {
     if (each.subscription->wants_deletions) ranges.push_back(each.subscription->range());
@@ -61,7 +61,7 @@ Result<void> Piece::read() {
   return {};
 }
 
-Result<void> Piece::add(std::int64_t revision, const Change& change) {
+Result<void> HistoryBatch::add(std::int64_t revision, const Change& change) {
   const bool is_deletion = change.kind == Change::Kind::erase;
   const Forms forms = selection_.add(change.key, is_deletion, events_.size());
   if (!forms.with_previous && !forms.without_previous) return {};
@@ -74,9 +74,9 @@ Result<void> Piece::add(std::int64_t revision, const Change& change) {
   return {};
 }
 
-Result<mvcc::Event> Piece::find(std::int64_t revision,
-                                const Change& change,
-                                bool with_previous) const {
+Result<mvcc::Event> HistoryBatch::find(std::int64_t revision,
+                                       const Change& change,
+                                       bool with_previous) const {
   const auto version = [&](std::int64_t written) -> Result<std::optional<mvcc::KeyValue>> {
     auto found = view_.version(change.key, written);
     // What ended in the compacted revision is gone, also if it began there.
@@ -101,8 +101,8 @@ Result<mvcc::Event> Piece::find(std::int64_t revision,
   return event;
 }
 
-std::span<const std::uint32_t> Piece::wanted(const Seeker& seeker,
-                                             std::span<const std::uint32_t> events) const {
+std::span<const std::uint32_t> HistoryBatch::wanted(const Seeker& seeker,
+                                                    std::span<const std::uint32_t> events) const {
   const auto find = [&](std::int64_t revision) {
     return std::partition_point(events.begin(), events.end(), [&](std::uint32_t number) {
       return events_[number].revision() < revision;
@@ -112,7 +112,7 @@ std::span<const std::uint32_t> Piece::wanted(const Seeker& seeker,
   return {first, std::max(first, find(std::min(seeker.end, end_)))};
 }
 
-void Piece::compose(Composer& composer) {
+void HistoryBatch::compose(Composer& composer) {
   std::vector<const Seeker*> left;
   selection_.for_each([&](const auto& node, std::span<const std::uint32_t> events) {
     for (Seeker* each : node.members) {

@@ -34,13 +34,13 @@ struct Seeker {
 };
 
 /// One walk over the changes serves them all. Owner: one thread at a time.
-class Piece {
+class HistoryBatch {
  public:
   /// That many revisions are read at most.
   static constexpr std::int64_t kMaxRevisions = 1000;
 
   /// Both must outlive it. It ends with the revision at which `bytes` of events are reached.
-  Piece(const History& history, std::vector<Seeker>& seekers, std::size_t bytes);
+  HistoryBatch(const History& history, std::vector<Seeker>& seekers, std::size_t bytes);
 
   /// From the first revision that one of them needs, whole revisions. Errors: io_error ·
   /// corrupt_data · not_found: they are gone · out_of_space: a revision has more events than can be
