@@ -17,11 +17,11 @@ constexpr std::size_t kSmallBatchBytes = std::size_t{16} << 10;
 
 /// Returns whether the piece could be read.
 bool read_batch(const History& history,
-                std::vector<Seeker>& seekers,
+                std::vector<LaggingWatcher>& lagging,
                 std::size_t bytes,
                 Composer& composer) {
   try {
-    HistoryBatch batch(history, seekers, bytes);
+    HistoryBatch batch(history, lagging, bytes);
     if (!batch.read()) return false;
     batch.compose(composer);
     return true;
@@ -33,7 +33,7 @@ bool read_batch(const History& history,
 }  // namespace
 
 void Registry::read() {
-  std::vector<Seeker> seekers;
+  std::vector<LaggingWatcher> lagging;
   History history;
   std::optional<Composer> composer;
   {
@@ -42,7 +42,7 @@ void Registry::read() {
     if (is_ended_ || roster_.behind().empty()) return;
     reading_ = Reading::running;
     recent_.begin_at(revision_ + 1);
-    seekers = choose(history);
+    lagging = choose(history);
     composer.emplace(header(std::max(revision_, history.view->revision())),
                      options_.max_message_bytes,
                      history_bytes_);
@@ -51,13 +51,13 @@ void Registry::read() {
   const auto admission =
       is_short_of_room ? Outbox::Admission::only_if_empty : Outbox::Admission::unless_full;
   const bool has_read =
-      read_batch(history, seekers, is_short_of_room ? kSmallBatchBytes : kBatchBytes, *composer);
+      read_batch(history, lagging, is_short_of_room ? kSmallBatchBytes : kBatchBytes, *composer);
   history = {};  // end() promises that the store may be closed
   {
     const Turn turn(*this);
     reading_ = Reading::none;
     if (!is_ended_) {
-      has_read ? go_on(seekers, admission) : give_up(seekers);
+      has_read ? go_on(lagging, admission) : give_up(lagging);
       release_history();
     }
     can_end_.notify_all();
@@ -67,7 +67,7 @@ void Registry::read() {
 /// Takes those that need about the same. In turns those furthest behind and those nearest to the
 /// present: so a few steps do not wait for a long way, and no watcher waits for ever. Sets
 /// `history` to where they find it.
-std::vector<Seeker> Registry::choose(History& history) {
+std::vector<LaggingWatcher> Registry::choose(History& history) {
   const Roster::Queue& behind = roster_.behind();
   takes_nearest_ = !takes_nearest_;
   auto at = behind.begin();
@@ -84,20 +84,20 @@ std::vector<Seeker> Registry::choose(History& history) {
   }
   const std::size_t most = rounds_alone_ > 0 ? 1 : kMaxTogether;
   rounds_alone_ -= rounds_alone_ > 0 ? 1 : 0;
-  std::vector<Seeker> seekers;
-  while (at != behind.end() && at->first < end && seekers.size() < most) {
+  std::vector<LaggingWatcher> lagging;
+  while (at != behind.end() && at->first < end && lagging.size() < most) {
     Watcher& watcher = *(at++)->second;
-    seekers.push_back({.watcher = watcher.session.watchers.at(watcher.id),
+    lagging.push_back({.watcher = watcher.session.watchers.at(watcher.id),
                        .subscription = watcher.subscription,
                        .next = watcher.next});
     roster_.place(watcher, State::reading, watcher.next);
   }
-  return seekers;
+  return lagging;
 }
 
-void Registry::go_on(const std::vector<Seeker>& seekers, Outbox::Admission admission) {
+void Registry::go_on(const std::vector<LaggingWatcher>& lagging, Outbox::Admission admission) {
   std::vector<Watcher*> joining;
-  for (const Seeker& each : seekers) {
+  for (const LaggingWatcher& each : lagging) {
     Watcher& watcher = *each.watcher;
     if (watcher.state == State::gone) continue;
     if (!each.messages.empty() && !deliver(watcher, each.messages, admission)) {
@@ -127,12 +127,12 @@ void Registry::join(const std::vector<Watcher*>& watchers) {
 }
 
 /// What cannot be read ends the watcher that needs it, not those it was read together with.
-void Registry::give_up(const std::vector<Seeker>& seekers) {
-  if (seekers.size() > 1) rounds_alone_ = seekers.size();
-  for (const Seeker& each : seekers) {
+void Registry::give_up(const std::vector<LaggingWatcher>& lagging) {
+  if (lagging.size() > 1) rounds_alone_ = lagging.size();
+  for (const LaggingWatcher& each : lagging) {
     Watcher& watcher = *each.watcher;
     if (watcher.state == State::gone) continue;
-    if (seekers.size() > 1) {
+    if (lagging.size() > 1) {
       settle(watcher, watcher.next);
       continue;
     }

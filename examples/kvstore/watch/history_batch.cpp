@@ -21,15 +21,17 @@ constexpr std::size_t kMaxComposedBytes = std::size_t{4} << 20;
 
 }  // namespace
 
-HistoryBatch::HistoryBatch(const History& history, std::vector<Seeker>& seekers, std::size_t bytes)
+HistoryBatch::HistoryBatch(const History& history,
+                           std::vector<LaggingWatcher>& lagging,
+                           std::size_t bytes)
     : view_(*history.view),
       oldest_(history.oldest),
-      seekers_(seekers),
+      lagging_(lagging),
       selection_(index_),
       wanted_bytes_(bytes),
       begin_(view_.revision() + 1),
       end_(0) {
-  for (Seeker& each : seekers_) {
+  for (LaggingWatcher& each : lagging_) {
     each.end = each.next < oldest_ ? each.next : view_.revision() + 1;
     if (each.end <= each.next) continue;
     begin_ = std::min(begin_, each.next);
@@ -40,7 +42,7 @@ HistoryBatch::HistoryBatch(const History& history, std::vector<Seeker>& seekers,
 
 Result<void> HistoryBatch::read() {
   std::vector<mvcc::KeyRange> ranges;
-  for (const Seeker& each : seekers_) {
+  for (const LaggingWatcher& each : lagging_) {
     if (each.subscription->wants_deletions) ranges.push_back(each.subscription->range());
   }
   mvcc::ChangeCursor changes(view_, begin_, std::move(ranges));
@@ -101,21 +103,21 @@ Result<mvcc::Event> HistoryBatch::find(std::int64_t revision,
   return event;
 }
 
-std::span<const std::uint32_t> HistoryBatch::wanted(const Seeker& seeker,
+std::span<const std::uint32_t> HistoryBatch::wanted(const LaggingWatcher& watcher,
                                                     std::span<const std::uint32_t> events) const {
   const auto find = [&](std::int64_t revision) {
     return std::partition_point(events.begin(), events.end(), [&](std::uint32_t number) {
       return events_[number].revision() < revision;
     });
   };
-  const auto first = find(seeker.next);
-  return {first, std::max(first, find(std::min(seeker.end, end_)))};
+  const auto first = find(watcher.next);
+  return {first, std::max(first, find(std::min(watcher.end, end_)))};
 }
 
 void HistoryBatch::compose(Composer& composer) {
-  std::vector<const Seeker*> left;
+  std::vector<const LaggingWatcher*> left;
   selection_.for_each([&](const auto& node, std::span<const std::uint32_t> events) {
-    for (Seeker* each : node.members) {
+    for (LaggingWatcher* each : node.members) {
       const auto chosen = wanted(*each, events);
       if (chosen.empty()) continue;
       if (composer.made_bytes() > kMaxComposedBytes) {
@@ -126,7 +128,7 @@ void HistoryBatch::compose(Composer& composer) {
     }
   });
   std::sort(left.begin(), left.end());
-  for (Seeker& each : seekers_) {
+  for (LaggingWatcher& each : lagging_) {
     if (std::binary_search(left.begin(), left.end(), &each)) continue;
     each.next = std::max(each.next, std::min(each.end, end_));
   }

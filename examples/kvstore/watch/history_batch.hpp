@@ -24,7 +24,7 @@ struct History {
 };
 
 /// A watcher that is behind, for the thread that reads for it.
-struct Seeker {
+struct LaggingWatcher {
   std::shared_ptr<Watcher> watcher;
   std::shared_ptr<const Subscription> subscription;
   std::int64_t next = 0;  ///< the first revision that it has not seen; then, if `messages` are sent
@@ -40,7 +40,7 @@ class HistoryBatch {
   static constexpr std::int64_t kMaxRevisions = 1000;
 
   /// Both must outlive it. It ends with the revision at which `bytes` of events are reached.
-  HistoryBatch(const History& history, std::vector<Seeker>& seekers, std::size_t bytes);
+  HistoryBatch(const History& history, std::vector<LaggingWatcher>& lagging, std::size_t bytes);
 
   /// From the first revision that one of them needs, whole revisions. Errors: io_error ·
   /// corrupt_data · not_found: they are gone · out_of_space: a revision has more events than can be
@@ -56,14 +56,14 @@ class HistoryBatch {
   [[nodiscard]] raftkit::Result<mvcc::Event> find(std::int64_t revision,
                                                   const mvcc::Change& change,
                                                   bool with_previous) const;
-  [[nodiscard]] std::span<const std::uint32_t> wanted(const Seeker& seeker,
+  [[nodiscard]] std::span<const std::uint32_t> wanted(const LaggingWatcher& watcher,
                                                       std::span<const std::uint32_t> events) const;
 
   const mvcc::View& view_;
   std::int64_t oldest_;
-  std::vector<Seeker>& seekers_;
-  IntervalIndex<Seeker> index_;
-  Selection<Seeker> selection_;
+  std::vector<LaggingWatcher>& lagging_;
+  IntervalIndex<LaggingWatcher> index_;
+  Selection<LaggingWatcher> selection_;
   std::vector<EncodedEvent> events_;
   std::size_t wanted_bytes_;
   std::size_t bytes_ = 0;

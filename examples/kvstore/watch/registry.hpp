@@ -96,9 +96,9 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
 
   // catching_up.cpp
   void read();
-  [[nodiscard]] std::vector<Seeker> choose(History& history);
-  void go_on(const std::vector<Seeker>& seekers, Outbox::Admission admission);
-  void give_up(const std::vector<Seeker>& seekers);
+  [[nodiscard]] std::vector<LaggingWatcher> choose(History& history);
+  void go_on(const std::vector<LaggingWatcher>& lagging, Outbox::Admission admission);
+  void give_up(const std::vector<LaggingWatcher>& lagging);
   void join(const std::vector<Watcher*>& watchers);
 
   // retaining.cpp
