@@ -87,7 +87,7 @@ std::vector<LaggingWatcher> Registry::choose(History& history) {
   std::vector<LaggingWatcher> lagging;
   while (at != behind.end() && at->first < end && lagging.size() < most) {
     Watcher& watcher = *(at++)->second;
-    lagging.push_back({.watcher = watcher.session.watchers.at(watcher.id),
+    lagging.push_back({.watcher = watcher.stream.watchers.at(watcher.id),
                        .subscription = watcher.subscription,
                        .next = watcher.next});
     roster_.place(watcher, State::reading, watcher.next);
@@ -141,7 +141,7 @@ void Registry::give_up(const std::vector<LaggingWatcher>& lagging) {
     response.set_watch_id(watcher.id);
     response.set_canceled(true);
     response.set_cancel_reason("mvcc: the history cannot be read");
-    say(watcher.session, response);
+    say(watcher.stream, response);
     remove(watcher);
   }
 }

@@ -12,7 +12,7 @@
 #include "mvcc/records.hpp"
 #include "mvcc/view.hpp"
 #include "watch/composer.hpp"
-#include "watch/session.hpp"
+#include "watch/stream_state.hpp"
 
 namespace kvstore::watch {
 

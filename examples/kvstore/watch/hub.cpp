@@ -6,33 +6,33 @@
 
 namespace kvstore::watch {
 
-Stream::Stream(std::shared_ptr<Registry> registry, std::shared_ptr<Session> session)
-    : registry_(std::move(registry)), session_(std::move(session)) {}
+Stream::Stream(std::shared_ptr<Registry> registry, std::shared_ptr<StreamState> state)
+    : registry_(std::move(registry)), state_(std::move(state)) {}
 
 Stream::~Stream() {
   close();
 }
 
 void Stream::receive(const etcdserverpb::WatchRequest& request) {
-  registry_->receive(*session_, request);
+  registry_->receive(*state_, request);
 }
 
 std::optional<EncodedResponse> Stream::take() {
-  auto taken = session_->outbox.take();
-  if (taken.has_room_again) registry_->resume(*session_);
+  auto taken = state_->outbox.take();
+  if (taken.has_room_again) registry_->resume(*state_);
   return std::move(taken.message);
 }
 
 bool Stream::has_room() const {
-  return session_->outbox.has_room();
+  return state_->outbox.has_room();
 }
 
 std::size_t Stream::answer_bytes() const {
-  return session_->outbox.answer_bytes();
+  return state_->outbox.answer_bytes();
 }
 
 void Stream::close() {
-  registry_->close(*session_);
+  registry_->close(*state_);
 }
 
 Hub::Hub(KvStateMachine& machine, HubOptions options)

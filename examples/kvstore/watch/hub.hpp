@@ -15,7 +15,7 @@
 namespace kvstore::watch {
 
 class Registry;
-struct Session;
+struct StreamState;
 
 /// Who has opened a stream. The server's own watchers, such as those of locks, have no limits.
 enum class Owner : std::uint8_t { client, server };
@@ -45,7 +45,7 @@ struct HubOptions {
 /// One Watch call of a client, with any number of watchers. Thread-safe.
 class Stream {
  public:
-  Stream(std::shared_ptr<Registry> registry, std::shared_ptr<Session> session);
+  Stream(std::shared_ptr<Registry> registry, std::shared_ptr<StreamState> state);
   Stream(const Stream&) = delete;
   Stream& operator=(const Stream&) = delete;
   Stream(Stream&&) = delete;
@@ -67,7 +67,7 @@ class Stream {
 
  private:
   std::shared_ptr<Registry> registry_;
-  std::shared_ptr<Session> session_;
+  std::shared_ptr<StreamState> state_;
 };
 
 /// For metrics.

@@ -16,11 +16,11 @@ bool Registry::is_in_step(const Watcher& watcher) const {
   return watcher.state == State::live && watcher.next <= revision_ + 1;
 }
 
-void Registry::send_progress(Session& session, std::int64_t watch_id) {
+void Registry::send_progress(StreamState& stream, std::int64_t watch_id) {
   etcdserverpb::WatchResponse response;
   *response.mutable_header() = header(revision_);
   response.set_watch_id(watch_id);
-  say(session, response);
+  say(stream, response);
 }
 
 void Registry::answer_progress() {
@@ -29,18 +29,18 @@ void Registry::answer_progress() {
 }
 
 /// Returns whether the request is answered for the whole stream.
-bool Registry::answer_progress(Session& session, ProgressRequest& request) {
-  if (request.revision > revision_ || session.behind > 0 || !session.outbox.ask_for_room())
+bool Registry::answer_progress(StreamState& stream, ProgressRequest& request) {
+  if (request.revision > revision_ || stream.behind > 0 || !stream.outbox.ask_for_room())
     return false;
-  if (session.future_starts.empty() || *session.future_starts.rbegin() <= revision_ + 1) {
-    send_progress(session, -1);
+  if (stream.future_starts.empty() || *stream.future_starts.rbegin() <= revision_ + 1) {
+    send_progress(stream, -1);
     return true;
   }
   // After an answer for the stream, a client that reconnects would resume a watcher before its
   // start revision. That revision may never come, so the other watchers are told one by one.
   if (std::exchange(request.is_answered_in_part, true)) return false;
-  for (const auto& [id, watcher] : session.watchers) {
-    if (is_in_step(*watcher)) send_progress(session, id);
+  for (const auto& [id, watcher] : stream.watchers) {
+    if (is_in_step(*watcher)) send_progress(stream, id);
   }
   return false;
 }
@@ -74,12 +74,12 @@ void Registry::tick(std::chrono::steady_clock::time_point now) {
   release_history();
   for (auto at = due_.begin(); at != due_.end() && at->first <= elapsed_;) {
     Watcher& watcher = *at->second;
-    const bool can_be_told = is_in_step(watcher) && watcher.session.outbox.has_room();
+    const bool can_be_told = is_in_step(watcher) && watcher.stream.outbox.has_room();
     if (!watcher.has_news && !can_be_told) {
       ++at;  // at the next tick, perhaps
       continue;
     }
-    if (!watcher.has_news) send_progress(watcher.session, watcher.id);
+    if (!watcher.has_news) send_progress(watcher.stream, watcher.id);
     at = due_.erase(at);
     // From when it was due, so that the wait for a tick does not lengthen each interval.
     const bool is_late = elapsed_ - watcher.due >= progress_interval();

@@ -94,9 +94,9 @@ void Registry::announce(const IntervalIndex<Watcher>& index,
 
 /// Returns false if the client has no room.
 bool Registry::deliver(Watcher& watcher, const Messages& messages, Outbox::Admission admission) {
-  const Outbox::Outcome outcome = watcher.session.outbox.offer(messages, watcher.id, admission);
+  const Outbox::Outcome outcome = watcher.stream.outbox.offer(messages, watcher.id, admission);
   if (outcome == Outbox::Outcome::refused) return false;
-  note(watcher.session, outcome);
+  note(watcher.stream, outcome);
   watcher.has_news = true;
   for (const Message& message : messages)
     events_ += message.events;

@@ -49,8 +49,8 @@ Registry::Turn::~Turn() {
     ++registry.scheduling_;
   }
   lock_.unlock();
-  for (const auto& session : ready)
-    session->outbox.wake();
+  for (const auto& stream : ready)
+    stream->outbox.wake();
   if (!has_to_read) return;
   registry.options_.run(
       [read = std::make_shared<ScheduledRead>(registry.shared_from_this())] { read->run(); });
@@ -59,24 +59,24 @@ Registry::Turn::~Turn() {
   registry.can_end_.notify_all();
 }
 
-std::shared_ptr<Session> Registry::open(std::function<void()> on_ready, Owner owner) {
-  auto session =
-      std::make_shared<Session>(std::move(on_ready), options_.held_bytes_per_stream, owner);
+std::shared_ptr<StreamState> Registry::open(std::function<void()> on_ready, Owner owner) {
+  auto stream =
+      std::make_shared<StreamState>(std::move(on_ready), options_.held_bytes_per_stream, owner);
   const std::lock_guard lock(mutex_);
-  sessions_.insert(session.get());
-  return session;
+  streams_.insert(stream.get());
+  return stream;
 }
 
-void Registry::close(Session& session) {
+void Registry::close(StreamState& stream) {
   {
     const Turn turn(*this);
-    session.is_open = false;
-    while (!session.watchers.empty())
-      remove(*session.watchers.begin()->second);
-    asking_.erase(&session);
-    sessions_.erase(&session);
+    stream.is_open = false;
+    while (!stream.watchers.empty())
+      remove(*stream.watchers.begin()->second);
+    asking_.erase(&stream);
+    streams_.erase(&stream);
   }
-  session.outbox.close();
+  stream.outbox.close();
 }
 
 void Registry::end() {
@@ -88,8 +88,8 @@ void Registry::end() {
 
 HubCounters Registry::counters() const {
   const std::lock_guard lock(mutex_);
-  HubCounters counters = {sessions_.size(), roster_.size(), roster_.slow(), events_, 0};
-  for (const Session* each : sessions_)
+  HubCounters counters = {streams_.size(), roster_.size(), roster_.slow(), events_, 0};
+  for (const StreamState* each : streams_)
     counters.pending_events += each->outbox.events();
   return counters;
 }
@@ -103,44 +103,44 @@ const ResponseHeader& Registry::header(std::int64_t revision) {
   return *header_;
 }
 
-void Registry::note(Session& session, Outbox::Outcome outcome) {
-  if (outcome == Outbox::Outcome::queued_first) ready_.push_back(session.shared_from_this());
+void Registry::note(StreamState& stream, Outbox::Outcome outcome) {
+  if (outcome == Outbox::Outcome::queued_first) ready_.push_back(stream.shared_from_this());
 }
 
-void Registry::say(Session& session, const WatchResponse& response) {
+void Registry::say(StreamState& stream, const WatchResponse& response) {
   auto bytes = std::make_shared<const std::string>(response.SerializeAsString());
-  note(session, session.outbox.push({std::move(bytes), 0}, 0));
+  note(stream, stream.outbox.push({std::move(bytes), 0}, 0));
 }
 
 /// Decides how a watcher goes on that needs `next`.
 void Registry::settle(Watcher& watcher, std::int64_t next) {
   if (next < oldest_revision()) return cancel_compacted(watcher);
   if (next > revision_) return roster_.place(watcher, State::live, next);
-  if (!watcher.session.outbox.ask_for_room()) return wait_for_room(watcher, next);
+  if (!watcher.stream.outbox.ask_for_room()) return wait_for_room(watcher, next);
   roster_.place(watcher, State::behind, next);
 }
 
 void Registry::wait_for_room(Watcher& watcher, std::int64_t next) {
   roster_.place(watcher, State::waiting, next);
-  Session& session = watcher.session;
-  if (session.room_due) return;
-  const auto mebibytes = static_cast<std::int64_t>(session.outbox.backlog_bytes() >> 20);
-  session.room_due = elapsed_ + kTimeToMakeRoom + std::chrono::seconds(mebibytes);
+  StreamState& stream = watcher.stream;
+  if (stream.room_due) return;
+  const auto mebibytes = static_cast<std::int64_t>(stream.outbox.backlog_bytes() >> 20);
+  stream.room_due = elapsed_ + kTimeToMakeRoom + std::chrono::seconds(mebibytes);
 }
 
 /// `watcher` may be destroyed.
 void Registry::remove(Watcher& watcher) {
   roster_.place(watcher, State::gone, watcher.next);
   due_.erase({watcher.due, &watcher});
-  Session& session = watcher.session;
+  StreamState& stream = watcher.stream;
   if (watcher.future_start != 0)
-    session.future_starts.erase(session.future_starts.find(watcher.future_start));
-  if (session.owner == Owner::client) {
+    stream.future_starts.erase(stream.future_starts.find(watcher.future_start));
+  if (stream.owner == Owner::client) {
     const std::size_t bytes = watcher_bytes(*watcher.subscription);
-    session.watcher_bytes -= bytes;
+    stream.watcher_bytes -= bytes;
     watcher_bytes_ -= bytes;
   }
-  session.watchers.erase(watcher.id);
+  stream.watchers.erase(watcher.id);
 }
 
 void Registry::cancel_compacted(Watcher& watcher) {
@@ -149,7 +149,7 @@ void Registry::cancel_compacted(Watcher& watcher) {
   response.set_watch_id(watcher.id);
   response.set_canceled(true);
   response.set_compact_revision(compacted_);
-  say(watcher.session, response);
+  say(watcher.stream, response);
   remove(watcher);
 }
 

@@ -24,7 +24,7 @@
 #include "watch/hub.hpp"
 #include "watch/recent_events.hpp"
 #include "watch/roster.hpp"
-#include "watch/session.hpp"
+#include "watch/stream_state.hpp"
 
 namespace kvstore::watch {
 
@@ -36,14 +36,14 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
   Registry(KvStateMachine& machine, HubOptions options)
       : machine_(machine), options_(std::move(options)) {}
 
-  [[nodiscard]] std::shared_ptr<Session> open(std::function<void()> on_ready, Owner owner);
-  void close(Session& session);
+  [[nodiscard]] std::shared_ptr<StreamState> open(std::function<void()> on_ready, Owner owner);
+  void close(StreamState& stream);
   /// Nothing is read or sent any more. Waits for a read that runs.
   void end();
 
-  void receive(Session& session, const etcdserverpb::WatchRequest& request);
+  void receive(StreamState& stream, const etcdserverpb::WatchRequest& request);
   /// Its client has room again.
-  void resume(Session& session);
+  void resume(StreamState& stream);
   void tick(std::chrono::steady_clock::time_point now);
   [[nodiscard]] std::chrono::nanoseconds tick_interval() const;
   [[nodiscard]] HubCounters counters() const;
@@ -68,20 +68,20 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
 
   // registry.cpp: what all have in common.
   [[nodiscard]] const etcdserverpb::ResponseHeader& header(std::int64_t revision);
-  void note(Session& session, Outbox::Outcome outcome);
-  void say(Session& session, const etcdserverpb::WatchResponse& response);
+  void note(StreamState& stream, Outbox::Outcome outcome);
+  void say(StreamState& stream, const etcdserverpb::WatchResponse& response);
   void settle(Watcher& watcher, std::int64_t next);
   void wait_for_room(Watcher& watcher, std::int64_t next);
   void remove(Watcher& watcher);
   void cancel_compacted(Watcher& watcher);
 
   // receiving.cpp
-  void create(Session& session, const etcdserverpb::WatchCreateRequest& request);
+  void create(StreamState& stream, const etcdserverpb::WatchCreateRequest& request);
   /// Why the watcher cannot be created; empty if it can.
-  [[nodiscard]] std::string refusal(const Session& session,
+  [[nodiscard]] std::string refusal(const StreamState& stream,
                                     std::int64_t watch_id,
                                     const std::optional<Subscription>& subscription) const;
-  void cancel(Session& session, std::int64_t watch_id);
+  void cancel(StreamState& stream, std::int64_t watch_id);
 
   // publishing.cpp
   void publish(const mvcc::Events& events, const mvcc::View::Position& position);
@@ -113,8 +113,8 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
   [[nodiscard]] bool is_in_step(const Watcher& watcher) const;
   void schedule_progress(Watcher& watcher, std::chrono::nanoseconds after);
   void answer_progress();
-  [[nodiscard]] bool answer_progress(Session& session, ProgressRequest& request);
-  void send_progress(Session& session, std::int64_t watch_id);
+  [[nodiscard]] bool answer_progress(StreamState& stream, ProgressRequest& request);
+  void send_progress(StreamState& stream, std::int64_t watch_id);
 
   KvStateMachine& machine_;
   const HubOptions options_;
@@ -133,12 +133,12 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
   std::deque<Retained> retained_;  // the oldest first; together they have no gap up to compacted_
   RecentEvents recent_;            // since the read that runs began
 
-  std::set<Session*> sessions_;
+  std::set<StreamState*> streams_;
   Roster roster_;
   std::uint64_t events_ = 0;
   std::size_t watcher_bytes_ = 0;  // of clients
 
-  std::map<Session*, ProgressRequest> asking_;  // not answered yet
+  std::map<StreamState*, ProgressRequest> asking_;  // not answered yet
   std::set<std::pair<std::chrono::nanoseconds, Watcher*>> due_;
   std::chrono::nanoseconds elapsed_ = {};
   std::optional<std::chrono::steady_clock::time_point> last_tick_;
@@ -146,7 +146,7 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
 
   // Of the turn.
   std::optional<etcdserverpb::ResponseHeader> header_;
-  std::vector<std::shared_ptr<Session>> ready_;
+  std::vector<std::shared_ptr<StreamState>> ready_;
 };
 
 /// The lock; what must not happen under it follows when it is given back.

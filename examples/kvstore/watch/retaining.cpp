@@ -58,7 +58,7 @@ bool Registry::is_needed(const Retained& oldest) const {
     return false;
   const Roster::Queue& waiting = roster_.waiting();
   return std::any_of(waiting.begin(), waiting.lower_bound({last + 1, nullptr}), [&](auto& each) {
-    const auto& due = each.second->session.room_due;
+    const auto& due = each.second->stream.room_due;
     return !due || elapsed_ < *due;
   });
 }

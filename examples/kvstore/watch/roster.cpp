@@ -16,7 +16,7 @@ void Roster::leave(Watcher& watcher) {
   --size_;
   if (watcher.state == State::live) return live_.erase(watcher);
   --slow_;
-  --watcher.session.behind;
+  --watcher.stream.behind;
   if (watcher.state == State::behind) behind_.erase({watcher.next, &watcher});
   if (watcher.state == State::reading) reading_.erase({watcher.next, &watcher});
   if (watcher.state == State::waiting) waiting_.erase({watcher.next, &watcher});
@@ -27,7 +27,7 @@ void Roster::enter(Watcher& watcher) {
   ++size_;
   if (watcher.state == State::live) return live_.insert(watcher);
   ++slow_;
-  ++watcher.session.behind;
+  ++watcher.stream.behind;
   if (watcher.state == State::behind) behind_.emplace(watcher.next, &watcher);
   if (watcher.state == State::reading) reading_.emplace(watcher.next, &watcher);
   if (watcher.state == State::waiting) waiting_.emplace(watcher.next, &watcher);

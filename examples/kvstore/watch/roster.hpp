@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "watch/interval_index.hpp"
-#include "watch/session.hpp"
+#include "watch/stream_state.hpp"
 
 namespace kvstore::watch {
 

@@ -17,7 +17,7 @@
 
 namespace kvstore::watch {
 
-struct Session;
+struct StreamState;
 
 /// Owner: the registry's lock.
 struct Watcher {
@@ -29,25 +29,25 @@ struct Watcher {
     waiting,  ///< needs the history, but the client has no room
   };
 
-  Watcher(Session& its_session, std::int64_t its_id, Subscription wanted)
-      : session(its_session),
+  Watcher(StreamState& its_stream, std::int64_t its_id, Subscription wanted)
+      : stream(its_stream),
         id(its_id),
         subscription(std::make_shared<const Subscription>(std::move(wanted))) {}
 
-  Session& session;
+  StreamState& stream;
   const std::int64_t id;
   const std::shared_ptr<const Subscription> subscription;
   std::int64_t next =
       0;  ///< the first revision that it has not seen; if it is live, or a later one
-  std::int64_t future_start = 0;  ///< its entry in Session::future_starts; 0: it has none
+  std::int64_t future_start = 0;  ///< its entry in StreamState::future_starts; 0: it has none
   std::uint32_t place = 0;        ///< for IntervalIndex
   State state = State::gone;
   bool has_news = false;              ///< since the last notification of progress
   std::chrono::nanoseconds due = {};  ///< the next one; 0: it wants none
 };
 
-struct Session : std::enable_shared_from_this<Session> {
-  Session(std::function<void()> on_ready, std::size_t max_held_bytes, Owner its_owner)
+struct StreamState : std::enable_shared_from_this<StreamState> {
+  StreamState(std::function<void()> on_ready, std::size_t max_held_bytes, Owner its_owner)
       : owner(its_owner), outbox(std::move(on_ready), max_held_bytes) {}
 
   const Owner owner;
