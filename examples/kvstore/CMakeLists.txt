@@ -53,7 +53,7 @@ kvstore_layer(lease
   LIBRARIES kvstore_state_machine)
 kvstore_layer(watch
   SOURCES watch/catching_up.cpp watch/composer.cpp watch/hub.cpp watch/outbox.cpp watch/history_batch.cpp watch/progress.cpp
-          watch/publishing.cpp watch/receiving.cpp watch/registry.cpp watch/retaining.cpp watch/roster.cpp watch/subscription.cpp
+          watch/publishing.cpp watch/receiving.cpp watch/registry.cpp watch/retaining.cpp watch/watcher_table.cpp watch/subscription.cpp
   LIBRARIES kvstore_state_machine)
 kvstore_layer(server
   SOURCES json/base64.cpp json/json.cpp json/json_reader.cpp json/json_scanner.cpp

@@ -39,7 +39,7 @@ void Registry::read() {
   {
     const Turn turn(*this);
     reading_ = Reading::none;
-    if (is_ended_ || roster_.behind().empty()) return;
+    if (is_ended_ || watchers_.behind().empty()) return;
     reading_ = Reading::running;
     recent_.begin_at(revision_ + 1);
     lagging = choose(history);
@@ -68,7 +68,7 @@ void Registry::read() {
 /// present: so a few steps do not wait for a long way, and no watcher waits for ever. Sets
 /// `history` to where they find it.
 std::vector<LaggingWatcher> Registry::choose(History& history) {
-  const Roster::Queue& behind = roster_.behind();
+  const WatcherTable::Queue& behind = watchers_.behind();
   takes_nearest_ = !takes_nearest_;
   auto at = behind.begin();
   if (takes_nearest_) {
@@ -90,7 +90,7 @@ std::vector<LaggingWatcher> Registry::choose(History& history) {
     lagging.push_back({.watcher = watcher.stream.watchers.at(watcher.id),
                        .subscription = watcher.subscription,
                        .next = watcher.next});
-    roster_.place(watcher, State::reading, watcher.next);
+    watchers_.place(watcher, State::reading, watcher.next);
   }
   return lagging;
 }
@@ -104,7 +104,7 @@ void Registry::go_on(const std::vector<LaggingWatcher>& lagging, Outbox::Admissi
       watcher.next < oldest_revision() ? cancel_compacted(watcher)
                                        : wait_for_room(watcher, watcher.next);
     } else if (each.next <= revision_ && each.next >= recent_.begin()) {
-      roster_.place(watcher, State::reading, each.next);
+      watchers_.place(watcher, State::reading, each.next);
       joining.push_back(&watcher);
     } else {
       settle(watcher, each.next);

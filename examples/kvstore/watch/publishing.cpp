@@ -11,7 +11,7 @@ using State = Watcher::State;
 
 bool Registry::wants_events() const {
   const std::lock_guard lock(mutex_);
-  return roster_.size() > 0;
+  return watchers_.size() > 0;
 }
 
 void Registry::committed(const mvcc::View::Position& position, std::optional<Events> events) {
@@ -42,7 +42,7 @@ void Registry::publish(const Events& events, const mvcc::View::Position& positio
   };
   for_each_revision(events, [&](std::int64_t revision, std::span<const Event> its_events) {
     pass(revision);
-    announce(roster_.live(), revision, its_events);
+    announce(watchers_.live(), revision, its_events);
   });
   pass(position.revision);
 }
@@ -51,7 +51,7 @@ void Registry::publish(const Events& events, const mvcc::View::Position& positio
 /// revision from the reader, which does not wait until the deletion is carried out.
 void Registry::pass_deletion(const mvcc::Deletion& deletion) {
   recent_.begin_at(deletion.revision + 1);
-  for (Watcher* watcher : roster_.live_on_deletion(deletion.range())) {
+  for (Watcher* watcher : watchers_.live_on_deletion(deletion.range())) {
     if (watcher->next <= deletion.revision) settle(*watcher, deletion.revision);
   }
 }
@@ -62,7 +62,7 @@ void Registry::skip_to(std::int64_t revision) {
   const std::int64_t first = revision_ + 1;
   revision_ = revision;
   recent_.begin_at(revision + 1);
-  for (Watcher* each : roster_.all_live()) {
+  for (Watcher* each : watchers_.all_live()) {
     const std::int64_t next = std::max(first, each->next);
     if (next <= revision) settle(*each, next);
   }

@@ -43,7 +43,7 @@ Registry::Turn::~Turn() {
   const auto ready = std::exchange(registry.ready_, {});
   registry.header_.reset();
   const bool has_to_read = registry.reading_ == Reading::none && !registry.is_ended_ &&
-                           !registry.roster_.behind().empty();
+                           !registry.watchers_.behind().empty();
   if (has_to_read) {
     registry.reading_ = Reading::scheduled;
     ++registry.scheduling_;
@@ -88,7 +88,7 @@ void Registry::end() {
 
 HubCounters Registry::counters() const {
   const std::lock_guard lock(mutex_);
-  HubCounters counters = {streams_.size(), roster_.size(), roster_.slow(), events_, 0};
+  HubCounters counters = {streams_.size(), watchers_.size(), watchers_.slow(), events_, 0};
   for (const StreamState* each : streams_)
     counters.pending_events += each->outbox.events();
   return counters;
@@ -115,13 +115,13 @@ void Registry::say(StreamState& stream, const WatchResponse& response) {
 /// Decides how a watcher goes on that needs `next`.
 void Registry::settle(Watcher& watcher, std::int64_t next) {
   if (next < oldest_revision()) return cancel_compacted(watcher);
-  if (next > revision_) return roster_.place(watcher, State::live, next);
+  if (next > revision_) return watchers_.place(watcher, State::live, next);
   if (!watcher.stream.outbox.ask_for_room()) return wait_for_room(watcher, next);
-  roster_.place(watcher, State::behind, next);
+  watchers_.place(watcher, State::behind, next);
 }
 
 void Registry::wait_for_room(Watcher& watcher, std::int64_t next) {
-  roster_.place(watcher, State::waiting, next);
+  watchers_.place(watcher, State::waiting, next);
   StreamState& stream = watcher.stream;
   if (stream.room_due) return;
   const auto mebibytes = static_cast<std::int64_t>(stream.outbox.backlog_bytes() >> 20);
@@ -130,7 +130,7 @@ void Registry::wait_for_room(Watcher& watcher, std::int64_t next) {
 
 /// `watcher` may be destroyed.
 void Registry::remove(Watcher& watcher) {
-  roster_.place(watcher, State::gone, watcher.next);
+  watchers_.place(watcher, State::gone, watcher.next);
   due_.erase({watcher.due, &watcher});
   StreamState& stream = watcher.stream;
   if (watcher.future_start != 0)

@@ -23,8 +23,8 @@
 #include "watch/history_batch.hpp"
 #include "watch/hub.hpp"
 #include "watch/recent_events.hpp"
-#include "watch/roster.hpp"
 #include "watch/stream_state.hpp"
+#include "watch/watcher_table.hpp"
 
 namespace kvstore::watch {
 
@@ -134,7 +134,7 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
   RecentEvents recent_;            // since the read that runs began
 
   std::set<StreamState*> streams_;
-  Roster roster_;
+  WatcherTable watchers_;
   std::uint64_t events_ = 0;
   std::size_t watcher_bytes_ = 0;  // of clients
 

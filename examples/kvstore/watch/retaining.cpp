@@ -51,12 +51,12 @@ const Registry::Retained* Registry::retained_for(std::int64_t revision) const {
 
 bool Registry::is_needed(const Retained& oldest) const {
   const std::int64_t last = oldest.history.view->compacted();
-  for (const Roster::Queue* queue : {&roster_.behind(), &roster_.reading()}) {
+  for (const WatcherTable::Queue* queue : {&watchers_.behind(), &watchers_.reading()}) {
     if (!queue->empty() && queue->begin()->first <= last) return true;
   }
   if (elapsed_ - oldest.since >= kLongestRetention || retained_.size() > kMostRetainedViews)
     return false;
-  const Roster::Queue& waiting = roster_.waiting();
+  const WatcherTable::Queue& waiting = watchers_.waiting();
   return std::any_of(waiting.begin(), waiting.lower_bound({last + 1, nullptr}), [&](auto& each) {
     const auto& due = each.second->stream.room_due;
     return !due || elapsed_ < *due;
@@ -69,7 +69,7 @@ void Registry::release_history() {
   while (!retained_.empty() && !is_needed(retained_.front()))
     retained_.pop_front();
   const std::int64_t oldest = oldest_revision();
-  for (const Roster::Queue* queue : {&roster_.behind(), &roster_.waiting()}) {
+  for (const WatcherTable::Queue* queue : {&watchers_.behind(), &watchers_.waiting()}) {
     while (!queue->empty() && queue->begin()->first < oldest)
       cancel_compacted(*queue->begin()->second);
   }

@@ -1,17 +1,17 @@
-#include "watch/roster.hpp"
+#include "watch/watcher_table.hpp"
 
 namespace kvstore::watch {
 
 using State = Watcher::State;
 
-void Roster::place(Watcher& watcher, State state, std::int64_t next) {
+void WatcherTable::place(Watcher& watcher, State state, std::int64_t next) {
   leave(watcher);
   watcher.state = state;
   watcher.next = next;
   enter(watcher);
 }
 
-void Roster::leave(Watcher& watcher) {
+void WatcherTable::leave(Watcher& watcher) {
   if (watcher.state == State::gone) return;
   --size_;
   if (watcher.state == State::live) return live_.erase(watcher);
@@ -22,7 +22,7 @@ void Roster::leave(Watcher& watcher) {
   if (watcher.state == State::waiting) waiting_.erase({watcher.next, &watcher});
 }
 
-void Roster::enter(Watcher& watcher) {
+void WatcherTable::enter(Watcher& watcher) {
   if (watcher.state == State::gone) return;
   ++size_;
   if (watcher.state == State::live) return live_.insert(watcher);
@@ -33,7 +33,7 @@ void Roster::enter(Watcher& watcher) {
   if (watcher.state == State::waiting) waiting_.emplace(watcher.next, &watcher);
 }
 
-std::vector<Watcher*> Roster::live_on_deletion(const mvcc::KeyRange& range) const {
+std::vector<Watcher*> WatcherTable::live_on_deletion(const mvcc::KeyRange& range) const {
   std::vector<Watcher*> found;
   live_.find(range, [&](const auto& node) {
     if (!node.subscription->wants_deletions) return;
@@ -42,7 +42,7 @@ std::vector<Watcher*> Roster::live_on_deletion(const mvcc::KeyRange& range) cons
   return found;
 }
 
-std::vector<Watcher*> Roster::all_live() const {
+std::vector<Watcher*> WatcherTable::all_live() const {
   std::vector<Watcher*> found;
   live_.find(mvcc::KeyRange{"", std::nullopt}, [&](const auto& node) {
     found.insert(found.end(), node.members.begin(), node.members.end());

@@ -13,7 +13,7 @@
 namespace kvstore::watch {
 
 /// Owner: the registry's lock.
-class Roster {
+class WatcherTable {
  public:
   /// In the order of what they need next.
   using Queue = std::set<std::pair<std::int64_t, Watcher*>>;
