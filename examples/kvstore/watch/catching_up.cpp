@@ -37,7 +37,7 @@ void Registry::read() {
   History history;
   std::optional<Composer> composer;
   {
-    const Turn turn(*this);
+    const Lock lock(*this);
     reading_ = Reading::none;
     if (is_ended_ || watchers_.behind().empty()) return;
     reading_ = Reading::running;
@@ -54,7 +54,7 @@ void Registry::read() {
       read_batch(history, lagging, is_short_of_room ? kSmallBatchBytes : kBatchBytes, *composer);
   history = {};  // end() promises that the store may be closed
   {
-    const Turn turn(*this);
+    const Lock lock(*this);
     reading_ = Reading::none;
     if (!is_ended_) {
       has_read ? go_on(lagging, admission) : give_up(lagging);

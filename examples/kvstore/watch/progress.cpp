@@ -67,7 +67,7 @@ void Registry::schedule_progress(Watcher& watcher, std::chrono::nanoseconds afte
 }
 
 void Registry::tick(std::chrono::steady_clock::time_point now) {
-  const Turn turn(*this);
+  const Lock lock(*this);
   if (last_tick_) elapsed_ += now - *last_tick_;
   last_tick_ = now;
   if (is_ended_) return;

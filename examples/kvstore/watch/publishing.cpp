@@ -15,7 +15,7 @@ bool Registry::wants_events() const {
 }
 
 void Registry::committed(const mvcc::View::Position& position, std::optional<Events> events) {
-  const Turn turn(*this);
+  const Lock lock(*this);
   const bool is_compaction = position.compacted != compacted_;
   const bool has_events = events.has_value();
   note_store(position, !has_events);

@@ -13,7 +13,7 @@ using etcdserverpb::WatchRequest;
 using etcdserverpb::WatchResponse;
 
 void Registry::receive(StreamState& stream, const WatchRequest& request) {
-  const Turn turn(*this);
+  const Lock lock(*this);
   if (is_ended_ || !stream.is_open) return;
   switch (request.request_union_case()) {
     case WatchRequest::kCreateRequest:
@@ -102,7 +102,7 @@ void Registry::cancel(StreamState& stream, std::int64_t watch_id) {
 
 /// What waited for room goes on.
 void Registry::resume(StreamState& stream) {
-  const Turn turn(*this);
+  const Lock lock(*this);
   stream.room_due.reset();
   if (is_ended_ || stream.behind == 0) return;
   std::vector<Watcher*> waiting;

@@ -37,7 +37,7 @@ class Registry::ScheduledRead {
   std::shared_ptr<Registry> registry_;  // null once it has run
 };
 
-Registry::Turn::~Turn() {
+Registry::Lock::~Lock() {
   Registry& registry = registry_;
   if (!registry.asking_.empty() && !registry.is_ended_) registry.answer_progress();
   const auto ready = std::exchange(registry.ready_, {});
@@ -69,7 +69,7 @@ std::shared_ptr<StreamState> Registry::open(std::function<void()> on_ready, Owne
 
 void Registry::close(StreamState& stream) {
   {
-    const Turn turn(*this);
+    const Lock lock(*this);
     stream.is_open = false;
     while (!stream.watchers.empty())
       remove(*stream.watchers.begin()->second);

@@ -52,7 +52,7 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
   void committed(const mvcc::View::Position& position, std::optional<mvcc::Events> events) override;
 
  private:
-  class Turn;
+  class Lock;
   class ScheduledRead;
   enum class Reading : std::uint8_t { none, scheduled, running };
   /// The view at the commit of a compaction, which still has what the compaction removes.
@@ -150,14 +150,14 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
 };
 
 /// The lock; what must not happen under it follows when it is given back.
-class Registry::Turn {
+class Registry::Lock {
  public:
-  explicit Turn(Registry& registry) : registry_(registry), lock_(registry.mutex_) {}
-  Turn(const Turn&) = delete;
-  Turn& operator=(const Turn&) = delete;
-  Turn(Turn&&) = delete;
-  Turn& operator=(Turn&&) = delete;
-  ~Turn();
+  explicit Lock(Registry& registry) : registry_(registry), lock_(registry.mutex_) {}
+  Lock(const Lock&) = delete;
+  Lock& operator=(const Lock&) = delete;
+  Lock(Lock&&) = delete;
+  Lock& operator=(Lock&&) = delete;
+  ~Lock();
 
  private:
   Registry& registry_;
