@@ -19,11 +19,11 @@ constexpr std::size_t kSmallBatchBytes = std::size_t{16} << 10;
 bool read_batch(const History& history,
                 std::vector<LaggingWatcher>& lagging,
                 std::size_t bytes,
-                Composer& composer) {
+                ResponseBuilder& builder) {
   try {
     HistoryBatch batch(history, lagging, bytes);
     if (!batch.read()) return false;
-    batch.compose(composer);
+    batch.build_responses(builder);
     return true;
   } catch (const std::bad_alloc&) {
     return false;
@@ -35,7 +35,7 @@ bool read_batch(const History& history,
 void Registry::read() {
   std::vector<LaggingWatcher> lagging;
   History history;
-  std::optional<Composer> composer;
+  std::optional<ResponseBuilder> builder;
   {
     const Lock lock(*this);
     reading_ = Reading::none;
@@ -43,15 +43,15 @@ void Registry::read() {
     reading_ = Reading::running;
     recent_.begin_at(revision_ + 1);
     lagging = choose(history);
-    composer.emplace(header(std::max(revision_, history.view->revision())),
-                     options_.max_message_bytes,
-                     history_bytes_);
+    builder.emplace(header(std::max(revision_, history.view->revision())),
+                    options_.max_message_bytes,
+                    history_bytes_);
   }
   const bool is_short_of_room = *history_bytes_ >= options_.held_history_bytes;
   const auto admission =
       is_short_of_room ? Outbox::Admission::only_if_empty : Outbox::Admission::unless_full;
   const bool has_read =
-      read_batch(history, lagging, is_short_of_room ? kSmallBatchBytes : kBatchBytes, *composer);
+      read_batch(history, lagging, is_short_of_room ? kSmallBatchBytes : kBatchBytes, *builder);
   history = {};  // end() promises that the store may be closed
   {
     const Lock lock(*this);

@@ -17,7 +17,7 @@ namespace {
 // Of one revision. Clients cannot decode more than 2 GiB.
 constexpr std::size_t kMaxBytes = std::size_t{1} << 30;
 // Different messages for many watchers; the others are for the next piece.
-constexpr std::size_t kMaxComposedBytes = std::size_t{4} << 20;
+constexpr std::size_t kMaxBuiltBytes = std::size_t{4} << 20;
 
 }  // namespace
 
@@ -114,16 +114,16 @@ std::span<const std::uint32_t> HistoryBatch::wanted(const LaggingWatcher& watche
   return {first, std::max(first, find(std::min(watcher.end, end_)))};
 }
 
-void HistoryBatch::compose(Composer& composer) {
+void HistoryBatch::build_responses(ResponseBuilder& builder) {
   std::vector<const LaggingWatcher*> left;
   selection_.for_each([&](const auto& node, std::span<const std::uint32_t> events) {
     for (LaggingWatcher* each : node.members) {
       const auto chosen = wanted(*each, events);
       if (chosen.empty()) continue;
-      if (composer.made_bytes() > kMaxComposedBytes) {
+      if (builder.built_bytes() > kMaxBuiltBytes) {
         left.push_back(each);
       } else {
-        each->messages = composer.compose(events_, chosen, *each->subscription);
+        each->messages = builder.build(events_, chosen, *each->subscription);
       }
     }
   });

@@ -11,7 +11,7 @@
 
 #include "mvcc/records.hpp"
 #include "mvcc/view.hpp"
-#include "watch/composer.hpp"
+#include "watch/response_builder.hpp"
 #include "watch/stream_state.hpp"
 
 namespace kvstore::watch {
@@ -48,7 +48,7 @@ class HistoryBatch {
   [[nodiscard]] raftkit::Result<void> read();
   /// Fills in `messages` and `next` of the seekers. Some may be left as they are, for the next
   /// piece.
-  void compose(Composer& composer);
+  void build_responses(ResponseBuilder& builder);
 
  private:
   [[nodiscard]] raftkit::Result<void> add(std::int64_t revision, const mvcc::Change& change);

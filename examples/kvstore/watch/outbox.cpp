@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "watch/composer.hpp"
+#include "watch/response_builder.hpp"
 
 namespace kvstore::watch {
 

@@ -79,10 +79,10 @@ void Registry::announce(const IntervalIndex<Watcher>& index,
   }
   if (selection.is_empty()) return;
 
-  Composer composer(header(revision), options_.max_message_bytes);
+  ResponseBuilder builder(header(revision), options_.max_message_bytes);
   std::vector<Watcher*> refused;
   selection.for_each([&](const auto& node, std::span<const std::uint32_t> chosen) {
-    const Messages& messages = composer.compose(encoded, chosen, *node.subscription);
+    const Messages& messages = builder.build(encoded, chosen, *node.subscription);
     for (Watcher* watcher : node.members) {
       const bool is_for_it = watcher->next <= revision && watcher->state != State::waiting;
       if (is_for_it && !deliver(*watcher, messages)) refused.push_back(watcher);

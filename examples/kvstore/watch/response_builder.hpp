@@ -38,23 +38,23 @@ class EncodedEvent {
 using SharedCount = std::shared_ptr<std::atomic<std::size_t>>;
 
 /// Makes messages that have one header. Owner: one thread at a time.
-class Composer {
+class ResponseBuilder {
  public:
   /// `live_bytes` counts each message until its last receiver has dropped it; it may be null.
-  Composer(const etcdserverpb::ResponseHeader& header,
-           std::size_t max_message_bytes,
-           SharedCount live_bytes = nullptr);
+  ResponseBuilder(const etcdserverpb::ResponseHeader& header,
+                  std::size_t max_message_bytes,
+                  SharedCount live_bytes = nullptr);
 
   /// With those of `events` that are `chosen`, one at least. Made anew only if the one before for
   /// such a subscription had others. Valid until the next call.
-  [[nodiscard]] const Messages& compose(std::span<const EncodedEvent> events,
-                                        std::span<const std::uint32_t> chosen,
-                                        const Subscription& subscription);
+  [[nodiscard]] const Messages& build(std::span<const EncodedEvent> events,
+                                      std::span<const std::uint32_t> chosen,
+                                      const Subscription& subscription);
   /// Of all messages so far.
-  [[nodiscard]] std::size_t made_bytes() const { return made_bytes_; }
+  [[nodiscard]] std::size_t built_bytes() const { return built_bytes_; }
 
  private:
-  struct Made {
+  struct Built {
     std::vector<std::uint32_t> chosen;
     Messages messages;
   };
@@ -62,8 +62,8 @@ class Composer {
   std::string header_;
   std::size_t max_message_bytes_;
   SharedCount live_bytes_;
-  std::size_t made_bytes_ = 0;
-  std::array<Made, 4> last_;  // by what the subscription wants
+  std::size_t built_bytes_ = 0;
+  std::array<Built, 4> last_;  // by what the subscription wants
 };
 
 /// `bytes` with the watch_id of a receiver.

@@ -1,4 +1,4 @@
-#include "watch/composer.hpp"
+#include "watch/response_builder.hpp"
 
 #include <algorithm>
 #include <memory>
@@ -54,24 +54,24 @@ EncodedEvent::EncodedEvent(const mvcc::Event& event, const Forms& forms)
   if (forms.with_previous) with_previous_ = encode(event, true);
 }
 
-Composer::Composer(const etcdserverpb::ResponseHeader& header,
-                   std::size_t max_message_bytes,
-                   SharedCount live_bytes)
+ResponseBuilder::ResponseBuilder(const etcdserverpb::ResponseHeader& header,
+                                 std::size_t max_message_bytes,
+                                 SharedCount live_bytes)
     : header_(encode_header(header)),
       max_message_bytes_(max_message_bytes),
       live_bytes_(std::move(live_bytes)) {}
 
-const Messages& Composer::compose(std::span<const EncodedEvent> events,
-                                  std::span<const std::uint32_t> chosen,
-                                  const Subscription& subscription) {
+const Messages& ResponseBuilder::build(std::span<const EncodedEvent> events,
+                                       std::span<const std::uint32_t> chosen,
+                                       const Subscription& subscription) {
   const bool with_previous = subscription.wants_previous;
   const bool is_cut = subscription.takes_fragments;
-  Made& made = last_[(with_previous ? 1U : 0U) + (is_cut ? 2U : 0U)];
-  if (std::equal(chosen.begin(), chosen.end(), made.chosen.begin(), made.chosen.end())) {
-    return made.messages;
+  Built& built = last_[(with_previous ? 1U : 0U) + (is_cut ? 2U : 0U)];
+  if (std::equal(chosen.begin(), chosen.end(), built.chosen.begin(), built.chosen.end())) {
+    return built.messages;
   }
-  made.chosen.assign(chosen.begin(), chosen.end());
-  made.messages.clear();
+  built.chosen.assign(chosen.begin(), chosen.end());
+  built.messages.clear();
   for (auto first = chosen.begin(); first != chosen.end();) {
     std::size_t bytes = header_.size();
     auto end = first;
@@ -86,12 +86,12 @@ const Messages& Composer::compose(std::span<const EncodedEvent> events,
     for (auto each = first; each != end; ++each)
       text->append(events[*each].bytes(with_previous));
     if (end != chosen.end()) text->append(fragment_flag());
-    made_bytes_ += text->size();
-    made.messages.push_back(
+    built_bytes_ += text->size();
+    built.messages.push_back(
         {counted(std::move(text), live_bytes_), static_cast<std::uint32_t>(end - first)});
     first = end;
   }
-  return made.messages;
+  return built.messages;
 }
 
 EncodedResponse address(const EncodedResponse& bytes, std::int64_t watch_id) {
