@@ -27,7 +27,7 @@ HistoryBatch::HistoryBatch(const History& history,
     : view_(*history.view),
       oldest_(history.oldest),
       lagging_(lagging),
-      selection_(index_),
+      matcher_(index_),
       wanted_bytes_(bytes),
       begin_(view_.revision() + 1),
       end_(0) {
@@ -65,7 +65,7 @@ Result<void> HistoryBatch::read() {
 
 Result<void> HistoryBatch::add(std::int64_t revision, const Change& change) {
   const bool is_deletion = change.kind == Change::Kind::erase;
-  const Forms forms = selection_.add(change.key, is_deletion, events_.size());
+  const Forms forms = matcher_.add(change.key, is_deletion, events_.size());
   if (!forms.with_previous && !forms.without_previous) return {};
   const auto event = find(revision, change, forms.with_previous);
   if (!event) return event.error();
@@ -116,7 +116,7 @@ std::span<const std::uint32_t> HistoryBatch::wanted(const LaggingWatcher& watche
 
 void HistoryBatch::build_responses(ResponseBuilder& builder) {
   std::vector<const LaggingWatcher*> left;
-  selection_.for_each([&](const auto& node, std::span<const std::uint32_t> events) {
+  matcher_.for_each([&](const auto& node, std::span<const std::uint32_t> events) {
     for (LaggingWatcher* each : node.members) {
       const auto chosen = wanted(*each, events);
       if (chosen.empty()) continue;

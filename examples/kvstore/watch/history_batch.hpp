@@ -63,7 +63,7 @@ class HistoryBatch {
   std::int64_t oldest_;
   std::vector<LaggingWatcher>& lagging_;
   IntervalIndex<LaggingWatcher> index_;
-  Selection<LaggingWatcher> selection_;
+  EventMatcher<LaggingWatcher> matcher_;
   std::vector<EncodedEvent> events_;
   std::size_t wanted_bytes_;
   std::size_t bytes_ = 0;

@@ -71,17 +71,17 @@ void Registry::skip_to(std::int64_t revision) {
 void Registry::announce(const IntervalIndex<Watcher>& index,
                         std::int64_t revision,
                         std::span<const Event> events) {
-  Selection<Watcher> selection(index);
+  EventMatcher<Watcher> matcher(index);
   std::vector<EncodedEvent> encoded;
   for (const Event& each : events) {
-    const Forms forms = selection.add(each.now.key, each.is_deletion(), encoded.size());
+    const Forms forms = matcher.add(each.now.key, each.is_deletion(), encoded.size());
     if (forms.with_previous || forms.without_previous) encoded.emplace_back(each, forms);
   }
-  if (selection.is_empty()) return;
+  if (matcher.is_empty()) return;
 
   ResponseBuilder builder(header(revision), options_.max_message_bytes);
   std::vector<Watcher*> refused;
-  selection.for_each([&](const auto& node, std::span<const std::uint32_t> chosen) {
+  matcher.for_each([&](const auto& node, std::span<const std::uint32_t> chosen) {
     const Messages& messages = builder.build(encoded, chosen, *node.subscription);
     for (Watcher* watcher : node.members) {
       const bool is_for_it = watcher->next <= revision && watcher->state != State::waiting;

@@ -12,8 +12,8 @@
 
 #include "mvcc/observer.hpp"
 #include "proto/rpc.pb.h"
+#include "watch/event_matcher.hpp"
 #include "watch/message.hpp"
-#include "watch/selection.hpp"
 #include "watch/subscription.hpp"
 
 namespace kvstore::watch {

@@ -21,12 +21,12 @@ struct Forms {
 
 /// Owner: one thread at a time.
 template <class Member>
-class Selection {
+class EventMatcher {
  public:
   using Node = typename IntervalIndex<Member>::Node;
 
   /// `index` must outlive it, unchanged.
-  explicit Selection(const IntervalIndex<Member>& index) : index_(index) {}
+  explicit EventMatcher(const IntervalIndex<Member>& index) : index_(index) {}
 
   /// Events are added in their order; `number` is the caller's.
   Forms add(std::string_view key, bool is_deletion, std::size_t number) {
