@@ -42,7 +42,7 @@ void Registry::read() {
     if (is_ended_ || watchers_.behind().empty()) return;
     reading_ = Reading::running;
     recent_.begin_at(revision_ + 1);
-    lagging = choose(history);
+    lagging = choose_lagging(history);
     builder.emplace(header(std::max(revision_, history.view->revision())),
                     options_.max_message_bytes,
                     history_bytes_);
@@ -57,7 +57,7 @@ void Registry::read() {
     const Lock lock(*this);
     reading_ = Reading::none;
     if (!is_ended_) {
-      has_read ? go_on(lagging, admission) : give_up(lagging);
+      has_read ? deliver_batch(lagging, admission) : handle_failed_read(lagging);
       release_history();
     }
     can_end_.notify_all();
@@ -67,7 +67,7 @@ void Registry::read() {
 /// Takes those that need about the same. In turns those furthest behind and those nearest to the
 /// present: so a few steps do not wait for a long way, and no watcher waits for ever. Sets
 /// `history` to where they find it.
-std::vector<LaggingWatcher> Registry::choose(History& history) {
+std::vector<LaggingWatcher> Registry::choose_lagging(History& history) {
   const WatcherTable::Queue& behind = watchers_.behind();
   takes_nearest_ = !takes_nearest_;
   auto at = behind.begin();
@@ -95,7 +95,8 @@ std::vector<LaggingWatcher> Registry::choose(History& history) {
   return lagging;
 }
 
-void Registry::go_on(const std::vector<LaggingWatcher>& lagging, Outbox::Admission admission) {
+void Registry::deliver_batch(const std::vector<LaggingWatcher>& lagging,
+                             Outbox::Admission admission) {
   std::vector<Watcher*> joining;
   for (const LaggingWatcher& each : lagging) {
     Watcher& watcher = *each.watcher;
@@ -107,14 +108,14 @@ void Registry::go_on(const std::vector<LaggingWatcher>& lagging, Outbox::Admissi
       watchers_.place(watcher, State::reading, each.next);
       joining.push_back(&watcher);
     } else {
-      settle(watcher, each.next);
+      resume_from(watcher, each.next);
     }
   }
-  if (!joining.empty()) join(joining);
+  if (!joining.empty()) make_live(joining);
 }
 
 /// They are told what was committed while the store was read, and are live.
-void Registry::join(const std::vector<Watcher*>& watchers) {
+void Registry::make_live(const std::vector<Watcher*>& watchers) {
   IntervalIndex<Watcher> index;
   for (Watcher* each : watchers)
     index.insert(*each);
@@ -122,18 +123,18 @@ void Registry::join(const std::vector<Watcher*>& watchers) {
     announce(index, revision, events);
   });
   for (Watcher* each : watchers) {
-    if (each->state == State::reading) settle(*each, revision_ + 1);
+    if (each->state == State::reading) resume_from(*each, revision_ + 1);
   }
 }
 
 /// What cannot be read ends the watcher that needs it, not those it was read together with.
-void Registry::give_up(const std::vector<LaggingWatcher>& lagging) {
+void Registry::handle_failed_read(const std::vector<LaggingWatcher>& lagging) {
   if (lagging.size() > 1) rounds_alone_ = lagging.size();
   for (const LaggingWatcher& each : lagging) {
     Watcher& watcher = *each.watcher;
     if (watcher.state == State::gone) continue;
     if (lagging.size() > 1) {
-      settle(watcher, watcher.next);
+      resume_from(watcher, watcher.next);
       continue;
     }
     etcdserverpb::WatchResponse response;
@@ -141,7 +142,7 @@ void Registry::give_up(const std::vector<LaggingWatcher>& lagging) {
     response.set_watch_id(watcher.id);
     response.set_canceled(true);
     response.set_cancel_reason("mvcc: the history cannot be read");
-    say(watcher.stream, response);
+    send_response(watcher.stream, response);
     remove(watcher);
   }
 }

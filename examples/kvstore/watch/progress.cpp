@@ -20,7 +20,7 @@ void Registry::send_progress(StreamState& stream, std::int64_t watch_id) {
   etcdserverpb::WatchResponse response;
   *response.mutable_header() = header(revision_);
   response.set_watch_id(watch_id);
-  say(stream, response);
+  send_response(stream, response);
 }
 
 void Registry::answer_progress() {

@@ -52,7 +52,7 @@ void Registry::publish(const Events& events, const mvcc::View::Position& positio
 void Registry::pass_deletion(const mvcc::Deletion& deletion) {
   recent_.begin_at(deletion.revision + 1);
   for (Watcher* watcher : watchers_.live_on_deletion(deletion.range())) {
-    if (watcher->next <= deletion.revision) settle(*watcher, deletion.revision);
+    if (watcher->next <= deletion.revision) resume_from(*watcher, deletion.revision);
   }
 }
 
@@ -64,7 +64,7 @@ void Registry::skip_to(std::int64_t revision) {
   recent_.begin_at(revision + 1);
   for (Watcher* each : watchers_.all_live()) {
     const std::int64_t next = std::max(first, each->next);
-    if (next <= revision) settle(*each, next);
+    if (next <= revision) resume_from(*each, next);
   }
 }
 
@@ -96,7 +96,7 @@ void Registry::announce(const IntervalIndex<Watcher>& index,
 bool Registry::deliver(Watcher& watcher, const Messages& messages, Outbox::Admission admission) {
   const Outbox::Outcome outcome = watcher.stream.outbox.offer(messages, watcher.id, admission);
   if (outcome == Outbox::Outcome::refused) return false;
-  note(watcher.stream, outcome);
+  wake_after_unlock(watcher.stream, outcome);
   watcher.has_news = true;
   for (const Message& message : messages)
     events_ += message.events;

@@ -42,7 +42,7 @@ void Registry::create(StreamState& stream, const WatchCreateRequest& request) {
     response.set_watch_id(-1);
     response.set_canceled(true);
     response.set_cancel_reason(reason);
-    return say(stream, response);
+    return send_response(stream, response);
   }
   if (id == 0) {
     while (stream.watchers.contains(stream.next_id))
@@ -50,7 +50,7 @@ void Registry::create(StreamState& stream, const WatchCreateRequest& request) {
     id = stream.next_id++;
   }
   response.set_watch_id(id);
-  say(stream, response);
+  send_response(stream, response);
 
   if (stream.owner == Owner::client) {
     const std::size_t bytes = watcher_bytes(*subscription);
@@ -66,7 +66,7 @@ void Registry::create(StreamState& stream, const WatchCreateRequest& request) {
   // Retained history is only for the watchers that a compaction has overtaken.
   if (next < compacted_) return cancel_compacted(*watcher);
   if (next > current + 1) watcher->future_start = *stream.future_starts.insert(next);
-  settle(*watcher, next);
+  resume_from(*watcher, next);
 }
 
 std::string Registry::refusal(const StreamState& stream,
@@ -97,7 +97,7 @@ void Registry::cancel(StreamState& stream, std::int64_t watch_id) {
   *response.mutable_header() = header(revision_);
   response.set_watch_id(watch_id);
   response.set_canceled(true);
-  say(stream, response);
+  send_response(stream, response);
 }
 
 /// What waited for room goes on.
@@ -110,7 +110,7 @@ void Registry::resume(StreamState& stream) {
     if (watcher->state == Watcher::State::waiting) waiting.push_back(watcher.get());
   }
   for (Watcher* each : waiting)
-    settle(*each, each->next);
+    resume_from(*each, each->next);
 }
 
 }  // namespace kvstore::watch

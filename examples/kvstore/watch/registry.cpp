@@ -103,17 +103,17 @@ const ResponseHeader& Registry::header(std::int64_t revision) {
   return *header_;
 }
 
-void Registry::note(StreamState& stream, Outbox::Outcome outcome) {
+void Registry::wake_after_unlock(StreamState& stream, Outbox::Outcome outcome) {
   if (outcome == Outbox::Outcome::queued_first) ready_.push_back(stream.shared_from_this());
 }
 
-void Registry::say(StreamState& stream, const WatchResponse& response) {
+void Registry::send_response(StreamState& stream, const WatchResponse& response) {
   auto bytes = std::make_shared<const std::string>(response.SerializeAsString());
-  note(stream, stream.outbox.push({std::move(bytes), 0}, 0));
+  wake_after_unlock(stream, stream.outbox.push({std::move(bytes), 0}, 0));
 }
 
 /// Decides how a watcher goes on that needs `next`.
-void Registry::settle(Watcher& watcher, std::int64_t next) {
+void Registry::resume_from(Watcher& watcher, std::int64_t next) {
   if (next < oldest_revision()) return cancel_compacted(watcher);
   if (next > revision_) return watchers_.place(watcher, State::live, next);
   if (!watcher.stream.outbox.ask_for_room()) return wait_for_room(watcher, next);
@@ -149,7 +149,7 @@ void Registry::cancel_compacted(Watcher& watcher) {
   response.set_watch_id(watcher.id);
   response.set_canceled(true);
   response.set_compact_revision(compacted_);
-  say(watcher.stream, response);
+  send_response(watcher.stream, response);
   remove(watcher);
 }
 

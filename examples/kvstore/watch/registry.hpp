@@ -68,9 +68,9 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
 
   // registry.cpp: what all have in common.
   [[nodiscard]] const etcdserverpb::ResponseHeader& header(std::int64_t revision);
-  void note(StreamState& stream, Outbox::Outcome outcome);
-  void say(StreamState& stream, const etcdserverpb::WatchResponse& response);
-  void settle(Watcher& watcher, std::int64_t next);
+  void wake_after_unlock(StreamState& stream, Outbox::Outcome outcome);
+  void send_response(StreamState& stream, const etcdserverpb::WatchResponse& response);
+  void resume_from(Watcher& watcher, std::int64_t next);
   void wait_for_room(Watcher& watcher, std::int64_t next);
   void remove(Watcher& watcher);
   void cancel_compacted(Watcher& watcher);
@@ -96,10 +96,10 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
 
   // catching_up.cpp
   void read();
-  [[nodiscard]] std::vector<LaggingWatcher> choose(History& history);
-  void go_on(const std::vector<LaggingWatcher>& lagging, Outbox::Admission admission);
-  void give_up(const std::vector<LaggingWatcher>& lagging);
-  void join(const std::vector<Watcher*>& watchers);
+  [[nodiscard]] std::vector<LaggingWatcher> choose_lagging(History& history);
+  void deliver_batch(const std::vector<LaggingWatcher>& lagging, Outbox::Admission admission);
+  void handle_failed_read(const std::vector<LaggingWatcher>& lagging);
+  void make_live(const std::vector<Watcher*>& watchers);
 
   // retaining.cpp
   void note_store(const mvcc::View::Position& position, bool may_be_replaced);
