@@ -69,7 +69,7 @@ Result<void> Database::write(leveldb::WriteBatch& batch, Durability durability) 
   leveldb::WriteOptions options;
   leveldb::Status status;
   if (durability == Durability::synced) {
-    const auto turn = syncs_.take_for_request();
+    const auto sync_lock = syncs_.lock_for_request();
     options.sync = true;
     status = db_->Write(options, &batch);
   } else {
@@ -87,7 +87,7 @@ Result<void> Database::drain() {
 }
 
 void Database::merge_tables(std::string_view begin, std::string_view end) {
-  const auto turn = syncs_.take_in_background();
+  const auto sync_lock = syncs_.lock_for_background();
   const leveldb::Slice first = slice(begin);
   const leveldb::Slice last = slice(end);
   db_->CompactRange(&first, &last);

@@ -16,9 +16,9 @@
 #include "raftkit/disk.hpp"
 #include "raftkit/result.hpp"
 
+#include "mvcc/db/priority_mutex.hpp"
 #include "mvcc/db/slice.hpp"
 #include "mvcc/db/staged_db.hpp"
-#include "mvcc/db/turns.hpp"
 
 namespace kvstore::mvcc {
 
@@ -85,7 +85,7 @@ class Database {
   std::unique_ptr<StagedDb> db_;
   // LevelDB 1.23 crashes when a sync fails while it merges tables on request: the failure wakes the
   // caller, who takes back the request that LevelDB's thread is still at.
-  Turns syncs_;
+  PriorityMutex syncs_;
 };
 
 }  // namespace kvstore::mvcc

@@ -167,7 +167,7 @@ Result<void> Store::use(std::shared_ptr<Database> database, const View::Position
   const bool has_work =
       position.compacted > 0 || !position.deletions.empty() || !census->is_complete();
   {
-    const auto turn = turns_.take_for_request();
+    const auto write_lock = write_mutex_.lock_for_request();
     recent_.reset(position.revision);
     {
       const std::lock_guard lock(mutex_);
@@ -203,7 +203,7 @@ FeatureLevel Store::feature_level() const {
 }
 
 void Store::observe(Observer* observer) {
-  const auto turn = turns_.take_for_request();
+  const auto write_lock = write_mutex_.lock_for_request();
   observer_ = observer;
   tell_observer(std::nullopt);
 }
@@ -238,7 +238,7 @@ Result<void> Store::commit(Writer& writer, std::uint64_t applied) {
 }
 
 Result<bool> Store::take_step() {
-  const auto turn = turns_.take_in_background();
+  const auto write_lock = write_mutex_.lock_for_background();
   const auto now = view();
   const bool has_deletions = !now->position().deletions.empty();
   if (!has_deletions && census_->is_complete()) return false;
@@ -255,7 +255,7 @@ Result<bool> Store::take_step() {
 }
 
 void Store::renew_view() {
-  const auto turn = turns_.take_in_background();
+  const auto write_lock = write_mutex_.lock_for_background();
   const auto now = view();
   auto next = std::make_shared<const View>(now->database_handle(), now->position());
   const std::lock_guard lock(mutex_);
@@ -263,7 +263,7 @@ void Store::renew_view() {
 }
 
 void Store::rewrite(std::string_view stored) {
-  const auto turn = turns_.take_in_background();
+  const auto write_lock = write_mutex_.lock_for_background();
   const auto now = view();
   const auto value = now->database().get(stored, nullptr);
   if (!value) return;

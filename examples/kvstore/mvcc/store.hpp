@@ -17,7 +17,7 @@
 
 #include "mvcc/compactor.hpp"
 #include "mvcc/database.hpp"
-#include "mvcc/db/turns.hpp"
+#include "mvcc/db/priority_mutex.hpp"
 #include "mvcc/observer.hpp"
 #include "mvcc/view.hpp"
 #include "mvcc/writer.hpp"
@@ -74,7 +74,7 @@ class Store {
   void observe(Observer* observer);
 
   /// To be held from begin() to the last commit(): the store has changes to make, too.
-  [[nodiscard]] Turns::Turn take_turn() { return turns_.take_for_request(); }
+  [[nodiscard]] PriorityMutex::Lock lock_for_writing() { return write_mutex_.lock_for_request(); }
   /// Changes on top of the newest state; one at a time.
   [[nodiscard]] Writer begin() const;
   /// Writes them, and shows them to everybody. Errors: io_error · out_of_space; the store is done
@@ -134,7 +134,7 @@ class Store {
   /// Changes nothing but where LevelDB has what stands at `stored`, a key of its own.
   void rewrite(std::string_view stored);
   [[nodiscard]] std::shared_ptr<Compactor> compactor() const;
-  /// Only for who has the turn.
+  /// The caller holds write_mutex_.
   void tell_observer(std::optional<Events> events) const;
 
   StoreOptions options_;
@@ -142,9 +142,9 @@ class Store {
   bool is_new_ = false;
   std::string name_;  // of the directory in use
   mutable RecentKeys recent_{options_.recent_bytes};
-  Turns turns_;
-  std::shared_ptr<Census> census_;  // who has the turn changes it
-  Observer* observer_ = nullptr;    // and this
+  PriorityMutex write_mutex_;
+  std::shared_ptr<Census> census_;  // guarded by write_mutex_
+  Observer* observer_ = nullptr;    // guarded by write_mutex_
   std::shared_ptr<Compactor> compactor_;
   mutable std::mutex mutex_;  // guards view_ and compactor_: that both belong to one database
   std::shared_ptr<const View> view_;

@@ -21,7 +21,10 @@ class Applier {
  public:
   /// Both must outlive it.
   Applier(mvcc::Store& store, OperationCounts& counts)
-      : store_(store), counts_(counts), turn_(store.take_turn()), writer_(store.begin()) {}
+      : store_(store),
+        counts_(counts),
+        write_lock_(store.lock_for_writing()),
+        writer_(store.begin()) {}
 
   /// Every command is one revision at most; one that is refused changes nothing. Returns what goes
   /// to the client. Errors: io_error · corrupt_data: the state is not usable any more ·
@@ -63,7 +66,7 @@ class Applier {
 
   mvcc::Store& store_;
   OperationCounts& counts_;
-  mvcc::Turns::Turn turn_;
+  mvcc::PriorityMutex::Lock write_lock_;
   mvcc::Writer writer_;
   LeaseCommands leases_{writer_};
   bool has_helped_ = false;

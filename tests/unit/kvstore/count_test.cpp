@@ -146,7 +146,7 @@ TEST_CASE("What a refused command has deleted is counted again", "[kvstore][coun
   options.disk = &disk;
   const auto store = mvcc::Store::open(options).value();
   const KeyRange all = {"", std::nullopt};
-  const auto turn = store->take_turn();
+  const auto write_lock = store->lock_for_writing();
   mvcc::Writer filling = store->begin();
   for (int i = 0; i < count; ++i)
     filling.put(key_of(i), std::nullopt, "1", 0);

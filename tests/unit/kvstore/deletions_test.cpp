@@ -80,7 +80,7 @@ void check_all_deleted(const Store& store) {
 
 /// Revisions 2 and 3: so many keys; all deleted.
 void fill_and_delete_many(Store& store, int key_count) {
-  const auto turn = store.take_turn();
+  const auto write_lock = store.lock_for_writing();
   Writer writer = store.begin();
   for (int i = 0; i < key_count; ++i)
     writer.put("k" + std::to_string(i), std::nullopt, "1", 0);
@@ -107,7 +107,7 @@ TEST_CASE("A range deletion shows the same before, while and after it is carried
   raftkit::testing::MemoryDisk disk;
   auto store = open_on(disk);
   {
-    const auto turn = store->take_turn();  // nothing is carried out meanwhile
+    const auto write_lock = store->lock_for_writing();  // nothing is carried out meanwhile
     fill_and_delete(*store);
     check_all_deleted(*store);
     CHECK(records_of(*store->view())['c'] == 3);
@@ -130,7 +130,7 @@ TEST_CASE("Keys are counted as they were before a deletion that is not carried o
           "[kvstore][delete]") {
   raftkit::testing::MemoryDisk disk;
   const auto store = open_on(disk);
-  const auto turn = store->take_turn();
+  const auto write_lock = store->lock_for_writing();
   Writer writer = store->begin();
   for (const char* key : {"a", "b", "c", "d", "e"})
     writer.put(key, std::nullopt, "1", 0);
@@ -148,7 +148,7 @@ TEST_CASE("A deletion that a power loss interrupts goes on after the start", "[k
   raftkit::testing::MemoryDisk disk;
   auto store = open_on(disk);
   {
-    const auto turn = store->take_turn();
+    const auto write_lock = store->lock_for_writing();
     fill_and_delete(*store);
   }
   REQUIRE(store->view()->database().drain());
@@ -183,7 +183,7 @@ TEST_CASE("A put where a deletion is not carried out yet begins anew and keeps t
   raftkit::testing::MemoryDisk disk;
   auto store = open_on(disk);
   {
-    const auto turn = store->take_turn();
+    const auto write_lock = store->lock_for_writing();
     fill_and_delete(*store);
     Writer writer = store->begin();
     writer.put("b", writer.get("b").value(), "never", 0);
@@ -202,7 +202,7 @@ TEST_CASE("What is deleted and compacted is not moved to the history first", "[k
   raftkit::testing::MemoryDisk disk;
   auto store = open_on(disk);
   {
-    const auto turn = store->take_turn();
+    const auto write_lock = store->lock_for_writing();
     fill_and_delete(*store);
     Writer writer = store->begin();
     writer.compact(6);
@@ -225,7 +225,7 @@ TEST_CASE("A snapshot holds deletions as if they were carried out, for versions 
   auto store = open_on(disk);
   std::string stream;
   {
-    const auto turn = store->take_turn();
+    const auto write_lock = store->lock_for_writing();
     fill_and_delete(*store);
     CHECK(store->view()->database().get(mvcc::kFormatKey, nullptr).value() ==
           mvcc::encode_number(mvcc::kFormatWithDeletions));
@@ -254,7 +254,7 @@ TEST_CASE("Deleting very much holds little in memory, whatever it is", "[kvstore
   options.directory = "store";
   options.disk = &disk;
   const auto store = Store::open(options).value();
-  const auto turn = store->take_turn();
+  const auto write_lock = store->lock_for_writing();
   constexpr int key_count = 20'000;
   Writer writer = store->begin();
   for (int i = 0; i < key_count; ++i)
@@ -275,7 +275,7 @@ TEST_CASE("What a deletion shows has a limit, and what it deletes only under the
           "[kvstore][delete]") {
   raftkit::testing::MemoryDisk disk;
   auto store = open_on(disk);
-  const auto turn = store->take_turn();
+  const auto write_lock = store->lock_for_writing();
   Writer writer = store->begin();
   put(writer, "a", "12345");
   put(writer, "b", "12345");

@@ -30,7 +30,7 @@ std::map<std::int64_t, std::uint32_t> hashes_of(const std::shared_ptr<const mvcc
   return hashes;
 }
 
-/// Revisions 2 to 7. The deletion is not carried out while a test holds the store's turn.
+/// Revisions 2 to 7. The deletion is not carried out while a test holds the write lock.
 const std::vector<Command> kDeletedInParts = {command_of(put_of("a", "1")),
                                               command_of(put_of("b", "1")),
                                               command_of(put_of("c", "1")),
@@ -176,7 +176,7 @@ TEST_CASE("The hash does not depend on how much of a range deletion is carried o
   options.disk = &disk;
   options.step_bytes = 1;  // one key
   const auto store = mvcc::Store::open(options).value();
-  const auto turn = store->take_turn();
+  const auto write_lock = store->lock_for_writing();
   apply_by_hand(*store);
   mvcc::Writer writer = store->begin();
   if (compacted > 0) writer.compact(compacted);

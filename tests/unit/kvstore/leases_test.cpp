@@ -190,7 +190,7 @@ TEST_CASE("That format stays until a lease's keys have gone", "[kvstore][lease]"
   options.disk = &disk;
   options.step_bytes = 1;  // one key
   const auto store = mvcc::Store::open(options).value();
-  const auto turn = store->take_turn();  // so nothing is carried out in the background
+  const auto write_lock = store->lock_for_writing();  // so nothing is carried out in the background
   mvcc::Writer writer = store->begin();
   const mvcc::Lease lease = {.id = 1, .ttl = 60};
   writer.set_lease(std::nullopt, lease);

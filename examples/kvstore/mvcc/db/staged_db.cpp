@@ -42,7 +42,7 @@ Status StagedDb::Write(const leveldb::WriteOptions& options, leveldb::WriteBatch
 }
 
 Status StagedDb::take(leveldb::WriteBatch& batch) {
-  const std::lock_guard turn(writers_mutex_);
+  const std::lock_guard writers_lock(writers_mutex_);
   Lock lock(mutex_);
   return batch.ApproximateSize() < limits_.bytes ? stage(batch, lock) : write_directly(batch, lock);
 }

@@ -8,49 +8,49 @@
 namespace kvstore::mvcc {
 
 /// One at a time; work in the background waits until no request does. Thread-safe.
-class Turns {
+class PriorityMutex {
  public:
-  class [[nodiscard]] Turn {
+  class [[nodiscard]] Lock {
    public:
-    explicit Turn(Turns& turns) : turns_(turns) {}
-    Turn(const Turn&) = delete;
-    Turn& operator=(const Turn&) = delete;
-    Turn(Turn&&) = delete;
-    Turn& operator=(Turn&&) = delete;
-    ~Turn() { turns_.end(); }
+    explicit Lock(PriorityMutex& owner) : owner_(owner) {}
+    Lock(const Lock&) = delete;
+    Lock& operator=(const Lock&) = delete;
+    Lock(Lock&&) = delete;
+    Lock& operator=(Lock&&) = delete;
+    ~Lock() { owner_.unlock(); }
 
    private:
-    Turns& turns_;
+    PriorityMutex& owner_;
   };
 
   /// Blocks for as long as one step of the work in the background takes.
-  Turn take_for_request() {
+  Lock lock_for_request() {
     std::unique_lock lock(mutex_);
     ++waiting_requests_;
-    changed_.wait(lock, [this] { return !is_taken_; });
+    changed_.wait(lock, [this] { return !is_locked_; });
     --waiting_requests_;
-    is_taken_ = true;
-    return Turn(*this);
+    is_locked_ = true;
+    return Lock(*this);
   }
-  Turn take_in_background() {
+  Lock lock_for_background() {
     std::unique_lock lock(mutex_);
-    changed_.wait(lock, [this] { return !is_taken_ && waiting_requests_ == 0; });
-    is_taken_ = true;
-    return Turn(*this);
+    changed_.wait(lock, [this] { return !is_locked_ && waiting_requests_ == 0; });
+    is_locked_ = true;
+    return Lock(*this);
   }
 
  private:
-  void end() {
+  void unlock() {
     {
       const std::lock_guard lock(mutex_);
-      is_taken_ = false;
+      is_locked_ = false;
     }
     changed_.notify_all();
   }
 
   std::mutex mutex_;  // guards everything below
   std::condition_variable changed_;
-  bool is_taken_ = false;
+  bool is_locked_ = false;
   std::size_t waiting_requests_ = 0;
 };
 
