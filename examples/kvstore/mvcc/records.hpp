@@ -22,7 +22,7 @@ namespace kvstore::mvcc {
 
 inline constexpr std::string_view kAlarmsKey = "malarms";
 inline constexpr std::string_view kAppliedKey = "mapplied";
-inline constexpr std::string_view kCensusKey = "mcensus";
+inline constexpr std::string_view kKeyCountsKey = "mcensus";
 inline constexpr std::string_view kCompactedKey = "mcompacted";
 inline constexpr std::string_view kDeletionsKey = "mdeletions";
 inline constexpr std::string_view kFormatKey = "mformat";

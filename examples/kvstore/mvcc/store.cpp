@@ -154,8 +154,8 @@ Result<void> Store::make_current(const std::string& name) {
 }
 
 Result<void> Store::use(std::shared_ptr<Database> database, const View::Position& position) {
-  auto census = Census::load(*database, position.revision, options_.step_bytes);
-  if (!census) return std::move(census).error();
+  auto key_counts = KeyCounts::load(*database, position.revision, options_.step_bytes);
+  if (!key_counts) return std::move(key_counts).error();
   auto compactor = std::make_shared<Compactor>(
       database,
       Compactor::Options{.carry_out_deletions = [this] { return take_step(); },
@@ -165,7 +165,7 @@ Result<void> Store::use(std::shared_ptr<Database> database, const View::Position
                          .retry_after = options_.retry_after});
   auto view = std::make_shared<const View>(std::move(database), position);
   const bool has_work =
-      position.compacted > 0 || !position.deletions.empty() || !census->is_complete();
+      position.compacted > 0 || !position.deletions.empty() || !key_counts->is_complete();
   {
     const auto write_lock = write_mutex_.lock_for_request();
     recent_.reset(position.revision);
@@ -173,7 +173,7 @@ Result<void> Store::use(std::shared_ptr<Database> database, const View::Position
       const std::lock_guard lock(mutex_);
       compactor_.swap(compactor);
       view_.swap(view);
-      census_ = std::make_shared<Census>(*std::move(census));
+      key_counts_ = std::make_shared<KeyCounts>(*std::move(key_counts));
     }
     tell_observer(std::nullopt);
   }
@@ -214,7 +214,7 @@ void Store::tell_observer(std::optional<Events> events) const {
 
 Writer Store::begin() const {
   const auto now = view();
-  Writer writer(now->database_handle(), now->position(), census_, recent_, options_.step_bytes);
+  Writer writer(now->database_handle(), now->position(), key_counts_, recent_, options_.step_bytes);
   if (observer_ != nullptr && observer_->wants_events()) writer.events().start();
   return writer;
 }
@@ -241,7 +241,7 @@ Result<bool> Store::take_step() {
   const auto write_lock = write_mutex_.lock_for_background();
   const auto now = view();
   const bool has_deletions = !now->position().deletions.empty();
-  if (!has_deletions && census_->is_complete()) return false;
+  if (!has_deletions && key_counts_->is_complete()) return false;
   Writer writer = begin();
   if (auto done = has_deletions ? writer.carry_out_deletion() : writer.count_more(); !done) {
     return done.error();

@@ -143,8 +143,8 @@ class Store {
   std::string name_;  // of the directory in use
   mutable RecentKeys recent_{options_.recent_bytes};
   PriorityMutex write_mutex_;
-  std::shared_ptr<Census> census_;  // guarded by write_mutex_
-  Observer* observer_ = nullptr;    // guarded by write_mutex_
+  std::shared_ptr<KeyCounts> key_counts_;  // guarded by write_mutex_
+  Observer* observer_ = nullptr;           // guarded by write_mutex_
   std::shared_ptr<Compactor> compactor_;
   mutable std::mutex mutex_;  // guards view_ and compactor_: that both belong to one database
   std::shared_ptr<const View> view_;

@@ -1,7 +1,7 @@
 #include "mvcc/view.hpp"
 
-#include "mvcc/census.hpp"
 #include "mvcc/cursors.hpp"
+#include "mvcc/key_counts.hpp"
 #include "mvcc/records.hpp"
 
 namespace kvstore::mvcc {
@@ -121,18 +121,18 @@ Result<std::int64_t> View::count_each(const KeyRange& range, std::int64_t revisi
 
 Result<std::int64_t> View::count_present(const KeyRange& range) const {
   RangeCount count(range);
-  const auto is_counted = has_census(*database_, snapshot_, position_.revision);
+  const auto is_counted = has_key_counts(*database_, snapshot_, position_.revision);
   if (!is_counted) return is_counted.error();
   if (*is_counted) {
-    const std::unique_ptr<leveldb::Iterator> stretches(raw());
-    for (stretches->Seek(tally_key(range.begin)); stretches->Valid(); stretches->Next()) {
-      const std::string_view key = mvcc::view(stretches->key());
+    const std::unique_ptr<leveldb::Iterator> buckets(raw());
+    for (buckets->Seek(tally_key(range.begin)); buckets->Valid(); buckets->Next()) {
+      const std::string_view key = mvcc::view(buckets->key());
       if (key.empty() || key[0] != kTallyTable) break;
-      const auto tally = decode_tally(mvcc::view(stretches->value()));
+      const auto tally = decode_tally(mvcc::view(buckets->value()));
       if (!tally) return database_->corruption("a tally is damaged");
       if (!count.add(key.substr(1), *tally)) break;
     }
-    if (!stretches->status().ok()) return database_->error(stretches->status());
+    if (!buckets->status().ok()) return database_->error(buckets->status());
   }
   std::int64_t keys = count.whole().keys;
   for (const KeyRange& rest : count.rest()) {

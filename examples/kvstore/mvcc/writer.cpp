@@ -19,12 +19,12 @@ constexpr std::size_t kRecordBytes = 100;
 
 Writer::Writer(std::shared_ptr<Database> database,
                const View::Position& position,
-               std::shared_ptr<Census> census,
+               std::shared_ptr<KeyCounts> key_counts,
                RecentKeys& recent,
                std::size_t step_bytes)
     : database_(std::move(database)),
       position_(position),
-      census_(std::move(census)),
+      key_counts_(std::move(key_counts)),
       recent_(recent),
       stored_revision_(position.revision),
       step_bytes_(step_bytes),
@@ -113,10 +113,10 @@ Result<void> Writer::erase(const KeyRange& range) {
   for (const KeyValue& each : changed)
     erase(each);
 
-  const RangeCount count = census_->count(range);
+  const RangeCount count = key_counts_->count(range);
   const auto rest = count.rest();
-  Census::Pieces ended;
-  if (rest.size() > 1) ended = census_->between(*rest.front().end, rest.back().begin);
+  KeyCounts::Buckets ended;
+  if (rest.size() > 1) ended = key_counts_->between(*rest.front().end, rest.back().begin);
   for (const KeyRange& each : rest) {
     const auto tally = count_each(each);
     if (!tally) return tally.error();
@@ -125,7 +125,7 @@ Result<void> Writer::erase(const KeyRange& range) {
   Tally all;
   for (const auto& [begin, tally] : ended) {
     all += tally;
-    census_->add(begin, -tally);
+    key_counts_->add(begin, -tally);
   }
   std::move(ended.begin(), ended.end(), std::back_inserter(undo_tallies_));
   if (all.keys == 0) {
@@ -143,7 +143,7 @@ Result<void> Writer::erase(const KeyRange& range) {
 }
 
 Result<Tally> Writer::count(const KeyRange& range) const {
-  const RangeCount count = census_->count(range);
+  const RangeCount count = key_counts_->count(range);
   Tally all = count.whole();
   for (const KeyRange& each : count.rest()) {
     const auto tally = count_each(each);
@@ -216,12 +216,12 @@ void Writer::rollback() {
   // Backwards: a key that changed twice gets back what it had first.
   for (auto undo = undo_.rbegin(); undo != undo_.rend(); ++undo) {
     pending_.erase(undo->key);
-    census_->add(undo->key, -undo->change);
+    key_counts_->add(undo->key, -undo->change);
     if (undo->before) pending_.insert(std::move(undo->before));
   }
   undo_.clear();
   for (const auto& [begin, tally] : undo_tallies_)
-    census_->add(begin, tally);
+    key_counts_->add(begin, tally);
   undo_tallies_.clear();
   if (undo_deletions_) position_.deletions = *std::move(undo_deletions_);
   undo_deletions_.reset();
@@ -234,7 +234,7 @@ void Writer::set_pending(const std::string& key,
                          std::optional<KeyValue> version,
                          const Tally& change) {
   undo_.push_back({key, pending_.extract(key), change});
-  if (change != Tally{}) census_->add(key, change);  // a long search in a large store
+  if (change != Tally{}) key_counts_->add(key, change);  // a long search in a large store
   pending_bytes_ += key.size() + (version ? version->value.size() : 0);
   pending_.emplace(key, std::move(version));
 }
@@ -297,45 +297,45 @@ Result<bool> Writer::carry_out_deletion_at(std::string_view key) {
 }
 
 Result<void> Writer::count_more() {
-  if (census_->is_complete()) return {};
-  const std::string begin = census_->last();
-  Census::Pieces pieces = {{begin, {}}};
+  if (key_counts_->is_complete()) return {};
+  const std::string begin = key_counts_->last();
+  KeyCounts::Buckets buckets = {{begin, {}}};
   std::size_t bytes = 0;
   bool is_complete = true;
   const auto scanned = scan({begin, std::nullopt}, [&](const KeyValueView& version) {
     is_complete = bytes < step_bytes_;
     if (is_complete) {
-      census_->append(pieces, version);
+      key_counts_->append(buckets, version);
     } else {
-      pieces.emplace_back(version.key, Tally{});
+      buckets.emplace_back(version.key, Tally{});
     }
     bytes += kRecordBytes + version.key.size() + version.value.size();
     return is_complete;
   });
   if (!scanned) return scanned;
-  census_->replace(pieces, is_complete);
+  key_counts_->replace(buckets, is_complete);
   return {};
 }
 
 /// Cuts what has become long.
-Result<void> Writer::update_census() {
-  for (const auto& [begin, end] : census_->long_ones()) {
-    Census::Pieces pieces = {{begin, {}}};
-    const KeyRange stretch = {begin, end ? std::optional<std::string_view>(*end) : std::nullopt};
-    const auto scanned = scan(stretch, [&](const KeyValueView& version) {
-      census_->append(pieces, version);
+Result<void> Writer::update_key_counts() {
+  for (const auto& [begin, end] : key_counts_->oversized_buckets()) {
+    KeyCounts::Buckets buckets = {{begin, {}}};
+    const KeyRange bucket = {begin, end ? std::optional<std::string_view>(*end) : std::nullopt};
+    const auto scanned = scan(bucket, [&](const KeyValueView& version) {
+      key_counts_->append(buckets, version);
       return true;
     });
     if (!scanned) return scanned;
-    census_->replace(pieces, census_->is_complete());
+    key_counts_->replace(buckets, key_counts_->is_complete());
   }
-  census_->store(position_.revision, batch_);
+  key_counts_->store(position_.revision, batch_);
   return {};
 }
 
 Result<void> Writer::commit(std::uint64_t applied) {
   if (!outcome_) return outcome_;
-  if (auto updated = update_census(); !updated) return updated;
+  if (auto updated = update_key_counts(); !updated) return updated;
   position_.applied = applied;
   for (const auto& [key, version] : pending_) {
     if (version) {

@@ -12,9 +12,9 @@
 
 #include <leveldb/write_batch.h>
 
-#include "mvcc/census.hpp"
 #include "mvcc/database.hpp"
 #include "mvcc/event_log.hpp"
+#include "mvcc/key_counts.hpp"
 #include "mvcc/lease_records.hpp"
 #include "mvcc/recent_keys.hpp"
 #include "mvcc/types.hpp"
@@ -26,10 +26,10 @@ namespace kvstore::mvcc {
 /// with the index of the log entry they came from. Owner: one thread at a time.
 class Writer {
  public:
-  /// `census` and `recent` are of this position. `step_bytes`: StoreOptions.
+  /// `key_counts` and `recent` are of this position. `step_bytes`: StoreOptions.
   Writer(std::shared_ptr<Database> database,
          const View::Position& position,
-         std::shared_ptr<Census> census,
+         std::shared_ptr<KeyCounts> key_counts,
          RecentKeys& recent,
          std::size_t step_bytes);
 
@@ -96,7 +96,7 @@ class Writer {
   /// Moves only the version at `key`, if a deletion has left one there, and returns whether it did.
   /// Only between revisions; commit() before `key` is used again. Errors: as get().
   [[nodiscard]] raftkit::Result<bool> carry_out_deletion_at(std::string_view key);
-  /// One step of counting the keys of a store that has no complete census. Errors: as get().
+  /// One step of counting the keys of a store whose key counts are incomplete. Errors: as get().
   [[nodiscard]] raftkit::Result<void> count_more();
 
   /// Of the values that puts have replaced in this revision.
@@ -138,11 +138,11 @@ class Writer {
   void record_change(const struct Change& change);
   void set_pending(const std::string& key, std::optional<KeyValue> version, const Tally& change);
   [[nodiscard]] raftkit::Result<Tally> count_each(const KeyRange& range) const;
-  [[nodiscard]] raftkit::Result<void> update_census();
+  [[nodiscard]] raftkit::Result<void> update_key_counts();
 
   std::shared_ptr<Database> database_;
   View::Position position_;
-  std::shared_ptr<Census> census_;  // with all changes up to now
+  std::shared_ptr<KeyCounts> key_counts_;  // with all changes up to now
   RecentKeys& recent_;
   std::int64_t stored_revision_;  // of the database and of recent_
   std::size_t step_bytes_;
@@ -160,7 +160,7 @@ class Writer {
   std::vector<Undo> undo_;
   std::optional<Deletions> undo_deletions_;  // if this revision has changed them
   EventLog events_;
-  Census::Pieces undo_tallies_;  // what range deletions took from the census
+  KeyCounts::Buckets undo_tallies_;  // what range deletions took from the key counts
   std::string scratch_;
 };
 

@@ -69,9 +69,9 @@ Result<void> Writer::erase_attached(std::int64_t lease) {
   auto scanned = scan_attached(lease, [&](const Attached& attached) {
     if (sub_ == first_change) first_key = attached.key;
     last_key = attached.key;
-    const std::string& stretch = census_->add(attached.key, {-1, -attached.bytes});
-    if (undo_tallies_.empty() || undo_tallies_.back().first != stretch)
-      undo_tallies_.emplace_back(stretch, Tally{});
+    const std::string& bucket = key_counts_->add(attached.key, {-1, -attached.bytes});
+    if (undo_tallies_.empty() || undo_tallies_.back().first != bucket)
+      undo_tallies_.emplace_back(bucket, Tally{});
     undo_tallies_.back().second += Tally{1, attached.bytes};
     ++sub_;
     return true;

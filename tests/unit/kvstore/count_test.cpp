@@ -2,7 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "machine.hpp"
-#include "mvcc/census.hpp"
+#include "mvcc/key_counts.hpp"
 #include "mvcc/records.hpp"
 
 namespace kvstore::test {
@@ -114,17 +114,17 @@ TEST_CASE("Any range of keys is counted right, at any revision", "[kvstore][rang
   check_counts(*machine.view());
 }
 
-TEST_CASE("A store that a version without a census has written to is counted anew",
+TEST_CASE("A store that a version without key counts has written to is counted anew",
           "[kvstore][range]") {
   Machine machine;
   fill(machine, 3000);
   auto& database = machine.view()->database();
   leveldb::WriteBatch batch;
   SECTION("It never had one") {
-    batch.Delete(mvcc::slice(mvcc::kCensusKey));
+    batch.Delete(mvcc::slice(mvcc::kKeyCountsKey));
   }
-  SECTION("It has one of an older revision") {
-    batch.Put(mvcc::slice(mvcc::kCensusKey), mvcc::encode_number(4) + mvcc::encode_number(1));
+  SECTION("It has key counts of an older revision") {
+    batch.Put(mvcc::slice(mvcc::kKeyCountsKey), mvcc::encode_number(4) + mvcc::encode_number(1));
     batch.Put(mvcc::tally_key("2"), mvcc::encode_number(7) + mvcc::encode_number(7));
   }
   REQUIRE(database.write(batch, mvcc::Database::Durability::staged));
@@ -135,7 +135,7 @@ TEST_CASE("A store that a version without a census has written to is counted ane
   machine.wait_until_compacted(0);
   machine.apply({}, 1);
   check_counts(*machine.view());
-  CHECK(mvcc::has_census(machine.view()->database(), nullptr, 5).value());
+  CHECK(mvcc::has_key_counts(machine.view()->database(), nullptr, 5).value());
 }
 
 TEST_CASE("What a refused command has deleted is counted again", "[kvstore][count]") {
@@ -166,18 +166,18 @@ TEST_CASE("What is known of how many keys there are grows and shrinks with them"
   Machine machine;
   machine.set_step_bytes(std::size_t{64} << 10);  // of some 60 keys
   machine.reopen();
-  const auto stretches = [&] { return records_of(*machine.view())[mvcc::kTallyTable]; };
+  const auto buckets = [&] { return records_of(*machine.view())[mvcc::kTallyTable]; };
   fill(machine, count);
   machine.wait_until_compacted(0);
   machine.apply({}, 1);
-  CHECK(stretches() > count / 100);
-  CHECK(stretches() < count / 10);
+  CHECK(buckets() > count / 100);
+  CHECK(buckets() < count / 10);
   check_counts(*machine.view());
 
   must(machine.erase(kNoEnd, kNoEnd));
   machine.wait_until_compacted(0);
   machine.apply({}, 1);
-  CHECK(stretches() == 1);
+  CHECK(buckets() == 1);
   must(machine.put("new", ""));
   CHECK(machine.read(everything())->count() == 1);
 }

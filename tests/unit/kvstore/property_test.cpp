@@ -8,7 +8,7 @@
 
 #include "machine.hpp"
 #include "model.hpp"
-#include "mvcc/census.hpp"
+#include "mvcc/key_counts.hpp"
 #include "mvcc/leases.hpp"
 #include "mvcc/records.hpp"
 #include "random_requests.hpp"

@@ -61,49 +61,50 @@ class RangeCount {
 /// The keys are cut into stretches, each with its tally; a stretch is named by where it begins, and
 /// ends where the next one does. Writers have them in memory. Readers find those of their moment in
 /// the table `n`. Owner: who has the store's turn.
-class Census {
+class KeyCounts {
  public:
-  using Pieces = std::vector<std::pair<std::string, Tally>>;
+  using Buckets = std::vector<std::pair<std::string, Tally>>;
 
   /// Of a store at `revision`. If a version that keeps no census has written to it since, counting
   /// begins anew. A stretch is long from `max_bytes` on. Errors: io_error · corrupt_data.
-  [[nodiscard]] static raftkit::Result<Census> load(Database& database,
-                                                    std::int64_t revision,
-                                                    std::size_t max_bytes);
+  [[nodiscard]] static raftkit::Result<KeyCounts> load(Database& database,
+                                                       std::int64_t revision,
+                                                       std::size_t max_bytes);
 
   /// `key` came, went, or has another size. Returns where its stretch begins.
   const std::string& add(std::string_view key, const Tally& change);
   [[nodiscard]] RangeCount count(const KeyRange& range) const;
   /// The stretches from the one that begins at `first` to before the one that begins at `last`.
-  [[nodiscard]] Pieces between(std::string_view first, std::string_view last) const;
+  [[nodiscard]] Buckets between(std::string_view first, std::string_view last) const;
 
   /// While false, the last stretch has not been counted.
   [[nodiscard]] bool is_complete() const { return is_complete_; }
-  [[nodiscard]] const std::string& last() const { return stretches_.rbegin()->first; }
+  [[nodiscard]] const std::string& last() const { return buckets_.rbegin()->first; }
 
   /// Stretches that have become long, with their ends.
-  [[nodiscard]] std::vector<std::pair<std::string, std::optional<std::string>>> long_ones() const;
+  [[nodiscard]] std::vector<std::pair<std::string, std::optional<std::string>>> oversized_buckets()
+      const;
   /// Adds `version` to the last of `pieces`, or begins another.
-  void append(Pieces& pieces, const KeyValueView& version) const;
+  void append(Buckets& buckets, const KeyValueView& version) const;
   /// Takes them in place of the stretch that begins where they do.
-  void replace(const Pieces& pieces, bool is_complete);
+  void replace(const Buckets& buckets, bool is_complete);
 
   /// Appends what has changed since the last call.
   void store(std::int64_t revision, leveldb::WriteBatch& batch);
 
  private:
-  [[nodiscard]] bool is_long(const Tally& tally, std::size_t max_bytes) const;
+  [[nodiscard]] bool is_oversized(const Tally& tally, std::size_t max_bytes) const;
 
-  std::map<std::string, Tally, std::less<>> stretches_ = {{"", {}}};
+  std::map<std::string, Tally, std::less<>> buckets_ = {{"", {}}};
   std::set<std::string> changed_;
   bool is_complete_ = false;
   std::size_t max_bytes_ = 0;
 };
 
 /// Whether the tallies in the database are those of `revision`. Errors: as Database::get().
-[[nodiscard]] raftkit::Result<bool> has_census(Database& database,
-                                               const leveldb::Snapshot* snapshot,
-                                               std::int64_t revision);
+[[nodiscard]] raftkit::Result<bool> has_key_counts(Database& database,
+                                                   const leveldb::Snapshot* snapshot,
+                                                   std::int64_t revision);
 /// The name of a stretch in the table `n`, and what is stored there.
 [[nodiscard]] std::string tally_key(std::string_view begin);
 [[nodiscard]] std::optional<Tally> decode_tally(std::string_view bytes);

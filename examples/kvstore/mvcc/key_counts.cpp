@@ -1,4 +1,4 @@
-#include "mvcc/census.hpp"
+#include "mvcc/key_counts.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -31,7 +31,7 @@ struct State {
 };
 
 Result<State> read_state(Database& database, const leveldb::Snapshot* snapshot) {
-  const auto stored = database.get(kCensusKey, snapshot);
+  const auto stored = database.get(kKeyCountsKey, snapshot);
   if (!stored) return stored.error();
   if (!*stored) return State{};
   const auto state = decode_pair(**stored);
@@ -51,9 +51,9 @@ std::optional<Tally> decode_tally(std::string_view bytes) {
   return Tally{static_cast<std::int64_t>(pair->first), static_cast<std::int64_t>(pair->second)};
 }
 
-Result<bool> has_census(Database& database,
-                        const leveldb::Snapshot* snapshot,
-                        std::int64_t revision) {
+Result<bool> has_key_counts(Database& database,
+                            const leveldb::Snapshot* snapshot,
+                            std::int64_t revision) {
   const auto state = read_state(database, snapshot);
   if (!state) return state.error();
   return state->revision == revision;
@@ -73,14 +73,16 @@ std::vector<KeyRange> RangeCount::rest() const {
   return {{range_.begin, std::string_view(*first_)}, {last_, range_.end}};
 }
 
-Result<Census> Census::load(Database& database, std::int64_t revision, std::size_t max_bytes) {
-  Census census;
-  census.max_bytes_ = max_bytes;
+Result<KeyCounts> KeyCounts::load(Database& database,
+                                  std::int64_t revision,
+                                  std::size_t max_bytes) {
+  KeyCounts key_counts;
+  key_counts.max_bytes_ = max_bytes;
   const auto state = read_state(database, nullptr);
   if (!state) return state.error();
   const bool is_valid = state->revision == revision;
   // Revision 1 is the empty store.
-  census.is_complete_ = is_valid ? state->is_complete : revision == 1;
+  key_counts.is_complete_ = is_valid ? state->is_complete : revision == 1;
   const std::unique_ptr<leveldb::Iterator> stored(
       database.db().NewIterator(leveldb::ReadOptions()));
   for (stored->Seek(tally_key("")); stored->Valid(); stored->Next()) {
@@ -88,49 +90,50 @@ Result<Census> Census::load(Database& database, std::int64_t revision, std::size
     if (key.empty() || key[0] != kTallyTable) break;
     const std::string begin(key.substr(1));
     if (!is_valid) {
-      census.changed_.insert(begin);  // and so removed
+      key_counts.changed_.insert(begin);  // and so removed
       continue;
     }
     const auto tally = decode_tally(view(stored->value()));
     if (!tally) return database.corruption("a tally is damaged");
-    census.stretches_[begin] = *tally;
+    key_counts.buckets_[begin] = *tally;
   }
   if (!stored->status().ok()) return database.error(stored->status());
-  return census;
+  return key_counts;
 }
 
-const std::string& Census::add(std::string_view key, const Tally& change) {
-  const auto stretch = std::prev(stretches_.upper_bound(key));
-  if (change == Tally{}) return stretch->first;
-  stretch->second += change;
-  changed_.insert(stretch->first);
-  return stretch->first;
+const std::string& KeyCounts::add(std::string_view key, const Tally& change) {
+  const auto bucket = std::prev(buckets_.upper_bound(key));
+  if (change == Tally{}) return bucket->first;
+  bucket->second += change;
+  changed_.insert(bucket->first);
+  return bucket->first;
 }
 
-RangeCount Census::count(const KeyRange& range) const {
+RangeCount KeyCounts::count(const KeyRange& range) const {
   RangeCount count(range);
-  for (auto stretch = stretches_.lower_bound(range.begin);
-       stretch != stretches_.end() && count.add(stretch->first, stretch->second);)
-    ++stretch;
+  for (auto bucket = buckets_.lower_bound(range.begin);
+       bucket != buckets_.end() && count.add(bucket->first, bucket->second);)
+    ++bucket;
   return count;
 }
 
-Census::Pieces Census::between(std::string_view first, std::string_view last) const {
-  return {stretches_.find(first), stretches_.find(last)};
+KeyCounts::Buckets KeyCounts::between(std::string_view first, std::string_view last) const {
+  return {buckets_.find(first), buckets_.find(last)};
 }
 
-bool Census::is_long(const Tally& tally, std::size_t max_bytes) const {
+bool KeyCounts::is_oversized(const Tally& tally, std::size_t max_bytes) const {
   return tally.keys > 1 &&
          static_cast<std::size_t>(tally.keys * kKeyBytes + tally.bytes) > max_bytes;
 }
 
-std::vector<std::pair<std::string, std::optional<std::string>>> Census::long_ones() const {
+std::vector<std::pair<std::string, std::optional<std::string>>> KeyCounts::oversized_buckets()
+    const {
   std::vector<std::pair<std::string, std::optional<std::string>>> found;
   for (const std::string& begin : changed_) {
-    const auto stretch = stretches_.find(begin);
-    if (stretch == stretches_.end() || !is_long(stretch->second, max_bytes_)) continue;
-    const auto next = std::next(stretch);
-    if (next != stretches_.end()) {
+    const auto bucket = buckets_.find(begin);
+    if (bucket == buckets_.end() || !is_oversized(bucket->second, max_bytes_)) continue;
+    const auto next = std::next(bucket);
+    if (next != buckets_.end()) {
       found.emplace_back(begin, next->first);
     } else if (is_complete_) {
       found.emplace_back(begin, std::nullopt);
@@ -139,44 +142,44 @@ std::vector<std::pair<std::string, std::optional<std::string>>> Census::long_one
   return found;
 }
 
-void Census::append(Pieces& pieces, const KeyValueView& version) const {
+void KeyCounts::append(Buckets& buckets, const KeyValueView& version) const {
   // Half as long as may be, so that each can grow before it is cut again.
-  Tally longer = pieces.back().second;
+  Tally longer = buckets.back().second;
   longer += Tally::of(version);
-  if (is_long(longer, max_bytes_ / 2)) {
-    pieces.emplace_back(version.key, Tally::of(version));
+  if (is_oversized(longer, max_bytes_ / 2)) {
+    buckets.emplace_back(version.key, Tally::of(version));
   } else {
-    pieces.back().second = longer;
+    buckets.back().second = longer;
   }
 }
 
-void Census::replace(const Pieces& pieces, bool is_complete) {
-  for (const auto& [begin, tally] : pieces) {
-    stretches_[begin] = tally;
+void KeyCounts::replace(const Buckets& buckets, bool is_complete) {
+  for (const auto& [begin, tally] : buckets) {
+    buckets_[begin] = tally;
     changed_.insert(begin);
   }
   is_complete_ = is_complete;
 }
 
-void Census::store(std::int64_t revision, leveldb::WriteBatch& batch) {
+void KeyCounts::store(std::int64_t revision, leveldb::WriteBatch& batch) {
   for (const std::string& begin : changed_) {
-    auto stretch = stretches_.find(begin);
-    const bool is_empty = stretch != stretches_.end() && stretch->second == Tally{};
+    auto bucket = buckets_.find(begin);
+    const bool is_empty = bucket != buckets_.end() && bucket->second == Tally{};
     // Its keys, should there be some again, belong to the one before it then.
     if (is_empty && !begin.empty() && (is_complete_ || begin != last())) {
-      stretches_.erase(stretch);
-      stretch = stretches_.end();
+      buckets_.erase(bucket);
+      bucket = buckets_.end();
     }
-    if (stretch == stretches_.end()) {
+    if (bucket == buckets_.end()) {
       batch.Delete(tally_key(begin));
     } else {
-      const auto& [keys, bytes] = stretch->second;
+      const auto& [keys, bytes] = bucket->second;
       batch.Put(tally_key(begin),
                 encode_pair(static_cast<std::uint64_t>(keys), static_cast<std::uint64_t>(bytes)));
     }
   }
   changed_.clear();
-  batch.Put(slice(kCensusKey),
+  batch.Put(slice(kKeyCountsKey),
             encode_pair(static_cast<std::uint64_t>(revision), is_complete_ ? 1 : 0));
 }
 
