@@ -33,7 +33,7 @@ kvstore_layer(platform
 kvstore_layer(mvcc
   SOURCES mvcc/db/stage.cpp mvcc/db/staged_db.cpp mvcc/db/staged_snapshot.cpp mvcc/db/verified_db.cpp
           mvcc/alarms.cpp mvcc/key_counts.cpp mvcc/change_cursor.cpp mvcc/compactor.cpp mvcc/cursors.cpp mvcc/database.cpp
-          mvcc/deletions.cpp mvcc/lease_records.cpp mvcc/leases.cpp mvcc/recent_keys.cpp mvcc/reclaimer.cpp mvcc/records.cpp
+          mvcc/deletions.cpp mvcc/lease_records.cpp mvcc/leases.cpp mvcc/key_cache.cpp mvcc/reclaimer.cpp mvcc/records.cpp
           mvcc/store.cpp mvcc/view.cpp mvcc/writer.cpp mvcc/writer_leases.cpp
           mvcc/hash/agreement.cpp mvcc/hash/hasher.cpp mvcc/hash/history_hash.cpp
   LIBRARIES kvstore_platform raftkit::raftkit leveldb::leveldb)

@@ -168,7 +168,7 @@ Result<void> Store::use(std::shared_ptr<Database> database, const View::Position
       position.compacted > 0 || !position.deletions.empty() || !key_counts->is_complete();
   {
     const auto write_lock = write_mutex_.lock_for_request();
-    recent_.reset(position.revision);
+    key_cache_.reset(position.revision);
     {
       const std::lock_guard lock(mutex_);
       compactor_.swap(compactor);
@@ -214,7 +214,8 @@ void Store::tell_observer(std::optional<Events> events) const {
 
 Writer Store::begin() const {
   const auto now = view();
-  Writer writer(now->database_handle(), now->position(), key_counts_, recent_, options_.step_bytes);
+  Writer writer(
+      now->database_handle(), now->position(), key_counts_, key_cache_, options_.step_bytes);
   if (observer_ != nullptr && observer_->wants_events()) writer.events().start();
   return writer;
 }

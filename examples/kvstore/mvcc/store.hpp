@@ -36,7 +36,7 @@ struct StoreOptions {
   std::size_t step_bytes = std::size_t{1} << 20;
   std::shared_ptr<raftkit::LogSink> log = raftkit::null_log_sink();
   std::chrono::milliseconds retry_after = std::chrono::minutes(1);  ///< work in the background
-  std::size_t recent_bytes = std::size_t{8} << 20;                  ///< for RecentKeys
+  std::size_t key_cache_bytes = std::size_t{8} << 20;               ///< for KeyCache
   /// A store or snapshot at a higher feature level is refused.
   std::uint32_t newest_level = kFirstGuardedLevel;
 };
@@ -67,7 +67,7 @@ class Store {
   [[nodiscard]] Alarms alarms() const;
   [[nodiscard]] FeatureLevel feature_level() const;
   /// For readers to find() and remember() in. Threads: any.
-  [[nodiscard]] RecentKeys& recent() const { return recent_; }
+  [[nodiscard]] KeyCache& key_cache() const { return key_cache_; }
 
   /// `observer` is told where the store stands, and then of each commit; the one before is not any
   /// more when this returns. Null: none is. Threads: any, but not within a call to an observer.
@@ -141,7 +141,7 @@ class Store {
   raftkit::storage::Disk& disk_;
   bool is_new_ = false;
   std::string name_;  // of the directory in use
-  mutable RecentKeys recent_{options_.recent_bytes};
+  mutable KeyCache key_cache_{options_.key_cache_bytes};
   PriorityMutex write_mutex_;
   std::shared_ptr<KeyCounts> key_counts_;  // guarded by write_mutex_
   Observer* observer_ = nullptr;           // guarded by write_mutex_

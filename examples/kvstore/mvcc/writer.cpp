@@ -20,12 +20,12 @@ constexpr std::size_t kRecordBytes = 100;
 Writer::Writer(std::shared_ptr<Database> database,
                const View::Position& position,
                std::shared_ptr<KeyCounts> key_counts,
-               RecentKeys& recent,
+               KeyCache& key_cache,
                std::size_t step_bytes)
     : database_(std::move(database)),
       position_(position),
       key_counts_(std::move(key_counts)),
-      recent_(recent),
+      key_cache_(key_cache),
       stored_revision_(position.revision),
       step_bytes_(step_bytes),
       has_stored_deletions_(!position.deletions.empty()) {}
@@ -36,7 +36,7 @@ bool Writer::is_ended(const KeyValueView& stored) const {
 
 Result<std::optional<KeyValue>> Writer::get(std::string_view key) const {
   if (const auto found = pending_.find(key); found != pending_.end()) return found->second;
-  if (auto known = recent_.find(key, stored_revision_); known && !is_ended(known->view()))
+  if (auto known = key_cache_.find(key, stored_revision_); known && !is_ended(known->view()))
     return known;
   const auto stored = database_->get(current_key(key), nullptr);
   if (!stored) return stored.error();
@@ -351,19 +351,19 @@ Result<void> Writer::commit(std::uint64_t applied) {
   store_deletions();
   store_format();
   auto written = database_->write(batch_, Database::Durability::staged);
-  if (written) update_recent();
+  if (written) update_key_cache();
   pending_.clear();
   pending_bytes_ = 0;
   return written;
 }
 
-void Writer::update_recent() {
+void Writer::update_key_cache() {
   // A Deletion ends keys without naming them.
   const Deletions& deletions = position_.deletions;
   if (!deletions.empty() && deletions.back().revision > stored_revision_) {
-    recent_.reset(position_.revision);
+    key_cache_.reset(position_.revision);
   } else {
-    recent_.advance(position_.revision, pending_);
+    key_cache_.advance(position_.revision, pending_);
   }
   stored_revision_ = position_.revision;
 }

@@ -14,9 +14,9 @@
 
 #include "mvcc/database.hpp"
 #include "mvcc/event_log.hpp"
+#include "mvcc/key_cache.hpp"
 #include "mvcc/key_counts.hpp"
 #include "mvcc/lease_records.hpp"
-#include "mvcc/recent_keys.hpp"
 #include "mvcc/types.hpp"
 #include "mvcc/view.hpp"
 
@@ -26,11 +26,11 @@ namespace kvstore::mvcc {
 /// with the index of the log entry they came from. Owner: one thread at a time.
 class Writer {
  public:
-  /// `key_counts` and `recent` are of this position. `step_bytes`: StoreOptions.
+  /// `key_counts` and `key_cache` are of this position. `step_bytes`: StoreOptions.
   Writer(std::shared_ptr<Database> database,
          const View::Position& position,
          std::shared_ptr<KeyCounts> key_counts,
-         RecentKeys& recent,
+         KeyCache& key_cache,
          std::size_t step_bytes);
 
   /// The revision of the last change.
@@ -112,7 +112,7 @@ class Writer {
   [[nodiscard]] const View::Position& position() const { return position_; }
 
  private:
-  using Pending = RecentKeys::Changes;
+  using Pending = KeyCache::Changes;
   /// What `pending_` held at a key before this revision touched it; no node: nothing.
   struct Undo {
     std::string key;
@@ -126,7 +126,7 @@ class Writer {
   void store_deletions();
   void store_leases();
   void store_format();
-  void update_recent();
+  void update_key_cache();
   [[nodiscard]] raftkit::Result<void> erase_attached(std::int64_t lease);
   [[nodiscard]] raftkit::Result<void> scan_attached(
       std::int64_t lease, const std::function<bool(const Attached&)>& visit) const;
@@ -143,8 +143,8 @@ class Writer {
   std::shared_ptr<Database> database_;
   View::Position position_;
   std::shared_ptr<KeyCounts> key_counts_;  // with all changes up to now
-  RecentKeys& recent_;
-  std::int64_t stored_revision_;  // of the database and of recent_
+  KeyCache& key_cache_;
+  std::int64_t stored_revision_;  // of the database and of key_cache_
   std::size_t step_bytes_;
   bool has_stored_deletions_;      // the database names some
   raftkit::Result<void> outcome_;  // of what could not be reported when it happened

@@ -32,7 +32,7 @@ raftkit::Result<etcdserverpb::RangeResponse> read_store(const KvStateMachine& st
   if (!is_point_read(request)) return evaluate(*view, request, max_bytes);
   const auto found = view->get(request.key(), view->revision());
   if (!found) return found.error();
-  if (*found) state.recent().remember((*found)->view(), view->revision());
+  if (*found) state.key_cache().remember((*found)->view(), view->revision());
   return answer_point_read(request, *found, view->revision());
 }
 raftkit::Result<etcdserverpb::TxnResponse> read_store(const KvStateMachine& state,
@@ -45,7 +45,7 @@ raftkit::Result<etcdserverpb::TxnResponse> read_store(const KvStateMachine& stat
 bool answer_from_memory(KvStateMachine& state, RangeCall& call) {
   if (!is_point_read(call.request)) return false;
   const std::int64_t revision = state.revision();
-  const auto found = state.recent().find(call.request.key(), revision);
+  const auto found = state.key_cache().find(call.request.key(), revision);
   if (!found) return false;
   call.response = answer_point_read(call.request, found, revision);
   state.operation_counts().add(call.response);

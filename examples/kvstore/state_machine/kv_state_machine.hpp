@@ -33,7 +33,7 @@ class KvStateMachine final : public raftkit::StateMachine {
   [[nodiscard]] std::int64_t revision() const { return store_->revision(); }
   [[nodiscard]] mvcc::FeatureLevel feature_level() const { return store_->feature_level(); }
   [[nodiscard]] mvcc::Alarms alarms() const { return store_->alarms(); }
-  [[nodiscard]] mvcc::RecentKeys& recent() const { return store_->recent(); }
+  [[nodiscard]] mvcc::KeyCache& key_cache() const { return store_->key_cache(); }
   /// `observer` is told of each change: mvcc::Store::observe().
   void observe(mvcc::Observer* observer) { store_->observe(observer); }
   /// To be added to by those who read.

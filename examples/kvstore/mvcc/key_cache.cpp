@@ -1,4 +1,4 @@
-#include "mvcc/recent_keys.hpp"
+#include "mvcc/key_cache.hpp"
 
 #include <bit>
 #include <memory>
@@ -11,7 +11,7 @@ namespace {
 constexpr std::size_t kNodeBytes = 180;  // with what the allocator adds
 
 bool is_worth_keeping(const KeyValueView& version) {
-  return version.key.size() + version.value.size() <= RecentKeys::kLargestBytes;
+  return version.key.size() + version.value.size() <= KeyCache::kLargestBytes;
 }
 
 std::size_t memory_of(const KeyValue& version) {
@@ -20,12 +20,12 @@ std::size_t memory_of(const KeyValue& version) {
 
 }  // namespace
 
-RecentKeys::RecentKeys(std::size_t max_bytes)
+KeyCache::KeyCache(std::size_t max_bytes)
     : max_bytes_(max_bytes),
       buckets_(std::bit_floor(max_bytes / kNodeBytes + 1)),
       nodes_({buckets_.data(), buckets_.size()}) {}
 
-void RecentKeys::advance(std::int64_t revision, const Changes& changes) {
+void KeyCache::advance(std::int64_t revision, const Changes& changes) {
   const std::lock_guard lock(mutex_);
   revision_ = revision;
   for (const auto& [key, version] : changes) {
@@ -37,19 +37,19 @@ void RecentKeys::advance(std::int64_t revision, const Changes& changes) {
   }
 }
 
-void RecentKeys::reset(std::int64_t revision) {
+void KeyCache::reset(std::int64_t revision) {
   const std::lock_guard lock(mutex_);
   revision_ = revision;
   clear();
 }
 
-void RecentKeys::remember(const KeyValueView& version, std::int64_t revision) {
+void KeyCache::remember(const KeyValueView& version, std::int64_t revision) {
   if (!is_worth_keeping(version)) return;
   const std::lock_guard lock(mutex_);
   if (revision == revision_) keep(version);
 }
 
-std::optional<KeyValue> RecentKeys::find(std::string_view key, std::int64_t revision) {
+std::optional<KeyValue> KeyCache::find(std::string_view key, std::int64_t revision) {
   const std::lock_guard lock(mutex_);
   const auto known = nodes_.find(key);
   if (known == nodes_.end() || revision != revision_) return std::nullopt;
@@ -57,7 +57,7 @@ std::optional<KeyValue> RecentKeys::find(std::string_view key, std::int64_t revi
   return known->version;
 }
 
-void RecentKeys::keep(const KeyValueView& version) {
+void KeyCache::keep(const KeyValueView& version) {
   if (const auto known = nodes_.find(version.key); known != nodes_.end()) {
     bytes_ -= memory_of(known->version);
     const std::size_t room = known->version.value.capacity();
@@ -79,7 +79,7 @@ void RecentKeys::keep(const KeyValueView& version) {
   make_room();
 }
 
-void RecentKeys::make_room() {
+void KeyCache::make_room() {
   while (bytes_ > max_bytes_) {
     if (std::exchange(queue_.front().was_used, false)) {
       queue_.splice(queue_.end(), queue_, queue_.begin());
@@ -89,14 +89,14 @@ void RecentKeys::make_room() {
   }
 }
 
-void RecentKeys::forget(Node& node) {
+void KeyCache::forget(Node& node) {
   const std::unique_ptr<Node> owned(&node);
   bytes_ -= memory_of(node.version);
   nodes_.erase(nodes_.iterator_to(node));
   queue_.erase(queue_.iterator_to(node));
 }
 
-void RecentKeys::clear() {
+void KeyCache::clear() {
   while (!queue_.empty())
     forget(queue_.front());
 }

@@ -20,19 +20,19 @@ namespace kvstore::mvcc {
 /// Some of the versions that are present at one revision, the store's newest. A put finds here what
 /// it replaces, and a read its answer without LevelDB, and so without a thread that may wait for
 /// the disk. Thread-safe.
-class RecentKeys {
+class KeyCache {
  public:
   /// By key; empty: deleted.
   using Changes = std::map<std::string, std::optional<KeyValue>, std::less<>>;
   /// Of key and value. Larger versions are not kept: copying them would hold the lock for long.
   static constexpr std::size_t kLargestBytes = 4096;
 
-  explicit RecentKeys(std::size_t max_bytes);
-  RecentKeys(const RecentKeys&) = delete;
-  RecentKeys& operator=(const RecentKeys&) = delete;
-  RecentKeys(RecentKeys&&) = delete;
-  RecentKeys& operator=(RecentKeys&&) = delete;
-  ~RecentKeys() { clear(); }  // the containers own nothing
+  explicit KeyCache(std::size_t max_bytes);
+  KeyCache(const KeyCache&) = delete;
+  KeyCache& operator=(const KeyCache&) = delete;
+  KeyCache(KeyCache&&) = delete;
+  KeyCache& operator=(KeyCache&&) = delete;
+  ~KeyCache() { clear(); }  // the containers own nothing
 
   /// The store is at `revision`, by these changes and no others.
   void advance(std::int64_t revision, const Changes& changes);

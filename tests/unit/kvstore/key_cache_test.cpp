@@ -1,17 +1,17 @@
-#include "mvcc/recent_keys.hpp"
+#include "mvcc/key_cache.hpp"
 
 #include <catch2/catch.hpp>
 
 #include "machine.hpp"
 
-namespace kvstore::test::recent_keys_test {
+namespace kvstore::test::key_cache_test {
 
 namespace {
 
-using mvcc::RecentKeys;
+using mvcc::KeyCache;
 
 std::string in_memory(Machine& machine, const std::string& key) {
-  const auto found = (*machine).recent().find(key, (*machine).revision());
+  const auto found = (*machine).key_cache().find(key, (*machine).revision());
   return found ? found->value : "unknown";
 }
 
@@ -19,32 +19,32 @@ std::string in_memory(Machine& machine, const std::string& key) {
 
 TEST_CASE("The key that was not used for the longest time leaves memory first", "[kvstore]") {
   const std::string value(1000, 'v');
-  RecentKeys recent(2500);
+  KeyCache key_cache(2500);
   for (std::int64_t revision = 1; revision <= 3; ++revision) {
-    recent.reset(revision);
+    key_cache.reset(revision);
     for (const char* key : {"a", "b"})
-      recent.remember({key, {}, value}, revision);
-    CHECK(recent.find("a", revision));
+      key_cache.remember({key, {}, value}, revision);
+    CHECK(key_cache.find("a", revision));
 
-    recent.remember({"c", {}, value}, revision);
+    key_cache.remember({"c", {}, value}, revision);
 
-    CHECK(recent.find("a", revision));
-    CHECK_FALSE(recent.find("b", revision));
+    CHECK(key_cache.find("a", revision));
+    CHECK_FALSE(key_cache.find("b", revision));
   }
 }
 
 TEST_CASE("A value in memory counts with the size that it has now", "[kvstore]") {
-  RecentKeys recent(5000);
-  recent.remember({"a", {}, "small"}, 0);
-  recent.remember({"b", {}, std::string(4000, 'v')}, 0);
-  recent.remember({"b", {}, "small"}, 0);
-  recent.remember({"c", {}, std::string(3000, 'v')}, 0);
+  KeyCache key_cache(5000);
+  key_cache.remember({"a", {}, "small"}, 0);
+  key_cache.remember({"b", {}, std::string(4000, 'v')}, 0);
+  key_cache.remember({"b", {}, "small"}, 0);
+  key_cache.remember({"c", {}, std::string(3000, 'v')}, 0);
   for (const char* key : {"a", "b", "c"})
-    CHECK(recent.find(key, 0));
+    CHECK(key_cache.find(key, 0));
 
-  recent.remember({"b", {}, std::string(4000, 'v')}, 0);
+  key_cache.remember({"b", {}, std::string(4000, 'v')}, 0);
 
-  CHECK_FALSE((recent.find("b", 0) && recent.find("c", 0)));
+  CHECK_FALSE((key_cache.find("b", 0) && key_cache.find("c", 0)));
 }
 
 TEST_CASE("A reader that a put has overtaken leaves no old value in memory", "[kvstore]") {
@@ -53,10 +53,10 @@ TEST_CASE("A reader that a put has overtaken leaves no old value in memory", "[k
   const std::int64_t read_at = (*machine).revision();
   must(machine.put("k", "new"));
 
-  (*machine).recent().remember({"k", {}, "old"}, read_at);
+  (*machine).key_cache().remember({"k", {}, "old"}, read_at);
 
   CHECK(in_memory(machine, "k") == "new");
-  CHECK_FALSE((*machine).recent().find("k", read_at));
+  CHECK_FALSE((*machine).key_cache().find("k", read_at));
 }
 
 TEST_CASE("However a version ends, it leaves memory", "[kvstore]") {
@@ -79,7 +79,7 @@ TEST_CASE("However a version ends, it leaves memory", "[kvstore]") {
     must(machine.revoke(7));
   }
   SECTION("replaced by a large one") {
-    must(machine.put("k", std::string(RecentKeys::kLargestBytes, 'v')));
+    must(machine.put("k", std::string(KeyCache::kLargestBytes, 'v')));
   }
   SECTION("a snapshot replaces the store") {
     must(machine.restore(empty, 100));
@@ -101,4 +101,4 @@ TEST_CASE("A put after a large deletion in the same batch makes its key anew", "
   CHECK(machine.read(range_of("k"))->kvs(0).version() == 1);
 }
 
-}  // namespace kvstore::test::recent_keys_test
+}  // namespace kvstore::test::key_cache_test
