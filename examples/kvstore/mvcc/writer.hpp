@@ -13,7 +13,7 @@
 #include <leveldb/write_batch.h>
 
 #include "mvcc/database.hpp"
-#include "mvcc/event_log.hpp"
+#include "mvcc/event_collector.hpp"
 #include "mvcc/key_cache.hpp"
 #include "mvcc/key_counts.hpp"
 #include "mvcc/lease_records.hpp"
@@ -86,7 +86,7 @@ class Writer {
   void set_feature_level(const FeatureLevel& feature_level);
 
   /// What observers are told of the changes.
-  [[nodiscard]] EventLog& events() { return events_; }
+  [[nodiscard]] EventCollector& events() { return events_; }
 
   /// Versions that nobody sees at `revision` or later may go.
   void compact(std::int64_t revision);
@@ -159,7 +159,7 @@ class Writer {
   leveldb::WriteBatch revision_;  // of the one that has not
   std::vector<Undo> undo_;
   std::optional<Deletions> undo_deletions_;  // if this revision has changed them
-  EventLog events_;
+  EventCollector events_;
   KeyCounts::Buckets undo_tallies_;  // what range deletions took from the key counts
   std::string scratch_;
 };

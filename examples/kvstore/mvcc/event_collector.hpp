@@ -10,7 +10,7 @@
 namespace kvstore::mvcc {
 
 /// Collects nothing until start(). Owner: a Writer.
-class EventLog {
+class EventCollector {
  public:
   void start() {
     is_started_ = true;
