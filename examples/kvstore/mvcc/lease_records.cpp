@@ -1,6 +1,6 @@
 #include "mvcc/lease_records.hpp"
 
-#include "mvcc/db/mixed.hpp"
+#include "mvcc/db/mix_bits.hpp"
 #include "mvcc/records.hpp"
 
 namespace kvstore::mvcc {
@@ -60,7 +60,7 @@ std::string lease_sum_key(std::int64_t main) {
 std::uint64_t lease_hash(const Lease& lease) {
   std::uint64_t hash = 0;
   for (const std::int64_t number : {lease.id, lease.ttl, std::int64_t{0}})
-    hash = mixed(hash ^ static_cast<std::uint64_t>(number));
+    hash = mix_bits(hash ^ static_cast<std::uint64_t>(number));
   return hash;
 }
 

@@ -7,7 +7,7 @@
 
 #include "raftkit/crc32c.hpp"
 
-#include "mvcc/db/mixed.hpp"
+#include "mvcc/db/mix_bits.hpp"
 #include "mvcc/lease_records.hpp"
 #include "mvcc/records.hpp"
 
@@ -103,7 +103,7 @@ void HistoryHash::add(const KeyValueView& version, std::int64_t superseded_by) {
                                     version.info.version,
                                     version.info.lease,
                                     superseded_by > revision_ ? 0 : superseded_by}) {
-    hash = mixed(hash ^ static_cast<std::uint64_t>(number));
+    hash = mix_bits(hash ^ static_cast<std::uint64_t>(number));
   }
   sum_ += hash;
 }
