@@ -1,4 +1,4 @@
-// What watchers are told of the past.
+// The part of Registry that serves lagging watchers from the store's history.
 #include <algorithm>
 #include <new>
 
@@ -12,10 +12,10 @@ namespace {
 
 constexpr std::size_t kMaxTogether = 1000;
 constexpr std::size_t kBatchBytes = std::size_t{256} << 10;
-// While clients leave too much of the history unread.
+// The batch size while unread history exceeds HubOptions::held_history_bytes.
 constexpr std::size_t kSmallBatchBytes = std::size_t{16} << 10;
 
-/// Returns whether the piece could be read.
+/// Returns whether the batch could be read.
 bool read_batch(const History& history,
                 std::vector<LaggingWatcher>& lagging,
                 std::size_t bytes,
@@ -64,9 +64,9 @@ void Registry::read() {
   }
 }
 
-/// Takes those that need about the same. In turns those furthest behind and those nearest to the
-/// present: so a few steps do not wait for a long way, and no watcher waits for ever. Sets
-/// `history` to where they find it.
+/// Picks watchers that need nearby revisions, and sets `history` to the view that holds these. It
+/// alternates between the watchers furthest behind and those nearest to the present, so that a
+/// short catch-up does not wait for a long one and no watcher starves.
 std::vector<LaggingWatcher> Registry::choose_lagging(History& history) {
   const WatcherTable::Queue& behind = watchers_.behind();
   takes_nearest_ = !takes_nearest_;
@@ -114,7 +114,7 @@ void Registry::deliver_batch(const std::vector<LaggingWatcher>& lagging,
   if (!joining.empty()) make_live(joining);
 }
 
-/// They are told what was committed while the store was read, and are live.
+/// Sends `watchers` the events that were committed during the history read, and makes them live.
 void Registry::make_live(const std::vector<Watcher*>& watchers) {
   IntervalIndex<Watcher> index;
   for (Watcher* each : watchers)
@@ -127,7 +127,8 @@ void Registry::make_live(const std::vector<Watcher*>& watchers) {
   }
 }
 
-/// What cannot be read ends the watcher that needs it, not those it was read together with.
+/// After a failed read, the watchers are retried one by one. Only a watcher whose own read fails is
+/// canceled.
 void Registry::handle_failed_read(const std::vector<LaggingWatcher>& lagging) {
   if (lagging.size() > 1) rounds_alone_ = lagging.size();
   for (const LaggingWatcher& each : lagging) {

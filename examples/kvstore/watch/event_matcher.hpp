@@ -1,4 +1,4 @@
-// Which events each subscription gets.
+// A matcher that assigns events to the subscriptions that select them.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +13,7 @@
 
 namespace kvstore::watch {
 
-/// In which forms an event is needed.
+/// The serialized forms of an event that its subscribers need.
 struct Forms {
   bool without_previous = false;
   bool with_previous = false;
@@ -25,10 +25,11 @@ class EventMatcher {
  public:
   using Node = typename IntervalIndex<Member>::Node;
 
-  /// `index` must outlive it, unchanged.
+  /// `index` must outlive the matcher and must not change meanwhile.
   explicit EventMatcher(const IntervalIndex<Member>& index) : index_(index) {}
 
-  /// Events are added in their order; `number` is the caller's.
+  /// Matches one event and returns the forms in which it is needed. The caller adds events in order
+  /// and identifies each by `number`.
   Forms add(std::string_view key, bool is_deletion, std::size_t number) {
     Forms forms;
     index_.find(key, [&](const Node& node) {
@@ -43,7 +44,7 @@ class EventMatcher {
   [[nodiscard]] bool is_empty() const { return chosen_.empty(); }
 
   /// Calls `visit(const Node&, std::span<const std::uint32_t> numbers)` for each subscription that
-  /// gets something, in their order.
+  /// matched at least one event, in the order of the subscriptions.
   template <class Visit>
   void for_each(const Visit& visit) {
     const bool is_sorted = chosen_.empty() || chosen_.front().second == chosen_.back().second;

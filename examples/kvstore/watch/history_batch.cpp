@@ -14,9 +14,9 @@ using raftkit::Result;
 
 namespace {
 
-// Of one revision. Clients cannot decode more than 2 GiB.
+// The limit on the events of one revision. Clients cannot decode more than 2 GiB.
 constexpr std::size_t kMaxBytes = std::size_t{1} << 30;
-// Different messages for many watchers; the others are for the next piece.
+// The limit on the distinct messages of one batch. The remaining watchers wait for a later batch.
 constexpr std::size_t kMaxBuiltBytes = std::size_t{4} << 20;
 
 }  // namespace
@@ -47,8 +47,8 @@ Result<void> HistoryBatch::read() {
   }
   mvcc::ChangeCursor changes(view_, begin_, std::move(ranges));
   auto next = changes.revision();
-  // Versions without watches removed the changes of the compacted revision, too: it would be left
-  // out. Revisions 0 and 1 have none.
+  // Versions of kvstore without watches also removed the changes of the compacted revision, so the
+  // watcher would silently miss it. Revisions 0 and 1 have no changes.
   if (next && begin_ == oldest_ && oldest_ > 1 && *next != begin_)
     return Error(Errc::not_found, "the changes of the compacted revision");
   for (; next && *next; next = changes.revision()) {
@@ -81,7 +81,8 @@ Result<mvcc::Event> HistoryBatch::find(std::int64_t revision,
                                        bool with_previous) const {
   const auto version = [&](std::int64_t written) -> Result<std::optional<mvcc::KeyValue>> {
     auto found = view_.version(change.key, written);
-    // What ended in the compacted revision is gone, also if it began there.
+    // A version that the compacted revision superseded is gone, even if that revision also wrote
+    // it.
     const bool may_be_gone = revision <= oldest_;
     if (found && !*found && !may_be_gone)
       return view_.database().corruption("a version is missing in the history");

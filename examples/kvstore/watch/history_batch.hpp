@@ -1,4 +1,4 @@
-// A piece of the history, read for watchers that are behind.
+// A batch of revisions that is read from the store's history for lagging watchers.
 #pragma once
 
 #include <cstddef>
@@ -16,43 +16,48 @@
 
 namespace kvstore::watch {
 
-/// A view, and how far back its changes reach.
+/// A view of the store and the oldest revision whose changes it holds.
 struct History {
   std::shared_ptr<const mvcc::View> view;
-  /// The versions that this revision ended may be gone; all later revisions are complete.
+  /// The versions that this revision superseded may be compacted away. All later revisions are
+  /// complete.
   std::int64_t oldest = -1;
 };
 
-/// A watcher that is behind, for the thread that reads for it.
+/// A copy of a lagging watcher's position, which the reader thread uses without the registry's
+/// mutex.
 struct LaggingWatcher {
   std::shared_ptr<Watcher> watcher;
   std::shared_ptr<const Subscription> subscription;
-  std::int64_t next = 0;  ///< the first revision that it has not seen; then, if `messages` are sent
-  std::int64_t end = 0;   ///< the first revision that this piece cannot show it
+  /// The first revision that the watcher has not seen. build_responses() advances it past
+  /// `messages`.
+  std::int64_t next = 0;
+  std::int64_t end = 0;  ///< the first revision that this batch cannot provide
   Messages messages = {};
   std::uint32_t place = 0;  ///< for IntervalIndex
 };
 
-/// One walk over the changes serves them all. Owner: one thread at a time.
+/// Serves several lagging watchers with one scan of the changes. Owner: one thread at a time.
 class HistoryBatch {
  public:
-  /// That many revisions are read at most.
+  /// The maximum number of revisions in a batch.
   static constexpr std::int64_t kMaxRevisions = 1000;
 
-  /// Both must outlive it. It ends with the revision at which `bytes` of events are reached.
+  /// `history` and `lagging` must outlive the batch. The batch ends with the revision at which its
+  /// events reach `bytes`.
   HistoryBatch(const History& history, std::vector<LaggingWatcher>& lagging, std::size_t bytes);
 
-  /// From the first revision that one of them needs, whole revisions. Errors: io_error ·
-  /// corrupt_data · not_found: they are gone · out_of_space: a revision has more events than can be
-  /// sent.
+  /// Reads whole revisions, starting at the oldest that a watcher needs.
+  /// Errors: io_error, corrupt_data, not_found (the changes were compacted away), out_of_space (a
+  /// revision has more events than can be sent).
   [[nodiscard]] raftkit::Result<void> read();
-  /// Fills in `messages` and `next` of the seekers. Some may be left as they are, for the next
-  /// piece.
+  /// Fills in `messages` and `next` of the lagging watchers. If the messages grow too large, some
+  /// watchers stay unchanged and are served by a later batch.
   void build_responses(ResponseBuilder& builder);
 
  private:
   [[nodiscard]] raftkit::Result<void> add(std::int64_t revision, const mvcc::Change& change);
-  /// A put that is gone looks like a deletion.
+  /// Loads the event of `change`. A put whose version was compacted away looks like a deletion.
   [[nodiscard]] raftkit::Result<mvcc::Event> find(std::int64_t revision,
                                                   const mvcc::Change& change,
                                                   bool with_previous) const;
@@ -68,7 +73,7 @@ class HistoryBatch {
   std::size_t wanted_bytes_;
   std::size_t bytes_ = 0;
   std::int64_t begin_;
-  std::int64_t end_;  // everything before it was read
+  std::int64_t end_;  // all earlier revisions were read
 };
 
 }  // namespace kvstore::watch

@@ -1,4 +1,4 @@
-// etcd's Watch: clients that are told of changes.
+// The entry point of etcd's Watch API: a hub that delivers the store's changes to watch streams.
 #pragma once
 
 #include <chrono>
@@ -17,28 +17,32 @@ namespace kvstore::watch {
 class Registry;
 struct StreamState;
 
-/// Who has opened a stream. The server's own watchers, such as those of locks, have no limits.
+/// The creator of a stream. The server's own watchers, such as those of locks, are exempt from
+/// max_watcher_bytes.
 enum class Owner : std::uint8_t { client, server };
 
 struct HubOptions {
-  /// Fills in cluster, member and term of a header. Any thread; short. It must not call the hub or
-  /// a stream.
+  /// Fills in the cluster ID, member ID and term of a response header. The hub calls it on any
+  /// thread. It must return quickly and must not call the hub or a stream.
   std::function<void(etcdserverpb::ResponseHeader&)> complete;
-  /// Runs `read` on a thread that may wait for the disk, after this call has returned. If it is
-  /// dropped instead, the hub asks again, at the next tick at the latest.
+  /// Schedules `read` on a thread that may block on the disk. `read` must run only after this call
+  /// has returned. If `read` is dropped instead, the hub schedules another, at the next tick at the
+  /// latest.
   std::function<void(std::function<void()> read)> run;
-  /// Where messages are cut for clients that ask for fragments.
+  /// The size at which messages are split for clients that ask for fragments.
   std::size_t max_message_bytes = std::size_t{2} << 20;
-  /// What waits for one client, before its last message. Above it, its watchers fall behind and go
-  /// on from the history when there is room again.
+  /// The limit on the bytes queued for one stream. The last message may exceed it. Above the limit,
+  /// the stream's watchers fall behind. They catch up from the history when the client has drained
+  /// the queue.
   std::size_t held_bytes_per_stream = std::size_t{1} << 20;
-  /// What was read from the history and waits for all clients. Above it, the history is read in
-  /// small pieces, and only for streams for which nothing waits.
+  /// The limit on the bytes that were read from the history and are queued for all clients
+  /// together. Above it, the hub reads the history in small batches and delivers them only to
+  /// streams whose queue is empty.
   std::size_t held_history_bytes = std::size_t{128} << 20;
-  /// Between notifications of progress; less than 100 ms counts as 100 ms.
+  /// The interval between progress notifications. A value below 100 ms is treated as 100 ms.
   std::chrono::nanoseconds progress_interval = std::chrono::minutes(10);
-  /// What the watchers of all clients may take, by watcher_bytes(); those of one stream may take
-  /// three quarters of it. Further watchers are refused.
+  /// The memory limit for the watchers of all clients, measured by watcher_bytes(). One stream may
+  /// use three quarters of it. The hub refuses watchers beyond the limit.
   std::size_t max_watcher_bytes = std::size_t{128} << 20;
 };
 
@@ -50,19 +54,19 @@ class Stream {
   Stream& operator=(const Stream&) = delete;
   Stream(Stream&&) = delete;
   Stream& operator=(Stream&&) = delete;
-  ~Stream();  // as close()
+  ~Stream();  // calls close()
 
   void receive(const etcdserverpb::WatchRequest& request);
-  /// The next message for the client. If there is none, `on_ready` is called once, when there is
-  /// one: so take() has to be called first, after open().
+  /// Returns the next message for the client. If there is none, `on_ready` is called once when a
+  /// message arrives. The caller must therefore call take() once after Hub::open().
   [[nodiscard]] std::optional<EncodedResponse> take();
-  /// False while held_bytes_per_stream wait for the client.
+  /// Returns false while held_bytes_per_stream or more bytes are queued for the client.
   [[nodiscard]] bool has_room() const;
-  /// Answers to requests are queued even without room. This is the size of those that wait, which
-  /// the caller has to bound.
+  /// The size of the queued responses to requests. These are queued even when the queue is full, so
+  /// the caller must bound this size.
   [[nodiscard]] std::size_t answer_bytes() const;
-  /// The client has gone. After it returned nothing is called any more; within `on_ready` it may be
-  /// called, too.
+  /// Removes the stream's watchers. `on_ready` is not called after close() has returned. close()
+  /// may be called from within `on_ready`.
   void close();
 
  private:
@@ -70,32 +74,32 @@ class Stream {
   std::shared_ptr<StreamState> state_;
 };
 
-/// For metrics.
+/// The hub's counters, for metrics.
 struct HubCounters {
   std::size_t streams = 0;
   std::size_t watchers = 0;
-  std::size_t slow_watchers = 0;     ///< of them: those that read the history, or wait to
-  std::uint64_t events = 0;          ///< queued for clients since the start
-  std::uint64_t pending_events = 0;  ///< not taken yet
+  std::size_t slow_watchers = 0;     ///< watchers that read the history or wait to do so
+  std::uint64_t events = 0;          ///< events queued for clients since the start
+  std::uint64_t pending_events = 0;  ///< events that are still queued
 };
 
-/// Tells clients what a store's commits change. Thread-safe.
+/// Delivers the changes that a store commits to the watchers of all streams. Thread-safe.
 class Hub {
  public:
-  /// `machine` must outlive it.
+  /// `machine` must outlive the hub.
   Hub(KvStateMachine& machine, HubOptions options);
   Hub(const Hub&) = delete;
   Hub& operator=(const Hub&) = delete;
   Hub(Hub&&) = delete;
   Hub& operator=(Hub&&) = delete;
-  /// Waits for a read that runs. Streams may outlive it: they have no news then.
+  /// Waits for a running history read. Streams may outlive the hub, but receive no further events.
   ~Hub();
 
-  /// `on_ready` is called on any thread, without locks held, one call at a time, and only after
-  /// take() had nothing.
+  /// Opens a stream. `on_ready` is called only after Stream::take() has returned nothing. It is
+  /// called on any thread, one call at a time, with no lock held.
   [[nodiscard]] std::shared_ptr<Stream> open(std::function<void()> on_ready,
                                              Owner owner = Owner::client);
-  /// To be called every tick_interval(), for notifications of progress and for deadlines.
+  /// Sends progress notifications and checks deadlines. Call it every tick_interval().
   void tick(std::chrono::steady_clock::time_point now);
   [[nodiscard]] std::chrono::nanoseconds tick_interval() const;
   [[nodiscard]] HubCounters counters() const;

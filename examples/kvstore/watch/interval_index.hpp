@@ -1,4 +1,4 @@
-// Which watchers' ranges a key is in.
+// An interval tree that finds the watchers whose key range contains a key.
 #pragma once
 
 #include <algorithm>
@@ -13,12 +13,12 @@
 
 namespace kvstore::watch {
 
-/// An AVL tree in the order of where ranges begin; each node knows the range in its subtree that
-/// ends last, so that a search leaves out subtrees that end before the key. Finding k subscriptions
-/// of n takes O(min(n, k log n)).
+/// An AVL tree ordered by the start of each range. Each node records the range in its subtree that
+/// ends last, so a search skips subtrees that end before the key. Finding k of n subscriptions
+/// takes O(min(n, k log n)).
 ///
-/// A Member has a `std::shared_ptr<const Subscription> subscription`, and a `std::uint32_t place`
-/// that belongs to the index it is in. Owner: one thread at a time.
+/// A Member needs two fields: a `std::shared_ptr<const Subscription> subscription`, and a
+/// `std::uint32_t place` that only the index containing it may use. Owner: one thread at a time.
 template <class Member>
 class IntervalIndex {
  public:
@@ -34,21 +34,22 @@ class IntervalIndex {
     friend class IntervalIndex;
     std::unique_ptr<Node> left_;
     std::unique_ptr<Node> right_;
-    const Subscription* last_;  // of the subtree, by its end
+    const Subscription* last_;  // the subscription in this subtree whose range ends last
     int height_ = 1;
   };
 
   void insert(Member& member) { insert(root_, member); }
-  /// `member` must be in it.
+  /// `member` must be in the index.
   void erase(Member& member) { erase(root_, member); }
 
-  /// Calls `visit(const Node&)` for each subscription whose range `key` is in.
+  /// Calls `visit(const Node&)` for each subscription whose range contains `key`.
   template <class Visit>
   void find(std::string_view key, const Visit& visit) const {
     walk(
         root_, key, [&](const Subscription& each) { return each.begin.compare(key) <= 0; }, visit);
   }
-  /// For each whose range has keys in common with `range`, which is not a single key.
+  /// Calls `visit` for each subscription whose range overlaps `range`. `range` must not be a single
+  /// key.
   template <class Visit>
   void find(const mvcc::KeyRange& range, const Visit& visit) const {
     walk(
@@ -131,7 +132,7 @@ class IntervalIndex {
       if ((*child)->last_->ends_after(*node.last_->end)) node.last_ = (*child)->last_;
     }
   }
-  /// Puts the child on one side in the place of its parent.
+  /// Rotates the tree: the child on `side` replaces its parent.
   static void lift(Link& top, Link Node::*side, Link Node::*other) {
     Link child = std::move((*top).*side);
     (*top).*side = std::move((*child).*other);

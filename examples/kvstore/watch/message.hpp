@@ -1,4 +1,4 @@
-// What is sent to clients.
+// Serialized watch responses, ready to be sent to clients.
 #pragma once
 
 #include <cstdint>
@@ -8,14 +8,14 @@
 
 namespace kvstore::watch {
 
-/// An etcdserverpb.WatchResponse, serialised. Streams that get the same one share it.
+/// A serialized etcdserverpb.WatchResponse. Streams that receive the same response share it.
 using EncodedResponse = std::shared_ptr<const std::string>;
 
 struct Message {
-  EncodedResponse bytes;  ///< without a watch_id, or with that of its only receiver
+  EncodedResponse bytes;  ///< has no watch_id, unless there is only one receiver
   std::uint32_t events = 0;
 };
-/// The parts of one message, for clients that ask for fragments; one for all others.
+/// The fragments of one response. There is a single element unless the client asks for fragments.
 using Messages = std::vector<Message>;
 
 }  // namespace kvstore::watch

@@ -8,9 +8,9 @@ namespace kvstore::watch {
 
 namespace {
 
-// Kept for the next messages, also by idle streams.
+// An empty queue keeps capacity for this many items.
 constexpr std::size_t kKeptItems = 4;
-// So many were taken before the others move up.
+// The queue is shifted to the front of the vector after at least this many items were taken.
 constexpr std::size_t kManyTaken = 64;
 
 }  // namespace
@@ -65,7 +65,7 @@ Outbox::Taken Outbox::take() {
   Taken taken;
   {
     const std::lock_guard lock(mutex_);
-    is_due_ = false;  // the client has come by itself
+    is_due_ = false;  // the client needs no wake-up any more
     is_awaited_ = is_empty();
     if (is_awaited_) return taken;
     item = std::move(items_[first_]);
@@ -74,7 +74,7 @@ Outbox::Taken Outbox::take() {
     remove_first();
     last_taken_bytes_ = item.message.bytes->size();
     if (item.message.events == 0) answer_bytes_ -= sizeof(Item) + last_taken_bytes_;
-    // Not at the first byte of room: what then goes on reads the history.
+    // Wait until the queue is half empty, because each resumption costs a read of the history.
     taken.has_room_again = wants_room_ && held_bytes_ <= max_held_bytes_ / 2;
     if (taken.has_room_again) wants_room_ = false;
   }
@@ -120,7 +120,7 @@ void Outbox::close() {
   }
   if (caller == std::thread::id() || caller == std::this_thread::get_id()) return;
   caller_.wait(caller);
-  const std::lock_guard lock(mutex_);  // which that thread gives back last
+  const std::lock_guard lock(mutex_);  // unlocking it is that thread's last access
 }
 
 std::uint64_t Outbox::events() const {

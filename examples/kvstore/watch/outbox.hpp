@@ -1,4 +1,4 @@
-// What waits for one client.
+// The bounded queue of outgoing messages of one watch stream.
 #pragma once
 
 #include <atomic>
@@ -17,38 +17,38 @@ namespace kvstore::watch {
 /// Thread-safe.
 class Outbox {
  public:
-  /// `on_ready`: Hub::open().
+  /// Hub::open() describes `on_ready`.
   Outbox(std::function<void()> on_ready, std::size_t max_held_bytes)
       : on_ready_(std::move(on_ready)), max_held_bytes_(max_held_bytes) {}
 
   enum class Outcome : std::uint8_t {
     queued,
-    queued_first,  ///< the client waits for it: call wake(), without locks held
-    refused,       ///< enough waits already; take() says when there is room again
+    queued_first,  ///< the client is waiting: call wake() with no lock held
+    refused,       ///< the queue is full; take() reports when it has space again
   };
   enum class Admission : std::uint8_t { unless_full, only_if_empty };
   [[nodiscard]] Outcome offer(const Messages& messages, std::int64_t watch_id, Admission admission);
-  /// The same for a message that is never refused.
+  /// Like offer(), but queues the message even if the queue is full.
   [[nodiscard]] Outcome push(const Message& message, std::int64_t watch_id);
-  /// Whether offer() would queue something; if not, take() says when it will.
+  /// Returns whether the queue has space. If it has none, take() reports when it has space again.
   [[nodiscard]] bool ask_for_room();
   [[nodiscard]] bool has_room() const;
 
   struct Taken {
     std::optional<EncodedResponse> message;
-    bool has_room_again = false;  ///< after something was refused
+    bool has_room_again = false;  ///< set only after a refusal
   };
   [[nodiscard]] Taken take();
 
-  /// Calls `on_ready` if the client waits, and something for it.
+  /// Calls `on_ready` if the client is waiting and a message has arrived.
   void wake();
-  /// After it returned `on_ready` is not called any more.
+  /// Drops the queued messages. `on_ready` is not called after close() has returned.
   void close();
 
   [[nodiscard]] std::uint64_t events() const;
-  /// Of the messages without events that wait.
+  /// The size of the queued messages that carry no events.
   [[nodiscard]] std::size_t answer_bytes() const;
-  /// Of the messages that wait and the last one taken, which may still be on its way.
+  /// The size of the queued messages plus the last one taken, which may still be in transit.
   [[nodiscard]] std::size_t backlog_bytes() const;
 
  private:
@@ -65,16 +65,16 @@ class Outbox {
 
   const std::function<void()> on_ready_;
   const std::size_t max_held_bytes_;
-  mutable std::mutex mutex_;  // guards everything below; taken after that of the Registry
-  std::atomic<std::thread::id> caller_;  // of on_ready, while it is called
-  std::vector<Item> items_;  // an empty one takes no memory, which idle streams are to save
-  std::size_t first_ = 0;    // those before were taken
+  mutable std::mutex mutex_;  // guards everything below; locked after the Registry's mutex
+  std::atomic<std::thread::id> caller_;  // the thread that is running on_ready_, if any
+  std::vector<Item> items_;              // a vector, so that an idle stream allocates no memory
+  std::size_t first_ = 0;                // earlier items were taken
   std::size_t held_bytes_ = 0;
   std::size_t answer_bytes_ = 0;
   std::size_t last_taken_bytes_ = 0;
-  std::uint64_t events_ = 0;  // that wait
-  bool is_awaited_ = false;   // take() had nothing
-  bool is_due_ = false;       // on_ready is to be called
+  std::uint64_t events_ = 0;  // events in the queue
+  bool is_awaited_ = false;   // take() found the queue empty
+  bool is_due_ = false;       // on_ready_ must be called
   bool wants_room_ = false;
   bool is_closed_ = false;
 };

@@ -1,4 +1,4 @@
-// Telling clients how far they have seen everything.
+// The part of Registry that sends progress notifications.
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
@@ -10,8 +10,8 @@ namespace kvstore::watch {
 
 using State = Watcher::State;
 
-/// Everything up to revision_ is queued for it. Not if it begins later: the client would go on from
-/// an older revision then.
+/// Returns whether all events up to revision_ are queued for `watcher`. It is false for a watcher
+/// that starts later, because its client would resume from an older revision after a notification.
 bool Registry::is_in_step(const Watcher& watcher) const {
   return watcher.state == State::live && watcher.next <= revision_ + 1;
 }
@@ -55,7 +55,8 @@ std::chrono::nanoseconds Registry::tick_interval() const {
   return std::min<std::chrono::nanoseconds>(progress_interval() / 10, std::chrono::seconds(1));
 }
 
-/// Later by up to a tenth, evenly spread: clients that came together are not all told together.
+/// Adds an evenly spread jitter of up to a tenth of the interval, so that clients that connected
+/// together are not all notified together.
 void Registry::schedule_progress(Watcher& watcher, std::chrono::nanoseconds after) {
   constexpr std::uint32_t golden_section = 2'654'435'769;
   constexpr std::int64_t parts = 1000;
@@ -76,12 +77,13 @@ void Registry::tick(std::chrono::steady_clock::time_point now) {
     Watcher& watcher = *at->second;
     const bool can_be_told = is_in_step(watcher) && watcher.stream.outbox.has_room();
     if (!watcher.has_news && !can_be_told) {
-      ++at;  // at the next tick, perhaps
+      ++at;  // try again at the next tick
       continue;
     }
     if (!watcher.has_news) send_progress(watcher.stream, watcher.id);
     at = due_.erase(at);
-    // From when it was due, so that the wait for a tick does not lengthen each interval.
+    // The next interval starts when this one was due, so that waiting for a tick does not lengthen
+    // it.
     const bool is_late = elapsed_ - watcher.due >= progress_interval();
     schedule_progress(watcher, is_late ? elapsed_ : watcher.due);
   }

@@ -1,4 +1,4 @@
-// What live watchers are told of commits.
+// The part of Registry that delivers commits to live watchers.
 #include <algorithm>
 
 #include "watch/registry.hpp"
@@ -25,7 +25,7 @@ void Registry::committed(const mvcc::View::Position& position, std::optional<Eve
   } else {
     skip_to(position.revision);
   }
-  // Otherwise the tick and the reader see to it.
+  // In other cases, tick() and read() release the history.
   if (is_compaction || !has_events) release_history();
 }
 
@@ -56,7 +56,8 @@ void Registry::pass_deletion(const mvcc::Deletion& deletion) {
   }
 }
 
-/// The events up to `revision` are only in the store.
+/// Advances to `revision` without events. Live watchers must read the skipped revisions from the
+/// store.
 void Registry::skip_to(std::int64_t revision) {
   if (revision <= revision_) return;
   const std::int64_t first = revision_ + 1;
@@ -92,7 +93,7 @@ void Registry::announce(const IntervalIndex<Watcher>& index,
     wait_for_room(*watcher, revision);
 }
 
-/// Returns false if the client has no room.
+/// Returns false if the stream's outbox refuses the messages.
 bool Registry::deliver(Watcher& watcher, const Messages& messages, Outbox::Admission admission) {
   const Outbox::Outcome outcome = watcher.stream.outbox.offer(messages, watcher.id, admission);
   if (outcome == Outbox::Outcome::refused) return false;

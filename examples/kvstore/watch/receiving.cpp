@@ -1,4 +1,4 @@
-// What clients ask for.
+// The part of Registry that handles the requests of clients.
 #include <algorithm>
 #include <memory>
 #include <string>
@@ -30,8 +30,8 @@ void Registry::receive(StreamState& stream, const WatchRequest& request) {
 }
 
 void Registry::create(StreamState& stream, const WatchCreateRequest& request) {
-  // A commit is shown to readers before live watchers are told: what a client may have read is not
-  // news.
+  // Readers see a commit before live watchers do. A new watcher must not receive a revision that
+  // its client may have read already.
   const std::int64_t current = std::max(revision_, machine_.revision());
   WatchResponse response;
   *response.mutable_header() = header(current);
@@ -100,7 +100,7 @@ void Registry::cancel(StreamState& stream, std::int64_t watch_id) {
   send_response(stream, response);
 }
 
-/// What waited for room goes on.
+/// Watchers that waited for space in the outbox continue.
 void Registry::resume(StreamState& stream) {
   const Lock lock(*this);
   stream.room_due.reset();

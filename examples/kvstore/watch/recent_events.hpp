@@ -1,4 +1,4 @@
-// What is committed while the history is being read.
+// A buffer of the events that are committed while a history read is running.
 #pragma once
 
 #include <algorithm>
@@ -25,17 +25,19 @@ void for_each_revision(const mvcc::Events& events, const Visit& visit) {
   }
 }
 
-/// Bridges the gap between what a reader found in the store and what live watchers have seen by
-/// then: without it, a reader would never catch up with a busy writer. Owner: the registry's lock.
+/// Covers the revisions between the end of a history read and the position of the live watchers.
+/// Without it, a lagging watcher would never catch up with a busy writer. Owner: the holder of the
+/// registry's mutex.
 class RecentEvents {
  public:
-  /// Forgets everything before `revision`.
+  /// Empties the buffer. `revision` is the first revision that it will hold.
   void begin_at(std::int64_t revision) {
     begin_ = revision;
     batches_.clear();
     bytes_ = 0;
   }
-  /// All events of the revisions up to `last`, but those before begin().
+  /// Adds the events of a commit whose newest revision is `last`. Events before begin() are
+  /// ignored. Above kMaxBytes the buffer empties itself and starts again after `last`.
   void add(mvcc::Events events, std::int64_t last) {
     for (const mvcc::Event& each : events) {
       bytes_ +=
@@ -45,7 +47,7 @@ class RecentEvents {
     if (bytes_ > kMaxBytes) begin_at(last + 1);
   }
 
-  /// Everything from here on is known.
+  /// The buffer holds all events from this revision on.
   [[nodiscard]] std::int64_t begin() const { return begin_; }
   template <class Visit>
   void for_each(const Visit& visit) const {

@@ -12,12 +12,13 @@ using State = Watcher::State;
 
 namespace {
 
-// A client keeps up if it takes its backlog within this time, and a second more for each MiB.
+// A client keeps up if it reads its backlog within this time plus one second for each MiB.
 constexpr std::chrono::seconds kTimeToMakeRoom{3};
 
 }  // namespace
 
-/// A read that HubOptions::run has been given. If that drops it, a later turn schedules another.
+/// A history read that was passed to HubOptions::run. If it is dropped without running, the release
+/// of a later Lock schedules another.
 class Registry::ScheduledRead {
  public:
   explicit ScheduledRead(std::shared_ptr<Registry> registry) : registry_(std::move(registry)) {}
@@ -112,7 +113,8 @@ void Registry::send_response(StreamState& stream, const WatchResponse& response)
   wake_after_unlock(stream, stream.outbox.push({std::move(bytes), 0}, 0));
 }
 
-/// Decides how a watcher goes on that needs `next`.
+/// Makes a watcher that needs revision `next` live, lagging or waiting. Cancels it if that revision
+/// is compacted.
 void Registry::resume_from(Watcher& watcher, std::int64_t next) {
   if (next < oldest_revision()) return cancel_compacted(watcher);
   if (next > revision_) return watchers_.place(watcher, State::live, next);
@@ -128,7 +130,7 @@ void Registry::wait_for_room(Watcher& watcher, std::int64_t next) {
   stream.room_due = elapsed_ + kTimeToMakeRoom + std::chrono::seconds(mebibytes);
 }
 
-/// `watcher` may be destroyed.
+/// This call may destroy `watcher`.
 void Registry::remove(Watcher& watcher) {
   watchers_.place(watcher, State::gone, watcher.next);
   due_.erase({watcher.due, &watcher});

@@ -1,4 +1,4 @@
-// All streams and watchers of a hub, and what they have been told.
+// The registry of a hub's streams and watchers, which tracks the position of each watcher.
 #pragma once
 
 #include <chrono>
@@ -28,9 +28,9 @@
 
 namespace kvstore::watch {
 
-/// A watcher is live, and told of each commit; or it is behind, and a reader looks for what it
-/// needs in the store, a piece at a time, until it is live. docs/decisions/0009-watches.md.
-/// Thread-safe.
+/// A watcher is either live or lagging. A live watcher receives the events of each commit. For a
+/// lagging watcher, a reader loads events from the store, one HistoryBatch at a time, until the
+/// watcher is live. docs/decisions/0009-watches.md explains the design. Thread-safe.
 class Registry final : public mvcc::Observer, public std::enable_shared_from_this<Registry> {
  public:
   Registry(KvStateMachine& machine, HubOptions options)
@@ -38,11 +38,11 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
 
   [[nodiscard]] std::shared_ptr<StreamState> open(std::function<void()> on_ready, Owner owner);
   void close(StreamState& stream);
-  /// Nothing is read or sent any more. Waits for a read that runs.
+  /// Stops all reading and sending. Waits for a running history read.
   void end();
 
   void receive(StreamState& stream, const etcdserverpb::WatchRequest& request);
-  /// Its client has room again.
+  /// Resumes the watchers that were waiting for space in the stream's outbox.
   void resume(StreamState& stream);
   void tick(std::chrono::steady_clock::time_point now);
   [[nodiscard]] std::chrono::nanoseconds tick_interval() const;
@@ -55,18 +55,19 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
   class Lock;
   class ScheduledRead;
   enum class Reading : std::uint8_t { none, scheduled, running };
-  /// The view at the commit of a compaction, which still has what the compaction removes.
+  /// The view at the commit of a compaction. It still holds the history that the compaction
+  /// removes.
   struct Retained {
     History history;
     std::shared_ptr<const void> postponed_merges;
     std::chrono::nanoseconds since;
   };
   struct ProgressRequest {
-    std::int64_t revision = 0;  ///< of the store when the request came
+    std::int64_t revision = 0;  ///< the store's revision when the request arrived
     bool is_answered_in_part = false;
   };
 
-  // registry.cpp: what all have in common.
+  // registry.cpp: functions that the other files share.
   [[nodiscard]] const etcdserverpb::ResponseHeader& header(std::int64_t revision);
   void wake_after_unlock(StreamState& stream, Outbox::Outcome outcome);
   void send_response(StreamState& stream, const etcdserverpb::WatchResponse& response);
@@ -77,7 +78,7 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
 
   // receiving.cpp
   void create(StreamState& stream, const etcdserverpb::WatchCreateRequest& request);
-  /// Why the watcher cannot be created; empty if it can.
+  /// Returns the reason why the watcher cannot be created, or an empty string if it can.
   [[nodiscard]] std::string refusal(const StreamState& stream,
                                     std::int64_t watch_id,
                                     const std::optional<Subscription>& subscription) const;
@@ -118,38 +119,41 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
 
   KvStateMachine& machine_;
   const HubOptions options_;
-  const SharedCount history_bytes_ = std::make_shared<std::atomic<std::size_t>>(0);  // unread
-  mutable std::mutex mutex_;  // guards everything below, and what sessions and watchers say it does
+  // The size of the messages from the history that clients have not consumed yet.
+  const SharedCount history_bytes_ = std::make_shared<std::atomic<std::size_t>>(0);
+  // Guards everything below, every Watcher, and the marked members of every StreamState.
+  mutable std::mutex mutex_;
   std::condition_variable can_end_;
   bool is_ended_ = false;
   std::size_t scheduling_ = 0;  // calls of `run` that have not returned
   Reading reading_ = Reading::none;
-  std::size_t rounds_alone_ = 0;  // a read failed: for each watcher by itself, that many times
+  std::size_t rounds_alone_ = 0;  // after a failed read, this many reads serve one watcher each
   bool takes_nearest_ = false;
 
-  std::int64_t revision_ = 0;  // what live watchers have been told
+  std::int64_t revision_ = 0;  // the last revision delivered to live watchers
   std::int64_t compacted_ = -1;
-  const mvcc::Database* database_ = nullptr;  // only compared, to notice a restored snapshot
-  std::deque<Retained> retained_;  // the oldest first; together they have no gap up to compacted_
-  RecentEvents recent_;            // since the read that runs began
+  const mvcc::Database* database_ = nullptr;  // only compared, to detect a restored snapshot
+  std::deque<Retained> retained_;             // oldest first, without a gap up to compacted_
+  RecentEvents recent_;                       // events since the running read began
 
   std::set<StreamState*> streams_;
   WatcherTable watchers_;
   std::uint64_t events_ = 0;
-  std::size_t watcher_bytes_ = 0;  // of clients
+  std::size_t watcher_bytes_ = 0;  // excludes the server's own watchers
 
-  std::map<StreamState*, ProgressRequest> asking_;  // not answered yet
+  std::map<StreamState*, ProgressRequest> asking_;  // unanswered progress requests
   std::set<std::pair<std::chrono::nanoseconds, Watcher*>> due_;
   std::chrono::nanoseconds elapsed_ = {};
   std::optional<std::chrono::steady_clock::time_point> last_tick_;
   std::uint32_t notifications_ = 0;
 
-  // Of the turn.
+  // These are reset when a Lock is released.
   std::optional<etcdserverpb::ResponseHeader> header_;
   std::vector<std::shared_ptr<StreamState>> ready_;
 };
 
-/// The lock; what must not happen under it follows when it is given back.
+/// A scoped lock of the registry's mutex. After unlocking, its destructor does the work that must
+/// not run under the mutex: it wakes clients and schedules a history read.
 class Registry::Lock {
  public:
   explicit Lock(Registry& registry) : registry_(registry), lock_(registry.mutex_) {}

@@ -10,8 +10,8 @@ namespace kvstore::watch {
 
 using etcdserverpb::WatchResponse;
 
-// Serialised messages that follow one another are one message with the fields of all: so header,
-// events and watch_id are encoded apart and put together.
+// Protobuf parses concatenated messages as one message with the fields of all. The header, the
+// events and the watch_id are therefore serialized separately and concatenated.
 
 namespace {
 

@@ -1,4 +1,4 @@
-// Messages with events, encoded.
+// A builder of serialized WatchResponse messages that carry events.
 #pragma once
 
 #include <array>
@@ -18,7 +18,7 @@
 
 namespace kvstore::watch {
 
-/// An event as a part of a WatchResponse, in the forms that are needed.
+/// An event serialized as part of a WatchResponse, with its previous version, without it, or both.
 class EncodedEvent {
  public:
   EncodedEvent() = default;
@@ -37,20 +37,22 @@ class EncodedEvent {
 
 using SharedCount = std::shared_ptr<std::atomic<std::size_t>>;
 
-/// Makes messages that have one header. Owner: one thread at a time.
+/// Builds messages that share one response header. Owner: one thread at a time.
 class ResponseBuilder {
  public:
-  /// `live_bytes` counts each message until its last receiver has dropped it; it may be null.
+  /// The size of each message is added to `live_bytes` until its last receiver drops the message.
+  /// `live_bytes` may be null.
   ResponseBuilder(const etcdserverpb::ResponseHeader& header,
                   std::size_t max_message_bytes,
                   SharedCount live_bytes = nullptr);
 
-  /// With those of `events` that are `chosen`, one at least. Made anew only if the one before for
-  /// such a subscription had others. Valid until the next call.
+  /// Returns the messages for the `chosen` indexes of `events`. At least one event must be chosen.
+  /// The builder reuses its last result for the same events and the same prev_kv and fragment
+  /// options. The result is valid until the next call.
   [[nodiscard]] const Messages& build(std::span<const EncodedEvent> events,
                                       std::span<const std::uint32_t> chosen,
                                       const Subscription& subscription);
-  /// Of all messages so far.
+  /// The total size of the messages built so far.
   [[nodiscard]] std::size_t built_bytes() const { return built_bytes_; }
 
  private:
@@ -63,10 +65,10 @@ class ResponseBuilder {
   std::size_t max_message_bytes_;
   SharedCount live_bytes_;
   std::size_t built_bytes_ = 0;
-  std::array<Built, 4> last_;  // by what the subscription wants
+  std::array<Built, 4> last_;  // one for each combination of prev_kv and fragment
 };
 
-/// `bytes` with the watch_id of a receiver.
+/// Returns `bytes` with the receiver's watch_id added.
 [[nodiscard]] EncodedResponse address(const EncodedResponse& bytes, std::int64_t watch_id);
 
 }  // namespace kvstore::watch

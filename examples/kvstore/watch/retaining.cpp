@@ -21,7 +21,7 @@ constexpr std::size_t kMostRetainedViews = 256;
 
 }  // namespace
 
-/// To be called first at each commit.
+/// Notices a compaction or a restored snapshot. committed() calls it first.
 void Registry::note_store(const mvcc::View::Position& position, bool may_be_replaced) {
   const std::int64_t before = std::exchange(compacted_, position.compacted);
   if (is_ended_ || (before == compacted_ && !may_be_replaced)) return;
@@ -34,13 +34,13 @@ void Registry::note_store(const mvcc::View::Position& position, bool may_be_repl
   }
 }
 
-/// The oldest revision from which a watcher can go on.
+/// The oldest revision from which a watcher can resume.
 std::int64_t Registry::oldest_revision() const {
   return retained_.empty() ? compacted_ : retained_.front().history.oldest;
 }
 
-/// Null if the newest view has all of `revision`. That is not so for the compacted revision itself:
-/// the versions that it ended are removed.
+/// Returns the retained view for `revision`, or null if the newest view holds all of that revision.
+/// The newest view lacks the versions that the compacted revision itself superseded.
 const Registry::Retained* Registry::retained_for(std::int64_t revision) const {
   const auto found =
       std::partition_point(retained_.begin(), retained_.end(), [&](const Retained& each) {

@@ -1,4 +1,4 @@
-// A client's stream and its watchers, as the registry sees them.
+// The state that the registry keeps for each watch stream and each watcher.
 #pragma once
 
 #include <chrono>
@@ -19,14 +19,14 @@ namespace kvstore::watch {
 
 struct StreamState;
 
-/// Owner: the registry's lock.
+/// One watcher of a stream. Owner: the holder of the registry's mutex.
 struct Watcher {
   enum class State : std::uint8_t {
-    gone,     ///< or not placed yet
-    live,     ///< gets what is committed, from `next` on
-    behind,   ///< needs the history
-    reading,  ///< that is being read for it
-    waiting,  ///< needs the history, but the client has no room
+    gone,     ///< removed, or not placed yet
+    live,     ///< receives each commit from revision `next` on
+    behind,   ///< needs a history read
+    reading,  ///< a history read for it is running
+    waiting,  ///< needs a history read, but the stream's outbox is full
   };
 
   Watcher(StreamState& its_stream, std::int64_t its_id, Subscription wanted)
@@ -37,29 +37,32 @@ struct Watcher {
   StreamState& stream;
   const std::int64_t id;
   const std::shared_ptr<const Subscription> subscription;
-  std::int64_t next =
-      0;  ///< the first revision that it has not seen; if it is live, or a later one
-  std::int64_t future_start = 0;  ///< its entry in StreamState::future_starts; 0: it has none
+  /// The first revision that the watcher has not seen. It is not advanced while the watcher is
+  /// live.
+  std::int64_t next = 0;
+  std::int64_t future_start = 0;  ///< its entry in StreamState::future_starts, or 0
   std::uint32_t place = 0;        ///< for IntervalIndex
   State state = State::gone;
-  bool has_news = false;              ///< since the last notification of progress
-  std::chrono::nanoseconds due = {};  ///< the next one; 0: it wants none
+  bool has_news = false;              ///< it received events since the last progress notification
+  std::chrono::nanoseconds due = {};  ///< when the next progress notification is due; 0: never
 };
 
+/// The outbox and the watchers of one Watch call.
 struct StreamState : std::enable_shared_from_this<StreamState> {
   StreamState(std::function<void()> on_ready, std::size_t max_held_bytes, Owner its_owner)
       : owner(its_owner), outbox(std::move(on_ready), max_held_bytes) {}
 
   const Owner owner;
   Outbox outbox;
-  // Owner: the registry's lock.
+  // The registry's mutex guards the following members.
   std::map<std::int64_t, std::shared_ptr<Watcher>> watchers;  // by watch_id
   std::int64_t next_id = 0;
   std::size_t behind = 0;  // watchers that are not live
   std::size_t watcher_bytes = 0;
-  /// The start revisions that lay in the future when their watchers were created.
+  /// The start revisions that were in the future when their watchers were created.
   std::multiset<std::int64_t> future_starts;
-  /// While watchers wait for room: when a client that keeps up will have made some.
+  /// Set while watchers wait for space in the outbox. A client that keeps up frees space before
+  /// this time.
   std::optional<std::chrono::nanoseconds> room_due;
   bool is_open = true;
 };

@@ -1,4 +1,4 @@
-// What a watcher wants to see.
+// The key range and the options of a watcher.
 #pragma once
 
 #include <cstddef>
@@ -11,10 +11,10 @@
 
 namespace kvstore::watch {
 
-/// Those who have equal ones get the same messages. Immutable.
+/// Watchers with equal subscriptions receive the same messages. Immutable.
 struct Subscription {
   std::string begin;
-  std::optional<std::string> end;  ///< the first key after the range; empty: no such
+  std::optional<std::string> end;  ///< the first key after the range; empty: unbounded
   bool wants_puts = true;
   bool wants_deletions = true;
   bool wants_previous = false;
@@ -26,15 +26,15 @@ struct Subscription {
   [[nodiscard]] bool ends_after(std::string_view key) const {
     return !end || end->compare(key) > 0;
   }
-  /// Negative: it comes before `other`, in the order of where their ranges begin; 0: they are
-  /// equal.
+  /// Orders subscriptions by the start of their range. Returns a negative number if this one comes
+  /// before `other`, and 0 if they are equal.
   [[nodiscard]] int compare(const Subscription& other) const;
 };
 
-/// What a watcher with this subscription counts towards the limits: about the memory it takes.
+/// The approximate memory of a watcher with this subscription, as charged against the limits.
 [[nodiscard]] std::size_t watcher_bytes(const Subscription& subscription);
 
-/// Empty if its range is.
+/// Returns nothing if the request's key range is empty.
 [[nodiscard]] std::optional<Subscription> subscription_of(
     const etcdserverpb::WatchCreateRequest& request);
 

@@ -1,4 +1,4 @@
-// Which watchers are live, and which need the history.
+// A table of all watchers, indexed by their state.
 #pragma once
 
 #include <cstddef>
@@ -12,20 +12,21 @@
 
 namespace kvstore::watch {
 
-/// Owner: the registry's lock.
+/// Owner: the holder of the registry's mutex.
 class WatcherTable {
  public:
-  /// In the order of what they need next.
+  /// Watchers ordered by the next revision that they need.
   using Queue = std::set<std::pair<std::int64_t, Watcher*>>;
 
-  /// The only way to change a watcher's state, and what it needs next.
+  /// Sets a watcher's state and the next revision that it needs. No other code may change these
+  /// two.
   void place(Watcher& watcher, Watcher::State state, std::int64_t next);
 
   [[nodiscard]] const IntervalIndex<Watcher>& live() const { return live_; }
   [[nodiscard]] const Queue& behind() const { return behind_; }
   [[nodiscard]] const Queue& reading() const { return reading_; }
   [[nodiscard]] const Queue& waiting() const { return waiting_; }
-  /// Those that want to see a deletion of `range`, or of a part of it.
+  /// Returns the live watchers that subscribe to deletions in any part of `range`.
   [[nodiscard]] std::vector<Watcher*> live_on_deletion(const mvcc::KeyRange& range) const;
   [[nodiscard]] std::vector<Watcher*> all_live() const;
 
