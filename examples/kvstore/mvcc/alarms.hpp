@@ -1,4 +1,4 @@
-// What the log says is wrong with members.
+// The alarms that are raised for members, and their encoding in the store.
 #pragma once
 
 #include <compare>
@@ -12,7 +12,7 @@ namespace kvstore::mvcc {
 
 struct Alarm {
   std::uint64_t member = 0;
-  int kind = 0;  ///< a number that means nothing to the store
+  int kind = 0;  ///< etcd's AlarmType; the store does not interpret it
 
   friend auto operator<=>(const Alarm&, const Alarm&) = default;
 };

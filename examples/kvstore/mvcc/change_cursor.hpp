@@ -19,21 +19,22 @@
 
 namespace kvstore::mvcc {
 
-/// Shows the changes of a revision in the order of its operations, and those of one deletion in the
-/// order of their keys. The result is the same before, while and after a large deletion is carried
-/// out. Owner: one thread at a time.
+/// Visits the changes of a revision in the order of its operations, and the changes of one deletion
+/// in key order. The result is the same before, while and after a large deletion is carried out.
+/// Owner: one thread at a time.
 class ChangeCursor {
  public:
   using Visit = std::function<raftkit::Result<void>(const Change&)>;
 
-  /// Starts at revision `begin`. Of a large deletion it shows only the keys in `wanted`, whose
-  /// ranges may overlap and must not be single keys. `view` and the keys must outlive the cursor.
+  /// Starts at revision `begin`. For a large deletion, the cursor visits only the keys in `wanted`.
+  /// These ranges may overlap and must not be single keys. `view` and the keys must outlive the
+  /// cursor.
   ChangeCursor(const View& view, std::int64_t begin, std::vector<KeyRange> wanted);
 
-  /// The next revision that has changes; empty at the end. Errors: io_error.
+  /// Returns the next revision that has changes, or nothing at the end. Errors: io_error.
   [[nodiscard]] raftkit::Result<std::optional<std::int64_t>> revision() const;
-  /// Shows the changes of `revision`, which revision() has returned, and moves past them.
-  /// Errors: io_error · corrupt_data · those of `visit`.
+  /// Visits the changes of `revision`, which revision() has returned, and moves past them.
+  /// Errors: io_error, corrupt_data, and those of `visit`.
   [[nodiscard]] raftkit::Result<void> read(std::int64_t revision, const Visit& visit);
 
  private:
@@ -49,8 +50,8 @@ class ChangeCursor {
   const View& view_;
   const std::vector<KeyRange> wanted_;  // sorted and disjoint
   std::unique_ptr<leveldb::Iterator> stored_;
-  Deletions::const_iterator deletion_;  // the next one that is not carried out
-  // Of one large deletion: each key, and the revision of the version that it ended.
+  Deletions::const_iterator deletion_;  // the next pending deletion
+  // The keys of one large deletion, each with the revision of the version that was deleted.
   std::vector<std::pair<std::string, std::int64_t>> collected_;
 };
 

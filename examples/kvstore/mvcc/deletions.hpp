@@ -1,4 +1,4 @@
-// Deletions of many keys that are applied, and not yet carried out key by key.
+// Large deletions, which take effect at once and are carried out key by key in the background.
 #pragma once
 
 #include <cstdint>
@@ -12,27 +12,27 @@
 
 namespace kvstore::mvcc {
 
-/// A deletion of more than is moved to the history at once. The versions that it ended still stand
-/// in the table of present ones: readers leave them out until they have been moved.
+/// A deletion that is too large to move to the history in one step. The deleted versions remain in
+/// the table of current versions, and readers skip them until they have been moved.
 struct Deletion {
   std::int64_t revision = 0;
-  std::uint32_t next_change = 0;   ///< number, within `revision`, of the next change to be recorded
-  std::string begin;               ///< what stood before it has been moved
+  std::uint32_t next_change = 0;   ///< the next change number within `revision`
+  std::string begin;               ///< keys before it have been moved
   std::optional<std::string> end;  ///< as in KeyRange; not stored for a lease
-  std::int64_t lease = 0;          ///< not 0: only the keys in the range that hang on it
+  std::int64_t lease = 0;          ///< if not 0, only keys attached to this lease
 
   [[nodiscard]] KeyRange range() const {
     return {begin, end ? std::optional<std::string_view>(*end) : std::nullopt};
   }
 };
 
-/// In the order of their revisions.
+/// Pending deletions, ordered by revision.
 using Deletions = std::vector<Deletion>;
 
-// The changes of a large deletion get their numbers in the order in which their versions are moved,
-// which differs between members: a put moves its key ahead of the others. Readers sort these
-// changes, and only these, by key. They recognise them by unused numbers on both sides: after a gap
-// an odd number begins a large deletion, and an even one begins other operations.
+// The changes of a large deletion are numbered in the order in which their versions are moved. That
+// order differs between members, because a put moves its key ahead of the others. Readers therefore
+// sort these changes, and only these, by key. Unused numbers on both sides mark them. After a gap,
+// an odd number starts a large deletion and an even number starts other operations.
 
 /// `next` is the first unused number of the revision.
 [[nodiscard]] constexpr std::uint32_t first_of_large_deletion(std::uint32_t next) {
@@ -45,12 +45,14 @@ using Deletions = std::vector<Deletion>;
   return number_after_gap % 2 == 1;
 }
 
-/// Which one ended the version `stored`, whose value does not matter; null: it is present.
+/// Returns the deletion that deleted the version `stored`, or null if the version is still current.
+/// The value of `stored` is not used.
 [[nodiscard]] const Deletion* find_deletion(const Deletions& deletions, const KeyValueView& stored);
 
-/// What takes the place of a version that one of `deletions` ended: records, as keys and values, in
-/// the history and among the changes. `compacted` is the oldest revision that can be seen: what
-/// ended there is only a change; what ended before is nothing.
+/// records_of_ended() returns the records, as keys and values, that replace a version deleted by
+/// one of `deletions`: a history record and a change record. `compacted` is the oldest readable
+/// revision. A version deleted in that revision gets only the change record. A version deleted
+/// earlier gets none.
 using EndedRecords = std::vector<std::pair<std::string, std::string>>;
 [[nodiscard]] std::optional<EndedRecords> records_of_ended(Deletions& deletions,
                                                            const KeyValueView& ended,

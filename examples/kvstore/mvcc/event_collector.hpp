@@ -1,4 +1,4 @@
-// Events of changes that are not committed yet.
+// A collector of the events of changes that are not committed yet.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +9,7 @@
 
 namespace kvstore::mvcc {
 
-/// Collects nothing until start(). Owner: a Writer.
+/// Collects nothing until start() is called. Owner: a Writer.
 class EventCollector {
  public:
   void start() {
@@ -20,14 +20,14 @@ class EventCollector {
     if (!events_) return;
     bytes_ += sizeof(Event) + now.value.size() + (previous ? previous->value.size() : 0);
     events_->push_back({now, previous});
-    // One transaction may replace very much. Observers find it in the store, too.
+    // One transaction can replace a huge amount of data. Observers then read it from the store.
     if (bytes_ > kMaxBytes) events_.reset();
   }
   void end_revision() { kept_ = events_ ? events_->size() : 0; }
   void rollback() {
     if (events_) events_->resize(kept_);
   }
-  /// All since the last call; empty if they were not collected.
+  /// Returns all events since the last call, or nothing if they were not collected.
   [[nodiscard]] std::optional<Events> take() {
     auto taken = std::exchange(events_, std::nullopt);
     if (is_started_) events_.emplace();
@@ -40,7 +40,7 @@ class EventCollector {
 
   bool is_started_ = false;
   std::optional<Events> events_;
-  std::size_t kept_ = 0;  // of revisions that have ended
+  std::size_t kept_ = 0;  // the number of events that belong to finished revisions
   std::size_t bytes_ = 0;
 };
 

@@ -10,7 +10,7 @@
 
 namespace kvstore::mvcc {
 
-/// state_machine/features.hpp says what the numbers mean.
+/// state_machine/features.hpp defines the levels.
 struct FeatureLevel {
   std::uint32_t level = 0;    ///< 0 also in stores of releases that recorded no level
   std::uint32_t ceiling = 0;  ///< an operator holds the level at or below this; 0: no hold

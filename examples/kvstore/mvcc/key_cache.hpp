@@ -1,4 +1,4 @@
-// The keys that were used last, in memory.
+// An in-memory cache of the current versions of recently used keys.
 #pragma once
 
 #include <cstddef>
@@ -17,14 +17,15 @@
 
 namespace kvstore::mvcc {
 
-/// Some of the versions that are present at one revision, the store's newest. A put finds here what
-/// it replaces, and a read its answer without LevelDB, and so without a thread that may wait for
+/// Caches key versions for one revision, the store's newest. A put finds the version that it
+/// replaces here. A read that hits the cache needs neither LevelDB nor a thread that may block on
 /// the disk. Thread-safe.
 class KeyCache {
  public:
-  /// By key; empty: deleted.
+  /// The new version of each changed key. An empty value means that the key was deleted.
   using Changes = std::map<std::string, std::optional<KeyValue>, std::less<>>;
-  /// Of key and value. Larger versions are not kept: copying them would hold the lock for long.
+  /// The size limit for a key plus its value. Larger versions are not cached, because copying them
+  /// would hold the mutex too long.
   static constexpr std::size_t kLargestBytes = 4096;
 
   explicit KeyCache(std::size_t max_bytes);
@@ -32,25 +33,28 @@ class KeyCache {
   KeyCache& operator=(const KeyCache&) = delete;
   KeyCache(KeyCache&&) = delete;
   KeyCache& operator=(KeyCache&&) = delete;
-  ~KeyCache() { clear(); }  // the containers own nothing
+  ~KeyCache() { clear(); }  // the intrusive containers do not own the nodes
 
-  /// The store is at `revision`, by these changes and no others.
+  /// Advances the cache to `revision`. `changes` must hold all changes since the previous revision
+  /// of the cache.
   void advance(std::int64_t revision, const Changes& changes);
-  /// The store is at `revision`, and any key may have changed.
+  /// Empties the cache and sets its revision.
   void reset(std::int64_t revision);
-  /// `version` was present at `revision`. Ignored if the store has gone on since.
+  /// Caches `version`, which was current at `revision`. Does nothing if the store has advanced
+  /// since.
   void remember(const KeyValueView& version, std::int64_t revision);
 
-  /// What `key` is at `revision`; empty if that is not known here.
+  /// Returns the version of `key` at `revision`, or nothing on a cache miss.
   [[nodiscard]] std::optional<KeyValue> find(std::string_view key, std::int64_t revision);
 
  private:
-  /// Most of a look-up is waiting for memory. So one node is in both containers, and a use only
-  /// marks it: moving it to the end of the queue would touch three others.
+  /// CPU cache misses dominate the cost of a lookup. One node therefore serves both containers, and
+  /// a hit only marks the node (second-chance eviction). Moving it to the end of the queue would
+  /// touch three other nodes.
   struct Node : boost::intrusive::unordered_set_base_hook<boost::intrusive::store_hash<true>>,
                 boost::intrusive::list_base_hook<> {
     KeyValue version;
-    bool was_used = false;  // since it took its place in the queue
+    bool was_used = false;  // since it last moved to the end of the queue
   };
   struct KeyOf {
     using type = std::string_view;  // NOLINT(readability-identifier-naming): Boost's name
@@ -62,7 +66,7 @@ class KeyCache {
                                                 boost::intrusive::compare_hash<true>,
                                                 boost::intrusive::power_2_buckets<true>>;
 
-  // With the mutex held:
+  // These functions require mutex_.
   void keep(const KeyValueView& version);
   void make_room();
   void forget(Node& node);
@@ -74,7 +78,7 @@ class KeyCache {
   std::size_t bytes_ = 0;
   std::vector<Nodes::bucket_type> buckets_;
   Nodes nodes_;
-  boost::intrusive::list<Node> queue_;  // the front goes first, unless it was used
+  boost::intrusive::list<Node> queue_;  // the front is evicted first, unless it was used
 };
 
 }  // namespace kvstore::mvcc

@@ -12,7 +12,7 @@ using raftkit::Result;
 
 namespace {
 
-// What counting a key costs besides its bytes, which have to be read, too.
+// The fixed cost of counting a key, expressed in bytes. Its own bytes must be read as well.
 constexpr std::int64_t kKeyBytes = 1024;
 
 std::optional<std::pair<std::uint64_t, std::uint64_t>> decode_pair(std::string_view bytes) {
@@ -26,7 +26,7 @@ std::string encode_pair(std::uint64_t first, std::uint64_t second) {
 }
 
 struct State {
-  std::int64_t revision = 0;  // that was counted last; 0: none
+  std::int64_t revision = 0;  // the last revision that was counted; 0: none
   bool is_complete = false;
 };
 
@@ -61,7 +61,7 @@ Result<bool> has_key_counts(Database& database,
 
 bool RangeCount::add(std::string_view begin, const Tally& tally) {
   if (range_.end && begin > *range_.end) return false;
-  if (first_) whole_ += last_tally_;  // it ends here
+  if (first_) whole_ += last_tally_;  // the previous bucket ends here
   if (!first_) first_ = begin;
   last_ = begin;
   last_tally_ = tally;
@@ -90,7 +90,7 @@ Result<KeyCounts> KeyCounts::load(Database& database,
     if (key.empty() || key[0] != kTallyTable) break;
     const std::string begin(key.substr(1));
     if (!is_valid) {
-      key_counts.changed_.insert(begin);  // and so removed
+      key_counts.changed_.insert(begin);  // store() will delete it
       continue;
     }
     const auto tally = decode_tally(view(stored->value()));
@@ -143,7 +143,7 @@ std::vector<std::pair<std::string, std::optional<std::string>>> KeyCounts::overs
 }
 
 void KeyCounts::append(Buckets& buckets, const KeyValueView& version) const {
-  // Half as long as may be, so that each can grow before it is cut again.
+  // Buckets are filled to half their limit, so that each can grow before it is split again.
   Tally longer = buckets.back().second;
   longer += Tally::of(version);
   if (is_oversized(longer, max_bytes_ / 2)) {
@@ -165,7 +165,7 @@ void KeyCounts::store(std::int64_t revision, leveldb::WriteBatch& batch) {
   for (const std::string& begin : changed_) {
     auto bucket = buckets_.find(begin);
     const bool is_empty = bucket != buckets_.end() && bucket->second == Tally{};
-    // Its keys, should there be some again, belong to the one before it then.
+    // An empty bucket is merged into the bucket before it.
     if (is_empty && !begin.empty() && (is_complete_ || begin != last())) {
       buckets_.erase(bucket);
       bucket = buckets_.end();

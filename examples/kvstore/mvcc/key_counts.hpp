@@ -1,4 +1,4 @@
-// How many keys there are, without walking over them.
+// Key counts per bucket of the key space, which let the store count a range without scanning it.
 #pragma once
 
 #include <cstddef>
@@ -18,7 +18,7 @@
 
 namespace kvstore::mvcc {
 
-/// Of some present versions: how many, and the size of their keys and values.
+/// A number of keys and the total size of these keys and their values.
 struct Tally {
   std::int64_t keys = 0;
   std::int64_t bytes = 0;
@@ -35,61 +35,66 @@ struct Tally {
   friend bool operator==(const Tally&, const Tally&) = default;
 };
 
-/// Sums up a range of keys: whole stretches by their tallies; what is left of it has to be counted
-/// key by key.
+/// Adds up the tallies of the buckets that lie entirely within a range. The caller must count the
+/// rest of the range key by key.
 class RangeCount {
  public:
-  /// `range` must outlive it, and is not a single key.
+  /// `range` must outlive this object and must not be a single key.
   explicit RangeCount(const KeyRange& range) : range_(range) {}
 
-  /// Takes the stretches that begin in `range` or after it, in order. Returns whether it needs the
-  /// next one.
+  /// Adds a bucket, and returns whether the next one is needed. The caller passes the buckets that
+  /// begin in or after `range`, in order.
   bool add(std::string_view begin, const Tally& tally);
 
   [[nodiscard]] const Tally& whole() const { return whole_; }
-  /// At most one stretch's keys each, on both sides. Refers to this object.
+  /// The parts of the range that whole() does not cover: at most one bucket's keys at each end. The
+  /// result refers to this object.
   [[nodiscard]] std::vector<KeyRange> rest() const;
 
  private:
   const KeyRange& range_;
-  std::optional<std::string> first_;  // beginnings of the first and last stretch in the range
+  // First_ and last_ are the start keys of the first and the last bucket in the range..
+  std::optional<std::string> first_;
   std::string last_;
   Tally last_tally_;
   Tally whole_;
 };
 
-/// The keys are cut into stretches, each with its tally; a stretch is named by where it begins, and
-/// ends where the next one does. Writers have them in memory. Readers find those of their moment in
-/// the table `n`. Owner: who has the store's turn.
+/// Divides the key space into buckets and keeps a Tally for each. A bucket is identified by its
+/// start key and ends where the next bucket starts. Writers use this in-memory copy. Readers use
+/// the table `n` of their snapshot. Owner: the holder of the store's write lock.
 class KeyCounts {
  public:
   using Buckets = std::vector<std::pair<std::string, Tally>>;
 
-  /// Of a store at `revision`. If a version that keeps no census has written to it since, counting
-  /// begins anew. A stretch is long from `max_bytes` on. Errors: io_error · corrupt_data.
+  /// Loads the counts of a store at `revision`. If a version of kvstore without key counts has
+  /// written to the store since they were saved, counting starts again. A bucket above `max_bytes`
+  /// is oversized.
+  /// Errors: io_error, corrupt_data.
   [[nodiscard]] static raftkit::Result<KeyCounts> load(Database& database,
                                                        std::int64_t revision,
                                                        std::size_t max_bytes);
 
-  /// `key` came, went, or has another size. Returns where its stretch begins.
+  /// Records that `key` was created, deleted or resized. Returns the start key of its bucket.
   const std::string& add(std::string_view key, const Tally& change);
   [[nodiscard]] RangeCount count(const KeyRange& range) const;
-  /// The stretches from the one that begins at `first` to before the one that begins at `last`.
+  /// Returns the buckets from the one that starts at `first` up to, but excluding, the one that
+  /// starts at `last`.
   [[nodiscard]] Buckets between(std::string_view first, std::string_view last) const;
 
-  /// While false, the last stretch has not been counted.
+  /// Returns false while the last bucket has not been counted yet.
   [[nodiscard]] bool is_complete() const { return is_complete_; }
   [[nodiscard]] const std::string& last() const { return buckets_.rbegin()->first; }
 
-  /// Stretches that have become long, with their ends.
+  /// Returns the start and end keys of the buckets that have grown too large.
   [[nodiscard]] std::vector<std::pair<std::string, std::optional<std::string>>> oversized_buckets()
       const;
-  /// Adds `version` to the last of `pieces`, or begins another.
+  /// Adds `version` to the last of `buckets`, or starts a new bucket if that one is half full.
   void append(Buckets& buckets, const KeyValueView& version) const;
-  /// Takes them in place of the stretch that begins where they do.
+  /// Replaces one bucket with `buckets`, the first of which has the same start key.
   void replace(const Buckets& buckets, bool is_complete);
 
-  /// Appends what has changed since the last call.
+  /// Appends the changes since the last call to `batch`.
   void store(std::int64_t revision, leveldb::WriteBatch& batch);
 
  private:
@@ -101,11 +106,11 @@ class KeyCounts {
   std::size_t max_bytes_ = 0;
 };
 
-/// Whether the tallies in the database are those of `revision`. Errors: as Database::get().
+/// Returns whether the stored key counts belong to `revision`. Errors: those of Database::get().
 [[nodiscard]] raftkit::Result<bool> has_key_counts(Database& database,
                                                    const leveldb::Snapshot* snapshot,
                                                    std::int64_t revision);
-/// The name of a stretch in the table `n`, and what is stored there.
+/// The key of a bucket's record in the table `n`, and the decoder of that record's value.
 [[nodiscard]] std::string tally_key(std::string_view begin);
 [[nodiscard]] std::optional<Tally> decode_tally(std::string_view bytes);
 

@@ -1,11 +1,11 @@
-// How leases look in LevelDB.
+// The layout of the lease records in LevelDB.
 //
 //   l ID                     -> the lease
-//   a ID KEY                 -> that KEY's version in the table of present ones hangs on the lease
+//   a ID KEY                 -> the current version of KEY is attached to the lease
 //   p ~MAIN                  -> the sum of all leases' hashes from revision MAIN on, newest first
 //
-// IDs are written as other numbers are. A version that was deleted hangs on its lease until it
-// is moved to the history.
+// IDs are encoded like other numbers. A deleted version stays attached to its lease until it is
+// moved to the history.
 #pragma once
 
 #include <cstdint>
@@ -25,15 +25,15 @@ inline constexpr char kLeaseSumTable = 'p';
 [[nodiscard]] std::string encode(const Lease& lease);
 [[nodiscard]] std::optional<Lease> decode_lease(std::string_view stored, std::string_view bytes);
 
-/// Which version of a key hangs on a lease, and how large key and value are: so that a lease's keys
-/// can be listed and counted without reading them.
+/// The record that attaches a version of a key to a lease. It includes the size of the key and
+/// value, so that a lease's keys can be listed and counted without reading their values.
 struct Attached {
   std::int64_t lease = 0;
   std::string_view key;
   std::int64_t mod_revision = 0;
   std::int64_t bytes = 0;
 
-  /// Without its value.
+  /// Returns the version without its value.
   [[nodiscard]] KeyValueView version() const {
     return {key, {.mod_revision = mod_revision, .lease = lease}, {}};
   }
@@ -43,10 +43,11 @@ struct Attached {
 [[nodiscard]] std::optional<Attached> decode_attached(std::string_view stored,
                                                       std::string_view bytes);
 
-/// Sorts before the records that hold for `main` and earlier revisions, and after newer ones.
+/// Returns a key that sorts before the sum records of `main` and earlier revisions, and after newer
+/// ones.
 [[nodiscard]] std::string lease_sum_key(std::int64_t main);
-/// Members of different versions compare sums of it: it must never change. The checkpoint does not
-/// count, so that a program which skips checkpoints in the log has the same sums.
+/// Members of different versions compare sums of this hash, so it must never change. It excludes
+/// the checkpoint, so that a version that skips checkpoints in the log computes the same sums.
 [[nodiscard]] std::uint64_t lease_hash(const Lease& lease);
 
 }  // namespace kvstore::mvcc

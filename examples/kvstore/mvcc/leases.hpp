@@ -1,4 +1,4 @@
-// Which leases there are, and which keys hang on them.
+// Functions that read leases and their attached keys from the store.
 #pragma once
 
 #include <cstdint>
@@ -13,20 +13,21 @@
 
 namespace kvstore::mvcc {
 
-/// Return whether to go on. What they are shown is valid during the call.
+/// A visitor returns whether the scan should continue. Its argument is valid only during the call.
 using LeaseVisitor = std::function<bool(const Lease&)>;
 using KeyVisitor = std::function<bool(std::string_view)>;
 
-/// Errors, of all: io_error · corrupt_data.
+/// Every function in this file can fail with io_error or corrupt_data.
 [[nodiscard]] raftkit::Result<std::optional<Lease>> find_lease(const View& view, std::int64_t id);
-/// All leases, in the order of their IDs; those below zero come last.
+/// Visits all leases in the order of their IDs. Negative IDs come last.
 [[nodiscard]] raftkit::Result<void> scan_leases(const View& view, const LeaseVisitor& visit);
-/// The keys that hang on a lease, in order.
+/// Visits the keys that are attached to `lease`, in key order.
 [[nodiscard]] raftkit::Result<void> scan_attached(const View& view,
                                                   std::int64_t lease,
                                                   const KeyVisitor& visit);
 
-// For the store itself: what its tables say. A null `snapshot` is now.
+// The store itself uses the following functions, which read its tables directly. A null `snapshot`
+// reads the newest state.
 
 [[nodiscard]] raftkit::Result<std::optional<Lease>> find_lease(Database& database,
                                                                const leveldb::Snapshot* snapshot,
@@ -35,7 +36,7 @@ struct AttachedRange {
   std::int64_t lease = 0;
   std::string_view begin;
 };
-/// Also versions that a Deletion has ended.
+/// Also visits versions that a pending Deletion has deleted.
 [[nodiscard]] raftkit::Result<void> scan_attached(
     Database& database,
     const leveldb::Snapshot* snapshot,

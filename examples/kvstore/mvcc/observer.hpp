@@ -1,4 +1,4 @@
-// What is told of changes as they are committed.
+// The interface through which the store reports committed changes.
 #pragma once
 
 #include <cstdint>
@@ -12,14 +12,14 @@ namespace kvstore::mvcc {
 
 /// One change of one key.
 struct Event {
-  KeyValue now;                      ///< of a deletion: the key and the revision, nothing else
+  KeyValue now;                      ///< a deletion has only the key and the revision
   std::optional<KeyValue> previous;  ///< the version that it superseded
 
   [[nodiscard]] std::int64_t revision() const { return now.info.mod_revision; }
   [[nodiscard]] bool is_deletion() const { return now.info.version == 0; }
 };
 
-/// In the order in which they were made, and so of their revisions.
+/// Events in the order in which they happened, which is also the order of their revisions.
 using Events = std::vector<Event>;
 
 class Observer {
@@ -31,11 +31,12 @@ class Observer {
   Observer& operator=(Observer&&) = delete;
   virtual ~Observer() = default;
 
-  /// Whether the next batch of changes is to be collected.
+  /// Returns whether the store should collect the events of the next batch of changes.
   [[nodiscard]] virtual bool wants_events() const = 0;
-  /// Store::view() shows `position`. `events` are all since the last call but those of deletions
-  /// that are not carried out yet; empty: they were not collected, or another store has taken the
-  /// place of the one before. Threads: the one that writes; one call at a time.
+  /// Called when Store::view() has reached `position`. `events` holds all events since the last
+  /// call, except those of large deletions that are not carried out yet. It has no value if the
+  /// events were not collected, or if a snapshot has replaced the store.
+  /// Threads: the writing thread, one call at a time.
   virtual void committed(const View::Position& position, std::optional<Events> events) = 0;
 };
 

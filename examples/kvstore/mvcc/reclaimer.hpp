@@ -1,4 +1,4 @@
-// Gives the space of removed records back to the file system.
+// The component that returns the disk space of removed records to the file system.
 #pragma once
 
 #include <atomic>
@@ -14,28 +14,31 @@
 
 namespace kvstore::mvcc {
 
-/// LevelDB keeps what was removed in its tables until it happens to merge them. This knows how much
-/// that is, roughly, and has the tables merged when it is worth the work. Thread-safe.
+/// LevelDB keeps removed records in its tables until it happens to merge them. The Reclaimer
+/// estimates their size and has the tables merged when that is worth the work. Thread-safe.
 class Reclaimer {
  public:
-  /// `before_piece` is called before each piece of a merge, for work that must not wait for all.
+  /// A merge proceeds in pieces, which are ranges of keys. `before_piece` is called before each,
+  /// for work that must not wait for the whole merge.
   Reclaimer(Database& database, std::function<void()> before_piece);
 
-  /// `bytes` of versions that ended at `revision`: they can go when that is compacted.
+  /// Records that `bytes` of versions were superseded at `revision`. A compaction at that revision
+  /// makes them reclaimable.
   void add(std::int64_t revision, std::uint64_t bytes);
-  /// Whether a good part of the tables can go after a compaction at `revision`; then that is taken
-  /// off the account.
+  /// Returns whether a compaction at `revision` frees enough of the tables to justify a merge. If
+  /// so, it subtracts those bytes from the estimate.
   [[nodiscard]] bool take(std::int64_t revision);
-  /// Writes what stands at a key once more, or its absence.
+  /// A function that writes a key's record again, or a deletion if the key has no record.
   using Rewrite = std::function<void(std::string_view)>;
-  /// Merges all tables, a piece at a time, so that LevelDB's other work goes on in between. Ends
-  /// early when `is_stopping`.
+  /// Merges all tables one piece at a time, so that LevelDB can do its other work in between.
+  /// Returns early when `is_stopping` is set.
   void merge_tables(const std::atomic<bool>& is_stopping, const Rewrite& rewrite);
-  /// The same, and leaves nothing behind that was removed while an old view kept it. LevelDB merges
-  /// a table only with one above it: so there has to be one, which `rewrite` makes.
+  /// Like merge_tables(), but also drops records that were removed while an old view kept them.
+  /// LevelDB merges a table only with a table of the level above it, so `rewrite` creates one.
   void merge_all_tables(const std::atomic<bool>& is_stopping, const Rewrite& rewrite);
-  /// Until LevelDB has caught up with what is written; else clients' writes would have to wait. But
-  /// not for longer than `at_most`: under a load that never ends history has to go, too.
+  /// Blocks until LevelDB's own merges have caught up with the writes, because clients' writes
+  /// would stall otherwise. It waits no longer than `at_most`, because history must also be removed
+  /// under constant load.
   void wait_while_busy(const std::atomic<bool>& is_stopping, std::chrono::milliseconds at_most);
 
  private:
@@ -56,7 +59,7 @@ class Reclaimer {
   std::uint64_t ended_bytes_ = 0;  // their sum
 };
 
-/// A text about halfway between the two; `begin` if there is none.
+/// Returns a key about halfway between `begin` and `end`, or `begin` if there is none.
 [[nodiscard]] std::string middle_of(std::string_view begin, std::string_view end);
 
 }  // namespace kvstore::mvcc

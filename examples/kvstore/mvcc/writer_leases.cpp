@@ -1,4 +1,4 @@
-// What a Writer does with leases.
+// The part of Writer that handles leases.
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,7 +13,7 @@ using raftkit::Result;
 
 namespace {
 
-// What a key that is deleted costs in memory besides its bytes, roughly.
+// The approximate memory overhead of a deleted key.
 constexpr std::int64_t kHeldBytes = 200;
 
 }  // namespace
@@ -59,7 +59,8 @@ Result<void> Writer::end_lease(const Lease& lease) {
   return {};
 }
 
-/// Ends them in no more time than counting them takes: they are moved to the history by and by.
+/// Deletes the lease's keys in the time that it takes to count them. Background steps move them to
+/// the history later.
 Result<void> Writer::erase_attached(std::int64_t lease) {
   sub_ = first_of_large_deletion(sub_);
   const std::uint32_t first_change = sub_;
@@ -87,7 +88,7 @@ Result<void> Writer::erase_attached(std::int64_t lease) {
   return {};
 }
 
-/// The keys that hang on a lease, as far as they are in the database: see has_new_attached().
+/// Visits the keys attached to `lease` that are in the database already. See has_new_attached().
 Result<void> Writer::scan_attached(std::int64_t lease,
                                    const std::function<bool(const Attached&)>& visit) const {
   return mvcc::scan_attached(*database_, nullptr, {lease, ""}, [&](const Attached& attached) {
@@ -110,7 +111,7 @@ void Writer::detach(const KeyValueView& ended, leveldb::WriteBatch& batch) {
   if (ended.info.lease != 0) batch.Delete(attached_key(ended.info.lease, ended.key));
 }
 
-/// One step, as carry_out_deletion().
+/// One step of carry_out_deletion(), for the keys of a lease.
 Result<void> Writer::carry_out_lease_deletion() {
   const Deletion now = position_.deletions.front();
   std::size_t bytes = 0;

@@ -1,4 +1,4 @@
-// Who may do now what only one may do at a time.
+// A mutex that prefers requests to background work.
 #pragma once
 
 #include <condition_variable>
@@ -7,9 +7,10 @@
 
 namespace kvstore::mvcc {
 
-/// One at a time; work in the background waits until no request does. Thread-safe.
+/// Background work acquires the mutex only while no request is waiting for it. Thread-safe.
 class PriorityMutex {
  public:
+  /// Unlocks the mutex when it is destroyed.
   class [[nodiscard]] Lock {
    public:
     explicit Lock(PriorityMutex& owner) : owner_(owner) {}
@@ -23,7 +24,7 @@ class PriorityMutex {
     PriorityMutex& owner_;
   };
 
-  /// Blocks for as long as one step of the work in the background takes.
+  /// Background work delays this call by one of its steps at most.
   Lock lock_for_request() {
     std::unique_lock lock(mutex_);
     ++waiting_requests_;

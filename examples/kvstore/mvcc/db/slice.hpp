@@ -1,4 +1,4 @@
-// LevelDB's name for a view of bytes, and the standard's.
+// Conversions between leveldb::Slice and std::string_view.
 #pragma once
 
 #include <string_view>

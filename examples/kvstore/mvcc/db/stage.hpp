@@ -1,4 +1,4 @@
-// Writes that have not reached LevelDB yet.
+// An in-memory buffer of writes that have not reached LevelDB yet.
 #pragma once
 
 #include <array>
@@ -16,12 +16,13 @@
 
 namespace kvstore::mvcc {
 
-/// Batches of puts and deletions, sorted by key. They are numbered from 1, and a reader names the
-/// last one that it wants to see. What it is shown stays valid as long as the stage. Thread-safe.
+/// Holds batches of puts and deletions, sorted by key. Batches are numbered from 1, and a reader
+/// names the last batch that it wants to see. The keys and values that a reader gets stay valid as
+/// long as the stage exists. Thread-safe.
 class Stage {
   struct Version;
-  /// Sorts as its bytes do. The first of them lie in the map's node, so that most comparisons wait
-  /// for no other memory.
+  /// A key that sorts bytewise. Its first 16 bytes are stored in the map's node, so that most
+  /// comparisons cause no further cache miss.
   struct Key {
     explicit Key(std::string_view all);
     bool operator<(const Key& other) const {
@@ -29,10 +30,10 @@ class Stage {
              std::tie(other.head[0], other.head[1], other.bytes);
     }
 
-    std::array<std::uint64_t, 2> head = {};  // big-endian, filled with zeros
+    std::array<std::uint64_t, 2> head = {};  // big-endian, padded with zeros
     std::string_view bytes;
   };
-  using Versions = std::pmr::map<Key, const Version*>;  // the newest of each key
+  using Versions = std::pmr::map<Key, const Version*>;  // the newest version of each key
 
  public:
   struct Record {
@@ -40,17 +41,17 @@ class Stage {
     std::optional<std::string_view> value;  ///< empty: deleted
   };
 
-  /// Walks over the keys in order, as the batches up to `last_batch` have left them. The stage must
-  /// outlive it. Owner: one thread at a time.
+  /// Iterates over the keys in order and sees the batches up to `last_batch`. The stage must
+  /// outlive the cursor. Owner: one thread at a time.
   class Cursor {
    public:
     Cursor(const Stage& stage, std::uint64_t last_batch) : stage_(&stage), last_(last_batch) {}
 
-    /// To the first key that is not before `key`.
+    /// Moves to the first key that is not less than `key`.
     void seek(std::string_view key);
-    /// Only while there is a record().
+    /// Requires that record() has a value.
     void next();
-    /// Empty at the end, and before seek().
+    /// Returns nothing before the first seek() and after the last key.
     [[nodiscard]] const std::optional<Record>& record() const { return record_; }
 
    private:
@@ -62,16 +63,16 @@ class Stage {
     std::optional<Record> record_;
   };
 
-  /// One call at a time. If it throws, the stage must not be added to again.
+  /// Adds a batch. Calls must not overlap. After it has thrown, it must not be called again.
   void add(const leveldb::WriteBatch& batch);
 
-  /// Empty: the batches up to `last_batch` say nothing about `key`.
+  /// Returns nothing if no batch up to `last_batch` has put or deleted `key`.
   [[nodiscard]] std::optional<Record> find(std::string_view key, std::uint64_t last_batch) const;
-  /// Appends what all batches have come to: one record for each key, in order.
+  /// Appends the net effect of all batches to `batch`: one record for each key, in key order.
   void copy_to(leveldb::WriteBatch& batch) const;
 
   [[nodiscard]] std::uint64_t last_batch() const { return last_batch_; }
-  /// In memory, roughly.
+  /// The approximate memory use.
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
  private:
@@ -87,7 +88,8 @@ class Stage {
 
   mutable std::mutex mutex_;  // guards the next three
   std::pmr::monotonic_buffer_resource memory_;
-  std::pmr::monotonic_buffer_resource nodes_;  // apart from the values: a search touches few pages
+  // Separate from the values, so that a search touches few memory pages.
+  std::pmr::monotonic_buffer_resource nodes_;
   Versions versions_{&nodes_};
   std::atomic<std::uint64_t> last_batch_ = 0;
   std::atomic<std::size_t> bytes_ = 0;

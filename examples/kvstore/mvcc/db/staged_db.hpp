@@ -1,4 +1,4 @@
-// LevelDB, written in large sorted batches by a thread of its own.
+// A write buffer in front of LevelDB, which a background thread flushes in large sorted batches.
 #pragma once
 
 #include <chrono>
@@ -16,20 +16,22 @@
 
 namespace kvstore::mvcc {
 
-/// A write goes into a Stage in memory, where reads find it. A stage that is full, or old enough,
-/// goes into LevelDB as one batch: so a crash of the process takes a suffix of the writes, and
-/// never a part of one. docs/decisions/0013-staged-writes.md says why.
+/// A write is added to an in-memory Stage, where reads find it. A stage that is full or old enough
+/// is written to LevelDB as one batch. A crash of the process therefore loses a suffix of the
+/// writes, and never part of a write. docs/decisions/0013-staged-writes.md gives the reasons.
 ///
-/// A write waits only while two stages are full. One with `sync` returns when it and all before it
-/// are durable. After LevelDB has refused a stage every write fails, and reads go on.
+/// A write blocks only while two stages are full. A write with `sync` returns when it and all
+/// earlier writes are durable. After LevelDB has failed to store a stage, every write fails, but
+/// reads still work.
 ///
 /// Thread-safe.
 class StagedDb final : public leveldb::DB {
  public:
   struct Limits {
-    /// A stage with so much memory is full. A batch of this size goes to LevelDB directly.
+    /// A stage that uses this much memory is full. A batch of this size is written directly to
+    /// LevelDB.
     std::size_t bytes = std::size_t{1} << 20;
-    std::chrono::milliseconds age{100};  ///< of its first write
+    std::chrono::milliseconds age{100};  ///< a stage is flushed this long after its first write
   };
 
   StagedDb(std::unique_ptr<leveldb::DB> inner, const Limits& limits);
@@ -37,11 +39,11 @@ class StagedDb final : public leveldb::DB {
   StagedDb& operator=(const StagedDb&) = delete;
   StagedDb(StagedDb&&) = delete;
   StagedDb& operator=(StagedDb&&) = delete;
-  ~StagedDb() override;  // stores what is staged
+  ~StagedDb() override;  // flushes the stages
 
-  /// Returns when LevelDB has all that was written before, or has refused it.
+  /// Blocks until all earlier writes have reached LevelDB or have failed.
   [[nodiscard]] leveldb::Status drain();
-  /// Of the stages.
+  /// The memory that the stages use.
   [[nodiscard]] std::size_t bytes() const;
 
   // NOLINTBEGIN(readability-identifier-naming): LevelDB's names
@@ -59,14 +61,14 @@ class StagedDb final : public leveldb::DB {
                       std::string* value) override {
     return snapshot_for(options).get(options, key, value);
   }
-  /// Forwards only.
+  /// The iterator can only move forward.
   leveldb::Iterator* NewIterator(const leveldb::ReadOptions& options) override {
     return snapshot_for(options).walk(options).release();
   }
   const leveldb::Snapshot* GetSnapshot() override;
   void ReleaseSnapshot(const leveldb::Snapshot* snapshot) override;
   void CompactRange(const leveldb::Slice* begin, const leveldb::Slice* end) override;
-  /// These two know nothing of the stages.
+  /// These two functions ignore the stages.
   bool GetProperty(const leveldb::Slice& property, std::string* value) override {
     return inner_->GetProperty(property, value);
   }
@@ -86,7 +88,7 @@ class StagedDb final : public leveldb::DB {
   [[nodiscard]] leveldb::Status take(leveldb::WriteBatch& batch);
   void run();
 
-  // With mutex_ held:
+  // These functions require mutex_.
   [[nodiscard]] leveldb::Status stage(const leveldb::WriteBatch& batch, Lock& lock);
   [[nodiscard]] leveldb::Status write_directly(leveldb::WriteBatch& batch, Lock& lock);
   [[nodiscard]] leveldb::Status drain(Lock& lock);
@@ -98,19 +100,21 @@ class StagedDb final : public leveldb::DB {
   const std::unique_ptr<leveldb::DB> inner_;
   const Limits limits_;
 
-  // Guards layers_ for readers, who must not wait for a write. A change takes both mutexes.
+  // Guards layers_ for readers, which must not wait for a write. Changing layers_ requires both
+  // this mutex and mutex_.
   mutable std::mutex layers_mutex_;
   std::shared_ptr<const Layers> layers_;
 
-  // Guards adding to the open stage. Held while a direct write waits, which a stage would overtake.
+  // Guards additions to the open stage. It stays locked while a direct write waits, because a
+  // staged write would overtake that write.
   std::mutex writers_mutex_;
   std::mutex mutex_;  // guards what follows
   std::condition_variable changed_;
-  Clock::time_point due_;  // when the open stage is old enough
+  Clock::time_point due_;  // when the open stage must be flushed
   std::uint64_t stored_stages_ = 0;
   leveldb::Status outcome_;
   bool is_ending_ = false;
-  std::thread thread_;  // last: it uses the others
+  std::thread thread_;  // last, because it uses the other members
 };
 
 }  // namespace kvstore::mvcc

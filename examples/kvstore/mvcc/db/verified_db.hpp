@@ -1,4 +1,4 @@
-// LevelDB, with reads that either tell the truth or fail.
+// A LevelDB wrapper whose reads either return verified data or fail.
 #pragma once
 
 #include <memory>
@@ -7,11 +7,13 @@
 
 namespace kvstore::mvcc {
 
-/// `db` for callers who must not forget two things. LevelDB compares the checksums of what it reads
-/// only when each read asks for it: here each does. And its iterators leave out a table or a block
-/// that they cannot read, stay valid behind it, and mention it in status() alone: here an iterator
-/// that has left something out is not valid any more, so that the end of a range is never an error
-/// in disguise.
+/// Wraps `db` to remove two pitfalls of LevelDB.
+///
+/// LevelDB verifies checksums only if a read asks for it. The wrapper makes every read ask.
+///
+/// A LevelDB iterator skips a table or block that it cannot read, stays valid, and reports the
+/// error only in status(). The wrapper's iterator becomes invalid instead, so that a scan cannot
+/// continue past missing data.
 [[nodiscard]] std::unique_ptr<leveldb::DB> verify_reads(std::unique_ptr<leveldb::DB> db);
 
 }  // namespace kvstore::mvcc

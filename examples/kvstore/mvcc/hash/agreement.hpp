@@ -1,4 +1,4 @@
-// Which member holds something else than the others.
+// The comparison of members' history hashes, which finds members whose data differ.
 #pragma once
 
 #include <cstddef>
@@ -11,35 +11,36 @@
 
 namespace kvstore::mvcc {
 
-/// What a member says when it is asked for its HistoryHash of a revision.
+/// A member's response to a request for its HistoryHash at a revision.
 struct HashReport {
   std::uint64_t member = 0;
-  std::int64_t revision = 0;    ///< its newest
+  std::int64_t revision = 0;    ///< the member's newest revision
   std::int64_t compacted = -1;  ///< View::compacted()
-  /// Empty: it has not come to that revision, or has compacted it away.
+  /// Empty if the member has not reached the requested revision, or has compacted it away.
   std::optional<std::uint32_t> hash;
 };
 
-/// A member that asks all others for the hash of its own newest revision.
+/// The state of the member that runs the check. It asks all others for their hash at its own newest
+/// revision.
 struct HashQuestion {
   HashReport own;
-  /// Where it stood when all others had answered, and it had caught up with everything committed.
+  /// The member's position after all others had answered and it had applied everything committed.
   View::Position afterwards;
   std::size_t member_count = 0;
 };
 
 struct Agreement {
-  /// Who holds something else than the majority of the members; without such a majority, than the
-  /// member that asks.
+  /// The members whose data differ from the majority's. If no majority agrees, these are the
+  /// members whose data differ from those of the asking member.
   std::vector<std::uint64_t> differing;
   bool is_majority = false;
-  /// Members that a compaction overtook: they have to be asked again.
+  /// The members that could not be compared because of a compaction. They must be asked again.
   std::vector<std::uint64_t> undecided;
 };
 
-/// Each of `others` must have caught up with everything that was committed when it was asked: so
-/// one that has fewer revisions than the member that asks, or more than that member has afterwards,
-/// holds something else, too.
+/// Compares the reports. Each of `others` must have applied everything that was committed when it
+/// was asked. A member therefore also differs if its revision is below that of `question.own` or
+/// above that of `question.afterwards`.
 [[nodiscard]] Agreement compare(const HashQuestion& question, std::span<const HashReport> others);
 
 }  // namespace kvstore::mvcc

@@ -1,4 +1,4 @@
-// Computes HistoryHashes beside readers and writers.
+// A background worker that computes history hashes without blocking readers or writers.
 #pragma once
 
 #include <atomic>
@@ -11,12 +11,12 @@
 
 namespace kvstore::mvcc {
 
-/// One after another, on a thread of its own. Thread-safe.
+/// Computes one HistoryHash at a time, on its own thread. Thread-safe.
 class Hasher {
  public:
   enum class Pace : std::uint8_t {
-    full,    ///< for a caller who waits
-    gentle,  ///< rests nine times as long as it reads, unless another caller waits
+    full,    ///< no pauses, for a caller that is waiting
+    gentle,  ///< sleeps nine times as long as it reads, unless another request is queued
   };
   using Done = std::function<void(const raftkit::Result<std::uint32_t>&)>;
 
@@ -25,12 +25,12 @@ class Hasher {
   Hasher& operator=(const Hasher&) = delete;
   Hasher(Hasher&&) = delete;
   Hasher& operator=(Hasher&&) = delete;
-  ~Hasher();  // ends the thread; callers that wait are told `stopped`
+  ~Hasher();  // joins the thread; pending requests fail with `stopped`
 
-  /// Calls `done` once, on any thread. `revision` as in HistoryHash. Errors: io_error ·
-  /// corrupt_data · stopped · overloaded: too many wait already.
+  /// Queues a request and calls `done` once, on any thread. HistoryHash describes `revision`.
+  /// Errors: io_error, corrupt_data, stopped, overloaded (too many requests are pending).
   void start(std::shared_ptr<const View> view, std::int64_t revision, Pace pace, Done done);
-  /// Callers that wait, now or later, are told `stopped`.
+  /// Makes pending and future requests fail with `stopped`.
   void stop() { is_stopping_ = true; }
 
  private:
@@ -39,7 +39,7 @@ class Hasher {
                                                        Pace pace) const;
 
   std::atomic<bool> is_stopping_ = false;
-  std::atomic<int> waiting_ = 0;  // callers, with the one who is served
+  std::atomic<int> waiting_ = 0;  // pending requests, including the running one
   platform::ThreadPool pool_{"kvstore-hash"};
 };
 

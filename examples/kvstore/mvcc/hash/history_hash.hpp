@@ -1,4 +1,4 @@
-// One number for everything that the store knows of a stretch of revisions.
+// A hash of the store's keys, history and leases up to a revision.
 #pragma once
 
 #include <cstddef>
@@ -9,29 +9,30 @@
 
 namespace kvstore::mvcc {
 
-/// Members that hold the same history have the same number for the same revision and the same
-/// View::compacted(), whatever was written or compacted since, and however it lies in files.
-/// Members of different versions compare it: what goes into it must never change.
+/// Members with the same history compute the same hash for the same revision and the same
+/// View::compacted(). Later writes, the progress of a compaction and the layout of the files do not
+/// affect it. Members of different versions compare the hash, so its inputs must never change.
 ///
-/// Of leases it has those that there were when `revision` was written: what is granted and ended
-/// changes no revision, so that members show it at the same revision sooner or later.
+/// The hash covers the leases that existed when `revision` was written. Granting or revoking a
+/// lease need not create a revision, so members at the same revision can have different current
+/// leases.
 ///
-/// Reads all keys and their history with checksums verified, in steps as large as the caller likes.
-/// Owner: one thread at a time.
+/// The class reads all keys and their history with checksums verified, in steps whose size the
+/// caller chooses. Owner: one thread at a time.
 class HistoryHash {
  public:
-  /// `revision` is in [view->compacted(), view->revision()].
+  /// `revision` must be in [view->compacted(), view->revision()].
   HistoryHash(std::shared_ptr<const View> view, std::int64_t revision);
 
-  /// Reads on, and ends soon after `bytes`. Returns whether there is more. Errors: io_error ·
-  /// corrupt_data.
+  /// Reads about `bytes` more, and returns whether records remain.
+  /// Errors: io_error, corrupt_data.
   [[nodiscard]] raftkit::Result<bool> step(std::size_t bytes);
-  /// Of what was read so far.
+  /// The hash of the records read so far.
   [[nodiscard]] std::uint32_t value() const;
 
  private:
   [[nodiscard]] raftkit::Result<void> begin();
-  /// Returns whether the record at which the iterator stands could be read.
+  /// These functions add the iterator's current record, and return whether it could be decoded.
   [[nodiscard]] bool add_present();
   [[nodiscard]] bool add_past();
   [[nodiscard]] bool add_lease();
@@ -39,7 +40,7 @@ class HistoryHash {
 
   std::shared_ptr<const View> view_;
   std::int64_t revision_;
-  std::unique_ptr<leveldb::Iterator> records_;  // before its view ends
+  std::unique_ptr<leveldb::Iterator> records_;  // must be destroyed before view_
   bool has_begun_ = false;
   std::uint64_t sum_ = 0;
 };
