@@ -7,7 +7,7 @@ namespace kvstore::lease {
 
 namespace {
 
-/// For a heap with the earliest in front.
+/// The comparator for a heap with the earliest deadline on top.
 bool is_later(const Deadline& left, const Deadline& right) {
   return left.at > right.at;
 }
@@ -30,7 +30,7 @@ std::optional<Deadline> Deadlines::first(const Due& due) {
     const auto at = due(first.id);
     if (at == first.at) return first;
     pop();
-    // An earlier one has been added.
+    // A postponed deadline is added again. One that moved earlier has a second entry already.
     if (at > first.at) add({*at, first.id});
   }
   return std::nullopt;

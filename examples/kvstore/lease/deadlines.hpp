@@ -1,4 +1,4 @@
-// What is due next, of very many.
+// A min-heap of lease deadlines.
 #pragma once
 
 #include <chrono>
@@ -17,23 +17,23 @@ struct Deadline {
   std::int64_t id = 0;
 };
 
-/// A heap that need not be told when a deadline is put off or has gone: it finds out when that one
-/// is the first, and so a renewal costs it nothing. One that becomes earlier has to be added.
-/// Owner: one thread at a time.
+/// The heap is updated lazily. It notices that a deadline was postponed or removed only when that
+/// deadline reaches the top, so a renewal costs it nothing. A deadline that moves earlier must be
+/// added again. Owner: one thread at a time.
 class Deadlines {
  public:
-  /// When `id` is really due; empty: not at all.
+  /// Returns the current deadline of `id`, or nothing if it has none.
   using Due = std::function<std::optional<Clock::time_point>(std::int64_t id)>;
 
-  /// In place of all there were.
+  /// Replaces all deadlines.
   void assign(std::vector<Deadline> deadlines);
-  /// Also in place of a later one of the same ID.
+  /// Adds a deadline. It supersedes a later deadline with the same ID.
   void add(const Deadline& deadline);
-  /// Those of before included that have gone and were never the first.
+  /// The number of entries, including stale ones that have not reached the top yet.
   [[nodiscard]] std::size_t size() const { return heap_.size(); }
 
   [[nodiscard]] std::optional<Deadline> first(const Due& due);
-  /// Takes the first() away.
+  /// Removes the deadline that first() has returned.
   void pop();
 
  private:

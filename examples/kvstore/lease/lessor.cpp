@@ -16,11 +16,10 @@ namespace {
 
 constexpr std::chrono::milliseconds kRetryAfter{500};
 constexpr seconds kSecond{1};
-// Deadlines of leases that have ended are dropped in one go when there are more of them than this
-// and than leases.
+// The heap is rebuilt when its stale deadlines outnumber the leases by more than this.
 constexpr std::size_t kFewDeadlines = 1000;
 
-/// Not longer than the clock can count.
+/// Clamps the TTL so that the clock cannot overflow.
 seconds duration_of(std::int64_t ttl) {
   return seconds(std::clamp<std::int64_t>(ttl, 0, kMaxTtl));
 }
@@ -34,8 +33,8 @@ void tell(const std::vector<Lessor::RenewDone>& waiting, const Result<std::int64
 
 Result<std::shared_ptr<Lessor>> Lessor::open(KvStateMachine& machine, LessorOptions options) {
   auto lessor = std::make_shared<Lessor>(std::move(options));
-  // What is applied meanwhile waits for the mutex. It may be told of what the view shows already:
-  // then it ends up in the same state once more.
+  // Changes that are applied meanwhile wait for the mutex. The lessor may be notified of changes
+  // that the view already contains. Repeating them leads to the same state.
   const std::lock_guard lock(lessor->mutex_);
   machine.observe_leases(lessor);
   if (auto loaded = lessor->load(*machine.view()); !loaded) return loaded.error();
@@ -108,7 +107,7 @@ Result<void> Lessor::on_replaced(const mvcc::View& view) {
     loaded = load(view);
     if (term_) restart_all();
   }
-  tell(waiting, Errc::not_leader);  // else it would not have been given a snapshot
+  tell(waiting, Errc::not_leader);  // only a follower receives a snapshot
   return loaded;
 }
 
@@ -153,7 +152,7 @@ std::vector<Lessor::RenewDone> Lessor::take_waiting() {
   return waiting;
 }
 
-/// The leader of before may have renewed any of them up to the moment when it was replaced.
+/// The previous leader may have renewed any lease up to the moment when it was replaced.
 void Lessor::restart_all() {
   term_began_ = options_.now();
   has_resumed_ = false;
@@ -303,8 +302,8 @@ Expired Lessor::take_expired() {
   return expired;
 }
 
-/// It may still be committed. So the lease cannot be renewed any more, and callers who want to wait
-/// on.
+/// The revocation may still be committed. The lease therefore cannot be renewed any more, and
+/// pending renewals keep waiting.
 void Lessor::expiry_failed(std::int64_t id) {
   const std::lock_guard lock(mutex_);
   const auto ending = ending_.find(id);

@@ -1,4 +1,4 @@
-// Renewals that clients can rely on.
+// Lease renewal that confirms leadership before the client gets its response.
 #pragma once
 
 #include <cstdint>
@@ -12,23 +12,25 @@
 
 namespace kvstore::lease {
 
-/// A read round. Completes without an error only if this member has led in `term` at some moment
-/// after the call, and has applied everything that was committed before the call. A round that
-/// another leader has answered does not count.
+/// Confirms leadership by a read index round. It succeeds only if this member has led in `term` at
+/// some moment after the call, and has applied everything that was committed before the call. A
+/// round that another leader has answered is not a success.
 using Confirm =
     std::function<void(raftkit::Term term, std::function<void(raftkit::error_code)> done)>;
 
-/// Completes without an error when the log has removed the checkpoint of lease `id` in `term`.
+/// Succeeds when a log entry of `term` has removed the checkpoint of lease `id`.
 using RemoveCheckpoint = std::function<void(
     raftkit::Term term, std::int64_t id, std::function<void(raftkit::error_code)> done)>;
 
-/// Renews a lease and tells `done` its TTL, 0 if it does not exist, when both are certain. Errors:
-/// not_leader · those of `confirm` and `remove_checkpoint`; it may have been renewed then.
+/// Renews a lease and passes its TTL to `done`, or 0 if the lease does not exist. `done` is called
+/// only when the result is certain.
+/// Errors: not_leader, and those of `confirm` and `remove_checkpoint`. The lease may have been
+/// renewed despite an error.
 ///
-/// Renewals are not in the log. Without the round, a leader that was replaced without noticing
-/// would go on promising time that the new leader does not give. And what a leader has not applied
-/// yet may grant the lease, or end it. A checkpoint has to go first, or the next leader would end
-/// the lease by it.
+/// Renewals are not replicated. Without `confirm`, a leader that was replaced without noticing
+/// would keep promising time that the new leader does not honor. Also, an entry that the leader has
+/// not applied yet may grant or revoke the lease. A checkpoint must be removed first, or the next
+/// leader would use it to expire the lease early.
 void async_renew(std::shared_ptr<Lessor> lessor,
                  Confirm confirm,
                  RemoveCheckpoint remove_checkpoint,

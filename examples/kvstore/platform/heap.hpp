@@ -1,9 +1,9 @@
-// Returns free heap memory to the operating system.
+// A function that returns free heap memory to the operating system.
 #pragma once
 
 namespace kvstore::platform {
 
-/// Best effort. It can take milliseconds, so the caller should not be the thread of the network.
+/// Best effort. The call can take milliseconds, so the network thread should not make it.
 void trim_heap();
 
 }  // namespace kvstore::platform

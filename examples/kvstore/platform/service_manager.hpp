@@ -1,4 +1,4 @@
-// Reports the state of this service to systemd, by the protocol of sd_notify(3).
+// A client of the sd_notify(3) protocol, which reports the state of this service to systemd.
 #pragma once
 
 #include <string_view>

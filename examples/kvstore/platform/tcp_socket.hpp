@@ -3,8 +3,8 @@
 
 namespace kvstore::platform {
 
-/// Turns Nagle's algorithm off, and has the kernel end the connection within a minute after the
-/// client's host has vanished. Best effort.
+/// Disables Nagle's algorithm, and makes the kernel close the connection within a minute after the
+/// client's host has become unreachable. Best effort.
 void tune_client_socket(int socket);
 
 /// Whether the kernel holds written bytes that the other side has not acknowledged yet.

@@ -1,4 +1,4 @@
-// Names a thread for the tools of the operating system.
+// Functions that set the name of a thread in the operating system.
 #pragma once
 
 #include <thread>

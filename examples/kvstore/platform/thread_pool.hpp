@@ -1,4 +1,4 @@
-// A pool of threads that have a name.
+// A pool of named threads.
 #pragma once
 
 #include <cstddef>
@@ -11,7 +11,7 @@ namespace kvstore::platform {
 /// Asio's thread pool, with a name that `top -H`, perf and debuggers show. Thread-safe.
 class ThreadPool : public boost::asio::thread_pool {
  public:
-  /// Returns when all threads have their name, which has at most 15 characters.
+  /// Returns after every thread has been named. `name` can have at most 15 characters.
   explicit ThreadPool(const char* name, std::size_t threads = 1);
 };
 

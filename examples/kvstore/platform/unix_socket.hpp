@@ -1,4 +1,4 @@
-// Finds out whether a process listens at a Unix domain socket.
+// A probe that checks whether a process listens on a Unix domain socket.
 #pragma once
 
 #include <sys/socket.h>

@@ -19,12 +19,12 @@ enum class Level : std::uint32_t {
   lease_checkpoints = 4,
 };
 
-/// What this program understands.
+/// The highest level that this version supports.
 inline constexpr Level kNewestLevel = Level::lease_checkpoints;
-/// What kvstore 0.2.0 understands: a rollback lowers the cluster to it.
+/// The highest level that kvstore 0.2.0 supports. A rollback lowers the cluster to it.
 inline constexpr Level kPreviousReleaseLevel = Level::alarms;
 
-/// The member attribute in which each program publishes its kNewestLevel.
+/// The member attribute in which each member publishes its kNewestLevel.
 inline constexpr const char* kLevelAttribute = "kvstore_limits";
 
 [[nodiscard]] constexpr std::uint32_t number_of(Level level) {
@@ -37,13 +37,13 @@ inline constexpr const char* kLevelAttribute = "kvstore_limits";
 /// The lowest level that a member has published, and at most kNewestLevel. A member that has never
 /// started counts as Level::first_release.
 [[nodiscard]] Level level_of_all_members(const raftkit::Membership& members);
-/// The same, without the members that have never started.
+/// Like level_of_all_members(), but ignores members that have never started.
 [[nodiscard]] Level level_of_started_members(const raftkit::Membership& members);
-/// A member publishes itself at its first start.
+/// A member publishes its store ID at its first start.
 [[nodiscard]] inline bool has_started(const raftkit::Member& member) {
   return member.store != raftkit::StoreId{};
 }
-/// What one member has published.
+/// The level that `member` has published.
 [[nodiscard]] Level level_of(const raftkit::Member& member);
 
 }  // namespace kvstore

@@ -1,4 +1,4 @@
-// Commands that grant and end leases.
+// The commands that grant, revoke and checkpoint leases.
 #pragma once
 
 #include <vector>
@@ -12,25 +12,25 @@
 
 namespace kvstore {
 
-/// Carries them out, and collects what they have changed. Owner: one thread at a time.
+/// Applies lease commands and collects the changes that they make. Owner: one thread at a time.
 class LeaseCommands {
  public:
-  /// `writer` must outlive it.
+  /// `writer` must outlive this object.
   explicit LeaseCommands(mvcc::Writer& writer) : writer_(writer) {}
 
-  /// Errors: RequestError lease_exists, malformed_command · io_error · corrupt_data.
+  /// Errors: RequestError lease_exists or malformed_command, io_error, corrupt_data.
   [[nodiscard]] raftkit::Result<etcdserverpb::LeaseGrantResponse> grant(
       const etcdserverpb::LeaseGrantRequest& request);
-  /// `term` is the log entry's. Not while the writer's has_new_attached(). Errors: RequestError
-  /// lease_not_found · io_error · corrupt_data.
+  /// `term` is the term of the log entry. The writer's has_new_attached() must be false.
+  /// Errors: RequestError lease_not_found, io_error, corrupt_data.
   [[nodiscard]] raftkit::Result<etcdserverpb::LeaseRevokeResponse> revoke(
       const LeaseRevoke& request, raftkit::Term term);
-  /// `term` is the log entry's. Leases that have ended meanwhile are left out. Errors: RequestError
-  /// void_in_term, not_capable · io_error · corrupt_data.
+  /// `term` is the term of the log entry. Leases that were revoked meanwhile are skipped.
+  /// Errors: RequestError void_in_term or not_capable, io_error, corrupt_data.
   [[nodiscard]] raftkit::Result<EmptyResponse> checkpoint(const LeaseCheckpoints& request,
                                                           raftkit::Term term);
-  /// Of all leases. `view` must show all that the writer has changed. Errors: io_error ·
-  /// corrupt_data.
+  /// Removes the checkpoints of all leases. `view` must include all of the writer's changes.
+  /// Errors: io_error, corrupt_data.
   [[nodiscard]] raftkit::Result<void> remove_checkpoints(const mvcc::View& view);
 
   [[nodiscard]] const std::vector<LeaseChange>& changes() const { return changes_; }

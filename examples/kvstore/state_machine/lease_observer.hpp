@@ -1,4 +1,4 @@
-// Who wants to know of leases as they come and go.
+// The interface through which the state machine reports changes of leases.
 #pragma once
 
 #include <cstdint>
@@ -12,13 +12,13 @@
 
 namespace kvstore {
 
-/// What the log has made of a lease; empty: it has ended.
+/// The state of a lease after a command. `lease` is empty if the lease was revoked.
 struct LeaseChange {
   std::int64_t id = 0;
   std::optional<mvcc::Lease> lease;
 };
 
-/// Called on the apply worker.
+/// The state machine calls these functions on the apply worker.
 class LeaseObserver {
  public:
   LeaseObserver() = default;
@@ -28,10 +28,10 @@ class LeaseObserver {
   LeaseObserver& operator=(LeaseObserver&&) = delete;
   virtual ~LeaseObserver() = default;
 
-  /// In the order of the log; the clients that asked for them have not been answered yet.
+  /// Reports changes in log order, before the clients that requested them get their responses.
   virtual void on_changes(std::span<const LeaseChange> changes) = 0;
-  /// A snapshot has taken the place of everything; the leases are those in `view`. Errors: io_error
-  /// · corrupt_data; the node stops.
+  /// Reports that a snapshot has replaced the store. `view` holds the new set of leases.
+  /// Errors: io_error, corrupt_data. An error stops the node.
   [[nodiscard]] virtual raftkit::Result<void> on_replaced(const mvcc::View& view) = 0;
 };
 

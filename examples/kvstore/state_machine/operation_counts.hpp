@@ -1,4 +1,4 @@
-// How often a member has done what.
+// Counters of the ranges, puts, deletions and transactions that a member has executed.
 #pragma once
 
 #include <atomic>
@@ -8,7 +8,8 @@
 
 namespace kvstore {
 
-/// Counts answers, and with a transaction all that it has done. Thread-safe.
+/// Counts operations by their responses, including the operations nested in a transaction.
+/// Thread-safe.
 class OperationCounts {
  public:
   void add(const etcdserverpb::RangeResponse& /*response*/) { ++ranges_; }

@@ -1,4 +1,4 @@
-// Commands that take space, and the alarm that forbids them.
+// Size estimates of commands for the storage quota, and the handling of alarms such as NOSPACE.
 #pragma once
 
 #include <cstddef>
@@ -8,15 +8,17 @@
 
 namespace kvstore {
 
-/// What a request adds to the store at most, as etcd estimates it; 0: nothing.
+/// Returns etcd's upper estimate of the bytes that a request adds to the store, or 0 if it adds
+/// nothing.
 [[nodiscard]] std::size_t space_of(const etcdserverpb::PutRequest& request);
 [[nodiscard]] std::size_t space_of(const etcdserverpb::TxnRequest& request);
 inline constexpr std::size_t kSpaceOfLease = 64;
 
-/// Whether `command` is refused while the alarm NOSPACE is raised for some member, which it is.
+/// Returns true if some member has the NOSPACE alarm and `command` would add data to the store.
 [[nodiscard]] bool is_out_of_space(const mvcc::View::Position& position, const Command& command);
 
-/// Raises or ends an alarm. Returns what has changed, or was raised already.
+/// Raises or clears an alarm. The response lists the alarm, unless the request clears one that was
+/// not raised.
 [[nodiscard]] etcdserverpb::AlarmResponse change_alarms(mvcc::Alarms& alarms,
                                                         const etcdserverpb::AlarmRequest& request);
 
