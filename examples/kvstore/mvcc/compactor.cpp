@@ -128,7 +128,7 @@ Result<void> Compactor::work(std::int64_t revision) {
 void Compactor::pause_after(const raftkit::Error& failure) {
   options_.log->log(raftkit::LogLevel::warn,
                     "compaction_failed",
-                    "history is not removed; it will be tried again",
+                    "cannot remove compacted history from the store; the member will retry",
                     {{"error", failure.message()}});
   tell_all(failure);
   std::unique_lock lock(mutex_);

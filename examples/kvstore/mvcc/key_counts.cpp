@@ -35,7 +35,7 @@ Result<State> read_state(Database& database, const leveldb::Snapshot* snapshot) 
   if (!stored) return stored.error();
   if (!*stored) return State{};
   const auto state = decode_pair(**stored);
-  if (!state) return database.corruption("the record of the census is damaged");
+  if (!state) return database.corruption("the state record of the key counts is damaged");
   return State{static_cast<std::int64_t>(state->first), state->second != 0};
 }
 
@@ -94,7 +94,7 @@ Result<KeyCounts> KeyCounts::load(Database& database,
       continue;
     }
     const auto tally = decode_tally(view(stored->value()));
-    if (!tally) return database.corruption("a tally is damaged");
+    if (!tally) return database.corruption("a key count record is damaged");
     key_counts.buckets_[begin] = *tally;
   }
   if (!stored->status().ok()) return database.error(stored->status());

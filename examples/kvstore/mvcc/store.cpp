@@ -66,7 +66,8 @@ Result<View::Position> read_position(Database& database, std::uint32_t newest_le
   if (feature_level->level > newest_level) {
     return Error(Errc::corrupt_data,
                  database.directory() + " is at feature level " +
-                     std::to_string(feature_level->level) + ", and this program knows only " +
+                     std::to_string(feature_level->level) +
+                     ", but this version supports only up to level " +
                      std::to_string(newest_level) + ": start the newer kvstore");
   }
   return View::Position{.applied = *applied,
@@ -101,11 +102,11 @@ Result<std::unique_ptr<Store>> Store::open(const StoreOptions& options) {
     if (!store->name_.starts_with(kDatabasePrefix) ||
         !store->disk_.exists(store->path(store->name_))) {
       return Error(Errc::corrupt_data,
-                   store->path(kCurrentFile) + " names no database that is there");
+                   store->path(kCurrentFile) + " does not name an existing database");
     }
   } else if (current.error() == Errc::not_found && options.must_exist) {
     return Error(Errc::corrupt_data,
-                 options.directory + " holds no store, but this member was in use");
+                 options.directory + " contains no store, although this member has run before");
   } else if (current.error() == Errc::not_found) {
     store->is_new_ = true;
     store->name_ = kDatabasePrefix + "1";

@@ -129,7 +129,7 @@ Result<std::int64_t> View::count_present(const KeyRange& range) const {
       const std::string_view key = mvcc::view(buckets->key());
       if (key.empty() || key[0] != kTallyTable) break;
       const auto tally = decode_tally(mvcc::view(buckets->value()));
-      if (!tally) return database_->corruption("a tally is damaged");
+      if (!tally) return database_->corruption("a key count record is damaged");
       if (!count.add(key.substr(1), *tally)) break;
     }
     if (!buckets->status().ok()) return database_->error(buckets->status());

@@ -143,7 +143,7 @@ Result<void> Writer::move_attached(const Attached& attached) {
   if (!stored) return stored.error();
   const auto version = *stored ? decode_version(**stored) : std::nullopt;
   if (!version || version->info.mod_revision != attached.mod_revision) {
-    return database_->corruption("a lease's key is not what was noted of it");
+    return database_->corruption("a key does not match the record that attaches it to its lease");
   }
   const KeyValueView ended = {attached.key, version->info, version->value};
   superseded_bytes_ += static_cast<std::size_t>(attached.bytes + kHeldBytes);

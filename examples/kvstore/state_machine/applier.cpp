@@ -56,7 +56,7 @@ bool is_understood(const Command& command) {
 raftkit::Error too_old_for(const raftkit::EntryId& entry) {
   return {raftkit::Errc::not_supported,
           "log entry " + std::to_string(entry.index.value) +
-              " needs a newer kvstore than this one, which knows feature level " +
+              " needs a newer kvstore than this one, which supports only up to feature level " +
               std::to_string(number_of(kNewestLevel)) + ": upgrade this member"};
 }
 

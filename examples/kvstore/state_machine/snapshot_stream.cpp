@@ -131,7 +131,7 @@ class Sink final : public raftkit::SnapshotSink {
     std::string_view rest = text_;
     if (!has_first_line_) {
       if (rest.size() < kFirstLine.size()) return {};
-      if (!rest.starts_with(kFirstLine)) return damaged("it does not begin as one");
+      if (!rest.starts_with(kFirstLine)) return damaged("the header line is wrong");
       rest.remove_prefix(kFirstLine.size());
       has_first_line_ = true;
     }
@@ -154,14 +154,15 @@ class Sink final : public raftkit::SnapshotSink {
   }
 
   [[nodiscard]] Result<void> commit() override {
-    if (!is_ended_ || !text_.empty()) return damaged("it does not end as one");
+    if (!is_ended_ || !text_.empty())
+      return damaged("the end marker is missing, or data follows it");
     if (auto committed = replacement_->commit(meta_.last.index.value); !committed) return committed;
     return then_();
   }
 
  private:
   static Error damaged(const std::string& how) {
-    return {Errc::corrupt_data, "not a snapshot of a kvstore: " + how};
+    return {Errc::corrupt_data, "invalid kvstore snapshot: " + how};
   }
 
   SnapshotMeta meta_;

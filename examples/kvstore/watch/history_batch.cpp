@@ -50,7 +50,7 @@ Result<void> HistoryBatch::read() {
   // Versions of kvstore without watches also removed the changes of the compacted revision, so the
   // watcher would silently miss it. Revisions 0 and 1 have no changes.
   if (next && begin_ == oldest_ && oldest_ > 1 && *next != begin_)
-    return Error(Errc::not_found, "the changes of the compacted revision");
+    return Error(Errc::not_found, "the changes of the compacted revision were removed");
   for (; next && *next; next = changes.revision()) {
     const std::int64_t revision = **next;
     if (revision >= begin_ + kMaxRevisions || bytes_ >= wanted_bytes_) break;
@@ -85,7 +85,7 @@ Result<mvcc::Event> HistoryBatch::find(std::int64_t revision,
     // it.
     const bool may_be_gone = revision <= oldest_;
     if (found && !*found && !may_be_gone)
-      return view_.database().corruption("a version is missing in the history");
+      return view_.database().corruption("a version of a key is missing from the history");
     return found;
   };
   mvcc::Event event;

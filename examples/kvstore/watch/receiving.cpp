@@ -77,8 +77,9 @@ std::string Registry::refusal(const StreamState& stream,
     return "mvcc: duplicate watch ID provided on the WatchStream";
   if (stream.owner == Owner::server) return "";
   const auto too_many = [](const std::string& where, std::size_t limit) {
-    return "kvstore: the watchers of this " + where + " would take more than " +
-           std::to_string(limit) + " bytes; cancel some, or raise --max-watcher-bytes";
+    return "kvstore: the watchers of this " + where + " would use more than " +
+           std::to_string(limit) +
+           " bytes of memory; cancel some watchers, or raise --max-watcher-bytes";
   };
   const std::size_t bytes = watcher_bytes(*subscription);
   // One stream with a leak leaves room for the other clients.

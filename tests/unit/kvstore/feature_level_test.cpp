@@ -128,8 +128,9 @@ TEST_CASE("A store at a level that this program does not know is refused", "[kvs
   machine.apply({}, 1);
 
   Machine other;
-  CHECK_THAT(other.restore(machine.capture(), 2).error().message(),
-             Catch::Contains("is at feature level 5, and this program knows only 4"));
+  CHECK_THAT(
+      other.restore(machine.capture(), 2).error().message(),
+      Catch::Contains("is at feature level 5, but this version supports only up to level 4"));
   CHECK_THROWS_WITH(machine.reopen(), Catch::Contains("start the newer kvstore"));
 }
 

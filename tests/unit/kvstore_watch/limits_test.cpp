@@ -15,9 +15,9 @@ void allow_four_watchers(HubOptions& options) {
 }
 
 std::string refused_at(const std::string& where, std::size_t limit) {
-  return "-1@1 created canceled (kvstore: the watchers of this " + where +
-         " would take more than " + std::to_string(limit) +
-         " bytes; cancel some, or raise --max-watcher-bytes)";
+  return "-1@1 created canceled (kvstore: the watchers of this " + where + " would use more than " +
+         std::to_string(limit) +
+         " bytes of memory; cancel some watchers, or raise --max-watcher-bytes)";
 }
 
 /// The answer to a new watcher of `key`.

@@ -56,7 +56,7 @@ Status StagedDb::stage(const leveldb::WriteBatch& batch, Lock& lock) {
   try {
     layers_->open->add(batch);
   } catch (const std::bad_alloc&) {
-    fail(Status::IOError("no memory for a write"));
+    fail(Status::IOError("out of memory during a write"));
   }
   if (is_first || is_full()) changed_.notify_all();
   return outcome_;
@@ -111,7 +111,7 @@ void StagedDb::run() {
         store_closed_stage(batch, lock);
       } catch (const std::bad_alloc&) {
         if (!lock) lock.lock();
-        fail(Status::IOError("no memory for a write"));
+        fail(Status::IOError("out of memory during a write"));
       }
     }
   }

@@ -21,7 +21,7 @@ class StagedIterator final : public leveldb::Iterator {
   [[nodiscard]] leveldb::Slice key() const override { return slice(record_->key); }
   [[nodiscard]] leveldb::Slice value() const override { return slice(*record_->value); }
   [[nodiscard]] leveldb::Status status() const override {
-    return is_misused_ ? leveldb::Status::NotSupported("a walk backwards") : stored_->status();
+    return is_misused_ ? leveldb::Status::NotSupported("reverse iteration") : stored_->status();
   }
 
   void SeekToFirst() override { Seek({}); }

@@ -76,7 +76,7 @@ Result<void> HistoryHash::begin() {
   if (!records_->status().ok()) return view_->database().error(records_->status());
   if (records_->Valid() && records_->key()[0] == kLeaseSumTable) {
     const auto then = decode_number(view(records_->value()));
-    if (!then) return view_->database().corruption("the sum of leases is damaged");
+    if (!then) return view_->database().corruption("a lease checksum record is damaged");
     sum_ += *then;
   }
   sum_ -= view_->position().lease_sum;
