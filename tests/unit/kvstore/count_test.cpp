@@ -120,7 +120,7 @@ TEST_CASE("A store that a version without key counts has written to is counted a
   fill(machine, 3000);
   auto& database = machine.view()->database();
   leveldb::WriteBatch batch;
-  SECTION("It never had one") {
+  SECTION("It never had key counts") {
     batch.Delete(mvcc::slice(mvcc::kKeyCountsKey));
   }
   SECTION("It has key counts of an older revision") {
