@@ -15,8 +15,9 @@ namespace raftkit {
 namespace {
 
 int print(const config::Stop& stop) {
-  (void)std::fputs(stop.standard_output.c_str(), stdout);
+  // Standard error is unbuffered, so the usage comes first when both streams go to one pipe.
   (void)std::fputs(stop.standard_error.c_str(), stderr);
+  (void)std::fputs(stop.standard_output.c_str(), stdout);
   return stop.exit_status;
 }
 
