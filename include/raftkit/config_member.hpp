@@ -31,8 +31,8 @@ enum class LogStorageKind {
   leveldb  ///< LevelDB
 };
 
-/// What the options hold without flags, environment and file. Those that begin with "initial", and
-/// log_storage, count only while there is no log.
+/// What the options hold without flags, environment and file. initial_cluster, its state and token,
+/// and log_storage apply only while there is no log.
 struct MemberOptions {
   std::string config_file;
   std::string name{kDefaultName};
@@ -41,7 +41,7 @@ struct MemberOptions {
   std::uint64_t snapshot_count = kDefaultSnapshotCount;
   std::uint64_t snapshot_catchup_entries = kDefaultSnapshotCatchupEntries;
   std::uint64_t snapshot_bytes_per_second = 0;  ///< 0: no limit
-  std::uint64_t max_snapshots = 5;              ///< 0: any number
+  std::uint64_t max_snapshots = 5;              ///< has no effect: one snapshot is kept
   std::uint64_t max_wals = 5;                   ///< 0: any number
   Milliseconds heartbeat_interval{100};
   Milliseconds election_timeout{1000};

@@ -35,6 +35,9 @@ struct Option {
   std::string file_key = {};      ///< empty: the name. A dot stands for a nested map
   std::string default_text = {};  ///< empty: what the variable holds when the row is added
   OptionScope scope = OptionScope::every_start;
+  /// With OptionScope::never: --help lists the option as refused instead of ignored. The program
+  /// must refuse it in a check of its own.
+  bool is_refused = false;
 };
 
 struct OptionRow {
@@ -90,7 +93,8 @@ class OptionTable {
 
 /// The invocations that the program knows: what goes to standard error with a malformed flag.
 [[nodiscard]] std::string usage_text(const Program& program);
-/// Every option with its default, by group: what --help prints.
+/// The text that --help prints: the options by group, each with its default. Options with
+/// OptionScope::never come last, and only their names are listed.
 [[nodiscard]] std::string help_text(const OptionTable& table);
 /// Every option with everything about it, by group, as Markdown tables.
 [[nodiscard]] std::string markdown_text(const OptionTable& table);

@@ -1,6 +1,7 @@
 #include "config/groups.hpp"
 
 #include <algorithm>
+#include <sstream>
 
 namespace raftkit::config {
 
@@ -18,6 +19,20 @@ std::vector<std::string> groups_of(const OptionTable& table) {
       groups.push_back(row.option.group);
   }
   return groups;
+}
+
+std::string wrap_words(const std::string& text, const std::string& prefix, std::size_t width) {
+  std::string lines;
+  std::string line;
+  std::istringstream words(text);
+  for (std::string word; words >> word;) {
+    if (!line.empty() && line.size() + 1 + word.size() > width) {
+      lines += line + "\n";
+      line.clear();
+    }
+    line += (line.empty() ? prefix : " ") + word;
+  }
+  return lines + line + "\n";
 }
 
 }  // namespace raftkit::config

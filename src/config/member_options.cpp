@@ -52,8 +52,8 @@ void add_snapshots_and_timing(OptionTable& table, MemberOptions& options) {
             bind(options.snapshot_bytes_per_second));
   table.add({.name = "max-snapshots",
              .group = "Member",
-             .help = "Most snapshot files to retain, 0 for any number. One is all that is needed, "
-                     "and all that is kept."},
+             .help = "Has no effect: a member keeps only its latest snapshot.",
+             .scope = OptionScope::never},
             bind(options.max_snapshots));
   table.add({.name = "max-wals",
              .group = "Member",
@@ -201,6 +201,15 @@ void default_if_zero(std::uint64_t& value,
                      {{name, std::to_string(value)}}});
 }
 
+void warn_of_max_snapshots(const MemberOptions& options, Run& run) {
+  if (!run.is_set("max-snapshots") || options.max_snapshots == MemberOptions{}.max_snapshots)
+    return;
+  run.notices.push_back({LogLevel::warn,
+                         "option_unused",
+                         "--max-snapshots=" + std::to_string(options.max_snapshots) +
+                             " has no effect: a member keeps only its latest snapshot"});
+}
+
 }  // namespace
 
 void add_member_options(OptionTable& table, MemberOptions& options) {
@@ -213,6 +222,7 @@ void add_member_options(OptionTable& table, MemberOptions& options) {
   table.add_check([&options](Run& run) -> Result<void> {
     for (Notice& notice : complete(options))
       run.notices.push_back(std::move(notice));
+    warn_of_max_snapshots(options, run);
     if (auto valid = validate(options); !valid) return valid;
     return complete_port_tls(
         PortUse::peers, options.peer_tls, "listen-peer-urls", options.listen_peer_urls, run);

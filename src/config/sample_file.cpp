@@ -1,6 +1,5 @@
 // A configuration file to begin with, made from the table of options.
 #include <algorithm>
-#include <sstream>
 #include <yaml-cpp/yaml.h>
 
 #include "raftkit/config_table.hpp"
@@ -15,19 +14,8 @@ namespace {
 
 constexpr std::size_t kWidth = 100;
 
-// A comment, cut between words.
 std::string comment(const std::string& text) {
-  std::string lines;
-  std::string line = "#";
-  std::istringstream words(text);
-  for (std::string word; words >> word;) {
-    if (line.size() + 1 + word.size() > kWidth) {
-      lines += line + "\n";
-      line = "#";
-    }
-    line += " " + word;
-  }
-  return lines + line + "\n";
+  return wrap_words(text, "# ", kWidth);
 }
 
 std::string in_quotes(const std::string& text) {

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <map>
 #include <vector>
 
@@ -9,9 +10,41 @@ namespace raftkit::config {
 
 namespace {
 
+constexpr std::size_t kHelpWidth = 80;
+
 std::string help_entry(const OptionRow& row) {
-  return "  --" + row.option.name + " '" + row.option.default_text + "'\n    " + full_help(row) +
-         "\n";
+  return "  --" + row.option.name + " '" + row.option.default_text + "'\n" +
+         wrap_words(full_help(row), "    ", kHelpWidth);
+}
+
+/// A section of --help that lists `flags` by name. It is empty if there are no flags.
+std::string name_section(const std::string& heading,
+                         const std::string& explanation,
+                         std::vector<std::string> flags) {
+  if (flags.empty()) return {};
+  std::sort(flags.begin(), flags.end());
+  std::string names;
+  for (const std::string& flag : flags)
+    names += flag + " ";
+  return "\n" + heading + ":\n" + wrap_words(explanation, "  ", kHelpWidth) + "\n" +
+         wrap_words(names, "  ", kHelpWidth);
+}
+
+std::string options_without_effect(const OptionTable& table) {
+  std::vector<std::string> ignored;
+  std::vector<std::string> refused;
+  for (const OptionRow& row : table.rows()) {
+    if (row.option.scope == OptionScope::never)
+      (row.option.is_refused ? refused : ignored).push_back("--" + row.option.name);
+  }
+  const std::string& name = table.program().name;
+  return name_section("Ignored",
+                      name + " accepts these options for compatibility, but they have no effect.",
+                      ignored) +
+         name_section(
+             "Not supported",
+             name + " does not have these features, and refuses to start if one is enabled.",
+             refused);
 }
 
 // A cell must stay one cell: bars and line ends would cut it.
@@ -108,11 +141,13 @@ std::string usage_text(const Program& program) {
 std::string help_text(const OptionTable& table) {
   std::string text;
   for (const std::string& group : groups_of(table)) {
-    text += "\n" + group + ":\n";
+    std::string entries;
     for (const OptionRow& row : table.rows())
-      if (row.option.group == group) text += help_entry(row);
+      if (row.option.group == group && row.option.scope != OptionScope::never)
+        entries += help_entry(row);
+    if (!entries.empty()) text += "\n" + group + ":\n" + entries;
   }
-  return text;
+  return text + options_without_effect(table);
 }
 
 std::string markdown_text(const OptionTable& table) {

@@ -72,9 +72,11 @@ def missing_on_page(reasons):
 
 
 def shown_flags(program):
-    """Those in --help."""
+    """The flags in --help: those with a description, and those that are only listed by name."""
     shown = subprocess.run([program, "--help"], capture_output=True, text=True, check=True).stdout
-    return set(re.findall(r"^  --([\w.-]+) ", shown, re.MULTILINE))
+    described = re.findall(r"^  --([\w.-]+) ", shown, re.MULTILINE)
+    lists = re.findall(r"^ ((?: --[\w.-]+)+)$", shown, re.MULTILINE)
+    return {*described, *(flag.removeprefix("--") for line in lists for flag in line.split())}
 
 
 def is_equal(theirs, ours):

@@ -28,9 +28,6 @@
 # Most bytes of a snapshot that go to another member in a second, at least 65536; 0 for no limit.
 #snapshot-bytes-per-second: 0
 
-# Most snapshot files to retain, 0 for any number. One is all that is needed, and all that is kept.
-#max-snapshots: 5
-
 # Most files of the write-ahead log to retain that are not needed any more, 0 for any number. They
 # are used again, which is faster than new ones.
 #max-wals: 5

@@ -183,14 +183,11 @@ config::Program program() {
           .groups = {"Member",
                      "Clustering",
                      "Security",
-                     "Auth",
                      "Profiling and Monitoring",
                      "Logging",
-                     "v2 Proxy",
                      "Experimental",
                      "Unsafe",
-                     "Deprecated",
-                     "Ignored"},
+                     "Deprecated"},
           .operations_page = "operations.md"};
 }
 

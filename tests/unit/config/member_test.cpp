@@ -138,6 +138,18 @@ TEST_CASE("Files to retain are five by default, as in etcd, and any number with 
   CHECK(member.options.max_wals == 0);
 }
 
+TEST_CASE("--max-snapshots has no effect, and a value other than 5 gets a warning", "[config]") {
+  const Member member;
+  CHECK(member.table.find("max-snapshots")->option.scope == OptionScope::never);
+  CHECK(member.run({"--max-snapshots=5", "--data-dir=d"}).notices.empty());
+
+  const Run run = member.run({"--max-snapshots=3", "--data-dir=d"});
+
+  REQUIRE(run.notices.size() == 1);
+  CHECK(run.notices.front().event == "option_unused");
+  CHECK(run.notices.front().text.starts_with("--max-snapshots=3 has no effect"));
+}
+
 TEST_CASE("Counts around snapshots that are 0 mean the default, with a line about it", "[config]") {
   Member member;
 

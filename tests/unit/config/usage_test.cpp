@@ -112,7 +112,7 @@ TEST_CASE("A program can say which groups come first", "[config]") {
   CHECK(help_text(table) == "\nSecond:\n  --b 'false'\n    B.\n\nFirst:\n  --a 'false'\n    A.\n");
 }
 
-TEST_CASE("An option that never counts is in --help, and nowhere else", "[config]") {
+TEST_CASE("An option without effect is named in --help, and nowhere else", "[config]") {
   bool given = false;
   raftkit::config::OptionTable table({"p", ""});
   table.add({.name = "a",
@@ -121,10 +121,51 @@ TEST_CASE("An option that never counts is in --help, and nowhere else", "[config
              .scope = raftkit::config::OptionScope::never},
             raftkit::config::bind(given));
   CHECK(markdown_text(table).empty());
-  CHECK_THAT(help_text(table), Catch::Contains("--a 'false'\n    Changes nothing.\n"));
+  CHECK(help_text(table) ==
+        "\nIgnored:\n  p accepts these options for compatibility, but they have no effect.\n\n  "
+        "--a\n");
   CHECK_THAT(sample_file(table), !Catch::Contains("#a:") && !Catch::Contains("--- G"));
   CHECK(manual_text(table).empty());
   CHECK_THAT(bash_completion(table), !Catch::Contains("--a"));
+}
+
+TEST_CASE("Help lists ignored and refused options last, sorted by name", "[config]") {
+  constexpr auto never = raftkit::config::OptionScope::never;
+  bool given = false;
+  raftkit::config::OptionTable table({"p", ""});
+  table.add({.name = "r", .group = "Old", .help = "R.", .scope = never, .is_refused = true},
+            raftkit::config::bind(given));
+  table.add({.name = "z", .group = "G", .help = "Z.", .scope = never},
+            raftkit::config::bind(given));
+  table.add({.name = "used", .group = "G", .help = "Used."}, raftkit::config::bind(given));
+  table.add({.name = "a", .group = "Old", .help = "A.", .scope = never},
+            raftkit::config::bind(given));
+
+  CHECK(help_text(table) == R"(
+G:
+  --used 'false'
+    Used.
+
+Ignored:
+  p accepts these options for compatibility, but they have no effect.
+
+  --a --z
+
+Not supported:
+  p does not have these features, and refuses to start if one is enabled.
+
+  --r
+)");
+}
+
+TEST_CASE("Help wraps a description between words at 80 columns", "[config]") {
+  const std::string fits = std::string(74, 'a') + " b";
+  const std::string too_long(90, 'd');
+  bool given = false;
+  raftkit::config::OptionTable table({"p", ""});
+  table.add({"a", "G", fits + " c " + too_long}, raftkit::config::bind(given));
+
+  CHECK(help_text(table) == "\nG:\n  --a 'false'\n    " + fits + "\n    c\n    " + too_long + "\n");
 }
 
 TEST_CASE("Markdown leaves out names that etcd had for a while", "[config]") {

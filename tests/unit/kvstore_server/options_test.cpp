@@ -38,7 +38,8 @@ struct Server {
 
 }  // namespace
 
-TEST_CASE("Help has etcd's groups in etcd's order", "[kvstore][options]") {
+TEST_CASE("Help has etcd's groups in etcd's order, and then the options without effect",
+          "[kvstore][options]") {
   const Server server;
   REQUIRE(server.table->validity());
   const std::string help = config::help_text(*server.table);
@@ -46,20 +47,31 @@ TEST_CASE("Help has etcd's groups in etcd's order", "[kvstore][options]") {
   for (const std::string group : {"Member",
                                   "Clustering",
                                   "Security",
-                                  "Auth",
                                   "Profiling and Monitoring",
                                   "Logging",
-                                  "v2 Proxy",
                                   "Experimental",
                                   "Unsafe",
                                   "Deprecated",
-                                  "Ignored"}) {
+                                  "Ignored",
+                                  "Not supported"}) {
     const std::size_t found = help.find("\n" + group + ":\n");
     CAPTURE(group);
     REQUIRE(found != std::string::npos);
     CHECK(found >= last);
     last = found;
   }
+}
+
+TEST_CASE("Help tells the ignored options from those that are refused", "[kvstore][options]") {
+  const Server server;
+  const std::string help = config::help_text(*server.table);
+
+  CHECK(help.find(" --enable-pprof") > help.find("\nIgnored:\n"));
+  CHECK(help.find(" --enable-pprof") < help.find("\nNot supported:\n"));
+  CHECK_THAT(
+      help,
+      Catch::EndsWith(
+          "\n\n  --discovery --discovery-endpoints --discovery-srv --discovery-token --proxy\n"));
 }
 
 TEST_CASE("An option that changes nothing is taken, with a word about what happens instead",
