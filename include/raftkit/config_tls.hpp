@@ -1,4 +1,4 @@
-// etcd's options for encrypted ports.
+// The TLS options of the peer port and the client port, with etcd's names.
 #pragma once
 
 #include <cstdint>
@@ -12,24 +12,26 @@
 
 namespace raftkit::config {
 
-/// What one kind of port has.
+/// The TLS settings of the peer port or of the client port.
 struct PortTls {
   TlsOptions options;
-  bool auto_tls = false;  ///< with a certificate that it makes for itself
+  bool auto_tls = false;  ///< use a generated self-signed certificate
 
-  /// Whether it can serve https.
+  /// Whether the port has a certificate, and so can serve https.
   [[nodiscard]] bool is_usable() const { return auto_tls || !options.cert_file.empty(); }
 };
 
-/// Whose port it is: etcd's names differ in more than a prefix.
+/// Selects the peer options or the client options. Their names differ in more than a prefix.
 enum class PortUse : std::uint8_t { peers, clients };
 
-/// Adds --cert-file and the like, or --peer-cert-file and the like. `port` must outlive the table
-/// and stay in place.
+/// Adds the TLS options for clients (--cert-file, ...) or for peers (--peer-cert-file, ...). `port`
+/// must outlive the table and must not be moved.
 void add_port_tls(OptionTable& table, PortUse use, PortTls& port);
 
-/// Takes back what is ignored, with a notice in `run`; `urls` are those that `listen_option` has.
-/// Errors: invalid_option: https without a certificate, half a pair, and what excludes each other.
+/// Checks `port` against `urls`, the value of the option `listen_option`. Turns auto_tls off if a
+/// certificate file is set, and adds a warning to `run` for each setting that is ignored.
+/// Errors: invalid_option for an https URL without a certificate, for a certificate without its key
+/// or the reverse, and for allowed CNs together with allowed host names.
 [[nodiscard]] Result<void> complete_port_tls(PortUse use,
                                              PortTls& port,
                                              std::string_view listen_option,

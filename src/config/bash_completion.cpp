@@ -1,4 +1,4 @@
-// The flags for bash to complete.
+// Generates the bash completion script from the option table.
 #include <algorithm>
 
 #include "raftkit/config_table.hpp"
@@ -12,7 +12,7 @@ namespace {
 constexpr std::string_view kBeforeCases = R"(() {
   local word=${COMP_WORDS[COMP_CWORD]} flag=${COMP_WORDS[COMP_CWORD - 1]} assigned='' action=''
   local words='@flags@'
-  # bash takes --flag=value for three words.
+  # bash splits --flag=value into three words.
   if [ "$word" = = ]; then
     word='' assigned=yes
   elif [ "$flag" = = ]; then
@@ -33,7 +33,7 @@ constexpr std::string_view kAfterCases = R"(  esac
 }
 )";
 
-// The words in quotes: what an option of a few words says of its limits.
+// The choices of an enum option, which are the quoted words in the text of its limits.
 std::string choices(const OptionRow& row) {
   const std::string limits = row.value->limits();
   const auto pieces = split(limits, '"');
@@ -89,7 +89,7 @@ std::string bash_completion(const OptionTable& table) {
   std::replace(function.begin(), function.end(), '-', '_');
   std::string before_cases(kBeforeCases);
   before_cases.replace(before_cases.find(kFlags), kFlags.size(), flags);
-  return "# Completes the flags of " + name + "; made from its table of options.\n" + function +
+  return "# Bash completion for " + name + ", generated from its option table.\n" + function +
          before_cases + branch(cases.files, "action='file'") +
          branch(cases.directories, "action='directory'") + cases.choices +
          branch(cases.booleans, "[ -z \"$assigned\" ] || words='true false'") +

@@ -18,8 +18,7 @@ Error refused(std::string text) {
 // `where` names the option that has the URL, and ends where the URL begins.
 Result<void> check_served(const std::string& where, const Url& url) {
   if (url.scheme() != "http" && url.scheme() != "https")
-    return refused(where + url.text() +
-                   ": members are reached by http and https only: write http://" +
+    return refused(where + url.text() + ": a peer URL must use http or https: write http://" +
                    (url.host().empty() ? "host:port" : url.host_port()));
   if (!url.port_number()) return refused(where + url.text() + ": the port must be at most 65535");
   return {};
@@ -71,7 +70,7 @@ std::string entry(const std::string& name, const std::vector<std::string>& urls)
 Result<void> check_name_and_urls(const MemberOptions& options) {
   if (options.name.find_first_of(",=") != std::string::npos)
     return refused("--name=" + quoted(options.name) +
-                   " cannot stand in a list of members: choose a name without ',' and '='");
+                   " cannot be used in --initial-cluster: choose a name without ',' and '='");
   const auto& urls = options.initial_advertise_peer_urls;
   if (options.initial_cluster != entry(options.name, texts(urls))) return {};
   const std::string where = "--initial-advertise-peer-urls has ";
@@ -102,8 +101,9 @@ Result<void> check_advertised(const MemberOptions& options,
   if (const auto missing = without(advertised, own); !missing.empty())
     return refused("--initial-advertise-peer-urls has " + join(missing) +
                    " but missing from --initial-cluster=" + entry(options.name, own) + remedy);
-  return refused("--initial-advertise-peer-urls=" + join(advertised) + " and --initial-cluster=" +
-                 entry(options.name, own) + " repeat a URL differently: list each URL once");
+  return refused("--initial-advertise-peer-urls=" + join(advertised) +
+                 " and --initial-cluster=" + entry(options.name, own) +
+                 " contain the same URL a different number of times: list each URL once");
 }
 
 Result<void> check_distinct(const MemberUrls& members) {
@@ -116,7 +116,7 @@ Result<void> check_distinct(const MemberUrls& members) {
                                                       : "for the members " + quoted(owner->second) +
                                                             " and " + quoted(name);
       return refused("--initial-cluster has the duplicate URL " + url.text() + " " + where +
-                     ": give each member its own");
+                     ": give each member its own URL");
     }
   }
   return {};

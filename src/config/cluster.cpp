@@ -23,7 +23,7 @@ Error same_id(const ClusterMember& left, const ClusterMember& right) {
   return {Errc::invalid_option,
           "--initial-cluster: members " + quoted(left.name) + " and " + quoted(right.name) +
               " have the same ID " + to_string(left.id) + ", because their URLs are the same (" +
-              join(left.peer_urls) + "): give each member its own"};
+              join(left.peer_urls) + "): give each member its own URL"};
 }
 
 }  // namespace
@@ -94,7 +94,7 @@ Result<NodeId> member_id(std::vector<std::string> peer_urls, ClusterToken token)
   if (*prefix == 0)
     return Error(Errc::invalid_option,
                  "the member ID of " + join(peer_urls) +
-                     " would be 0, which means none: choose another --initial-cluster-token");
+                     " would be 0, which is reserved: choose another --initial-cluster-token");
   return NodeId{*prefix};
 }
 

@@ -9,7 +9,9 @@ namespace raftkit::config {
 Result<std::uint64_t> digest_prefix(std::string_view bytes) {
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
   if (EVP_Digest(bytes.data(), bytes.size(), digest.data(), nullptr, EVP_sha1(), nullptr) != 1)
-    return Error(Errc::not_supported, "OpenSSL refuses SHA-1, which member IDs are made of");
+    return Error(Errc::not_supported,
+                 "OpenSSL does not provide SHA-1, which is needed to compute member IDs: enable "
+                 "SHA-1 in OpenSSL's configuration");
   std::uint64_t prefix = 0;
   for (std::size_t at = 0; at < sizeof prefix; ++at)
     prefix = prefix << 8U | digest[at];

@@ -1,4 +1,4 @@
-// The characters of a text file.
+// A decoder that converts a configuration file to UTF-8.
 #pragma once
 
 #include <string>
@@ -7,10 +7,10 @@
 
 namespace raftkit::config {
 
-/// `bytes` in UTF-8, without a byte-order mark and with "\n" at the ends of lines. They may be
-/// UTF-8, UTF-16 or UTF-32, which the mark or the zeros of an ASCII character at the beginning
-/// tell. Errors: invalid_option, with the line: what else it may be, such as a code page of
-/// Windows, no file says.
+/// Converts `bytes` to UTF-8 with "\n" line endings and no byte-order mark. The input may be UTF-8,
+/// UTF-16 or UTF-32. The encoding is detected from the byte-order mark, or from the zero bytes of a
+/// leading ASCII character. Errors: invalid_option, with the line number, for any other encoding,
+/// such as a Windows code page.
 [[nodiscard]] Result<std::string> decode(std::string bytes);
 
 }  // namespace raftkit::config

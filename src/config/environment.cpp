@@ -54,7 +54,7 @@ Notice unrecognized(const OptionTable& table, const std::string& variable) {
   const Program& program = table.program();
   const UnknownName unknown = look_up(table, flag_name(variable, program.environment_prefix));
   std::string text = "unrecognized environment variable " + variable;
-  if (unknown.is_etcds) text += " (etcd has this option, " + program.name + " has not)";
+  if (unknown.is_etcds) text += " (" + program.name + " does not support this etcd option)";
   if (unknown.nearest)
     text += " (did you mean " + table.environment_variable(*unknown.nearest) + "?)";
   return {LogLevel::warn, "environment_variable_unrecognized", std::move(text)};

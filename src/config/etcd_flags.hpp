@@ -1,4 +1,4 @@
-// What etcd's flags are called: a program that lacks one can say so.
+// The names of etcd's flags. Errors use them to tell an unsupported flag from a misspelt one.
 #pragma once
 
 #include <array>
@@ -6,7 +6,7 @@
 
 namespace raftkit::config {
 
-/// Those of etcd 3.4 to 3.7, with those that it only tolerates; in the order of their bytes.
+/// The flags of etcd 3.4 to 3.7, including those that etcd ignores, sorted bytewise.
 inline constexpr auto kEtcdFlags =
     std::to_array<std::string_view>({"advertise-client-urls",
                                      "auth-token",

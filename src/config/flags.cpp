@@ -76,7 +76,7 @@ class FlagReader {
     std::string complaint = "flag provided but not defined: -" + std::string(name);
     const UnknownName unknown = look_up(table_, name);
     if (unknown.is_etcds)
-      complaint += " (etcd has this flag, " + table_.program().name + " has not)";
+      complaint += " (" + table_.program().name + " does not support this etcd flag)";
     if (unknown.nearest) complaint += " (did you mean --" + *unknown.nearest + "?)";
     complaint += note_on_lookalike(name);
     stop(FlagsEnd::malformed, std::move(complaint));
@@ -118,7 +118,7 @@ class FlagReader {
     if (bare_boolean_ && parse_boolean(word))
       complaint += ": write --" + *bare_boolean_ + "=" + word;
     if (!word.empty() && trim_space(word).empty())
-      complaint += ": a backslash that continues a line must be its last character";
+      complaint += ": remove the spaces after the backslash that continues the line";
     // Pages and word processors make one dash of two hyphens.
     const std::string typed = as_typed(word);
     if (typed != word && is_flag(typed))

@@ -27,7 +27,7 @@ constexpr std::array<Unit, 8> kUnits = {{{"h", 3'600'000'000'000},
 constexpr std::uint64_t kMaximum = std::uint64_t{1} << 63U;  // one more than a positive one may be
 
 Error not_duration() {
-  return {Errc::invalid_option, "not a duration with a unit, such as 100ms, 5s or 1h30m"};
+  return {Errc::invalid_option, "must be a duration with a unit, such as 100ms, 5s or 1h30m"};
 }
 
 Error too_long() {

@@ -53,14 +53,14 @@ Result<std::uint64_t> magnitude(std::string_view text, const Error& malformed) {
 }  // namespace
 
 Result<std::uint64_t> parse_unsigned(std::string_view text) {
-  return magnitude(text, Error(Errc::invalid_option, "not a whole number from 0 up"));
+  return magnitude(text, Error(Errc::invalid_option, "must be a non-negative integer"));
 }
 
 Result<std::int64_t> parse_signed(std::string_view text) {
   constexpr auto largest = static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max());
   const bool is_negative = text.starts_with('-');
   if (is_negative || text.starts_with('+')) text.remove_prefix(1);
-  const auto number = magnitude(text, Error(Errc::invalid_option, "not a whole number"));
+  const auto number = magnitude(text, Error(Errc::invalid_option, "must be an integer"));
   if (!number) return number.error();
   if (*number > largest + (is_negative ? 1 : 0)) return out_of_range();
   return static_cast<std::int64_t>(is_negative ? 0 - *number : *number);
@@ -71,7 +71,7 @@ Result<bool> parse_boolean(std::string_view text) {
     if (text == yes) return true;
   for (const std::string_view no : {"0", "f", "F", "false", "FALSE", "False"})
     if (text == no) return false;
-  return Error(Errc::invalid_option, "neither true nor false");
+  return Error(Errc::invalid_option, "must be true or false");
 }
 
 }  // namespace raftkit::config

@@ -1,4 +1,4 @@
-// Which addresses one program can listen on at the same time.
+// Detects listen URLs that conflict because they need the same address and port.
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -16,8 +16,8 @@ namespace raftkit::config {
 
 namespace {
 
-// In groups of 16 bits, since an address of IPv6 can be written in many ways. Those of IPv4 have
-// the place that IPv6 gives them.
+// An IP address as 16-bit groups, because one IPv6 address has many spellings. An IPv4 address is
+// stored as an IPv4-mapped IPv6 address.
 using Address = std::array<std::uint16_t, 8>;
 
 constexpr Address kAny{};
@@ -92,11 +92,12 @@ Result<void> check_listeners(std::span<const ListenOption> options) {
         return !is_shared && are_exclusive(other, url);
       });
       if (twin != before.end())
-        return Error(
-            Errc::invalid_option,
-            "--" + std::string(option.name) + "=" + url.text() + ": that port is taken by --" +
-                std::string(twin->option) + "=" + twin->url->text() +
-                (twin->option == option.name ? ": one of them is enough" : ": choose another one"));
+        return Error(Errc::invalid_option,
+                     "--" + std::string(option.name) + "=" + url.text() +
+                         ": this address is already used by --" + std::string(twin->option) + "=" +
+                         twin->url->text() +
+                         (twin->option == option.name ? ": remove one of the two URLs"
+                                                      : ": choose another address or port"));
       before.push_back({option.name, &url});
     }
   }

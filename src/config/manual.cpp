@@ -1,4 +1,4 @@
-// The options in a manual page.
+// Generates the OPTIONS section of a manual page from the option table.
 #include "raftkit/config_table.hpp"
 
 #include "config/groups.hpp"
@@ -7,7 +7,7 @@ namespace raftkit::config {
 
 namespace {
 
-// No line of ours may be a request, and a dash must be one that can be copied.
+// Escapes text so that troff reads no line as a request, and prints hyphens that can be pasted.
 std::string troff(std::string_view text) {
   std::string result = text.starts_with('.') || text.starts_with('\'') ? "\\&" : "";
   for (const char character : text) {

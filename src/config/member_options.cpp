@@ -11,25 +11,28 @@ constexpr std::uint64_t kMaxEntries = 100'000'000'000'000'000;
 void add_name_and_places(OptionTable& table, MemberOptions& options) {
   table.add({.name = std::string(kConfigFileOption),
              .group = "Member",
-             .help = "Path to a YAML file with options. It replaces all other flags and the "
-                     "environment."},
+             .help = "YAML file to read the options from. If it is set, all other flags and "
+                     "environment variables are ignored."},
             bind_plain(options.config_file));
-  table.add({.name = "name", .group = "Member", .help = "Human-readable name of this member."},
+  table.add({.name = "name",
+             .group = "Member",
+             .help = "Name of this member. It identifies the member in --initial-cluster and in "
+                     "member lists."},
             bind_plain(options.name));
   table.add({.name = "data-dir",
              .group = "Member",
-             .help = "Path to the data directory.",
+             .help = "Directory in which this member stores its data.",
              .default_text = "${name}.etcd"},
             bind_plain(options.data_dir));
   table.add({.name = "wal-dir",
              .group = "Member",
-             .help = "Path to a directory for the log, on a device of its own, e.g.; the same at "
-                     "every start. Left out, the log lies in the data directory."},
+             .help = "Separate directory for the Raft log, for example on a dedicated disk. Use "
+                     "the same value at every start. By default the log is in the data directory."},
             bind_plain(options.wal_dir));
   table.add({.name = "log-storage",
              .group = "Member",
-             .help = "How the log lies on the disk: as a write-ahead log, or in LevelDB. A member "
-                     "stays with what it began with.",
+             .help = "Storage format of the Raft log: a write-ahead log (WAL) or LevelDB. A member "
+                     "keeps the format that it started with.",
              .scope = OptionScope::first_start},
             bind_choice(options.log_storage,
                         {{"wal", LogStorageKind::wal}, {"leveldb", LogStorageKind::leveldb}}));
@@ -38,17 +41,20 @@ void add_name_and_places(OptionTable& table, MemberOptions& options) {
 void add_snapshots_and_timing(OptionTable& table, MemberOptions& options) {
   table.add({.name = "snapshot-count",
              .group = "Member",
-             .help = "Number of applied entries that trigger a snapshot. 0 means the default."},
+             .help = "The member takes a snapshot each time it has applied this many entries. 0 "
+                     "selects the default."},
             bind(options.snapshot_count, {.minimum = {}, .maximum = kMaxEntries}));
   table.add({.name = "snapshot-catchup-entries",
              .group = "Member",
-             .help = "Number of entries kept behind a snapshot, from which slow followers catch up "
-                     "without it; those of the last 64 MiB are kept, too. 0 means the default."},
+             .help = "Number of log entries that the member keeps after taking a snapshot, so that "
+                     "a slow follower can catch up from the log. The last 64 MiB of entries are "
+                     "kept as well. 0 selects the default."},
             bind(options.snapshot_catchup_entries, {.minimum = {}, .maximum = kMaxEntries}));
   table.add({.name = "snapshot-bytes-per-second",
              .group = "Member",
-             .help = "Most bytes of a snapshot that go to another member in a second, at least " +
-                     std::to_string(kMinSnapshotBytesPerSecond) + "; 0 for no limit."},
+             .help = "Rate limit for sending a snapshot to another member, in bytes per second. "
+                     "The lowest limit is " +
+                     std::to_string(kMinSnapshotBytesPerSecond) + ". 0 means no limit."},
             bind(options.snapshot_bytes_per_second));
   table.add({.name = "max-snapshots",
              .group = "Member",
@@ -57,81 +63,88 @@ void add_snapshots_and_timing(OptionTable& table, MemberOptions& options) {
             bind(options.max_snapshots));
   table.add({.name = "max-wals",
              .group = "Member",
-             .help = "Most files of the write-ahead log to retain that are not needed any more, 0 "
-                     "for any number. They are used again, which is faster than new ones."},
+             .help = "Maximum number of obsolete WAL files to keep. The member reuses them, which "
+                     "is faster than creating new files. 0 means no limit."},
             bind(options.max_wals));
   table.add({.name = "heartbeat-interval",
              .group = "Member",
-             .help = "Time between heartbeats of the leader.",
+             .help = "Interval at which the leader sends heartbeats.",
              .unit = "ms"},
             bind(options.heartbeat_interval, {.minimum = Milliseconds{1}, .maximum = {}}));
   table.add(
       {.name = "election-timeout",
        .group = "Member",
-       .help = "Time without a leader after which a follower campaigns, at least 5 heartbeat "
-               "intervals; fractions of a heartbeat interval do not count.",
+       .help =
+           "Time that a follower waits without hearing from a leader before it starts an election. "
+           "It is rounded down to whole heartbeat intervals, and must be at least 5 of them.",
        .unit = "ms"},
       bind(options.election_timeout, {.minimum = Milliseconds{1}, .maximum = Milliseconds{50000}}));
   table.add({.name = "initial-election-tick-advance",
              .group = "Member",
-             .help = "At the start, leave out most of the time that a member waits for a leader. A "
-                     "member that is a cluster by itself does not wait at all."},
+             .help = "Skip most of the election timeout after a start, so that a leader is elected "
+                     "sooner. The member of a single-member cluster does not wait at all."},
             bind(options.initial_election_tick_advance));
   table.add({.name = "listen-peer-urls",
              .group = "Member",
-             .help = "List of URLs to listen on for other members; IP addresses or localhost."},
+             .help = "Comma-separated URLs on which this member accepts connections from other "
+                     "members. Each host must be an IP address or localhost."},
             bind(options.listen_peer_urls));
 }
 
 void add_clustering_group(OptionTable& table, MemberOptions& options) {
-  table.add(
-      {.name = "initial-advertise-peer-urls",
-       .group = "Clustering",
-       .help = "List of this member's peer URLs, as the others reach it. At the first start it "
-               "must equal its entry in --initial-cluster. A changed value at a later start "
-               "replaces the recorded URLs if those no longer answer."},
-      bind(options.initial_advertise_peer_urls));
+  table.add({.name = "initial-advertise-peer-urls",
+             .group = "Clustering",
+             .help = "Comma-separated URLs at which the other members reach this member. At the "
+                     "first start they must match this member's entry in --initial-cluster. If you "
+                     "change them at a later start, the cluster records the new URLs, provided "
+                     "that the old ones no longer answer."},
+            bind(options.initial_advertise_peer_urls));
   table.add({.name = "initial-cluster",
              .group = "Clustering",
-             .help = "All members as name=URL, with commas between them; a name may stand several "
-                     "times. If only --name is changed: its advertised peer URLs.",
+             .help = "All members of the cluster, as comma-separated name=URL pairs. Repeat a name "
+                     "to give a member several URLs. If you set --name but not this option, the "
+                     "cluster consists of this member at its --initial-advertise-peer-urls.",
              .scope = OptionScope::first_start},
             bind(options.initial_cluster));
   table.add(
       {.name = "initial-cluster-state",
        .group = "Clustering",
-       .help = "Whether all members start together, or this one was added to a running "
-               "cluster.",
+       .help = "Use new when all members start together to form a cluster. Use existing when this "
+               "member has been added to a running cluster.",
        .scope = OptionScope::first_start},
       bind_choice(options.initial_cluster_state,
                   {{"new", ClusterState::new_cluster}, {"existing", ClusterState::existing}}));
   table.add({.name = "initial-cluster-token",
              .group = "Clustering",
-             .help = "Keeps clusters apart: equal members with another token have other IDs.",
+             .help = "Text from which the cluster ID and the member IDs are derived, together with "
+                     "the peer URLs. Give each cluster its own token, so that clusters with the "
+                     "same URLs get different IDs.",
              .scope = OptionScope::first_start},
             bind_plain(options.initial_cluster_token));
   table.add({.name = "pre-vote",
              .group = "Clustering",
-             .help = "Ask whether an election could be won before starting it."},
+             .help = "Use Raft's pre-vote phase: a member starts an election only after a majority "
+                     "has confirmed that it could win."},
             bind(options.pre_vote));
 }
 
 void add_logging_group(OptionTable& table, MemberOptions& options) {
   table.add({.name = "logger",
              .group = "Logging",
-             .help = "Format of the log: capnslog (text), zap (JSON) or console (text, to any "
-                     "outputs)."},
+             .help = "Log format: capnslog (text), zap (JSON) or console (text). Only zap and "
+                     "console can write to files or to several outputs."},
             bind_plain(options.logger));
   table.add({.name = "log-outputs",
              .group = "Logging",
-             .help = "List of default (standard error), stderr, stdout and, except with capnslog, "
-                     "file paths."},
+             .help = "Comma-separated log destinations: default (standard error), stderr, stdout "
+                     "or a file path. A file path requires --logger=zap or --logger=console."},
             bind_plain(options.log_outputs));
-  table.add({.name = "log-level",
-             .group = "Logging",
-             .help = "Least important lines to be logged: debug, info, warn, error, panic or "
-                     "fatal."},
-            bind_plain(options.log_level));
+  table.add(
+      {.name = "log-level",
+       .group = "Logging",
+       .help =
+           "Minimum severity of the messages to log: debug, info, warn, error, panic or fatal."},
+      bind_plain(options.log_level));
 }
 
 void add_security_group(OptionTable& table, MemberOptions& options) {
@@ -141,44 +154,49 @@ void add_security_group(OptionTable& table, MemberOptions& options) {
                                                     {"TLS1.3", TlsVersion::tls_1_3}};
   table.add({.name = "experimental-peer-skip-client-san-verification",
              .group = "Security",
-             .help = "Let a member connect with a certificate that is for none of the hosts in its "
-                     "peer URLs.",
+             .help = "Accept a connecting member even if the subject alternative names (SANs) of "
+                     "its certificate match none of the hosts in its peer URLs.",
              .file_key = "peer-transport-security.skip-client-san-verification"},
             bind(options.skip_peer_san_verification));
-  table.add({.name = "cipher-suites",
-             .group = "Security",
-             .help = "Cipher suites by their IANA names, for members and clients; empty: all that "
-                     "are strong."},
-            bind_plain(tls.cipher_suites));
+  table.add(
+      {.name = "cipher-suites",
+       .group = "Security",
+       .help =
+           "Comma-separated IANA names of the TLS cipher suites to allow for members and clients. "
+           "By default all suites with forward secrecy and authenticated encryption are allowed."},
+      bind_plain(tls.cipher_suites));
   table.add({.name = "tls-min-version",
              .group = "Security",
-             .help = "Lowest version of TLS, for members and clients."},
+             .help = "Minimum TLS version for connections with members and clients."},
             bind_choice(tls.min_version, versions));
   table.add({.name = "tls-max-version",
              .group = "Security",
-             .help = "Highest version of TLS, for members and clients."},
+             .help = "Maximum TLS version for connections with members and clients."},
             bind_choice(tls.max_version, versions));
   table.add({.name = "self-signed-cert-validity",
              .group = "Security",
-             .help = "How long a certificate counts that this member makes for itself.",
+             .help = "Validity period of the self-signed certificates that this member generates.",
              .unit = "years"},
             bind(options.self_signed_cert_validity, {.minimum = 1, .maximum = kMostYears}));
 }
 
 void add_unsafe_group(OptionTable& table, MemberOptions& options) {
   const std::string& page = table.program().operations_page;
-  table.add({.name = "force-new-cluster",
-             .group = "Unsafe",
-             .help = "Go on as the only member of a new cluster, with the data that is here: for "
-                     "when most members are gone for good. " +
-                     (page.empty() ? "Leave" : "See " + page + ", and leave") +
-                     " it out at the next start."},
-            bind(options.force_new_cluster));
-  table.add({.name = "unsafe-no-fsync",
-             .group = "Unsafe",
-             .help = "Make nothing durable, which is faster: a machine that loses its power loses "
-                     "what was acknowledged. For tests."},
-            bind(options.unsafe_no_fsync));
+  table.add(
+      {.name = "force-new-cluster",
+       .group = "Unsafe",
+       .help =
+           "Start a new single-member cluster from this member's data. Use this to recover when a "
+           "majority of the members is permanently lost. Remove the option before the next start." +
+           (page.empty() ? "" : " See " + page + ".")},
+      bind(options.force_new_cluster));
+  table.add(
+      {.name = "unsafe-no-fsync",
+       .group = "Unsafe",
+       .help =
+           "Do not sync writes to disk (no fsync). Writes are faster, but a power failure can lose "
+           "acknowledged writes. Use this only for tests."},
+      bind(options.unsafe_no_fsync));
 }
 
 std::string cluster_of_one(const MemberOptions& options) {
@@ -235,7 +253,7 @@ std::vector<Notice> complete(MemberOptions& options) {
     options.data_dir = options.name + ".etcd";
     notices.push_back({LogLevel::warn,
                        "data_dir_default",
-                       "no --data-dir is given, using one in the working directory",
+                       "--data-dir is not set; using a data directory in the working directory",
                        {{"data-dir", options.data_dir}}});
   }
   default_if_zero(options.snapshot_count, kDefaultSnapshotCount, "snapshot-count", notices);

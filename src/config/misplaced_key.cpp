@@ -37,7 +37,7 @@ std::optional<std::string> advise_on_place(const OptionTable& table, std::string
   std::string sections;
   for (const OptionRow& row : table.rows()) {
     const KeyPlace place = place_of_key(row.option.file_key);
-    if (place.section == key) return "it must be a map, with its keys indented below it";
+    if (place.section == key) return "this key must be a map: indent its keys below it";
     if (place.name == name && !place.section.empty())
       sections += (sections.empty() ? "" : " or ") + place.section;
   }

@@ -1,4 +1,4 @@
-// Advice for a key of the configuration file that belongs in another place of it.
+// Hints for configuration file keys that are misspelt or in the wrong section.
 #pragma once
 
 #include <optional>
@@ -9,12 +9,12 @@
 
 namespace raftkit::config {
 
-/// Such as "write cert-file below client-transport-security". `key` has dots for nested maps, and
-/// is no key of the table. Nothing if no option has that name in another place.
+/// Returns a hint such as "write cert-file below client-transport-security", or nothing if no other
+/// section has a key of that name. `key` is unknown to the table, and has dots for nested maps.
 [[nodiscard]] std::optional<std::string> advise_on_place(const OptionTable& table,
                                                          std::string_view key);
 
-/// The key that a misspelt one probably means, as advice if it is in another place.
+/// Suggests the key that was probably meant, and says where to write it if it belongs elsewhere.
 [[nodiscard]] std::optional<std::string> advise_on_spelling(const OptionTable& table,
                                                             std::string_view key);
 

@@ -40,7 +40,7 @@ void log_options(LogSink& sink, const OptionTable& table, const Run& run) {
     const bool is_chosen = option.source != ValueSource::preset;
     sink.log(is_chosen ? LogLevel::info : LogLevel::debug,
              "option",
-             "option in force",
+             "option in effect",
              {{"name", option.name},
               {"value", option.value},
               {"source", std::string(to_string(option.source))}});

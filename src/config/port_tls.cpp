@@ -8,14 +8,15 @@ namespace {
 
 const std::string kGroup = "Security";
 
-/// The names of one kind of port.
+/// The names of the TLS options for either the peer port or the client port.
 struct Names {
   std::string prefix;    ///< of most flags
   std::string section;   ///< of the file
   std::string crl_file;  ///< flags that follow no rule
   std::string allowed_cn;
   std::string allowed_hostname;
-  std::string others;  ///< who connects
+  std::string others;  ///< "members" or "clients"
+  std::string kind;    ///< "peer" or "client"
 };
 
 const Names& names_of(PortUse use) {
@@ -24,13 +25,15 @@ const Names& names_of(PortUse use) {
                               "peer-crl-file",
                               "peer-cert-allowed-cn",
                               "peer-cert-allowed-hostname",
-                              "members"};
+                              "members",
+                              "peer"};
   static const Names clients = {"",
                                 "client-transport-security.",
                                 "client-crl-file",
                                 "",  // etcd has none
                                 "client-cert-allowed-hostname",
-                                "clients"};
+                                "clients",
+                                "client"};
   return use == PortUse::peers ? peers : clients;
 }
 
@@ -45,19 +48,25 @@ void add_files(OptionTable& table, const Names& names, TlsOptions& options) {
     std::string help;
   };
   for (const File& file : {
-           File{"cert-file",
-                options.cert_file,
-                "Certificate for https from " + names.others +
-                    ", in PEM, followed by its intermediate CAs."},
-           File{"key-file", options.key_file, "Key of that certificate, in PEM."},
+           File{
+               "cert-file",
+               options.cert_file,
+               "TLS certificate (PEM) that this member presents to " + names.others +
+                   " that connect to it. Intermediate CA certificates follow it in the same file."},
+           File{"key-file",
+                options.key_file,
+                "Private key (PEM) for --" + names.prefix + "cert-file."},
            File{"client-cert-file",
                 options.client_cert_file,
-                "Certificate to show to others; empty: that of --" + names.prefix + "cert-file."},
-           File{"client-key-file", options.client_key_file, "Key of that certificate."},
+                "TLS client certificate (PEM) for connections that this member opens to a " +
+                    names.kind + " URL. The default is --" + names.prefix + "cert-file."},
+           File{"client-key-file",
+                options.client_key_file,
+                "Private key (PEM) for --" + names.prefix + "client-cert-file."},
            File{"trusted-ca-file",
                 options.trusted_ca_file,
-                "Trusted CA bundle, in PEM. All " + names.others +
-                    " then need a certificate from one of these CAs."},
+                "Trusted CA bundle (PEM). If it is set, all " + names.others +
+                    " must present a certificate issued by one of these CAs."},
        })
     table.add({.name = names.prefix + file.key,
                .group = kGroup,
@@ -66,7 +75,8 @@ void add_files(OptionTable& table, const Names& names, TlsOptions& options) {
               bind_plain(file.path));
   table.add({.name = names.crl_file,
              .group = kGroup,
-             .help = "CRLs, in PEM or DER. The certificates that they list as revoked are refused.",
+             .help = "Certificate revocation lists (CRLs), in PEM or DER. This member rejects the "
+                     "certificates that they revoke.",
              .file_key = names.section + "crl-file"},
             bind_plain(options.crl_file));
 }
@@ -78,7 +88,7 @@ Result<void> check_pair(const std::string& cert_flag,
   if (cert.empty() == key.empty()) return {};
   const bool has_cert = key.empty();
   return unusable("--" + (has_cert ? cert_flag + "=" + cert : key_flag + "=" + key) + " needs --" +
-                  (has_cert ? key_flag : cert_flag) + ", too");
+                  (has_cert ? key_flag : cert_flag) + ": set both options or neither");
 }
 
 Result<void> check_pairs(const Names& names, const TlsOptions& options) {
@@ -101,28 +111,31 @@ void add_port_tls(OptionTable& table, PortUse use, PortTls& port) {
   const Names& names = names_of(use);
   TlsOptions& options = port.options;
   add_files(table, names, options);
-  table.add(
-      {.name = names.prefix + "client-cert-auth",
-       .group = kGroup,
-       .help = "Take only " + names.others + " that show a certificate of a CA in --" +
-               names.prefix + "trusted-ca-file, or, without that, of one that the system trusts.",
-       .file_key = names.section + "client-cert-auth"},
-      bind(options.client_cert_auth));
+  table.add({.name = names.prefix + "client-cert-auth",
+             .group = kGroup,
+             .help = "Require " + names.others +
+                     " to present a certificate (mutual TLS) issued by a CA in --" + names.prefix +
+                     "trusted-ca-file. Without that option, the system's trusted CAs are used.",
+             .file_key = names.section + "client-cert-auth"},
+            bind(options.client_cert_auth));
   if (!names.allowed_cn.empty())
     table.add({.name = names.allowed_cn,
                .group = kGroup,
-               .help = "Common names, of which a certificate must have one.",
+               .help = "Comma-separated common names (CNs). If set, " + names.others +
+                       " must present a certificate with one of them.",
                .file_key = names.section + "allowed-cn"},
               bind_plain(options.allowed_cns));
   table.add({.name = names.allowed_hostname,
              .group = kGroup,
-             .help = "Hosts, for one of which a certificate must be valid.",
+             .help = "Comma-separated hosts. If set, " + names.others +
+                     " must present a certificate that is valid for one of them.",
              .file_key = names.section + "allowed-hostname"},
             bind_plain(options.allowed_hostnames));
   table.add({.name = names.prefix + "auto-tls",
              .group = kGroup,
-             .help = "Encrypt with a certificate that this member makes for itself, and take any: "
-                     "that keeps listeners out, not impostors.",
+             .help = "Encrypt connections with " + names.others +
+                     " using a generated self-signed certificate, and verify no certificates. This "
+                     "prevents eavesdropping, but does not authenticate the other side.",
              .file_key = names.section + "auto-tls"},
             bind(port.auto_tls));
 }
@@ -139,13 +152,13 @@ Result<void> complete_port_tls(PortUse use,
   const auto encrypted =
       std::find_if(urls.begin(), urls.end(), [](const Url& url) { return url.is_encrypted(); });
   if (auto pairs = check_pairs(names, options); !pairs) {
-    // As in etcd, half a pair that no port for clients needs does no harm.
+    // As in etcd, a missing certificate or key is only a warning if no client URL uses TLS.
     if (use == PortUse::peers || encrypted != urls.end()) return pairs;
     run.notices.push_back(ignored(pairs.error().message()));
   }
   if (!options.allowed_cns.empty() && !options.allowed_hostnames.empty())
     return unusable("--" + names.allowed_cn + " and --" + names.allowed_hostname +
-                    " exclude each other: use one of them");
+                    " cannot be used together: remove one of them");
 
   if (encrypted != urls.end() && !port.is_usable())
     return unusable("--" + std::string(listen_option) + "=" + encrypted->text() + ": " +
@@ -153,12 +166,13 @@ Result<void> complete_port_tls(PortUse use,
                     names.prefix + "auto-tls");
   if (port.auto_tls && !options.cert_file.empty()) {
     port.auto_tls = false;
-    run.notices.push_back(ignored("--" + names.prefix + "auto-tls is ignored: there is --" + cert));
+    run.notices.push_back(
+        ignored("--" + names.prefix + "auto-tls is ignored because --" + cert + " is set"));
   }
   if (encrypted == urls.end() && !urls.empty() && port.is_usable())
-    run.notices.push_back(ignored("no URL of --" + std::string(listen_option) +
-                                  " is https: " + names.others +
-                                  " connect without encryption, whatever certificates are given"));
+    run.notices.push_back(ignored(
+        "--" + std::string(listen_option) + " has no https URL, so " + names.others +
+        " connect without encryption although TLS is configured: use https URLs to enable TLS"));
   return {};
 }
 

@@ -1,4 +1,4 @@
-// Whether two lists of URLs lead to the same places, although their texts differ.
+// Compares two lists of URLs by the addresses that they resolve to.
 #include <algorithm>
 
 #include "raftkit/config_cluster.hpp"

@@ -1,4 +1,4 @@
-// A configuration file to begin with, made from the table of options.
+// Generates the sample configuration file from the option table.
 #include <algorithm>
 #include <yaml-cpp/yaml.h>
 
@@ -24,7 +24,7 @@ std::string in_quotes(const std::string& text) {
   return emitter.c_str();
 }
 
-// What the file has to hold for the variable to hold what it holds now.
+// The option's current value in YAML.
 std::string file_value(const OptionValue& value) {
   std::string text = value.text();
   switch (value.file_type()) {
@@ -51,11 +51,11 @@ std::string description(const OptionRow& row) {
   const Option& option = row.option;
   std::string text = option.help;
   if (!option.unit.empty()) text += " Unit: " + option.unit + ".";
-  if (row.value->file_type() == FileType::nanoseconds) text += " In nanoseconds.";
+  if (row.value->file_type() == FileType::nanoseconds)
+    text += " In this file, write it as a number of nanoseconds.";
   if (!row.value->limits().empty()) text += " Must be " + row.value->limits() + ".";
-  if (option.scope == OptionScope::first_start) text += " Counts only at the first start.";
-  if (option.default_text != row.value->text())
-    text += " If it is not set: " + option.default_text + ".";
+  if (option.scope == OptionScope::first_start) text += " Applies only at the first start.";
+  if (option.default_text != row.value->text()) text += " Default: " + option.default_text + ".";
   return comment(text);
 }
 
@@ -64,7 +64,7 @@ bool is_offered(const OptionRow& row) {
          row.option.scope != OptionScope::never;
 }
 
-// The keys of a nested map must stand together, wherever the table has them.
+// The keys of a nested map must be adjacent, whatever their order in the table.
 std::string nested_map(const OptionTable& table, const std::string& map) {
   std::string text = "#" + map + ":\n";
   for (const OptionRow& row : table.rows()) {
@@ -79,9 +79,10 @@ std::string nested_map(const OptionTable& table, const std::string& map) {
 }  // namespace
 
 std::string sample_file(const OptionTable& table) {
-  std::string text = comment("A configuration file for " + table.program().name +
-                             ": remove the # before the keys that you set. With a file, flags and "
-                             "environment variables are ignored.");
+  std::string text =
+      comment("Sample configuration file for " + table.program().name +
+              ". To set an option, remove the # before its key. When a configuration file is used, "
+              "flags and environment variables are ignored.");
   std::vector<std::string> maps;
   for (const std::string& group : groups_of(table)) {
     const std::size_t before = text.size();

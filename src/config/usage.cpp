@@ -63,10 +63,10 @@ std::string code_cell(std::string_view text) {
 
 /// Nothing if the key in a file is the flag's name, or in a map: see file_keys_text().
 std::string file_key_note(const Option& option) {
-  if (option.file_key == kNoFileKey) return " Not in a file.";
+  if (option.file_key == kNoFileKey) return " Cannot be set in a configuration file.";
   const bool is_as_flag = option.file_key == option.name;
   if (is_as_flag || option.file_key.find('.') != std::string::npos) return {};
-  return " In a file: " + code_cell(option.file_key) + ".";
+  return " Its key in a configuration file is " + code_cell(option.file_key) + ".";
 }
 
 std::string markdown_row(const OptionRow& row) {
@@ -95,7 +95,8 @@ std::string file_keys_text(const OptionTable& table, const std::string& group) {
   }
   std::string text;
   for (const auto& [map, names] : keys)
-    text += "\nIn a file, " + code_cell(map) + " is a map of " + names + ".\n";
+    text +=
+        "\nIn a configuration file, " + code_cell(map) + " is a map with the keys " + names + ".\n";
   return text;
 }
 
@@ -106,36 +107,26 @@ std::string full_help(const OptionRow& row) {
   std::string text = option.help;
   if (!option.unit.empty()) text += " Unit: " + option.unit + ".";
   if (!row.value->limits().empty()) text += " Must be " + row.value->limits() + ".";
-  if (option.scope == OptionScope::first_start) text += " Counts only at the first start.";
+  if (option.scope == OptionScope::first_start) text += " Applies only at the first start.";
   return text;
 }
 
 std::string usage_text(const Program& program) {
   const std::string& name = program.name;
-  return "Usage:\n\n"
-         "  " +
-         name +
-         " [flags]\n"
-         "    Start " +
-         name +
-         ".\n\n"
-         "  " +
-         name +
-         " --version\n"
-         "    Show the version of " +
-         name +
-         ".\n\n"
-         "  " +
-         name +
-         " -h | --help\n"
-         "    Show the help information about " +
-         name +
-         ".\n\n"
-         "  " +
-         name +
-         " --config-file\n"
-         "    Path to the configuration file. If one is given, other command line flags and\n"
-         "    environment variables are ignored.\n";
+  const auto form = [&](const std::string& arguments, const std::string& meaning) {
+    return "\n  " + name + " " + arguments + "\n" + wrap_words(meaning, "    ", kHelpWidth);
+  };
+  return "Usage:\n" +
+         form("[flags]",
+              "Run " + name +
+                  ". Each option also has an environment variable: " + program.environment_prefix +
+                  " followed by the option's name in upper case, with _ for -.") +
+         form("--config-file FILE",
+              "Run " + name +
+                  " with the options in a YAML file. All other flags and environment variables are "
+                  "ignored.") +
+         form("--version", "Print the version and exit.") +
+         form("-h | --help", "Print all options with their defaults and exit.");
 }
 
 std::string help_text(const OptionTable& table) {

@@ -18,8 +18,8 @@ Result<void> check_transport(std::string_view option, const Url& url, bool serve
   if (url.scheme() != "http" && !(url.scheme() == "https" && serves_https))
     return refused(option,
                    url.text(),
-                   std::string("this program serves http") + (serves_https ? " and https" : "") +
-                       " only, not " + url.scheme() + ": write http://" +
+                   std::string("the scheme must be http") + (serves_https ? " or https" : "") +
+                       ", not " + url.scheme() + ": write http://" +
                        (url.host().empty() ? "host:port" : url.host_port()));
   if (!url.port_number()) return refused(option, url.text(), "the port must be at most 65535");
   return {};
@@ -47,7 +47,7 @@ Result<void> check_snapshot_rate(const MemberOptions& options) {
 // It stands in lists with commas, and in JSON and protobuf, which other programs read.
 Result<void> check_name(const std::string& name) {
   if (base::find_invalid_utf8(name) != std::string::npos)
-    return refused("name", quoted(name), "is not UTF-8, which names must be");
+    return refused("name", quoted(name), "must be valid UTF-8");
   if (trim_space(name).size() != name.size())
     return refused("name", quoted(name), "must not begin or end with white space");
   return {};
@@ -58,8 +58,8 @@ Result<void> check_path(std::string_view option, const std::string& path) {
   if (path != "~" && !path.starts_with("~/") && !path.starts_with('$')) return {};
   return refused(option,
                  path,
-                 "only a shell expands that: write the path itself, or ./ before it if the "
-                 "directory has that name");
+                 "only a shell expands ~ and $: write the full path, or prefix it with ./ if the "
+                 "directory really has this name");
 }
 
 Result<void> check_peer_tls(const MemberOptions& options) {
@@ -81,12 +81,15 @@ Result<void> check_bindable(const ListenOption& option, bool serves_https) {
     if (option.serves_unix && url.is_unix()) continue;
     if (auto checked = check_transport(option.name, url, serves_https); !checked) return checked;
     if (url.host().find('%') != std::string::npos)
-      return refused(option.name, url.text(), "an address of a single link cannot be listened on");
+      return refused(
+          option.name,
+          url.text(),
+          "cannot listen on an IPv6 address with a zone (%): use an address without a zone");
     if (url.host() != "localhost" && !is_ip_literal(url.host()))
       return refused(option.name,
                      url.text(),
-                     "only an IP address or localhost can be listened on, not " +
-                         quoted(url.host()) + ": names may only be advertised");
+                     "the host of a listen URL must be an IP address or localhost, not " +
+                         quoted(url.host()) + ": use host names only in advertised URLs");
   }
   return check_listeners(std::array{option});
 }
@@ -95,7 +98,7 @@ Result<void> check_bindable(const ListenOption& option, bool serves_https) {
 Result<void> check_data_dir(const MemberOptions& options) {
   auto checked = check_path("data-dir", options.data_dir);
   if (checked || options.data_dir != options.name + ".etcd") return checked;
-  return refused("name", options.name, "only a shell expands that: write the name itself");
+  return refused("name", options.name, "only a shell expands ~ and $: write the actual name");
 }
 
 }  // namespace
@@ -113,8 +116,10 @@ Result<void> check_listen_option(const ListenOption& option) {
 Result<void> check_advertise_urls(std::string_view option, std::span<const Url> urls) {
   for (const Url& url : urls) {
     if (url.host().empty() && !url.is_unix())
-      return refused(
-          option, url.text(), "has no host: write the host at which others reach this member");
+      return refused(option,
+                     url.text(),
+                     "the URL has no host: add the host name or IP address at which this member "
+                     "can be reached");
   }
   return {};
 }

@@ -152,7 +152,7 @@ Notice unrecognized(const OptionTable& table, const std::string& path, const Ent
   std::string text = "unrecognized key " + quoted(entry.key) + " in the configuration file";
   auto advice = advise_on_place(table, entry.key);
   if (!advice && look_up(table, entry.key).is_etcds)
-    advice = "etcd has this option, " + table.program().name + " has not";
+    advice = table.program().name + " does not support this etcd option";
   if (!advice) advice = advise_on_spelling(table, entry.key);
   if (advice) text += " (" + *advice + ")";
   return {LogLevel::warn, "config_file_key_unrecognized", std::move(text), {{"file", path}}};
@@ -201,7 +201,7 @@ Result<void> apply_text(const OptionTable& table,
   if (!document.IsDefined() || document.IsNull()) {
     run.notices.push_back({LogLevel::warn,
                            "config_file_empty",
-                           "the configuration file sets nothing: all options have their defaults",
+                           "the configuration file sets no options, so the defaults apply",
                            {{"file", path}}});
     return {};
   }

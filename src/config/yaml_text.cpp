@@ -113,18 +113,18 @@ std::string mistake_in(std::string_view line) {
   const std::string_view content = without_indentation(line);
   const std::string_view indentation = line.substr(0, line.size() - content.size());
   if (content.empty() || content.front() == '#') return {};
-  if (content.starts_with("```"))
-    return "it belongs to the page that this was copied from: remove it";
-  if (indentation.find('\t') != kNone) return "a tab indents it, where YAML takes blanks only";
+  if (content.starts_with("```")) return "this line is a Markdown code fence: remove it";
+  if (indentation.find('\t') != kNone)
+    return "the line is indented with a tab: YAML requires spaces";
   const std::size_t length = name_length(content);
   const std::string name(content.substr(0, length));
   const std::string_view rest = without_indentation(content.substr(length));
   if (length == 0 || rest.empty()) return {};
   if (rest.starts_with("://"))
-    return "it does not belong to the line before: indent it with blanks";
-  if (rest.front() == '=') return "write \"" + name + ": value\", with a colon and a blank";
+    return "this URL is not part of the previous line: indent it with spaces";
+  if (rest.front() == '=') return "write \"" + name + ": value\", with a colon and a space";
   const bool lacks_blank = rest.front() == ':' && rest.size() > 1 && kBlanks.find(rest[1]) == kNone;
-  if (lacks_blank) return "a blank is missing behind \"" + name + ":\"" + note_on_lookalike(line);
+  if (lacks_blank) return "a space is missing after \"" + name + ":\"" + note_on_lookalike(line);
   return {};
 }
 

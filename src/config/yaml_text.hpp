@@ -1,5 +1,5 @@
-// What yaml-cpp does not say about the text of a file: mistakes that it reads as something else, or
-// refuses in the words of YAML's grammar.
+// Diagnostics for common YAML mistakes that yaml-cpp either accepts silently or reports in terms of
+// the YAML grammar.
 #pragma once
 
 #include <string>
@@ -10,13 +10,13 @@
 
 namespace raftkit::config {
 
-/// Refuses quotes that are not closed where they were meant to be, so that lines which look like
-/// options, or all the rest, have become a part of the value. `text` is one that yaml-cpp reads.
-/// Errors: invalid_option, with the line of the quote.
+/// Detects a missing closing quote that makes later options, or the rest of the file, part of a
+/// value. `text` must be a document that yaml-cpp parses.
+/// Errors: invalid_option, with the line of the opening quote.
 [[nodiscard]] Result<void> check_quotes(const std::string& text);
 
-/// "line 2: " and what is wrong there or shortly before, with what to write instead, if it is a
-/// common mistake; else what yaml-cpp says.
+/// Returns an error message that starts with a line number. If there is a common mistake at or
+/// shortly before `mark`, the message names it and its fix. If not, the message is `otherwise`.
 [[nodiscard]] std::string explain(std::string_view text,
                                   const YAML::Mark& mark,
                                   const std::string& otherwise);

@@ -164,9 +164,9 @@ def members_compare_what_they_hold(cluster):
 
 def options_without_effect(cluster):
     start_alone(cluster, backend_batch_limit=5, feature_gates="LeaseCheckpoint=true", snapshot="any", enable_v2="false")
-    expect(cluster.log(0), "--backend-batch-limit=5 changes nothing: ", "LeaseCheckpoint=true changes nothing",
-           "--snapshot is ignored")
-    if "enable-v2=false changes" in cluster.log(0):
+    expect(cluster.log(0), "--backend-batch-limit=5 has no effect: ", "LeaseCheckpoint=true has no effect",
+           "--snapshot has no effect")
+    if "enable-v2=false has no effect" in cluster.log(0):
         raise Failed("it warns of an option that has its default")
 
 

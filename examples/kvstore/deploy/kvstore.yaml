@@ -1,284 +1,320 @@
-# A configuration file for kvstore: remove the # before the keys that you set. With a file, flags
-# and environment variables are ignored.
+# Sample configuration file for kvstore. To set an option, remove the # before its key. When a
+# configuration file is used, flags and environment variables are ignored.
 
 # --- Member
 
-# Human-readable name of this member.
+# Name of this member. It identifies the member in --initial-cluster and in member lists.
 #name: "default"
 
-# Path to the data directory. If it is not set: ${name}.etcd.
+# Directory in which this member stores its data. Default: ${name}.etcd.
 #data-dir: ""
 
-# Path to a directory for the log, on a device of its own, e.g.; the same at every start. Left out,
-# the log lies in the data directory.
+# Separate directory for the Raft log, for example on a dedicated disk. Use the same value at every
+# start. By default the log is in the data directory.
 #wal-dir: ""
 
-# How the log lies on the disk: as a write-ahead log, or in LevelDB. A member stays with what it
-# began with. Must be "wal" or "leveldb". Counts only at the first start.
+# Storage format of the Raft log: a write-ahead log (WAL) or LevelDB. A member keeps the format that
+# it started with. Must be "wal" or "leveldb". Applies only at the first start.
 #log-storage: "wal"
 
-# Number of applied entries that trigger a snapshot. 0 means the default. Must be at most
-# 100000000000000000.
+# The member takes a snapshot each time it has applied this many entries. 0 selects the default.
+# Must be at most 100000000000000000.
 #snapshot-count: 100000
 
-# Number of entries kept behind a snapshot, from which slow followers catch up without it; those of
-# the last 64 MiB are kept, too. 0 means the default. Must be at most 100000000000000000.
+# Number of log entries that the member keeps after taking a snapshot, so that a slow follower can
+# catch up from the log. The last 64 MiB of entries are kept as well. 0 selects the default. Must be
+# at most 100000000000000000.
 #snapshot-catchup-entries: 5000
 
-# Most bytes of a snapshot that go to another member in a second, at least 65536; 0 for no limit.
+# Rate limit for sending a snapshot to another member, in bytes per second. The lowest limit is
+# 65536. 0 means no limit.
 #snapshot-bytes-per-second: 0
 
-# Most files of the write-ahead log to retain that are not needed any more, 0 for any number. They
-# are used again, which is faster than new ones.
+# Maximum number of obsolete WAL files to keep. The member reuses them, which is faster than
+# creating new files. 0 means no limit.
 #max-wals: 5
 
-# Time between heartbeats of the leader. Unit: ms. Must be at least 1.
+# Interval at which the leader sends heartbeats. Unit: ms. Must be at least 1.
 #heartbeat-interval: 100
 
-# Time without a leader after which a follower campaigns, at least 5 heartbeat intervals; fractions
-# of a heartbeat interval do not count. Unit: ms. Must be from 1 to 50000.
+# Time that a follower waits without hearing from a leader before it starts an election. It is
+# rounded down to whole heartbeat intervals, and must be at least 5 of them. Unit: ms. Must be from
+# 1 to 50000.
 #election-timeout: 1000
 
-# At the start, leave out most of the time that a member waits for a leader. A member that is a
-# cluster by itself does not wait at all.
+# Skip most of the election timeout after a start, so that a leader is elected sooner. The member of
+# a single-member cluster does not wait at all.
 #initial-election-tick-advance: true
 
-# List of URLs to listen on for other members; IP addresses or localhost.
+# Comma-separated URLs on which this member accepts connections from other members. Each host must
+# be an IP address or localhost.
 #listen-peer-urls: "http://localhost:2380"
 
-# Addresses to serve clients on: gRPC and HTTP/1.1 on each.
+# Comma-separated URLs on which this member serves clients. Each URL serves both gRPC and HTTP/1.1.
 #listen-client-urls: "http://localhost:2379"
 
-# Addresses for clients of HTTP/1.1 alone. If there are any, --listen-client-urls serves gRPC alone.
+# Comma-separated URLs that serve only HTTP clients, not gRPC. If this option is set,
+# --listen-client-urls serves only gRPC.
 #listen-client-http-urls: ""
 
-# Size of the store from which on nothing can be put: see Quota in operations.md. 0 means 2 GiB, a
-# negative number no quota.
+# Storage quota in bytes. When the store reaches this size, the cluster refuses puts and lease
+# grants (see operations.md). 0 selects 2 GiB, and a negative value disables the quota.
 #quota-backend-bytes: 0
 
-# Most comparisons, and most operations in each branch, of a transaction.
+# Maximum number of comparisons in a transaction, and of operations in each of its branches.
 #max-txn-ops: 128
 
-# Most bytes of a request that writes, as it goes into the log; the same at all members. gRPC takes
-# 512 KiB more. With 0 nothing can be written. Must be at most 33554432.
+# Maximum size of a write request in bytes, as encoded in the Raft log. Use the same value on all
+# members. gRPC accepts messages that are up to 512 KiB larger. With 0, every write is refused. Must
+# be at most 33554432.
 #max-request-bytes: 1572864
 
-# Most calls that one connection may have under way at a time, beside its watches and other waiting
-# calls; more wait at the client. 0 for any number.
+# Maximum number of concurrent calls on one client connection. Further calls wait at the client.
+# Watches and other waiting calls, such as Lock, are not included. 0 means no limit.
 #max-concurrent-streams: 1000
 
-# Clients that ping more often than so are disconnected; 0 for none. In nanoseconds.
+# Minimum interval between keepalive pings from a client. The server disconnects a client that pings
+# more often. 0 allows any rate. In this file, write it as a number of nanoseconds.
 #grpc-keepalive-min-time: 5000000000
 
-# A client that has been silent for so long is pinged; 0 for never. In nanoseconds.
+# Time without data from a client after which the server sends it a keepalive ping. 0 disables these
+# pings. In this file, write it as a number of nanoseconds.
 #grpc-keepalive-interval: 15000000000
 
-# So long after that its connection is closed, if nothing has come. In nanoseconds.
+# Time that the server waits for the reply to a keepalive ping. If the client sends nothing in this
+# time, the server closes the connection. In this file, write it as a number of nanoseconds.
 #grpc-keepalive-timeout: 15000000000
 
-# Offer the methods of gRPC as JSON, too, under /v3/ on the client addresses.
+# Also serve the gRPC API as JSON over HTTP, under /v3/ on the client URLs.
 #enable-grpc-gateway: true
 
-# How often watchers that ask for it are told how far they are while nothing happens, 100ms at the
-# shortest; 0 for ten minutes. In nanoseconds.
+# Interval between progress notifications to idle watchers that have requested them. The shortest
+# interval is 100ms. 0 selects 10 minutes. In this file, write it as a number of nanoseconds.
 #watch-progress-notify-interval: 600000000000
 
-# Memory for the watchers of all clients, each counted as 512 bytes and both ends of its range. One
-# stream may take three quarters. 0 for no limit.
+# Memory limit in bytes for the watchers of all clients. Each watcher is charged 512 bytes plus the
+# size of its key and range end. One stream may use three quarters of the limit. 0 means no limit.
 #max-watcher-bytes: 134217728
 
-# The etcd version that this member reports in /version, Status and metrics, for clients that insist
-# on another one. It changes no behaviour.
+# etcd version that this member reports in /version, in Status and in its metrics. Set it for
+# clients that require a particular version. It does not change the member's behaviour.
 #reported-version: "3.5.24"
 
 # --- Clustering
 
-# List of this member's peer URLs, as the others reach it. At the first start it must equal its
-# entry in --initial-cluster. A changed value at a later start replaces the recorded URLs if those
-# no longer answer.
+# Comma-separated URLs at which the other members reach this member. At the first start they must
+# match this member's entry in --initial-cluster. If you change them at a later start, the cluster
+# records the new URLs, provided that the old ones no longer answer.
 #initial-advertise-peer-urls: "http://localhost:2380"
 
-# All members as name=URL, with commas between them; a name may stand several times. If only --name
-# is changed: its advertised peer URLs. Counts only at the first start.
+# All members of the cluster, as comma-separated name=URL pairs. Repeat a name to give a member
+# several URLs. If you set --name but not this option, the cluster consists of this member at its
+# --initial-advertise-peer-urls. Applies only at the first start.
 #initial-cluster: "default=http://localhost:2380"
 
-# Whether all members start together, or this one was added to a running cluster. Must be "new" or
-# "existing". Counts only at the first start.
+# Use new when all members start together to form a cluster. Use existing when this member has been
+# added to a running cluster. Must be "new" or "existing". Applies only at the first start.
 #initial-cluster-state: "new"
 
-# Keeps clusters apart: equal members with another token have other IDs. Counts only at the first
-# start.
+# Text from which the cluster ID and the member IDs are derived, together with the peer URLs. Give
+# each cluster its own token, so that clusters with the same URLs get different IDs. Applies only at
+# the first start.
 #initial-cluster-token: "etcd-cluster"
 
-# Ask whether an election could be won before starting it.
+# Use Raft's pre-vote phase: a member starts an election only after a majority has confirmed that it
+# could win.
 #pre-vote: true
 
-# Addresses of this member that clients are told; published to all members at each start.
+# Comma-separated URLs at which clients reach this member. The member publishes them to the cluster
+# at each start, and clients find them in the member list.
 #advertise-client-urls: "http://localhost:2379"
 
-# What --auto-compaction-retention counts: time (periodic) or revisions (revision).
+# Selects whether --auto-compaction-retention is a time (periodic) or a number of revisions
+# (revision).
 #auto-compaction-mode: "periodic"
 
-# History that is kept; the leader compacts what is older. A duration such as 30m, or a number of
-# hours; with --auto-compaction-mode=revision a number of revisions. 0 keeps everything.
+# Amount of key history to keep. The leader compacts older revisions. In periodic mode, give a
+# duration such as 30m or a number of hours. In revision mode, give a number of revisions. 0
+# disables automatic compaction.
 #auto-compaction-retention: "0"
 
-# Refuse to add, remove or promote a member while too few of the others answer for the cluster to
-# keep a majority.
+# Refuse to add, remove or promote a member if too few members are reachable for the cluster to keep
+# its quorum.
 #strict-reconfig-check: true
 
-# Most members that only learn, at a time; the same at all members.
+# Maximum number of learners (non-voting members) in the cluster. Use the same value on all members.
 #max-learners: 1
 
 # --- Security
 
 #peer-transport-security:
-# Certificate for https from members, in PEM, followed by its intermediate CAs.
+# TLS certificate (PEM) that this member presents to members that connect to it. Intermediate CA
+# certificates follow it in the same file.
 #  cert-file: ""
-# Key of that certificate, in PEM.
+# Private key (PEM) for --peer-cert-file.
 #  key-file: ""
-# Certificate to show to others; empty: that of --peer-cert-file.
+# TLS client certificate (PEM) for connections that this member opens to a peer URL. The default is
+# --peer-cert-file.
 #  client-cert-file: ""
-# Key of that certificate.
+# Private key (PEM) for --peer-client-cert-file.
 #  client-key-file: ""
-# Trusted CA bundle, in PEM. All members then need a certificate from one of these CAs.
+# Trusted CA bundle (PEM). If it is set, all members must present a certificate issued by one of
+# these CAs.
 #  trusted-ca-file: ""
-# CRLs, in PEM or DER. The certificates that they list as revoked are refused.
+# Certificate revocation lists (CRLs), in PEM or DER. This member rejects the certificates that they
+# revoke.
 #  crl-file: ""
-# Take only members that show a certificate of a CA in --peer-trusted-ca-file, or, without that, of
-# one that the system trusts.
+# Require members to present a certificate (mutual TLS) issued by a CA in --peer-trusted-ca-file.
+# Without that option, the system's trusted CAs are used.
 #  client-cert-auth: false
-# Common names, of which a certificate must have one.
+# Comma-separated common names (CNs). If set, members must present a certificate with one of them.
 #  allowed-cn: []
-# Hosts, for one of which a certificate must be valid.
+# Comma-separated hosts. If set, members must present a certificate that is valid for one of them.
 #  allowed-hostname: []
-# Encrypt with a certificate that this member makes for itself, and take any: that keeps listeners
-# out, not impostors.
+# Encrypt connections with members using a generated self-signed certificate, and verify no
+# certificates. This prevents eavesdropping, but does not authenticate the other side.
 #  auto-tls: false
-# Let a member connect with a certificate that is for none of the hosts in its peer URLs.
+# Accept a connecting member even if the subject alternative names (SANs) of its certificate match
+# none of the hosts in its peer URLs.
 #  skip-client-san-verification: false
 
-# Cipher suites by their IANA names, for members and clients; empty: all that are strong.
+# Comma-separated IANA names of the TLS cipher suites to allow for members and clients. By default
+# all suites with forward secrecy and authenticated encryption are allowed.
 #cipher-suites: []
 
-# Lowest version of TLS, for members and clients. Must be "TLS1.2" or "TLS1.3".
+# Minimum TLS version for connections with members and clients. Must be "TLS1.2" or "TLS1.3".
 #tls-min-version: "TLS1.2"
 
-# Highest version of TLS, for members and clients. Must be "TLS1.2" or "TLS1.3".
+# Maximum TLS version for connections with members and clients. Must be "TLS1.2" or "TLS1.3".
 #tls-max-version: "TLS1.3"
 
-# How long a certificate counts that this member makes for itself. Unit: years. Must be from 1 to
-# 100.
+# Validity period of the self-signed certificates that this member generates. Unit: years. Must be
+# from 1 to 100.
 #self-signed-cert-validity: 1
 
-# Sites whose pages may use this server from a browser, as URLs with commas between them; * for all.
+# Comma-separated origins (URLs) whose web pages may call this server from a browser (CORS). *
+# allows all origins.
 #cors: "*"
 
-# Names of this server that HTTP requests may use, with commas between them; * for all. Against
-# pages that have their own name point to this server.
+# Comma-separated host names that HTTP requests without TLS may use in their Host header. This
+# protects against DNS rebinding. * allows all names.
 #host-whitelist: "*"
 
-# What etcd 3.6 calls --experimental-peer-skip-client-san-verification.
+# Alias for --experimental-peer-skip-client-san-verification, as etcd 3.6 names it.
 #peer-skip-client-san-verification: false
 
 #client-transport-security:
-# Certificate for https from clients, in PEM, followed by its intermediate CAs.
+# TLS certificate (PEM) that this member presents to clients that connect to it. Intermediate CA
+# certificates follow it in the same file.
 #  cert-file: ""
-# Key of that certificate, in PEM.
+# Private key (PEM) for --cert-file.
 #  key-file: ""
-# Certificate to show to others; empty: that of --cert-file.
+# TLS client certificate (PEM) for connections that this member opens to a client URL. The default
+# is --cert-file.
 #  client-cert-file: ""
-# Key of that certificate.
+# Private key (PEM) for --client-cert-file.
 #  client-key-file: ""
-# Trusted CA bundle, in PEM. All clients then need a certificate from one of these CAs.
+# Trusted CA bundle (PEM). If it is set, all clients must present a certificate issued by one of
+# these CAs.
 #  trusted-ca-file: ""
-# CRLs, in PEM or DER. The certificates that they list as revoked are refused.
+# Certificate revocation lists (CRLs), in PEM or DER. This member rejects the certificates that they
+# revoke.
 #  crl-file: ""
-# Take only clients that show a certificate of a CA in --trusted-ca-file, or, without that, of one
-# that the system trusts.
+# Require clients to present a certificate (mutual TLS) issued by a CA in --trusted-ca-file. Without
+# that option, the system's trusted CAs are used.
 #  client-cert-auth: false
-# Hosts, for one of which a certificate must be valid.
+# Comma-separated hosts. If set, clients must present a certificate that is valid for one of them.
 #  allowed-hostname: []
-# Encrypt with a certificate that this member makes for itself, and take any: that keeps listeners
-# out, not impostors.
+# Encrypt connections with clients using a generated self-signed certificate, and verify no
+# certificates. This prevents eavesdropping, but does not authenticate the other side.
 #  auto-tls: false
 
 # --- Profiling and Monitoring
 
-# More addresses to serve /metrics and the probes on, and nothing else.
+# Additional comma-separated URLs that serve only /metrics and the health probes.
 #listen-metrics-urls: ""
 
-# The log tells when applying a batch of commands takes longer; 0 for never. In nanoseconds.
+# Log a warning when applying a batch of commands takes longer than this. 0 disables the warning. In
+# this file, write it as a number of nanoseconds.
 #warning-apply-duration: 100000000
 
-# The log tells when a request takes longer, at most once in a second; 0 for never. In nanoseconds.
+# Log a warning when a request takes longer than this, at most once per second. 0 disables the
+# warning. In this file, write it as a number of nanoseconds.
 #warning-unary-request-duration: 300000000
 
-# How often the leader compares what the members hold; 0 for never. Once in an hour finds a
-# difference before it has spread far, and costs each member a few seconds of reading per gigabyte.
-# In nanoseconds. Must be at least 0s.
+# Interval at which the leader compares the members' data to detect corruption. Each check costs
+# every member a few seconds of reading per gigabyte. An hourly check finds a difference before it
+# has spread far. 0 disables the check. In this file, write it as a number of nanoseconds. Must be
+# at least 0s.
 #corrupt-check-time: 3600000000000
 
-# basic or extensive, as etcd has them. /metrics shows the same with both, latencies of requests,
-# too.
+# etcd's level of detail for metrics: basic or extensive. /metrics is the same with both values, and
+# always includes request latencies.
 #metrics: "basic"
 
 # --- Logging
 
-# Format of the log: capnslog (text), zap (JSON) or console (text, to any outputs).
+# Log format: capnslog (text), zap (JSON) or console (text). Only zap and console can write to files
+# or to several outputs.
 #logger: "capnslog"
 
-# List of default (standard error), stderr, stdout and, except with capnslog, file paths.
+# Comma-separated log destinations: default (standard error), stderr, stdout or a file path. A file
+# path requires --logger=zap or --logger=console.
 #log-outputs: ["default"]
 
-# Least important lines to be logged: debug, info, warn, error, panic or fatal.
+# Minimum severity of the messages to log: debug, info, warn, error, panic or fatal.
 #log-level: "info"
 
-# json or console (text), as etcd 3.6 calls the formats; in place of --logger.
+# Log format as etcd 3.6 names it: json or console (text). It overrides --logger.
 #log-format: ""
 
 # --- Experimental
 
-# Compare what this member holds with the others before it serves clients, and refuse to serve if
-# they hold something else.
+# At startup, compare this member's data with that of the other members before serving clients. If
+# the data differs, the member refuses to serve.
 #experimental-initial-corrupt-check: false
 
-# As Name=true, with commas between them; the flag may be repeated. InitialCorruptCheck is
-# --experimental-initial-corrupt-check; the others of etcd 3.6 and 3.7 change nothing.
+# Comma-separated feature gates, each written as Name=true or Name=false. The flag may be repeated.
+# InitialCorruptCheck is equivalent to --experimental-initial-corrupt-check. The other gates of etcd
+# 3.6 and 3.7 have no effect.
 #feature-gates: []
 
-# What etcd 3.4 and 3.5 call --corrupt-check-time. In nanoseconds. Must be at least 0s.
+# Alias for --corrupt-check-time, as etcd 3.4 and 3.5 name it. In this file, write it as a number of
+# nanoseconds. Must be at least 0s.
 #experimental-corrupt-check-time: 3600000000000
 
-# What etcd 3.4 and 3.5 call --watch-progress-notify-interval. In nanoseconds.
+# Alias for --watch-progress-notify-interval, as etcd 3.4 and 3.5 name it. In this file, write it as
+# a number of nanoseconds.
 #experimental-watch-progress-notify-interval: 600000000000
 
-# What etcd 3.4 and 3.5 call --warning-apply-duration. In nanoseconds.
+# Alias for --warning-apply-duration, as etcd 3.4 and 3.5 name it. In this file, write it as a
+# number of nanoseconds.
 #experimental-warning-apply-duration: 100000000
 
-# What etcd 3.4 and 3.5 call --warning-unary-request-duration. In nanoseconds.
+# Alias for --warning-unary-request-duration, as etcd 3.4 and 3.5 name it. In this file, write it as
+# a number of nanoseconds.
 #experimental-warning-unary-request-duration: 300000000
 
-# What etcd 3.4 and 3.5 call --max-learners.
+# Alias for --max-learners, as etcd 3.4 and 3.5 name it.
 #experimental-max-learners: 1
 
-# What etcd 3.4 and 3.5 call --snapshot-catchup-entries.
+# Alias for --snapshot-catchup-entries, as etcd 3.4 and 3.5 name it.
 #experimental-snapshot-catchup-entries: 5000
 
 # --- Unsafe
 
-# Go on as the only member of a new cluster, with the data that is here: for when most members are
-# gone for good. See operations.md, and leave it out at the next start.
+# Start a new single-member cluster from this member's data. Use this to recover when a majority of
+# the members is permanently lost. Remove the option before the next start. See runbooks.md.
 #force-new-cluster: false
 
-# Make nothing durable, which is faster: a machine that loses its power loses what was acknowledged.
-# For tests.
+# Do not sync writes to disk (no fsync). Writes are faster, but a power failure can lose
+# acknowledged writes. Use this only for tests.
 #unsafe-no-fsync: false
 
 # --- Deprecated
 
-# What etcd 3.3 calls --log-outputs, which counts if both are given.
+# etcd 3.3's name for --log-outputs. If both are set, --log-outputs applies.
 #log-output: ["default"]
 
-# The same as --log-level=debug.
+# Alias for --log-level=debug.
 #debug: false

@@ -12,10 +12,10 @@ using raftkit::Result;
 namespace {
 
 constexpr std::string_view kAll = "*";
-// As good as never, and short enough to be added to a time without overflow.
+// Effectively never, yet short enough to be added to a time point without overflow.
 constexpr std::chrono::nanoseconds kLongestInterval = std::chrono::hours(24 * 365 * 100);
 
-/// "*", or URLs between commas.
+/// The value of --cors: "*" or comma-separated URLs.
 class Origins final : public config::OptionValue {
  public:
   explicit Origins(std::vector<config::Url>& origins) : urls_(config::bind(origins)) {}
@@ -37,7 +37,7 @@ class Origins final : public config::OptionValue {
   std::unique_ptr<config::OptionValue> urls_;
 };
 
-/// A list that is one text in a file, too, with commas in it.
+/// A list that is a comma-separated string in a configuration file too, not a YAML list.
 class InOneText final : public config::OptionValue {
  public:
   explicit InOneText(std::vector<std::string>& list) : list_(config::bind_plain(list)) {}
@@ -53,23 +53,26 @@ class InOneText final : public config::OptionValue {
 };
 
 void add_connection_options(config::OptionTable& table, ConnectionRules& rules) {
-  table.add(
-      {.name = "max-concurrent-streams",
-       .group = "Member",
-       .help = "Most calls that one connection may have under way at a time, beside its watches "
-               "and other waiting calls; more wait at the client. 0 for any number."},
-      config::bind(rules.max_calls));
+  table.add({.name = "max-concurrent-streams",
+             .group = "Member",
+             .help = "Maximum number of concurrent calls on one client connection. Further calls "
+                     "wait at the client. Watches and other waiting calls, such as Lock, are not "
+                     "included. 0 means no limit."},
+            config::bind(rules.max_calls));
   table.add({.name = "grpc-keepalive-min-time",
              .group = "Member",
-             .help = "Clients that ping more often than so are disconnected; 0 for none."},
+             .help = "Minimum interval between keepalive pings from a client. The server "
+                     "disconnects a client that pings more often. 0 allows any rate."},
             config::bind(rules.min_client_ping_interval));
   table.add({.name = "grpc-keepalive-interval",
              .group = "Member",
-             .help = "A client that has been silent for so long is pinged; 0 for never."},
+             .help = "Time without data from a client after which the server sends it a keepalive "
+                     "ping. 0 disables these pings."},
             config::bind(rules.ping_interval));
   table.add({.name = "grpc-keepalive-timeout",
              .group = "Member",
-             .help = "So long after that its connection is closed, if nothing has come."},
+             .help = "Time that the server waits for the reply to a keepalive ping. If the client "
+                     "sends nothing in this time, the server closes the connection."},
             config::bind(rules.ping_timeout));
   table.add_check([&rules](config::Run&) -> Result<void> {
     if (rules.max_calls == 0) rules.max_calls = std::numeric_limits<std::uint32_t>::max();
@@ -80,29 +83,31 @@ void add_connection_options(config::OptionTable& table, ConnectionRules& rules) 
 void add_http_options(config::OptionTable& table, ServerOptions& options) {
   table.add({.name = "enable-grpc-gateway",
              .group = "Member",
-             .help = "Offer the methods of gRPC as JSON, too, under /v3/ on the client addresses."},
+             .help = "Also serve the gRPC API as JSON over HTTP, under /v3/ on the client URLs."},
             config::bind(options.enable_grpc_gateway));
   table.add({.name = "cors",
              .group = "Security",
-             .help = "Sites whose pages may use this server from a browser, as URLs with commas "
-                     "between them; * for all."},
+             .help = "Comma-separated origins (URLs) whose web pages may call this server from a "
+                     "browser (CORS). * allows all origins."},
             std::make_unique<Origins>(options.origins));
   table.add({.name = "host-whitelist",
              .group = "Security",
-             .help = "Names of this server that HTTP requests may use, with commas between them; * "
-                     "for all. Against pages that have their own name point to this server."},
+             .help = "Comma-separated host names that HTTP requests without TLS may use in their "
+                     "Host header. "
+                     "This protects against DNS rebinding. * allows all names."},
             std::make_unique<InOneText>(options.host_whitelist));
 }
 
 void add_slowness_options(config::OptionTable& table, ServerOptions& options) {
   table.add({.name = "warning-apply-duration",
              .group = "Profiling and Monitoring",
-             .help = "The log tells when applying a batch of commands takes longer; 0 for never."},
+             .help = "Log a warning when applying a batch of commands takes longer than this. 0 "
+                     "disables the warning."},
             config::bind(options.warning_apply_duration));
   table.add({.name = "warning-unary-request-duration",
              .group = "Profiling and Monitoring",
-             .help = "The log tells when a request takes longer, at most once in a second; 0 for "
-                     "never."},
+             .help = "Log a warning when a request takes longer than this, at most once per "
+                     "second. 0 disables the warning."},
             config::bind(options.warning_request_duration));
 }
 
@@ -114,13 +119,14 @@ void add_client_options(config::OptionTable& table, ServerOptions& options) {
   add_slowness_options(table, options);
   table.add({.name = "watch-progress-notify-interval",
              .group = "Member",
-             .help = "How often watchers that ask for it are told how far they are while nothing "
-                     "happens, 100ms at the shortest; 0 for ten minutes."},
+             .help = "Interval between progress notifications to idle watchers that have requested "
+                     "them. The shortest interval is 100ms. 0 selects 10 minutes."},
             config::bind(options.watch_progress_interval));
   table.add({.name = "max-watcher-bytes",
              .group = "Member",
-             .help = "Memory for the watchers of all clients, each counted as 512 bytes and both "
-                     "ends of its range. One stream may take three quarters. 0 for no limit."},
+             .help = "Memory limit in bytes for the watchers of all clients. Each watcher is "
+                     "charged 512 bytes plus the size of its key and range end. One stream may use "
+                     "three quarters of the limit. 0 means no limit."},
             config::bind(options.max_watcher_bytes));
   table.add_check([&options](config::Run&) -> Result<void> {
     if (options.max_watcher_bytes == 0)

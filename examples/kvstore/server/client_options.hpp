@@ -1,4 +1,4 @@
-// The options for what clients may do, and how long it may take.
+// The options for client connections, HTTP access, watchers and slow-request warnings.
 #pragma once
 
 #include "raftkit/config.hpp"
@@ -7,7 +7,7 @@
 
 namespace kvstore {
 
-/// `options` must outlive the table and stay in place.
+/// Adds these options to `table`. `options` must outlive the table and must not be moved.
 void add_client_options(raftkit::config::OptionTable& table, ServerOptions& options);
 
 }  // namespace kvstore

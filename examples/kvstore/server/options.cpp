@@ -63,10 +63,9 @@ Result<void> check_client_urls(ServerOptions& options, const config::Run& run) {
   if (auto distinct = config::check_listeners(listeners); !distinct) return distinct;
   // Clients are told the advertised addresses: the default one would send them to their own host.
   if (run.is_set("listen-client-urls") && !run.is_set("advertise-client-urls")) {
-    return Error(
-        Errc::invalid_option,
-        "--advertise-client-urls is required when --listen-client-urls is set explicitly: it is "
-        "what clients of the other members are told to connect to");
+    return Error(Errc::invalid_option,
+                 "--advertise-client-urls is required when --listen-client-urls is set explicitly: "
+                 "set it to the URLs at which clients reach this member");
   }
   return config::check_advertise_urls("advertise-client-urls", options.advertise_client_urls);
 }
@@ -74,32 +73,34 @@ Result<void> check_client_urls(ServerOptions& options, const config::Run& run) {
 void add_limits(config::OptionTable& table, ServerOptions& options) {
   table.add({.name = "quota-backend-bytes",
              .group = "Member",
-             .help = "Size of the store from which on nothing can be put: see Quota in "
-                     "operations.md. 0 means 2 GiB, a negative number no quota."},
+             .help = "Storage quota in bytes. When the store reaches this size, the cluster "
+                     "refuses puts and lease grants (see operations.md). 0 selects 2 GiB, and a "
+                     "negative value disables the quota."},
             config::bind(options.quota_backend_bytes));
   table.add({.name = "max-txn-ops",
              .group = "Member",
-             .help = "Most comparisons, and most operations in each branch, of a transaction."},
+             .help = "Maximum number of comparisons in a transaction, and of operations in each of "
+                     "its branches."},
             config::bind(options.max_txn_ops));
-  table.add(
-      {.name = "max-request-bytes",
-       .group = "Member",
-       .help = "Most bytes of a request that writes, as it goes into the log; the same at all "
-               "members. gRPC takes 512 KiB more. With 0 nothing can be written."},
-      config::bind(options.max_request_bytes, {.minimum = {}, .maximum = kMostRequestBytes}));
+  table.add({.name = "max-request-bytes",
+             .group = "Member",
+             .help = "Maximum size of a write request in bytes, as encoded in the Raft log. Use "
+                     "the same value on all members. gRPC accepts messages that are up to 512 KiB "
+                     "larger. With 0, every write is refused."},
+            config::bind(options.max_request_bytes, {.minimum = {}, .maximum = kMostRequestBytes}));
 }
 
 void add_compaction(config::OptionTable& table, ServerOptions& options) {
   table.add({.name = "auto-compaction-mode",
              .group = "Clustering",
-             .help = "What --auto-compaction-retention counts: time (periodic) or revisions "
-                     "(revision)."},
+             .help = "Selects whether --auto-compaction-retention is a time (periodic) or a number "
+                     "of revisions (revision)."},
             config::bind_plain(options.auto_compaction_mode));
   table.add({.name = "auto-compaction-retention",
              .group = "Clustering",
-             .help = "History that is kept; the leader compacts what is older. A duration such as "
-                     "30m, or a number of hours; with --auto-compaction-mode=revision a number of "
-                     "revisions. 0 keeps everything."},
+             .help = "Amount of key history to keep. The leader compacts older revisions. In "
+                     "periodic mode, give a duration such as 30m or a number of hours. In revision "
+                     "mode, give a number of revisions. 0 disables automatic compaction."},
             config::bind_plain(options.auto_compaction_retention));
   table.add_check([&options](config::Run&) -> Result<void> {
     const auto retention =
@@ -113,58 +114,61 @@ void add_compaction(config::OptionTable& table, ServerOptions& options) {
 void add_urls(config::OptionTable& table, ServerOptions& options) {
   table.add({.name = "listen-client-urls",
              .group = "Member",
-             .help = "Addresses to serve clients on: gRPC and HTTP/1.1 on each."},
+             .help = "Comma-separated URLs on which this member serves clients. Each URL serves "
+                     "both gRPC and HTTP/1.1."},
             config::bind(options.listen_client_urls));
-  table.add(
-      {.name = "listen-client-http-urls",
-       .group = "Member",
-       .help = "Addresses for clients of HTTP/1.1 alone. If there are any, --listen-client-urls "
-               "serves gRPC alone."},
-      config::bind(options.listen_client_http_urls));
+  table.add({.name = "listen-client-http-urls",
+             .group = "Member",
+             .help = "Comma-separated URLs that serve only HTTP clients, not gRPC. If this option "
+                     "is set, --listen-client-urls serves only gRPC."},
+            config::bind(options.listen_client_http_urls));
   table.add(
       {.name = "advertise-client-urls",
        .group = "Clustering",
-       .help = "Addresses of this member that clients are told; published to all members at each "
-               "start."},
+       .help = "Comma-separated URLs at which clients reach this member. The member publishes them "
+               "to the cluster at each start, and clients find them in the member list."},
       config::bind(options.advertise_client_urls));
-  table.add({.name = "listen-metrics-urls",
-             .group = "Profiling and Monitoring",
-             .help = "More addresses to serve /metrics and the probes on, and nothing else."},
-            config::bind(options.listen_metrics_urls));
+  table.add(
+      {.name = "listen-metrics-urls",
+       .group = "Profiling and Monitoring",
+       .help = "Additional comma-separated URLs that serve only /metrics and the health probes."},
+      config::bind(options.listen_metrics_urls));
 }
 
 void add_checks_of_data(config::OptionTable& table, ServerOptions& options) {
   table.add(
       {.name = "corrupt-check-time",
        .group = "Profiling and Monitoring",
-       .help = "How often the leader compares what the members hold; 0 for never. Once in an "
-               "hour finds a difference before it has spread far, and costs each member a few "
-               "seconds of reading per gigabyte."},
+       .help = "Interval at which the leader compares the members' data to detect corruption. Each "
+               "check costs every member a few seconds of reading per gigabyte. An hourly check "
+               "finds a difference before it has spread far. 0 disables the check."},
       config::bind(options.corrupt_check_time, {std::chrono::nanoseconds::zero(), std::nullopt}));
   table.add({.name = "experimental-initial-corrupt-check",
              .group = "Experimental",
-             .help = "Compare what this member holds with the others before it serves clients, and "
-                     "refuse to serve if they hold something else."},
+             .help = "At startup, compare this member's data with that of the other members before "
+                     "serving clients. If the data differs, the member refuses to serve."},
             config::bind(options.initial_corrupt_check));
 }
 
 void add_membership(config::OptionTable& table, ServerOptions& options) {
   table.add({.name = "strict-reconfig-check",
              .group = "Clustering",
-             .help = "Refuse to add, remove or promote a member while too few of the others answer "
-                     "for the cluster to keep a majority."},
+             .help = "Refuse to add, remove or promote a member if too few members are reachable "
+                     "for the cluster to keep its quorum."},
             config::bind(options.strict_reconfig_check));
   table.add({.name = "max-learners",
              .group = "Clustering",
-             .help = "Most members that only learn, at a time; the same at all members."},
+             .help = "Maximum number of learners (non-voting members) in the cluster. Use the same "
+                     "value on all members."},
             config::bind(options.max_learners));
 }
 
 void add_reported_version(config::OptionTable& table, ServerOptions& options) {
   table.add({.name = "reported-version",
              .group = "Member",
-             .help = "The etcd version that this member reports in /version, Status and metrics, "
-                     "for clients that insist on another one. It changes no behaviour."},
+             .help = "etcd version that this member reports in /version, in Status and in its "
+                     "metrics. Set it for clients that require a particular version. It does not "
+                     "change the member's behaviour."},
             config::bind_plain(options.reported_version));
   table.add_check([&options](config::Run&) -> Result<void> {
     const std::string& version = options.reported_version;
@@ -188,7 +192,7 @@ config::Program program() {
                      "Experimental",
                      "Unsafe",
                      "Deprecated"},
-          .operations_page = "operations.md"};
+          .operations_page = "runbooks.md"};
 }
 
 }  // namespace
@@ -207,8 +211,8 @@ std::unique_ptr<config::OptionTable> make_option_table(ServerOptions& options) {
   add_reported_version(*table, options);
   table->add({.name = "metrics",
               .group = "Profiling and Monitoring",
-              .help = "basic or extensive, as etcd has them. /metrics shows the same with both, "
-                      "latencies of requests, too."},
+              .help = "etcd's level of detail for metrics: basic or extensive. /metrics is the "
+                      "same with both values, and always includes request latencies."},
              config::bind(options.metrics));
   add_other_names(*table, options);
   add_unused_options(*table);

@@ -14,7 +14,7 @@ using raftkit::Result;
 
 namespace {
 
-/// Sets `variable`, as the option `name` does.
+/// Adds `other` as an alias for the option `name`. Both set `variable`.
 template <class T, class... Bounds>
 void add_name(config::OptionTable& table,
               const std::string& other,
@@ -23,7 +23,7 @@ void add_name(config::OptionTable& table,
               Bounds... bounds) {
   table.add({.name = other,
              .group = "Experimental",
-             .help = "What etcd 3.4 and 3.5 call --" + name + "."},
+             .help = "Alias for --" + name + ", as etcd 3.4 and 3.5 name it."},
             config::bind(variable, bounds...));
 }
 
@@ -37,13 +37,13 @@ void add_log_names(config::OptionTable& table, ServerOptions& options) {
   table.add(
       {.name = "log-format",
        .group = "Logging",
-       .help = "json or console (text), as etcd 3.6 calls the formats; in place of --logger."},
+       .help = "Log format as etcd 3.6 names it: json or console (text). It overrides --logger."},
       config::bind_plain(options.log_format));
   table.add({.name = "log-output",
              .group = "Deprecated",
-             .help = "What etcd 3.3 calls --log-outputs, which counts if both are given."},
+             .help = "etcd 3.3's name for --log-outputs. If both are set, --log-outputs applies."},
             config::bind_plain(options.log_output));
-  table.add({.name = "debug", .group = "Deprecated", .help = "The same as --log-level=debug."},
+  table.add({.name = "debug", .group = "Deprecated", .help = "Alias for --log-level=debug."},
             config::bind(options.debug));
   table.add_check([&options](config::Run& run) -> Result<void> {
     config::MemberOptions& member = options.member;
@@ -79,7 +79,7 @@ constexpr std::array<std::string_view, 8> kOtherGates = {"CompactHashCheck",
                                                          "StopGRPCServiceOnDefrag",
                                                          "TxnModeWriteWithSharedBuffer"};
 
-/// A list to which each occurrence of the flag adds, as --feature-gates does in etcd.
+/// A list that each occurrence of the flag appends to, like --feature-gates in etcd.
 class GrowingList final : public config::OptionValue {
  public:
   explicit GrowingList(std::vector<std::string>& all) : all_(all) {}
@@ -111,25 +111,26 @@ Result<void> set_gate(const std::string& text, ServerOptions& options, config::R
   const std::size_t equals = text.find('=');
   const std::string name = text.substr(0, equals);
   const std::string value = equals == std::string::npos ? "" : text.substr(equals + 1);
-  if (value != "true" && value != "false") return refused("write " + name + "=true or =false");
+  if (value != "true" && value != "false")
+    return refused("write " + name + "=true or " + name + "=false");
   if (name == kInitialCheck) {
     options.initial_corrupt_check = value == "true";
     return {};
   }
   if (std::find(kOtherGates.begin(), kOtherGates.end(), name) == kOtherGates.end())
-    return refused("etcd has no such gate");
+    return refused("unknown feature gate: correct its name or remove it");
   run.notices.push_back(
-      {LogLevel::warn, "option_unused", "--feature-gates: " + text + " changes nothing here"});
+      {LogLevel::warn, "option_unused", "--feature-gates: " + text + " has no effect"});
   return {};
 }
 
 void add_gates(config::OptionTable& table, ServerOptions& options) {
   table.add({.name = "feature-gates",
              .group = "Experimental",
-             .help = "As Name=true, with commas between them; the flag may be repeated. "
-                     "InitialCorruptCheck is "
-                     "--experimental-initial-corrupt-check; the others of etcd 3.6 and 3.7 change "
-                     "nothing."},
+             .help = "Comma-separated feature gates, each written as Name=true or Name=false. The "
+                     "flag may be repeated. InitialCorruptCheck is equivalent to "
+                     "--experimental-initial-corrupt-check. The other gates of etcd 3.6 and 3.7 "
+                     "have no effect."},
             std::make_unique<GrowingList>(options.feature_gates));
   table.add_check([&options](config::Run& run) -> Result<void> {
     for (const std::string& gate : options.feature_gates) {
@@ -161,10 +162,11 @@ void add_other_names(config::OptionTable& table, ServerOptions& options) {
            "experimental-warning-unary-request-duration",
            "warning-unary-request-duration",
            options.warning_request_duration);
-  table.add({.name = "peer-skip-client-san-verification",
-             .group = "Security",
-             .help = "What etcd 3.6 calls --experimental-peer-skip-client-san-verification."},
-            config::bind(options.member.skip_peer_san_verification));
+  table.add(
+      {.name = "peer-skip-client-san-verification",
+       .group = "Security",
+       .help = "Alias for --experimental-peer-skip-client-san-verification, as etcd 3.6 names it."},
+      config::bind(options.member.skip_peer_san_verification));
   add_name(table, "experimental-max-learners", "max-learners", options.max_learners);
   add_name(table,
            "experimental-snapshot-catchup-entries",

@@ -1,4 +1,4 @@
-// Options that say in other words, of other releases of etcd, what an option says already.
+// Aliases: the names that other etcd releases use for kvstore's options.
 #pragma once
 
 #include "raftkit/config.hpp"
@@ -7,8 +7,8 @@
 
 namespace kvstore {
 
-/// To be called when all options that they stand for are in the table. `options` must outlive it
-/// and stay in place.
+/// Adds the aliases. Call it after adding the options that they refer to. `options` must outlive
+/// the table and must not be moved.
 void add_other_names(raftkit::config::OptionTable& table, ServerOptions& options);
 
 }  // namespace kvstore

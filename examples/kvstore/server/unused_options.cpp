@@ -17,44 +17,46 @@ using raftkit::Result;
 namespace {
 
 enum class Type : std::uint8_t { text, boolean, number, duration };
-/// What becomes of an option that is set to anything but its default.
+/// kvstore's response when the option is set to a value other than its default.
 enum class Answer : std::uint8_t { warning, refusal };
 
 struct Unused {
   std::string_view name;
   Type type = Type::text;
   std::string_view default_text;
-  std::string_view instead;  ///< of what etcd does with it
+  std::string_view instead;  ///< the explanation in the warning or error
   Answer answer = Answer::warning;
-  std::string_view choices = {};  ///< with commas between them; empty: any
+  std::string_view choices = {};  ///< comma-separated; empty allows any value
 };
 
-constexpr std::string_view kBatches = "the store is written after 1 MiB or 100 ms";
-constexpr std::string_view kSizedSteps = "a compaction goes in steps of about 1 MiB";
-constexpr std::string_view kCheckpoints = "lease checkpoints are always on, and always stored";
+constexpr std::string_view kBatches = "kvstore writes changes to the store after 1 MiB or 100 ms";
+constexpr std::string_view kSizedSteps = "kvstore compacts in steps of about 1 MiB";
+constexpr std::string_view kCheckpoints =
+    "lease checkpoints are always enabled and always persisted";
 constexpr std::string_view kNoUsers =
-    "there are no users here, and who reaches a client address may do everything";
+    "kvstore has no user authentication, so every client that can connect has full access";
 constexpr std::string_view kListMembers =
-    "there is no discovery here; list the members in --initial-cluster";
-constexpr std::string_view kNoDiscovery = "there is no discovery here";
-constexpr std::string_view kNoV2 = "only version 3 of the API is served";
-constexpr std::string_view kNoProxy = "kvstore is no proxy";
-constexpr std::string_view kNoTraces = "no traces are sent; /metrics has the latencies of requests";
-constexpr std::string_view kLevelDb = "the store is a LevelDB";
+    "kvstore does not support discovery; list the members in --initial-cluster";
+constexpr std::string_view kNoDiscovery = "kvstore does not support discovery";
+constexpr std::string_view kNoV2 = "kvstore serves only the v3 API";
+constexpr std::string_view kNoProxy = "kvstore has no proxy mode";
+constexpr std::string_view kNoTraces =
+    "kvstore does not export traces; request latencies are in /metrics";
+constexpr std::string_view kLevelDb = "kvstore stores its data in LevelDB, not in bbolt";
 constexpr std::string_view kSilentPeers =
-    "a connection between members is closed when nothing has come for 5 seconds";
+    "a member closes a peer connection after 5 seconds without incoming data";
 constexpr std::string_view kComparison =
-    "--corrupt-check-time has the members compared, at any revision";
+    "use --corrupt-check-time, which compares the members' data at any revision";
 constexpr std::string_view kNoDowngrade = "a downgrade lasts until the operator cancels it";
-constexpr std::string_view kFreesSpace = "a compaction gives space back by itself";
-constexpr std::string_view kServesOn = "a defragmentation keeps no member from serving";
-constexpr std::string_view kNoMlock = "the operating system decides what stays in memory";
+constexpr std::string_view kFreesSpace = "compaction frees disk space automatically";
+constexpr std::string_view kServesOn = "a member keeps serving during defragmentation";
+constexpr std::string_view kNoMlock = "kvstore does not lock its data in memory";
 constexpr std::string_view kSharedBuffer = "transactions never copy the store's buffer";
 constexpr std::string_view kRotation =
-    "files are appended to, so that logrotate can rotate them with copytruncate";
+    "kvstore appends to its log files; rotate them with logrotate's copytruncate";
 constexpr std::string_view kOwnAddress =
-    "the operating system chooses the address that members call from";
-constexpr std::string_view kWaits = "a member waits for its cluster as long as that takes";
+    "the operating system chooses the source address of peer connections";
+constexpr std::string_view kWaits = "a member waits for its cluster without a timeout";
 
 constexpr std::array kUnused = {
     Unused{"backend-batch-interval", Type::duration, "0s", kBatches},
@@ -67,8 +69,11 @@ constexpr std::array kUnused = {
     Unused{"memory-mlock", Type::boolean, "false", kNoMlock},
     Unused{"raft-read-timeout", Type::duration, "5s", kSilentPeers},
     Unused{"raft-write-timeout", Type::duration, "5s", kSilentPeers},
-    Unused{"socket-reuse-address", Type::boolean, "false", "addresses are always reused"},
-    Unused{"socket-reuse-port", Type::boolean, "false", "a port belongs to one process"},
+    Unused{"socket-reuse-address", Type::boolean, "false", "kvstore always sets SO_REUSEADDR"},
+    Unused{"socket-reuse-port",
+           Type::boolean,
+           "false",
+           "kvstore never shares a port with another process"},
     Unused{"wait-cluster-ready-timeout", Type::duration, "5s", kWaits},
 
     Unused{"discovery", Type::text, "", kListMembers, Answer::refusal},
@@ -105,7 +110,7 @@ constexpr std::array kUnused = {
     Unused{"enable-pprof",
            Type::boolean,
            "false",
-           "/debug/pprof is of programs in Go; perf shows where kvstore spends its time"},
+           "/debug/pprof is specific to Go; use perf to profile kvstore"},
 
     Unused{"enable-log-rotation", Type::boolean, "false", kRotation},
     Unused{"log-rotation-config-json", Type::text, "", kRotation},
@@ -113,8 +118,8 @@ constexpr std::array kUnused = {
     Unused{"proxy",
            Type::text,
            "off",
-           "kvstore is no proxy, and has no version 2 of the API; have clients connect to the "
-           "members",
+           "kvstore has no proxy mode and no v2 API; remove the option and connect clients "
+           "directly to the members",
            Answer::refusal,
            "off,readonly,on"},
     Unused{"proxy-dial-timeout", Type::number, "1000", kNoProxy},
@@ -144,10 +149,10 @@ constexpr std::array kUnused = {
     Unused{"experimental-txn-mode-write-with-shared-buffer", Type::boolean, "true", kSharedBuffer},
     Unused{"experimental-wait-cluster-ready-timeout", Type::duration, "5s", kWaits},
 
-    Unused{"log-package-levels", Type::text, "", "--log-level is that of the whole server"},
+    Unused{"log-package-levels", Type::text, "", "--log-level applies to the whole server"},
 };
 
-/// Of etcd 0.4 to 2.0. Their values were never looked at since.
+/// Flags of etcd 0.4 to 2.0, which later versions of etcd accept and ignore.
 constexpr std::array<std::string_view, 15> kIgnored = {"cluster-active-size",
                                                        "cluster-remove-delay",
                                                        "cluster-sync-interval",
@@ -164,7 +169,7 @@ constexpr std::array<std::string_view, 15> kIgnored = {"cluster-active-size",
                                                        "v",
                                                        "vv"};
 
-/// A value with a variable of its own.
+/// An option value that owns its variable.
 template <class T>
 class Owned final : public config::OptionValue {
  public:
@@ -195,7 +200,7 @@ std::unique_ptr<config::OptionValue> make_value(Type type) {
   return nullptr;
 }
 
-/// One of etcd's, with etcd's default.
+/// The value of an unused option, with etcd's type and default.
 class UnusedValue final : public config::OptionValue {
  public:
   explicit UnusedValue(const Unused& option) : option_(option), value_(make_value(option.type)) {
@@ -221,7 +226,7 @@ class UnusedValue final : public config::OptionValue {
   std::unique_ptr<config::OptionValue> value_;
 };
 
-/// Stands without a value, and takes any.
+/// The value of a flag that needs no value and accepts any.
 class IgnoredValue final : public config::OptionValue {
  public:
   [[nodiscard]] std::string_view type() const override { return "any"; }
@@ -238,25 +243,28 @@ Result<void> judge(const Unused& option, const config::OptionTable& table, confi
   const std::string given = "--" + std::string(option.name) + "=" + value;
   if (option.answer == Answer::refusal)
     return Error(Errc::invalid_option, given + ": " + std::string(option.instead));
-  run.notices.push_back({LogLevel::warn,
-                         "option_unused",
-                         given + " changes nothing: " + std::string(option.instead)});
+  run.notices.push_back(
+      {LogLevel::warn, "option_unused", given + " has no effect: " + std::string(option.instead)});
   return {};
 }
 
-/// What etcd refuses should not pass here, only to be missed when etcd is back.
+/// Refuses the values that etcd refuses, so that a configuration also works after a return to etcd.
 Result<void> check_as_etcd(const config::OptionTable& table) {
   const auto value = [&](std::string_view name) { return table.find(name)->value->text(); };
   const std::string token = value("auth-token");
   const std::string provider = token.substr(0, token.find(','));
   if (provider != "simple" && provider != "jwt" && !token.empty())
-    return Error(Errc::invalid_option, "--auth-token=" + token + ": must be simple or jwt,...");
+    return Error(Errc::invalid_option,
+                 "--auth-token=" + token + ": the token type must be simple or jwt");
   if (provider == "jwt" && token.find(",sign-method=") == std::string::npos)
-    return Error(Errc::invalid_option, "--auth-token=" + token + ": jwt needs a sign-method=");
+    return Error(
+        Errc::invalid_option,
+        "--auth-token=" + token + ": jwt requires a signing method: add ,sign-method=METHOD");
   const std::string checkpoint = "experimental-enable-lease-checkpoint";
   if (value(checkpoint + "-persist") == "true" && value(checkpoint) != "true")
-    return Error(Errc::invalid_option,
-                 "--" + checkpoint + "-persist is of no use without --" + checkpoint);
+    return Error(
+        Errc::invalid_option,
+        "--" + checkpoint + "-persist requires --" + checkpoint + ": set both options or neither");
   return {};
 }
 
@@ -267,9 +275,10 @@ Result<void> judge_all(const config::OptionTable& table, config::Run& run) {
   }
   for (const std::string_view name : kIgnored) {
     if (run.is_set(name))
-      run.notices.push_back({LogLevel::warn,
-                             "option_unused",
-                             "--" + std::string(name) + " is ignored, as by etcd since 2.0"});
+      run.notices.push_back(
+          {LogLevel::warn,
+           "option_unused",
+           "--" + std::string(name) + " has no effect: etcd has also ignored it since 2.0"});
   }
   return {};
 }
@@ -279,18 +288,18 @@ Result<void> judge_all(const config::OptionTable& table, config::Run& run) {
 void add_unused_options(config::OptionTable& table) {
   for (const Unused& option : kUnused) {
     const bool is_refused = option.answer == Answer::refusal;
-    table.add({.name = std::string(option.name),
-               .group = is_refused ? "Not supported" : "Ignored",
-               .help = (is_refused ? "Refused: " : "Changes nothing: ") +
-                       std::string(option.instead) + ".",
-               .scope = config::OptionScope::never,
-               .is_refused = is_refused},
-              std::make_unique<UnusedValue>(option));
+    table.add(
+        {.name = std::string(option.name),
+         .group = is_refused ? "Not supported" : "Ignored",
+         .help = (is_refused ? "Refused: " : "Has no effect: ") + std::string(option.instead) + ".",
+         .scope = config::OptionScope::never,
+         .is_refused = is_refused},
+        std::make_unique<UnusedValue>(option));
   }
   for (const std::string_view name : kIgnored) {
     table.add({.name = std::string(name),
                .group = "Ignored",
-               .help = "Of etcd before 2.1, which ignores it, too.",
+               .help = "Has no effect: etcd has also ignored it since 2.0.",
                .file_key = std::string(config::kNoFileKey),
                .scope = config::OptionScope::never},
               std::make_unique<IgnoredValue>());

@@ -1,12 +1,13 @@
-// Options of etcd's that kvstore takes so that a command line or a file for etcd can stay as it is.
+// The etcd options that have no effect in kvstore. kvstore recognizes them so that a command line
+// or configuration file written for etcd works unchanged.
 #pragma once
 
 #include "raftkit/config.hpp"
 
 namespace kvstore {
 
-/// Adds those that change nothing here, which the log says of each that is set, with what happens
-/// instead; and those that ask for something that kvstore cannot do, which are refused.
+/// Adds the ignored and the unsupported options. Setting an ignored option logs a warning that says
+/// what kvstore does instead. Enabling an unsupported option is an error.
 void add_unused_options(raftkit::config::OptionTable& table);
 
 }  // namespace kvstore

@@ -38,7 +38,7 @@ TEST_CASE("A dash that a page made of hyphens is named, with what to write", "[c
 TEST_CASE("White space that came along with a flag is named", "[config]") {
   CHECK(refusal_of({"--name\u00a0n1"}).ends_with("(it contains a no-break space, U+00A0)"));
   CHECK(refusal_of({"--name=n1", " "}) ==
-        "' ' is not a valid flag: a backslash that continues a line must be its last character");
+        "' ' is not a valid flag: remove the spaces after the backslash that continues the line");
 }
 
 TEST_CASE("Quotes that an env file hands over are named, whatever the type", "[config]") {
@@ -70,14 +70,14 @@ TEST_CASE("The path of the configuration file is held to the same", "[config]") 
 
 TEST_CASE("A comment behind a value is refused, a number sign in a name is not", "[config]") {
   CHECK(refusal_of({}, {{"ETCD_DATA_DIR", "/data # on the SSD"}})
-            .ends_with("the comment has become a part of the value: remove it"));
+            .ends_with("the value includes a comment: remove the comment"));
   CHECK(refusal_of({"--name=node #1"}) == "accepted");
 }
 
 TEST_CASE("White space at the ends of a name or path is refused, not taken over", "[config]") {
   CHECK(
       refusal_of({}, {{"ETCD_DATA_DIR", "/data\r"}}) ==
-      R"(invalid value "/data\x0d" for ETCD_DATA_DIR: begins or ends with white space: remove that)");
+      R"(invalid value "/data\x0d" for ETCD_DATA_DIR: the value begins or ends with white space: remove the white space)");
   CHECK(refusal_of({"--name=n1\u00a0"}).starts_with(R"(invalid value "n1\u00A0" for flag -name)"));
 }
 
@@ -118,7 +118,7 @@ TEST_CASE("Names that only look equal are shown with their difference", "[config
 
 TEST_CASE("A name that is not UTF-8 is refused", "[config]") {
   CHECK(refusal_of({"--name=No\xebl", "--data-dir=d"}) ==
-        R"(--name="No\xebl": is not UTF-8, which names must be)");
+        R"(--name="No\xebl": must be valid UTF-8)");
 
   MemberOptions options;
   options.name = " n1";

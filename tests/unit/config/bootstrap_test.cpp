@@ -128,7 +128,8 @@ TEST_CASE("A URL that only this member advertises is named, with both options", 
 TEST_CASE("A URL that is repeated on one side only is a mismatch", "[config]") {
   CHECK(refusal_of(member("a", "http://10.0.0.1:2380,http://10.0.0.1:2380")) ==
         "--initial-advertise-peer-urls=http://10.0.0.1:2380,http://10.0.0.1:2380 and "
-        "--initial-cluster=a=http://10.0.0.1:2380 repeat a URL differently: list each URL once");
+        "--initial-cluster=a=http://10.0.0.1:2380 contain the same URL a different number of "
+        "times: list each URL once");
 }
 
 TEST_CASE("localhost and 127.0.0.1 are different texts", "[config]") {
@@ -154,7 +155,7 @@ TEST_CASE("A URL of two members is refused before their IDs collide", "[config]"
   options.initial_cluster = "a=http://10.0.0.1:2380,b=http://10.0.0.1:2380";
   CHECK(refusal_of(options) ==
         "--initial-cluster has the duplicate URL http://10.0.0.1:2380 for the members \"a\" and "
-        "\"b\": give each member its own");
+        "\"b\": give each member its own URL");
 }
 
 TEST_CASE("A URL that stands twice for one member is refused", "[config]") {
@@ -173,8 +174,8 @@ TEST_CASE("A member with a transport that is not served is refused", "[config]")
   MemberOptions options = member("a", "http://10.0.0.1:2380");
   options.initial_cluster = "a=unix://10.0.0.1:2380";
   CHECK(refusal_of(options) ==
-        "--initial-cluster has a=unix://10.0.0.1:2380: members are reached by http and https only: "
-        "write http://10.0.0.1:2380");
+        "--initial-cluster has a=unix://10.0.0.1:2380: a peer URL must use http or https: write "
+        "http://10.0.0.1:2380");
   options.initial_cluster = "a=http://10.0.0.1:65536";
   CHECK(refusal_of(options).ends_with("the port must be at most 65535"));
 }

@@ -120,8 +120,8 @@ TEST_CASE("An unknown key is a warning that names the nearest", "[config]") {
   CHECK(warnings(result) ==
         std::vector<std::string>{
             "unrecognized key \"naem\" in the configuration file (did you mean name?)",
-            "unrecognized key \"wal-dir\" in the configuration file (etcd has this option, server "
-            "has not)",
+            "unrecognized key \"wal-dir\" in the configuration file (server does not support this "
+            "etcd option)",
             "unrecognized key \"config-file\" in the configuration file (--config-file cannot be "
             "set in a file)"});
 }
@@ -163,7 +163,7 @@ TEST_CASE("A merged map counts as if its keys stood there", "[config]") {
 }
 
 TEST_CASE("A key without a blank behind its colon is refused", "[config]") {
-  CHECK(refusal_of("pre-vote: true\nname:a\n") == "line 2: a blank is missing behind \"name:\"");
+  CHECK(refusal_of("pre-vote: true\nname:a\n") == "line 2: a space is missing after \"name:\"");
 }
 
 TEST_CASE("A whole number may be written as a real one", "[config]") {
@@ -185,9 +185,10 @@ TEST_CASE("A tag or quotes make a string of anything", "[config]") {
 TEST_CASE("A value that cannot be read is refused with key, line and reason", "[config]") {
   CHECK(refusal_of("initial-cluster-state: old\n") ==
         "line 1: initial-cluster-state: invalid value \"old\": must be \"new\" or \"existing\"");
-  CHECK(refusal_of("election-timeout: -1\n") ==
-        "line 1: election-timeout: invalid value \"-1\": not a whole number from 0 up (the unit is "
-        "ms)");
+  CHECK(
+      refusal_of("election-timeout: -1\n") ==
+      "line 1: election-timeout: invalid value \"-1\": must be a non-negative integer (the unit is "
+      "ms)");
 }
 
 TEST_CASE("What is no map of keys and values is refused", "[config]") {

@@ -108,18 +108,19 @@ TEST_CASE("A dash that is no hyphen is named where it makes a text of a list", "
 
 TEST_CASE("What is no YAML is refused with the line and what to write", "[config]") {
   CHECK(refusal_of("client-transport-security:\n\tcert-file: x\n") ==
-        "line 2: a tab indents it, where YAML takes blanks only");
+        "line 2: the line is indented with a tab: YAML requires spaces");
   CHECK(refusal_of("pre-vote: true\nname:n1\nelection-timeout: 5\n") ==
-        "line 2: a blank is missing behind \"name:\"");
+        "line 2: a space is missing after \"name:\"");
   CHECK(refusal_of("name:\u00a0n1\npre-vote: true\n") ==
-        "line 1: a blank is missing behind \"name:\" (it contains a no-break space, U+00A0)");
+        "line 1: a space is missing after \"name:\" (it contains a no-break space, U+00A0)");
   CHECK(
-      refusal_of("name:\u00a0n1 # a comment\npre-vote: true\n").starts_with("line 1: a blank is"));
+      refusal_of("name:\u00a0n1 # a comment\npre-vote: true\n").starts_with("line 1: a space is"));
   CHECK(refusal_of("listen-peer-urls:\nhttp://h:1\npre-vote: true\n") ==
-        "line 2: it does not belong to the line before: indent it with blanks");
+        "line 2: this URL is not part of the previous line: indent it with spaces");
   CHECK(refusal_of("# e.g.: 'a\nname:n1\npre-vote: true # or: 'b\n") ==
-        "line 2: a blank is missing behind \"name:\"");
-  CHECK(refusal_of("```yaml\nname: n1\n```\n").starts_with("line 1: it belongs to the page"));
+        "line 2: a space is missing after \"name:\"");
+  CHECK(refusal_of("```yaml\nname: n1\n```\n")
+            .starts_with("line 1: this line is a Markdown code fence"));
   CHECK(refusal_of("pre-vote: true\nname = n1\nelection-timeout: 5\n") ==
-        "line 2: write \"name: value\", with a colon and a blank");
+        "line 2: write \"name: value\", with a colon and a space");
 }

@@ -116,9 +116,9 @@ TEST_CASE("Malformed flags are quoted", "[config]") {
   CHECK(server.complaint({"-=v"}) == "bad flag syntax: -=v");
   CHECK(server.complaint({"--name"}) == "flag needs an argument: -name");
   CHECK(server.complaint({"--pre-vote=yes"}) ==
-        "invalid boolean value \"yes\" for -pre-vote: neither true nor false");
+        "invalid boolean value \"yes\" for -pre-vote: must be true or false");
   CHECK(server.complaint({"--election-timeout=100ms"}) ==
-        "invalid value \"100ms\" for flag -election-timeout: not a whole number from 0 up "
+        "invalid value \"100ms\" for flag -election-timeout: must be a non-negative integer "
         "(the unit is ms)");
   CHECK(server.complaint({"--listen-peer-urls", "http://a:1/"}) ==
         "invalid value \"http://a:1/\" for flag -listen-peer-urls: "
@@ -142,9 +142,9 @@ TEST_CASE("A flag that only etcd has is said to be etcd's", "[config]") {
   Reader server;
 
   CHECK(server.complaint({"--auto-tls"}) ==
-        "flag provided but not defined: -auto-tls (etcd has this flag, server has not)");
+        "flag provided but not defined: -auto-tls (server does not support this etcd flag)");
   CHECK(server.complaint({"--test.outputdir=x"}) ==
-        "flag provided but not defined: -test.outputdir (etcd has this flag, server has not)");
+        "flag provided but not defined: -test.outputdir (server does not support this etcd flag)");
 }
 
 TEST_CASE("The first mistake ends the reading", "[config]") {
@@ -172,5 +172,5 @@ TEST_CASE("The version is a boolean that belongs to no option", "[config]") {
   CHECK(server.read({"--version", "--version=false"}).version == VersionAsked::no);
   CHECK(server.read({"--version"}).given.empty());
   CHECK(server.complaint({"--version=x"}) ==
-        "invalid boolean value \"x\" for -version: neither true nor false");
+        "invalid boolean value \"x\" for -version: must be true or false");
 }

@@ -97,7 +97,7 @@ TEST_CASE("Whole numbers go up to 64 bits", "[config]") {
   CHECK(parse_signed("9223372036854775808").error().message() == "out of range");
   CHECK(parse_signed("-9223372036854775809").error().message() == "out of range");
   CHECK(parse_signed("18446744073709551616").error().message() == "out of range");
-  CHECK(parse_signed("--1").error().message() == "not a whole number");
+  CHECK(parse_signed("--1").error().message() == "must be an integer");
 }
 
 TEST_CASE("Every spelling of a number gives the number back", "[config]") {

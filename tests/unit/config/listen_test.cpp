@@ -27,12 +27,12 @@ std::string refusal_of_listeners(const std::string& peer_urls, const std::string
 TEST_CASE("A port that one program would need twice is refused", "[config]") {
   const auto both = parse_url_list("http://0.0.0.0:1,http://127.0.0.1:1").value();
   CHECK(check_listen_urls("listen-client-urls", both).error().message() ==
-        "--listen-client-urls=http://127.0.0.1:1: that port is taken by "
-        "--listen-client-urls=http://0.0.0.0:1: one of them is enough");
+        "--listen-client-urls=http://127.0.0.1:1: this address is already used by "
+        "--listen-client-urls=http://0.0.0.0:1: remove one of the two URLs");
 
   CHECK(refusal_of_listeners("http://127.0.0.1:1", "http://localhost:1") ==
-        "--listen-client-urls=http://localhost:1: that port is taken by "
-        "--listen-peer-urls=http://127.0.0.1:1: choose another one");
+        "--listen-client-urls=http://localhost:1: this address is already used by "
+        "--listen-peer-urls=http://127.0.0.1:1: choose another address or port");
   CHECK(refusal_of_listeners("http://[::]:1", "http://10.0.0.1:1") != "accepted");
   CHECK(refusal_of_listeners("http://[::1]:1", "http://[::]:1") != "accepted");
   CHECK(refusal_of_listeners("http://10.0.0.1:1", "http://0.0.0.0:1") != "accepted");

@@ -13,7 +13,7 @@
 
 namespace raftkit::config::test {
 
-/// Stays in place: the table refers to the options beside it.
+/// Must not be moved, because the table refers to the options.
 struct Member {
   MemberOptions options;
   OptionTable table{{"server", "server Version: 1.0\n"}};
@@ -32,7 +32,7 @@ struct Member {
   }
 };
 
-/// Why a member does not start with these; none if it does.
+/// The reason why a member refuses to start with these settings, or nothing if it starts.
 inline std::optional<Stop> stop_of(const std::vector<std::string>& arguments,
                                    const Environment& environment = {}) {
   const Member member;

@@ -221,8 +221,8 @@ TEST_CASE("Statuses follow etcd: 2 for what cannot be read, 1 for what makes no 
 
 TEST_CASE("Only IP addresses and localhost can be listened on", "[config]") {
   CHECK(refusal_of({"--listen-peer-urls=http://infra0.example:2380"}) ==
-        "--listen-peer-urls=http://infra0.example:2380: only an IP address or localhost can be "
-        "listened on, not \"infra0.example\": names may only be advertised");
+        "--listen-peer-urls=http://infra0.example:2380: the host of a listen URL must be an IP "
+        "address or localhost, not \"infra0.example\": use host names only in advertised URLs");
   CHECK(refusal_of({"--listen-peer-urls=http://:2380"}).find("not \"\"") != std::string::npos);
   CHECK(refusal_of({"--listen-peer-urls=http://LOCALHOST:2380"}) != "accepted");
   CHECK(refusal_of({"--listen-peer-urls=http://0.0.0.0:2380,http://[::1]:0,http://localhost:"}) ==
@@ -231,8 +231,8 @@ TEST_CASE("Only IP addresses and localhost can be listened on", "[config]") {
 
 TEST_CASE("An address cannot be listened on twice, but any free port can", "[config]") {
   CHECK(refusal_of({"--listen-peer-urls=http://127.0.0.1:1,http://127.0.0.1:1"}) ==
-        "--listen-peer-urls=http://127.0.0.1:1: that port is taken by "
-        "--listen-peer-urls=http://127.0.0.1:1: one of them is enough");
+        "--listen-peer-urls=http://127.0.0.1:1: this address is already used by "
+        "--listen-peer-urls=http://127.0.0.1:1: remove one of the two URLs");
   CHECK(refusal_of({"--listen-peer-urls=http://127.0.0.1:0,http://127.0.0.1:0"}) == "accepted");
 }
 
@@ -249,18 +249,18 @@ TEST_CASE("A port above 65535 and a transport that is not served are refused", "
 TEST_CASE("Half a pair of certificate and key, and what excludes each other, are refused",
           "[config][tls]") {
   CHECK(refusal_of({"--peer-cert-file=a.pem"}) ==
-        "--peer-cert-file=a.pem needs --peer-key-file, too");
+        "--peer-cert-file=a.pem needs --peer-key-file: set both options or neither");
   CHECK(refusal_of({"--peer-client-key-file=a.key"}) ==
-        "--peer-client-key-file=a.key needs --peer-client-cert-file, too");
+        "--peer-client-key-file=a.key needs --peer-client-cert-file: set both options or neither");
   CHECK(refusal_of({"--peer-cert-allowed-cn=a", "--peer-cert-allowed-hostname=b"}) ==
-        "--peer-cert-allowed-cn and --peer-cert-allowed-hostname exclude each other: use one of "
-        "them");
+        "--peer-cert-allowed-cn and --peer-cert-allowed-hostname cannot be used together: remove "
+        "one of them");
 }
 
 TEST_CASE("An advertised URL needs a host, at every start", "[config]") {
   CHECK(refusal_of({"--initial-advertise-peer-urls=http://:2380"}) ==
-        "--initial-advertise-peer-urls=http://:2380: has no host: write the host at which others "
-        "reach this member");
+        "--initial-advertise-peer-urls=http://:2380: the URL has no host: add the host name or IP "
+        "address at which this member can be reached");
   CHECK(refusal_of({"--initial-advertise-peer-urls=http://infra0.example:2380"}) == "accepted");
 }
 

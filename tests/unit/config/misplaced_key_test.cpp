@@ -36,7 +36,7 @@ TEST_CASE("A key in the wrong place of the file is shown its place", "[config]")
   CHECK(advice_on("client-transport-security:\n  cipher-suites: [a]") ==
         "write cipher-suites at the top level");
   CHECK(advice_on("client-transport-security:\nname: a") ==
-        "it must be a map, with its keys indented below it");
+        "this key must be a map: indent its keys below it");
   CHECK(advice_on("config-file: a") == "--config-file cannot be set in a file");
 }
 

@@ -167,7 +167,7 @@ TEST_CASE("A bad value in a variable ends with status 1 and names the variable",
   const Stop result = stop(server, {}, {{"ETCD_PRE_VOTE", "yes"}});
 
   CHECK(result.exit_status == 1);
-  CHECK(result.reason == "invalid value \"yes\" for ETCD_PRE_VOTE: neither true nor false");
+  CHECK(result.reason == "invalid value \"yes\" for ETCD_PRE_VOTE: must be true or false");
 }
 
 TEST_CASE("An empty variable counts as not set, with a warning", "[config]") {
@@ -193,9 +193,9 @@ TEST_CASE("A variable that names no option is warned of, others are not looked a
   CHECK(result.notices.size() == 3);
   CHECK(
       has_warning(result, "unrecognized environment variable ETCD_NAEM (did you mean ETCD_NAME?)"));
-  CHECK(has_warning(result,
-                    "unrecognized environment variable ETCD_WAL_DIR (etcd has this option, "
-                    "server has not)"));
+  CHECK(has_warning(
+      result,
+      "unrecognized environment variable ETCD_WAL_DIR (server does not support this etcd option)"));
   CHECK_FALSE(result.is_set("name"));
 }
 
@@ -280,7 +280,7 @@ TEST_CASE("Notices and chosen options are logged once there is a log", "[config]
   CHECK(recorder.lines() ==
         "environment_variable_used: recognized and used environment variable variable=ETCD_NAME "
         "value=a\n"
-        "option: option in force name=name value=a source=environment\n");
+        "option: option in effect name=name value=a source=environment\n");
 }
 
 TEST_CASE("A process hands over its words and its environment", "[config]") {

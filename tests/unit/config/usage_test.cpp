@@ -18,8 +18,8 @@ TEST_CASE("Help refers to a page for operators only if the program has one", "[c
     return table.find("force-new-cluster")->option.help;
   };
 
-  CHECK(help("").ends_with("gone for good. Leave it out at the next start."));
-  CHECK(help("runbook.md").ends_with("good. See runbook.md, and leave it out at the next start."));
+  CHECK(help("").ends_with("lost. Remove the option before the next start."));
+  CHECK(help("runbook.md").ends_with("before the next start. See runbook.md."));
 }
 
 TEST_CASE("Usage names every way to call the program", "[config]") {
@@ -28,7 +28,7 @@ TEST_CASE("Usage names every way to call the program", "[config]") {
   CHECK(usage.starts_with("Usage:\n\n  server [flags]\n"));
   CHECK(usage.find("\n  server --version\n") != std::string::npos);
   CHECK(usage.find("\n  server -h | --help\n") != std::string::npos);
-  CHECK(usage.find("\n  server --config-file\n") != std::string::npos);
+  CHECK(usage.find("\n  server --config-file FILE\n") != std::string::npos);
 }
 
 TEST_CASE("Help lists the options by group, each with its default", "[config]") {
@@ -49,7 +49,7 @@ Clustering:
   --pre-vote 'true'
     Ask first.
   --initial-cluster-state 'new'
-    New | old. Must be "new" or "existing". Counts only at the first start.
+    New | old. Must be "new" or "existing". Applies only at the first start.
   --keep-alive '5s'
     How often.
 
@@ -78,11 +78,11 @@ TEST_CASE("Markdown has a table for each group and a line for each option", "[co
   CHECK_THAT(
       markdown,
       Catch::Contains("| `--initial-cluster-state` | `new` | New \\| old. Must be \"new\" or "
-                      "\"existing\". Counts only at the first start. |\n"));
+                      "\"existing\". Applies only at the first start. |\n"));
   CHECK_THAT(markdown, Catch::Contains("\n\n### Security\n\n"));
-  CHECK_THAT(
-      markdown,
-      Catch::Contains("\n\nIn a file, `client-transport-security` is a map of `cert-file`.\n"));
+  CHECK_THAT(markdown,
+             Catch::Contains("\n\nIn a configuration file, `client-transport-security` is a map "
+                             "with the keys `cert-file`.\n"));
 }
 
 TEST_CASE("The manual has each option with its variable, ready for troff", "[config]") {
@@ -186,7 +186,8 @@ TEST_CASE("An option without a key cannot stand in a file", "[config]") {
              .help = "A.",
              .file_key = std::string(raftkit::config::kNoFileKey)},
             raftkit::config::bind(given));
-  CHECK_THAT(markdown_text(table), Catch::Contains("| `--a` | `false` | A. Not in a file. |"));
+  CHECK_THAT(markdown_text(table),
+             Catch::Contains("| `--a` | `false` | A. Cannot be set in a configuration file. |"));
   CHECK(sample_file(table).find("#a:") == std::string::npos);
 }
 

@@ -34,7 +34,7 @@ TEST_CASE("A text that is refused leaves the variable as it was", "[config]") {
   std::uint32_t count = 7;
   const auto value = bind(count);
 
-  CHECK(value->set("x").error().message() == "not a whole number from 0 up");
+  CHECK(value->set("x").error().message() == "must be a non-negative integer");
   CHECK(value->set("4294967296").error().message() == "out of range");
   CHECK(count == 7);
 }

@@ -79,9 +79,9 @@ TEST_CASE("An option that changes nothing is taken, with a word about what happe
   Server server;
   REQUIRE(server.refusal_of({"--backend-batch-limit=5", "--enable-v2=false", "--vv=5"}).empty());
   CHECK(server.warnings() ==
-        std::vector<std::string>{"--backend-batch-limit=5 changes nothing: the store is written "
-                                 "after 1 MiB or 100 ms",
-                                 "--vv is ignored, as by etcd since 2.0"});
+        std::vector<std::string>{"--backend-batch-limit=5 has no effect: kvstore writes changes to "
+                                 "the store after 1 MiB or 100 ms",
+                                 "--vv has no effect: etcd has also ignored it since 2.0"});
 
   CHECK_THAT(server.refusal_of({"--backend-batch-limit=many"}),
              StartsWith("invalid value \"many\" for flag -backend-batch-limit"));
@@ -91,15 +91,16 @@ TEST_CASE("An option that changes nothing is taken, with a word about what happe
 TEST_CASE("What kvstore cannot do is refused, with what to do instead", "[kvstore][options]") {
   Server server;
   CHECK(server.refusal_of({"--discovery=http://d:1/token"}) ==
-        "--discovery=http://d:1/token: there is no discovery here; list the members in "
+        "--discovery=http://d:1/token: kvstore does not support discovery; list the members in "
         "--initial-cluster");
-  CHECK_THAT(server.refusal_of({"--proxy=on"}), StartsWith("--proxy=on: kvstore is no proxy"));
+  CHECK_THAT(server.refusal_of({"--proxy=on"}),
+             StartsWith("--proxy=on: kvstore has no proxy mode"));
   CHECK(server.refusal_of({"--discovery=", "--proxy=off"}).empty());
   CHECK(server.refusal_of({"--auth-token=basic"}) ==
-        "--auth-token=basic: must be simple or jwt,...");
+        "--auth-token=basic: the token type must be simple or jwt");
   CHECK_THAT(server.refusal_of({"--auth-token=jwt,pub-key=a"}), Contains("sign-method"));
   CHECK_THAT(server.refusal_of({"--experimental-enable-lease-checkpoint-persist"}),
-             Contains("without --experimental-enable-lease-checkpoint"));
+             Contains("requires --experimental-enable-lease-checkpoint"));
 }
 
 TEST_CASE("Of options that change nothing none is suggested", "[kvstore][options]") {
@@ -136,10 +137,10 @@ TEST_CASE("Of the feature gates one opens something", "[kvstore][options]") {
       server.refusal_of({"--feature-gates=InitialCorruptCheck=true,LeaseCheckpoint=true"}).empty());
   CHECK(server.options.initial_corrupt_check);
   CHECK(server.warnings() ==
-        std::vector<std::string>{"--feature-gates: LeaseCheckpoint=true changes nothing here"});
-  CHECK_THAT(server.refusal_of({"--feature-gates=Other=true"}), Contains("no such gate"));
+        std::vector<std::string>{"--feature-gates: LeaseCheckpoint=true has no effect"});
+  CHECK_THAT(server.refusal_of({"--feature-gates=Other=true"}), Contains("unknown feature gate"));
   CHECK_THAT(server.refusal_of({"--feature-gates=LeaseCheckpoint"}),
-             Contains("write LeaseCheckpoint=true or =false"));
+             Contains("write LeaseCheckpoint=true or LeaseCheckpoint=false"));
 }
 
 TEST_CASE("Feature gates that are given in several flags add up", "[kvstore][options]") {
@@ -192,7 +193,7 @@ TEST_CASE("One port for peers and for clients is refused, under whatever name",
   CHECK_THAT(Server().refusal_of({"--listen-peer-urls=http://127.0.0.1:1",
                                   "--listen-client-urls=http://localhost:1",
                                   "--advertise-client-urls=http://localhost:1"}),
-             Contains("that port is taken by --listen-peer-urls=http://127.0.0.1:1"));
+             Contains("this address is already used by --listen-peer-urls=http://127.0.0.1:1"));
 }
 
 }  // namespace kvstore::test
