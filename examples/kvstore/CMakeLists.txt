@@ -32,7 +32,7 @@ kvstore_layer(platform
   LIBRARIES raftkit::raftkit)
 kvstore_layer(mvcc
   SOURCES mvcc/db/stage.cpp mvcc/db/staged_db.cpp mvcc/db/staged_snapshot.cpp mvcc/db/verified_db.cpp
-          mvcc/alarms.cpp mvcc/key_counts.cpp mvcc/change_cursor.cpp mvcc/compactor.cpp mvcc/cursors.cpp mvcc/database.cpp
+          mvcc/alarms.cpp mvcc/key_counts.cpp mvcc/compactor.cpp mvcc/cursors.cpp mvcc/database.cpp
           mvcc/deletions.cpp mvcc/lease_records.cpp mvcc/leases.cpp mvcc/key_cache.cpp mvcc/reclaimer.cpp mvcc/records.cpp
           mvcc/store.cpp mvcc/view.cpp mvcc/writer.cpp mvcc/writer_leases.cpp
           mvcc/hash/agreement.cpp mvcc/hash/hasher.cpp mvcc/hash/history_hash.cpp
@@ -52,7 +52,7 @@ kvstore_layer(lease
   SOURCES lease/deadlines.cpp lease/lessor.cpp lease/renewal.cpp lease/request.cpp
   LIBRARIES kvstore_state_machine)
 kvstore_layer(watch
-  SOURCES watch/catching_up.cpp watch/response_builder.cpp watch/hub.cpp watch/outbox.cpp watch/history_batch.cpp watch/progress.cpp
+  SOURCES watch/catching_up.cpp watch/change_cursor.cpp watch/response_builder.cpp watch/hub.cpp watch/outbox.cpp watch/history_batch.cpp watch/progress.cpp
           watch/publishing.cpp watch/receiving.cpp watch/registry.cpp watch/retaining.cpp watch/watcher_table.cpp watch/subscription.cpp
   LIBRARIES kvstore_state_machine)
 kvstore_layer(server

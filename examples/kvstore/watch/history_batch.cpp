@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "mvcc/change_cursor.hpp"
+#include "watch/change_cursor.hpp"
 
 namespace kvstore::watch {
 
@@ -45,7 +45,7 @@ Result<void> HistoryBatch::read() {
   for (const LaggingWatcher& each : lagging_) {
     if (each.subscription->wants_deletions) ranges.push_back(each.subscription->range());
   }
-  mvcc::ChangeCursor changes(view_, begin_, std::move(ranges));
+  ChangeCursor changes(view_, begin_, std::move(ranges));
   auto next = changes.revision();
   // Versions of kvstore without watches also removed the changes of the compacted revision, so the
   // watcher would silently miss it. Revisions 0 and 1 have no changes.

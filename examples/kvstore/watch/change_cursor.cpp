@@ -1,4 +1,4 @@
-#include "mvcc/change_cursor.hpp"
+#include "watch/change_cursor.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -6,8 +6,17 @@
 #include "mvcc/cursors.hpp"
 #include "mvcc/leases.hpp"
 
-namespace kvstore::mvcc {
+namespace kvstore::watch {
 
+using mvcc::Attached;
+using mvcc::AttachedRange;
+using mvcc::Change;
+using mvcc::Deletion;
+using mvcc::Deletions;
+using mvcc::KeyRange;
+using mvcc::KeyValueView;
+using mvcc::PresentCursor;
+using mvcc::View;
 using raftkit::Result;
 
 namespace {
@@ -36,7 +45,7 @@ std::vector<KeyRange> union_of(std::vector<KeyRange> ranges) {
 
 ChangeCursor::ChangeCursor(const View& view, std::int64_t begin, std::vector<KeyRange> wanted)
     : view_(view), wanted_(union_of(std::move(wanted))), stored_(view.raw()) {
-  stored_->Seek(change_key(begin, 0));
+  stored_->Seek(mvcc::change_key(begin, 0));
   const Deletions& deletions = view.position().deletions;
   deletion_ = std::find_if(deletions.begin(), deletions.end(), [&](const Deletion& each) {
     return each.revision >= begin;
@@ -45,7 +54,7 @@ ChangeCursor::ChangeCursor(const View& view, std::int64_t begin, std::vector<Key
 
 Result<std::optional<std::int64_t>> ChangeCursor::revision() const {
   if (!stored_->status().ok()) return view_.database().error(stored_->status());
-  auto next = stored_->Valid() ? main_of_change(view(stored_->key())) : std::nullopt;
+  auto next = stored_->Valid() ? mvcc::main_of_change(mvcc::view(stored_->key())) : std::nullopt;
   if (deletion_ != view_.position().deletions.end())
     next = std::min(next.value_or(deletion_->revision), deletion_->revision);
   return next;
@@ -63,7 +72,7 @@ Result<void> ChangeCursor::read(std::int64_t revision, const Visit& visit) {
     const std::uint32_t number = is_unmoved ? deletion_->next_change : *stored;
     if (number != expected) {
       if (auto shown = show_collected(visit); !shown) return shown;
-      is_of_large_deletion = begins_large_deletion(number);
+      is_of_large_deletion = mvcc::begins_large_deletion(number);
     }
     // The keys that are not moved yet are the last of their section.
     expected = is_unmoved ? 0 : number + 1;
@@ -76,13 +85,13 @@ Result<void> ChangeCursor::read(std::int64_t revision, const Visit& visit) {
 }
 
 std::optional<std::uint32_t> ChangeCursor::stored_number(std::int64_t revision) const {
-  if (!stored_->Valid() || main_of_change(view(stored_->key())) != revision) return std::nullopt;
-  const std::string_view key = view(stored_->key());
-  return static_cast<std::uint32_t>(decode_number(key.substr(1 + kNumberBytes)).value_or(0));
+  if (!stored_->Valid() || mvcc::main_of_change(mvcc::view(stored_->key())) != revision) return std::nullopt;
+  const std::string_view key = mvcc::view(stored_->key());
+  return static_cast<std::uint32_t>(mvcc::decode_number(key.substr(1 + mvcc::kNumberBytes)).value_or(0));
 }
 
 Result<void> ChangeCursor::read_stored(bool is_of_large_deletion, const Visit& visit) {
-  const auto change = decode_change(view(stored_->value()));
+  const auto change = mvcc::decode_change(mvcc::view(stored_->value()));
   if (!change) return view_.database().corruption("the record of a change is damaged");
   Result<void> outcome;
   if (!is_of_large_deletion || change->kind != Change::Kind::erase) {
@@ -140,4 +149,4 @@ bool ChangeCursor::is_wanted(std::string_view key) const {
   return after != wanted_.begin() && std::prev(after)->is_before_end(key);
 }
 
-}  // namespace kvstore::mvcc
+}  // namespace kvstore::watch
