@@ -23,12 +23,17 @@ constexpr const char* kUsage =
   --seconds N        how long (default 5)
   --keys N           key space (default 10000)
   --fill N           put N keys once, in order, instead of running for a time
+  --requests N       send N requests (for watch: N puts) instead of running for a time
+                     With --fill or --requests, the load fails a minute after --seconds.
+  --compact-every N  for put: at every Nth revision, compact all but the last N revisions
+  --seed N           for the choice of keys (default 1)
   --range-keys N     keys per range (default 100)
-  --value-bytes N    (default 256)
+  --value-bytes N    each put has new random bytes (default 256)
   --watchers N       for watch: each is told of all that the clients put (default 100)
   --serializable 1   reads that need no quorum
   --pids P,...       servers whose processor time and memory are printed
-prints one line: operations/s, median and p99 latency in us, server CPU us per operation, largest resident MiB
+prints one line: operations/s, median and p99 latency in us, server CPU us per operation, largest resident MiB,
+and the numbers of operations that succeeded and that failed
 )";
 
 const std::map<std::string, Operation> kOperations = {{"put", Operation::put},
@@ -75,6 +80,12 @@ Options parse(int argc, char** argv) {
       load.keys = std::stoull(value);
     else if (flag == "--fill")
       load.keys = std::stoull(value), load.sequential = true;
+    else if (flag == "--requests")
+      load.requests = std::stoull(value);
+    else if (flag == "--compact-every")
+      load.compact_every = std::stoll(value);
+    else if (flag == "--seed")
+      load.seed = std::stoull(value);
     else if (flag == "--range-keys")
       load.range_keys = std::stoull(value);
     else if (flag == "--value-bytes")
@@ -88,6 +99,10 @@ Options parse(int argc, char** argv) {
       throw std::invalid_argument(flag + " " + value);
   }
   if (load.endpoints.empty()) throw std::invalid_argument("--endpoints is missing");
+  if (load.compact_every < 0 || (load.compact_every > 0 && load.operation != Operation::put))
+    throw std::invalid_argument("--compact-every, which needs --op put and a positive number");
+  if (load.requests > 0 && load.operation == Operation::keep_alive)
+    throw std::invalid_argument("--requests with --op keep-alive, which takes --seconds");
   return options;
 }
 
@@ -115,12 +130,13 @@ int run(const Options& options) {
       (after.cpu_seconds - before.cpu_seconds) * 1e6 / static_cast<double>(result.operations);
   std::printf(
       "%9.0f ops/s   median %7u us   p99 %7u us   cpu %7.1f us/op   rss %5.0f MiB   %llu "
-      "failed%s%s\n",
+      "done   %llu failed%s%s\n",
       static_cast<double>(result.operations) / result.seconds,
       result.quantile(0.5),
       result.quantile(0.99),
       cpu,
       static_cast<double>(after.resident_bytes) / (1 << 20),
+      static_cast<unsigned long long>(result.operations),
       static_cast<unsigned long long>(result.failures),
       result.failures > 0 ? ": " : "",
       result.first_failure.c_str());

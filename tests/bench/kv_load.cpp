@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <random>
 #include <stdexcept>
+#include <utility>
 
+#include "bench/kv_values.hpp"
 #include "proto/rpc.pb.h"
 
 namespace raftkit::bench {
@@ -19,24 +21,26 @@ constexpr std::chrono::seconds kPatience{60};
 /// The keys that the clients ask for, until all are used or the time is over.
 class Work {
  public:
-  explicit Work(const LoadOptions& options)
-      : options_(options), next_(options.first_key), random_(options.seed) {}
+  explicit Work(const LoadOptions& options) : options_(options), random_(options.seed) {}
 
   [[nodiscard]] bool is_over() const {
-    return options_.sequential ? next_ == options_.first_key + options_.keys
-                               : steady_clock::now() >= end_;
+    if (options_.sequential) return begun_ == options_.keys;
+    return options_.requests > 0 ? begun_ == options_.requests : steady_clock::now() >= end_;
   }
   [[nodiscard]] std::uint64_t next_key() {
-    if (options_.sequential) return next_++;
+    const std::uint64_t number = begun_++;
+    if (options_.sequential) return options_.first_key + number;
     const bool is_range = options_.operation == Operation::range;
     const std::uint64_t taken =
         is_range && options_.keys > options_.range_keys ? options_.range_keys : 0;
     return options_.first_key + random_() % (options_.keys - taken);
   }
+  [[nodiscard]] std::string next_value() { return values_.next(options_.value_bytes); }
 
  private:
   const LoadOptions& options_;
-  std::uint64_t next_;
+  std::uint64_t begun_ = 0;
+  RandomValues values_;
   std::mt19937_64 random_;
   const steady_clock::time_point end_ = steady_clock::now() + options_.duration;
 };
@@ -48,18 +52,12 @@ class Client final : public Call {
          Connection& connection,
          Work& work,
          LoadResult& result,
-         std::function<void()> on_end,
-         std::uint64_t seed)
+         std::function<void()> on_end)
       : options_(options),
         connection_(connection),
         work_(work),
         result_(result),
-        on_end_(std::move(on_end)),
-        value_(options.value_bytes, '\0') {
-    std::mt19937_64 random(seed);
-    for (char& byte : value_)
-      byte = static_cast<char>(random());
-  }
+        on_end_(std::move(on_end)) {}
 
   void ask() {
     if (work_.is_over()) return on_end_();
@@ -77,17 +75,31 @@ class Client final : public Call {
     }
   }
 
-  void received(std::string_view /*message*/) override {}
+  void received(std::string_view message) override {
+    if (options_.compact_every == 0 || is_compacting_) return;
+    etcdserverpb::PutResponse response;
+    if (!response.ParseFromArray(message.data(), static_cast<int>(message.size())))
+      throw std::runtime_error("the answer to a put is not a PutResponse");
+    const std::int64_t revision = response.header().revision();
+    if (revision % options_.compact_every == 0) compact_to_ = revision - options_.compact_every;
+  }
   void ended(const std::string& failure) override {
-    failure.empty() ? result_.succeeded(begin_) : result_.failed(failure);
-    ask();
+    if (!failure.empty()) result_.failed(failure);
+    if (failure.empty() && !is_compacting_) result_.succeeded(begin_);
+    is_compacting_ = compact_to_ > 0;
+    is_compacting_ ? compact() : ask();
   }
 
  private:
+  void compact() {
+    etcdserverpb::CompactionRequest request;
+    request.set_revision(std::exchange(compact_to_, 0));
+    connection_.begin(*this, "/etcdserverpb.KV/Compact", framed(request));
+  }
   [[nodiscard]] etcdserverpb::PutRequest put_of(std::uint64_t key) const {
     etcdserverpb::PutRequest request;
     request.set_key(key_name(key));
-    request.set_value(value_);
+    request.set_value(work_.next_value());
     return request;
   }
   [[nodiscard]] etcdserverpb::RangeRequest range_of(std::uint64_t key) const {
@@ -121,7 +133,8 @@ class Client final : public Call {
   Work& work_;
   LoadResult& result_;
   std::function<void()> on_end_;
-  std::string value_;
+  std::int64_t compact_to_ = 0;  // if positive, the next request is a compaction
+  bool is_compacting_ = false;
   steady_clock::time_point begin_;
 };
 
@@ -174,10 +187,8 @@ LoadResult run_load(const LoadOptions& options) {
     if (--running == 0) connections.stop();
   };
   std::vector<std::unique_ptr<Client>> clients;
-  for (std::size_t i = 0; i < options.clients; ++i) {
-    clients.push_back(std::make_unique<Client>(
-        options, connections.of(i), work, result, on_end, options.seed * 1'000'003 + i));
-  }
+  for (std::size_t i = 0; i < options.clients; ++i)
+    clients.push_back(std::make_unique<Client>(options, connections.of(i), work, result, on_end));
   const auto begin = steady_clock::now();
   for (const auto& client : clients)
     client->ask();

@@ -38,6 +38,11 @@ struct LoadOptions {
   std::size_t watchers = 100;                ///< watch: beside the clients that put
   std::chrono::milliseconds duration{5000};  ///< unless sequential
   std::uint64_t seed = 1;
+  /// If not 0, the clients send this many requests, and `duration` is only a timeout.
+  std::uint64_t requests = 0;
+  /// put: if not 0, each revision that is a multiple of this number causes a compaction up to the
+  /// previous multiple.
+  std::int64_t compact_every = 0;
 };
 
 struct LoadResult {

@@ -4,6 +4,7 @@
 #include <cstring>
 #include <stdexcept>
 
+#include "bench/kv_values.hpp"
 #include "proto/rpc.pb.h"
 
 namespace raftkit::bench {
@@ -24,9 +25,9 @@ Message parsed(std::string_view bytes) {
 }
 
 /// The beginning of a value: when it was put.
-std::string stamp(std::size_t value_bytes) {
+std::string stamp(RandomValues& values, std::size_t value_bytes) {
   const auto now = steady_clock::now();
-  std::string value(std::max(value_bytes, sizeof now), 'x');
+  std::string value = values.next(std::max(value_bytes, sizeof now));
   std::memcpy(value.data(), &now, sizeof now);
   return value;
 }
@@ -126,7 +127,7 @@ class Writer final : public Call {
     etcdserverpb::PutRequest request;
     request.set_key(next_());
     if (request.key().empty()) return;
-    request.set_value(stamp(value_bytes_));
+    request.set_value(stamp(values_, value_bytes_));
     connection_.begin(*this, "/etcdserverpb.KV/Put", framed(request));
   }
   void received(std::string_view /*message*/) override {}
@@ -138,6 +139,7 @@ class Writer final : public Call {
  private:
   Connection& connection_;
   std::size_t value_bytes_;
+  RandomValues values_;
   LoadResult& result_;
   std::function<std::string()> next_;
 };
@@ -174,8 +176,9 @@ class Audience {
   }
 
   std::string next_key() {
-    if (steady_clock::now() < begin_ + options_.duration)
-      return key_name(written_++ % options_.keys);
+    const bool has_more = options_.requests > 0 ? written_ < options_.requests
+                                                : steady_clock::now() < begin_ + options_.duration;
+    if (has_more) return key_name(written_++ % options_.keys);
     return ++finished_ == options_.clients ? kLastKey : "";
   }
 
