@@ -1,0 +1,197 @@
+"""A cluster of kvstore or etcd on loopback, and the measurement of what a load costs its members."""
+import collections
+import contextlib
+import os
+import pathlib
+import re
+import select
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+import urllib.request
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+BIN = pathlib.Path(os.environ.get("KVSTORE_BIN", ROOT / "build/release/bin"))
+MIB = 1 << 20
+# A run stops when less disk space than this is left.
+RESERVE_BYTES = 2 << 30
+# The servers are quiet if together they stay below both limits for QUIET_SECONDS.
+QUIET_SECONDS = 0.4
+QUIET_CPU_US_PER_SECOND = 60_000
+QUIET_WRITTEN_BYTES = 64 << 10
+LONGEST_WAIT_FOR_QUIET_SECONDS = 300
+
+
+def bytes_below(directory):
+    """Returns the disk space of the files. A file with several hard links counts once."""
+    blocks = {}
+    for folder, _, names in os.walk(directory):
+        for name in names:
+            with contextlib.suppress(FileNotFoundError):  # the server has just removed it
+                status = os.stat(os.path.join(folder, name))
+                blocks[status.st_ino] = status.st_blocks
+    return 512 * sum(blocks.values())
+
+
+def output_of(*command):
+    return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout
+
+
+class Cluster:
+    def __init__(self, system, directory, port, size, quota):
+        self.members = range(size)
+        self._quota = quota
+        self._clients, self._peers, self._pages = ([f"127.0.0.1:{port + size * kind + member}" for member in self.members]
+                                                   for kind in range(3))
+        name, tls, _ = system.partition("+tls")
+        self._program = BIN / name if name == "kvstore" else shutil.which(name)
+        if not self._program:
+            sys.exit(f"there is no program {name} to compare with")
+        self._scheme = "https://" if tls else "http://"
+        self._directory = pathlib.Path(directory)
+        self._processes = {}
+        self.is_encrypted = bool(tls)
+
+    def _page(self, member, path):
+        try:
+            with urllib.request.urlopen(f"http://{self._pages[member]}{path}", timeout=10) as answer:
+                return answer.read().decode()
+        except OSError:
+            return ""
+
+    def start(self, members):
+        """Returns the seconds until they are healthy."""
+        begin = time.monotonic()
+        for member in members:
+            peer, client = self._scheme + self._peers[member], self._scheme + self._clients[member]
+            with open(self._directory / f"m{member}.log", "a") as log:
+                self._processes[member] = subprocess.Popen([
+                    self._program, f"--name=m{member}", f"--data-dir={self._directory}/m{member}",
+                    f"--initial-advertise-peer-urls={peer}", f"--listen-peer-urls={peer}",
+                    f"--listen-client-urls={client}", f"--advertise-client-urls={client}",
+                    f"--listen-metrics-urls=http://{self._pages[member]}", f"--quota-backend-bytes={self._quota}",
+                    "--initial-cluster=" + ",".join(f"m{each}={self._scheme}{self._peers[each]}" for each in self.members),
+                    *(["--auto-tls", "--peer-auto-tls"] if self.is_encrypted else [])], stdout=log, stderr=log)
+        for member in members:
+            while "true" not in self._page(member, "/health"):
+                if self._processes[member].poll() is not None or time.monotonic() > begin + 300:
+                    sys.exit(f"member {member} does not get ready:\n" + (self._directory / f"m{member}.log").read_text()[-2000:])
+                time.sleep(0.01)
+        return time.monotonic() - begin
+
+    def kill(self):
+        for process in self._processes.values():
+            process.kill()
+            process.wait()
+
+    def leader(self):
+        return next(member for member in self.members if "\netcd_server_is_leader 1" in self._page(member, "/metrics"))
+
+    def syncs(self):
+        return float(re.search(r"^etcd_disk_wal_fsync_duration_seconds_count (\S+)", self._page(0, "/metrics"), re.MULTILINE)[1])
+
+    def _proc_field(self, file, field):
+        """Returns the number that /proc/PID/FILE has for each member."""
+        return [int(re.search(rf"^{field}:\s*(\d+)", pathlib.Path(f"/proc/{process.pid}/{file}").read_text(), re.MULTILINE)[1])
+                for process in self._processes.values()]
+
+    def memory_mib(self, field):
+        """Returns the largest value that a member has for this field of /proc/PID/status."""
+        return max(self._proc_field("status", field)) / 1024
+
+    def use(self):
+        """Returns the microseconds of CPU time and the bytes written to disk so far, each as a sum over the members."""
+        # This is the clock that clock_getcpuclockid(3) returns. It includes threads that have ended.
+        nanoseconds = sum(time.clock_gettime_ns(~process.pid << 3 | 2) for process in self._processes.values())
+        return nanoseconds / 1000, sum(self._proc_field("io", "write_bytes")) - sum(self._proc_field("io", "cancelled_write_bytes"))
+
+    def store_bytes(self):
+        """Returns the disk space of the largest store, without the Raft log. etcd keeps its store in member/snap."""
+        def store_of(member):
+            folder = self._directory / f"m{member}/member"
+            return folder / "state" if (folder / "state").exists() else folder / "snap"
+        return max(bytes_below(store_of(member)) for member in self.members)
+
+    def data_bytes(self):
+        """Returns the disk space of the largest data directory."""
+        return max(bytes_below(self._directory / f"m{member}") for member in self.members)
+
+    def send(self, arguments, meanwhile=lambda: None):
+        """Runs kv-bench and returns its figures. Calls `meanwhile` four times a second."""
+        leader = self.leader()
+        # A single client takes the first: the leader, for both systems.
+        endpoints = [("https://" if self.is_encrypted else "") + client for client in self._clients[leader:] + self._clients[:leader]]
+        with subprocess.Popen([BIN / "kv-bench", "--endpoints", ",".join(endpoints), "--clients", "100", *arguments.split()],
+                              stdout=subprocess.PIPE, text=True) as bench:
+            while not select.select([bench.stdout], [], [], 0.25)[0]:
+                if shutil.disk_usage(self._directory).free < RESERVE_BYTES:
+                    bench.kill()
+                    sys.exit(f"less than {RESERVE_BYTES // MIB} MiB are free in {self._directory.parent}; choose another --dir")
+                meanwhile()
+            line = bench.stdout.read()
+        if bench.returncode != 0:
+            sys.exit(f"kv-bench {arguments} failed against {self._program}")
+        rate, median, p99, _, _, done, failed = map(float, re.findall(r"(?<!\S)[\d.]+(?= )", line)[:7])
+        if failed:
+            print(f"{self._program}, {arguments}: {line}", end="", file=sys.stderr)
+        return {"/s": rate, "us median": median, "us p99": p99, "failed": failed, "done": done}
+
+    def cost_since(self, before, operations):
+        """Waits for the background work. Returns the CPU time of all members and the bytes of one member, per operation."""
+        cpu, written = self.wait_until_quiet()
+        return {"us cpu": (cpu - before[0]) / operations, "B written": (written - before[1]) / operations / len(self.members)}
+
+    def load(self, arguments):
+        """Runs kv-bench. Returns its figures and what an operation costs the members."""
+        syncs, before = self.syncs(), self.use()
+        figures = self.send(arguments)
+        done, failed = figures.pop("done"), figures.pop("failed")
+        return {**figures, **self.cost_since(before, done), "MiB": self.memory_mib("VmRSS"), "failed": failed,
+                "syncs": self.syncs() - syncs}
+
+    def idle(self, seconds):
+        before, _ = self.use()
+        time.sleep(seconds)
+        return {"us cpu/s": (self.use()[0] - before) / seconds, "MiB": self.memory_mib("VmRSS")}
+
+    def wait_until_quiet(self):
+        """Returns use() as it was when the members became quiet."""
+        deadline = time.monotonic() + LONGEST_WAIT_FOR_QUIET_SECONDS
+        parts = 4
+        samples = collections.deque([self.use()], maxlen=parts + 1)
+        while time.monotonic() < deadline:
+            time.sleep(QUIET_SECONDS / parts)
+            samples.append(self.use())
+            cpu, written = (new - old for old, new in zip(samples[0], samples[-1]))
+            if len(samples) > parts and cpu < QUIET_CPU_US_PER_SECOND * QUIET_SECONDS and abs(written) < QUIET_WRITTEN_BYTES:
+                return samples[0]
+        sys.exit(f"{self._program} is still busy {LONGEST_WAIT_FOR_QUIET_SECONDS} seconds after the load")
+
+    def come_to_rest(self):
+        """The next system shall not pay for what this one does in the background."""
+        self.wait_until_quiet()
+        os.sync()
+
+    def pause(self, signal):
+        leader = self.leader()
+        time_without_writes = output_of(BIN / "kv-pause", *(f"{self._clients[member]}={process.pid}"
+                                                            for member, process in self._processes.items()), signal)
+        self._processes[leader].wait(60)
+        self.start([leader])
+        self.wait_until_quiet()
+        return {"ms": float(time_without_writes)}
+
+
+@contextlib.contextmanager
+def fresh_cluster(system, port, options, quota=8 << 30):
+    """Yields a cluster that runs and is quiet. Afterwards it kills the members and removes their data."""
+    with tempfile.TemporaryDirectory(prefix="compare-etcd.", dir=options.dir) as directory:
+        cluster = Cluster(system, directory, port, options.members, quota)
+        try:
+            cluster.start(cluster.members)
+            cluster.come_to_rest()
+            yield cluster
+        finally:
+            cluster.kill()
