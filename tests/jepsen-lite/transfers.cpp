@@ -7,6 +7,7 @@
 #include <stdexcept>
 
 #include "jepsen-lite/client.hpp"
+#include "jepsen-lite/values.hpp"
 
 namespace raftkit::jepsen {
 
@@ -24,7 +25,7 @@ std::string account_key(std::size_t account) {
 void put(etcdserverpb::TxnRequest& request, std::size_t account, std::int64_t balance) {
   auto& put = *request.add_success()->mutable_request_put();
   put.set_key(account_key(account));
-  put.set_value(std::to_string(balance));
+  put.set_value(value_of(balance));
 }
 
 void require_revision(etcdserverpb::TxnRequest& request,
@@ -56,7 +57,7 @@ Accounts accounts_in(const etcdserverpb::TxnResponse& response) {
   Accounts accounts;
   for (const auto& each : response.responses()) {
     for (const auto& kv : each.response_range().kvs())
-      accounts.push_back({std::stoll(kv.value()), kv.mod_revision()});
+      accounts.push_back({number_in(kv.value()), kv.mod_revision()});
   }
   return accounts;
 }

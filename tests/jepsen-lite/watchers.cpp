@@ -2,11 +2,14 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <map>
 #include <stdexcept>
 
 #include <grpcpp/grpcpp.h>
 
+#include "jepsen-lite/values.hpp"
+#include "jepsen-lite/workload.hpp"
 #include "proto/rpc.grpc.pb.h"
 
 namespace raftkit::jepsen {
@@ -21,7 +24,22 @@ constexpr std::chrono::milliseconds kPause{50};
 const std::string kLastKey = "the end";
 
 std::shared_ptr<grpc::Channel> connect(const std::string& endpoint) {
-  return grpc::CreateChannel(endpoint, grpc::InsecureChannelCredentials());
+  grpc::ChannelArguments arguments;
+  arguments.SetMaxReceiveMessageSize(-1);  // a watcher that catches up gets many values at once
+  return grpc::CreateCustomChannel(endpoint, grpc::InsecureChannelCredentials(), arguments);
+}
+
+Heard heard_of(const mvccpb::Event& event) {
+  const std::hash<std::string> hash;
+  const mvccpb::KeyValue& kv = event.kv();
+  return {.key = kv.key(),
+          .value_hash = hash(kv.value()),
+          .revision = kv.mod_revision(),
+          .previous = event.prev_kv().mod_revision(),
+          .is_deletion = event.type() == mvccpb::Event::DELETE,
+          .previous_value_hash = hash(event.prev_kv().value()),
+          .is_damaged =
+              kv.key().starts_with(kRegisterPrefix) && number_in(kv.value()) == kDamagedValue};
 }
 
 bool is_last(const std::vector<Heard>& heard) {
@@ -43,13 +61,8 @@ void listen_once(const std::string& endpoint, std::vector<Heard>& heard) {
   stream->Write(request);
   etcdserverpb::WatchResponse response;
   while (!is_last(heard) && stream->Read(&response)) {
-    for (const mvccpb::Event& event : response.events()) {
-      heard.push_back({event.kv().key(),
-                       event.kv().value(),
-                       event.kv().mod_revision(),
-                       event.prev_kv().mod_revision(),
-                       event.type() == mvccpb::Event::DELETE});
-    }
+    for (const mvccpb::Event& event : response.events())
+      heard.push_back(heard_of(event));
   }
   context.TryCancel();
 }
@@ -78,6 +91,8 @@ std::string difference(const std::vector<Heard>& expected, const std::vector<Hea
   const auto [left, right] =
       std::mismatch(expected.begin(), expected.end(), heard.begin(), heard.end());
   if (left == expected.end() && right == heard.end()) return {};
+  if (left != expected.end() && right != heard.end() && text_of(*left) == text_of(*right))
+    return "it received other bytes than the history has for " + text_of(*right);
   return "after " + std::to_string(left - expected.begin()) + " events it heard " +
          (right == heard.end() ? "nothing more" : text_of(*right)) + " instead of " +
          (left == expected.end() ? "nothing more" : text_of(*left));
@@ -92,6 +107,20 @@ std::string wrong_previous(const std::vector<Heard>& all) {
     if (event.previous != before)
       return text_of(event) + ", but the version before is " + std::to_string(before);
     before = event.is_deletion ? 0 : event.revision;
+  }
+  return {};
+}
+
+/// Returns the first event whose value is damaged, or whose previous value is not the value of the
+/// key's previous event.
+std::string wrong_value(const std::vector<Heard>& all) {
+  std::map<std::string, std::size_t> hashes;
+  for (const Heard& event : all) {
+    if (event.is_damaged) return text_of(event) + " has a value that no client wrote";
+    std::size_t& before = hashes[event.key];
+    if (event.previous != 0 && event.previous_value_hash != before)
+      return text_of(event) + " has a wrong previous value";
+    before = event.value_hash;
   }
   return {};
 }
@@ -141,8 +170,9 @@ std::vector<std::string> Watchers::finish() {
   join();
 
   std::vector<std::string> complaints;
-  if (const std::string wrong = wrong_previous(all); !wrong.empty())
-    complaints.push_back("the history: " + wrong);
+  for (const std::string& wrong : {wrong_previous(all), wrong_value(all)}) {
+    if (!wrong.empty()) complaints.push_back("the history: " + wrong);
+  }
   for (std::size_t i = 0; i < kCount; ++i) {
     const std::string wrong = difference(all, heard_[i]);
     if (!wrong.empty()) complaints.push_back("watcher " + std::to_string(i) + ": " + wrong);

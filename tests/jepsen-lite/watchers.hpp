@@ -15,10 +15,12 @@ namespace raftkit::jepsen {
 /// An event as a watcher hears it.
 struct Heard {
   std::string key;
-  std::string value;
+  std::size_t value_hash = 0;
   std::int64_t revision = 0;
   std::int64_t previous = 0;  ///< the revision of the version before; 0: there was none
   bool is_deletion = false;
+  std::size_t previous_value_hash = 0;
+  bool is_damaged = false;  ///< a register has a value that no client wrote
 
   friend bool operator==(const Heard&, const Heard&) = default;
 };

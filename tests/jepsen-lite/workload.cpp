@@ -6,6 +6,7 @@
 #include <stdexcept>
 
 #include "jepsen-lite/client.hpp"
+#include "jepsen-lite/values.hpp"
 
 namespace raftkit::jepsen {
 
@@ -117,7 +118,7 @@ class Workload::Client {
     etcdserverpb::RangeResponse response;
     const grpc::Status status = stub.Range(&context, request, &response);
     if (!status.ok()) return status;
-    op.output.value = response.kvs_size() == 0 ? 0 : std::stoll(response.kvs(0).value());
+    op.output.value = response.kvs_size() == 0 ? 0 : number_in(response.kvs(0).value());
     last_seen_ = op.output.value;
     return status;
   }
@@ -128,7 +129,7 @@ class Workload::Client {
                           Op& op) {
     etcdserverpb::PutRequest request;
     request.set_key(key);
-    request.set_value(std::to_string(op.input.value));
+    request.set_value(value_of(op.input.value));
     etcdserverpb::PutResponse response;
     return stub.Put(&context, request, &response);
   }
@@ -146,11 +147,11 @@ class Workload::Client {
       compare.set_version(0);
     } else {
       compare.set_target(etcdserverpb::Compare::VALUE);
-      compare.set_value(std::to_string(op.input.expected));
+      compare.set_value(value_of(op.input.expected));
     }
     auto& then = *request.add_success()->mutable_request_put();
     then.set_key(key);
-    then.set_value(std::to_string(op.input.value));
+    then.set_value(value_of(op.input.value));
     etcdserverpb::TxnResponse response;
     const grpc::Status status = stub.Txn(&context, request, &response);
     op.output.succeeded = response.succeeded();
@@ -193,7 +194,8 @@ Histories Workload::stop() {
 
 std::string Workload::pick_key(std::uint64_t random) {
   const std::uint64_t generation = recorded_ / (options_.operations_per_key * options_.hot_keys);
-  return "jepsen/" + std::to_string(generation) + "/" + std::to_string(random % options_.hot_keys);
+  return kRegisterPrefix + std::to_string(generation) + "/" +
+         std::to_string(random % options_.hot_keys);
 }
 
 void Workload::record(const std::string& key, Op op) {

@@ -14,6 +14,9 @@
 
 namespace raftkit::jepsen {
 
+/// Keys with this prefix hold what value_of() returns.
+constexpr const char* kRegisterPrefix = "jepsen/";
+
 enum class Action : std::uint8_t { get, put, compare_and_set };
 
 struct Input {
@@ -23,7 +26,7 @@ struct Input {
 };
 
 struct Output {
-  std::int64_t value = 0;  ///< get; 0: no such key
+  std::int64_t value = 0;  ///< get; 0: no such key; kDamagedValue: wrong bytes
   bool succeeded = false;  ///< compare_and_set
 };
 
