@@ -4,6 +4,7 @@
 #include <memory>
 #include <ostream>
 
+#include "jepsen-lite/values.hpp"
 #include "unit/kvstore/random_requests.hpp"
 
 namespace kvstore::differential {
@@ -82,8 +83,7 @@ Operation about_leases(RandomRequests& random) {
   }
 }
 
-Operation operation(std::uint64_t seed, Kinds kinds) {
-  RandomRequests random(seed);
+Operation with_small_values(RandomRequests& random, Kinds kinds) {
   const auto kind = random.below(100);
   if (kind < 3) {
     etcdserverpb::CompactionRequest request;
@@ -109,6 +109,39 @@ Operation operation(std::uint64_t seed, Kinds kinds) {
   auto request = random.range(kWindow - 1);
   request.set_serializable(random.below(4) == 0);
   return {request};
+}
+
+/// Replaces each field named `value` that is set, however deep, by what `change` makes of it.
+void change_values(Message& message, const std::function<std::string(const std::string&)>& change) {
+  const Reflection& parts = *message.GetReflection();
+  std::vector<const FieldDescriptor*> fields;
+  parts.ListFields(message, &fields);
+  for (const FieldDescriptor* field : fields) {
+    if (field->cpp_type() == FieldDescriptor::CPPTYPE_STRING && field->name() == "value")
+      parts.SetString(&message, field, change(parts.GetString(message, field)));
+    if (field->cpp_type() != FieldDescriptor::CPPTYPE_MESSAGE) continue;
+    if (!field->is_repeated()) change_values(*parts.MutableMessage(&message, field), change);
+    for (int i = 0; field->is_repeated() && i < parts.FieldSize(message, field); ++i)
+      change_values(*parts.MutableRepeatedMessage(&message, field, i), change);
+  }
+}
+
+/// RandomRequests puts and compares the numbers below 30. A third of them always become the same
+/// large value, so that comparisons still find equal values. Other large values are used once.
+std::string maybe_enlarged(const std::string& value, RandomRequests& random) {
+  using raftkit::jepsen::large_value_of;
+  if (random.below(6) == 0)
+    return large_value_of(static_cast<std::int64_t>(random.below(1'000'000)));
+  const bool is_number = !value.empty() && value.size() <= 2;
+  return is_number && std::stoi(value) % 3 == 0 ? large_value_of(std::stoi(value)) : value;
+}
+
+Operation operation(std::uint64_t seed, Kinds kinds) {
+  RandomRequests random(seed);
+  Operation made = with_small_values(random, kinds);
+  const auto enlarge = [&](const std::string& value) { return maybe_enlarged(value, random); };
+  std::visit([&](Message& request) { change_values(request, enlarge); }, made.request);
+  return made;
 }
 
 using Smaller = std::vector<std::unique_ptr<Message>>;
@@ -182,10 +215,21 @@ rc::Seq<Operation> simpler(const Operation& operation) {
 std::string Operation::text() const {
   return std::visit(
       [](const auto& message) {
-        return std::string(message.GetDescriptor()->name()) + " { " + message.ShortDebugString() +
-               " }";
+        return std::string(message.GetDescriptor()->name()) + " { " + one_line(message) + " }";
       },
       request);
+}
+
+std::string one_line(const Message& message) {
+  const std::unique_ptr<Message> copy(message.New());
+  copy->CopyFrom(message);
+  change_values(*copy, [](const std::string& value) {
+    constexpr std::size_t shown_bytes = 8;
+    if (value.size() <= shown_bytes) return value;
+    return value.substr(0, shown_bytes) + "... (" + std::to_string(value.size()) + " bytes, hash " +
+           std::to_string(std::hash<std::string>()(value)) + ")";
+  });
+  return copy->ShortDebugString();
 }
 
 void showValue(const Script& script, std::ostream& os) {

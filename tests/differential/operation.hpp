@@ -53,4 +53,8 @@ struct Kinds {
 void change_revisions(google::protobuf::Message& message,
                       const std::function<std::int64_t(std::int64_t)>& change);
 
+/// Returns the message on one line. A long value appears as its beginning, its size and a hash of
+/// all its bytes.
+[[nodiscard]] std::string one_line(const google::protobuf::Message& message);
+
 }  // namespace kvstore::differential

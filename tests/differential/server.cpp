@@ -67,8 +67,10 @@ void Server::start() {
   process_ = std::make_unique<Cluster>(options_);
   process_->start(0);
   process_->wait_until_serving(0, kStartLimit);
-  const auto channel =
-      grpc::CreateChannel(process_->endpoint(0), grpc::InsecureChannelCredentials());
+  grpc::ChannelArguments arguments;
+  arguments.SetMaxReceiveMessageSize(-1);  // an answer may have many large values
+  const auto channel = grpc::CreateCustomChannel(
+      process_->endpoint(0), grpc::InsecureChannelCredentials(), arguments);
   kv_ = KV::NewStub(channel);
   lease_ = Lease::NewStub(channel);
   watch_ = etcdserverpb::Watch::NewStub(channel);
@@ -82,7 +84,7 @@ std::string Server::shown(Response response) {
   change_revisions(response, [this](std::int64_t revision) { return revision - before_; });
   if (response.header().revision() > 0) revision_ = response.header().revision();
   blank(response);
-  return response.ShortDebugString();
+  return one_line(response);
 }
 
 template <class Response, class Request, class Method>
@@ -236,7 +238,7 @@ std::string Server::heard_by(Watcher& watcher) {
     change_revisions(response, [this](std::int64_t revision) { return revision - before_; });
     // How many there are in one message is the server's business.
     for (const auto& event : response.events())
-      text += "\n" + event.ShortDebugString();
+      text += "\n" + one_line(event);
     if (response.events_size() > 0 && response.events().rbegin()->kv().mod_revision() >= last) {
       watcher.context.TryCancel();
       return text;
