@@ -1,9 +1,12 @@
 """A cluster whose members run different programs, and the checks that they hold the same data."""
+import contextlib
+import http.client
 import json
 import signal
 import time
 
 from cases import Failed
+from large_values import LargeValues
 from members import NAMES, START_SECONDS, STOP_SECONDS, etcdctl, wait_until
 from steps import hashes, member_status
 from traffic import encoded
@@ -24,6 +27,7 @@ class MixedCluster:
         self.cluster = cluster
         self.programs = programs
         self.fills = 0
+        self.large = LargeValues(self.ask)
 
     def flags(self, _member):
         return SMALL_LOG + COMPARISONS
@@ -79,8 +83,19 @@ class MixedCluster:
             first, *others = (self.contents(member, revision) for member in range(len(NAMES)))
             if any(other != first for other in others):
                 raise Failed(f"{what}: members differ at revision {revision}")
+        for member in range(len(NAMES)):
+            self.large.verify(what, member)
+        self.compare_hashes(what, newest)
         print(f"{what}: {len(first)} keys at revision {newest}, the same at all members", flush=True)
         return newest
+
+    def compare_hashes(self, what, revision):
+        """All members have applied `revision`, and no compaction is under way."""
+        answers = [json.loads(self.ask(member, "endpoint", "hashkv", f"--rev={revision}", "-w", "json"))[0]["HashKV"]
+                   for member in range(len(NAMES))]
+        found = [(answer["compact_revision"], answer["hash"]) for answer in answers]
+        if len(set(found)) != 1:
+            raise Failed(f"{what}: the members' compacted revisions and hashes at revision {revision} differ: {found}")
 
     def leader(self):
         seen = [member_status(self.cluster, member) for member in range(len(NAMES))]
@@ -99,11 +114,22 @@ class MixedCluster:
                 self.cluster.wait_until_healthy(leader)
         raise Failed(f"{NAMES[member]} does not come to lead")
 
+    def lengthen_log(self, member):
+        """Puts through the JSON gateway, which is far faster than etcdctl. If that fails, the other clients do the writing."""
+        request = json.dumps({"key": encoded("filler"), "value": encoded("1")})
+        with contextlib.closing(http.client.HTTPConnection(self.cluster.client(member), timeout=START_SECONDS)) as connection:
+            with contextlib.suppress(OSError, http.client.HTTPException):
+                for _ in range(ENTRIES_AWAY):
+                    connection.request("POST", "/v3/kv/put", request)
+                    connection.getresponse().read()
+
     def send_snapshot(self, leader, away):
         self.lead(leader)
         self.cluster.kill(away)
         before = self.cluster.log(away).count("snapshot_restore")
+        self.large.change(leader)
         enough = self.revision(leader) + ENTRIES_AWAY
+        self.lengthen_log(leader)
         wait_until("clients write", lambda: self.revision(leader) >= enough)
         if self.leader() != leader:
             raise Failed(f"{NAMES[leader]} does not lead any more: nothing was shown")

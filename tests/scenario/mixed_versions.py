@@ -4,7 +4,8 @@
 Whenever both versions are there, members of each lead, die, and need a snapshot from the other; thousands of
 keys are deleted at once, and history is compacted. All members must hold the same after each step, now and at an
 older revision, and in the end all that clients were told is written. No member may end by itself. The older program
-is kept out of the upgraded cluster, with a data directory and without one.
+is kept out of the upgraded cluster, with a data directory and without one. Values of up to 20 KiB are written in every
+phase. After each step, every member must return them and their history byte for byte.
 
 The older program is built from its commit, which takes minutes the first time; or say where it is. With the first
 release there are no leases, no watch and no way back.
@@ -21,9 +22,10 @@ import time
 
 import pages
 from cases import NOT_INSTALLED, Failed
+from large_values import ValueWatcher
 from members import NAMES, START_SECONDS, Cluster, environment, etcdctl, wait_until
 from mixed_cluster import KEYS, SMALL_LOG, TRIES, MixedCluster, check_hashes, check_writes
-from traffic import ABANDONED, Services, Watcher, Writers
+from traffic import ABANDONED, Services, Writers
 
 PREVIOUS_RELEASE = "a66942f"
 RUNBOOK = pages.blocks("docs/upgrade.md")
@@ -45,9 +47,29 @@ class Upgrade(MixedCluster):
         is_too_old_to_compare = self.programs[member] == self.older and self.is_first_release
         return SMALL_LOG if is_too_old_to_compare else super().flags(member)
 
+    def compare_hashes(self, what, revision):
+        if not (self.is_first_release and self.older in self.programs):
+            super().compare_hashes(what, revision)
+
+    def compact(self, member, revision):
+        if self.watcher is not None:
+            wait_until(f"the watcher has seen revision {revision}", lambda: self.watcher.revision >= revision)
+        self.ask(member, "compaction", str(revision))
+        self.large.compacted(revision)
+        self.large.change(member)
+        self.compare("compacted", revision)
+
+    def rewrite_large_values(self):
+        """Leaves large values in the history on both sides of a compaction."""
+        self.large.change(0)
+        middle = self.large.change(1)
+        self.large.change(2)
+        self.compact(0, middle)
+
     def replace(self, member, program):
         """As operators do it: stop, exchange the program, start."""
         self.stop(member)
+        self.large.change((member + 1) % len(NAMES))
         self.programs[member] = program
         self.start(member)
         self.cluster.wait_until_healthy(member)
@@ -80,19 +102,22 @@ class Upgrade(MixedCluster):
         self.delete(older, "b/", KEYS, "--prev-kv")
         deleted = self.compare("prefixes deleted", full)
         self.fill("a/")
-        if self.watcher is not None:
-            wait_until(f"the watcher has seen revision {deleted}", lambda: self.watcher.revision >= deleted)
-        self.ask(older, "compaction", str(deleted))
-        self.compare("compacted", deleted)
+        self.large.change(newer)
+        self.compact(older, deleted)
         self.send_snapshot(newer, older)
         self.send_snapshot(older, newer)
 
     def go_forward(self):
+        self.rewrite_large_values()
         for member in range(len(NAMES)):
             self.replace(member, self.newer)
             if member + 1 < len(NAMES):
                 self.live_mixed()
         self.wait_for_level(4)
+        self.large.change(0)
+        self.compare("upgraded")
+        self.compact(0, self.large.churn())
+        self.send_snapshot(1, 2)
 
     def keep_older_out(self):
         cluster = self.cluster
@@ -131,11 +156,14 @@ class Upgrade(MixedCluster):
 
     def go_back(self):
         lease = self.checkpoint()
+        self.large.change(0)
         self.carry_out("prepare a rollback")
         for member in range(len(NAMES)):
             self.replace(member, self.older)
             if member == 0:
                 self.send_snapshot(1, 0)
+                self.send_snapshot(0, 1)
+        self.rewrite_large_values()
         before = time.monotonic()
         self.lead(1 if self.leader() == 0 else 0)
         if self.seconds_left(lease) < IDLE_TTL - 1 - (time.monotonic() - before):
@@ -156,7 +184,7 @@ def from_first_release(upgrade):
 
 def there_and_back(upgrade):
     cluster = upgrade.cluster
-    with Watcher(cluster) as upgrade.watcher:
+    with ValueWatcher(cluster) as upgrade.watcher:
         with Writers(cluster) as writers, Services(cluster) as services:
             wait_until("a service has registered", services.is_holding.is_set)
             upgrade.go_forward()
@@ -173,14 +201,17 @@ def there_and_back(upgrade):
         wait_until("the watcher has seen all", lambda: watcher.faults or watcher.revision >= newest)
     if watcher.faults or watcher.keys != held:
         raise Failed(f"the watcher's events do not add up to what the members hold: {watcher.faults[:3]}")
+    watcher.verify(upgrade.large)
     print(f"{services.abandoned} leases have expired, and the watcher has seen {newest - 1} revisions in order")
     check_hashes(cluster)
 
+    upgrade.watcher = None
     for member in range(len(NAMES)):
         upgrade.replace(member, upgrade.newer)
     upgrade.wait_for_level(3)
     upgrade.carry_out("end the hold")
     upgrade.wait_for_level(4)
+    upgrade.rewrite_large_values()
     check_hashes(cluster)
 
 
