@@ -45,6 +45,22 @@ TEST_CASE("CRC-32C by table equals that of the CPU at each length and alignment"
   }
 }
 
+TEST_CASE("CRC-32C by table equals that of the CPU for long inputs", "[wire]") {
+  std::string text;
+  for (std::uint32_t state = 1; text.size() < 200'000; state = state * 1'664'525 + 1'013'904'223)
+    text += static_cast<char>(state >> 24U);
+  const std::uint32_t seed = GENERATE(0U, 0xE3069283U);
+  const auto agree = [&](std::string_view part) {
+    return raftkit::wire::crc32c_by_table(std::as_bytes(std::span(part)), seed) == crc(part, seed);
+  };
+
+  for (std::size_t size = 0; size <= 4200; ++size) {
+    CAPTURE(size);
+    REQUIRE(agree(std::string_view(text).substr(size % 11, size)));
+  }
+  CHECK(agree(text));
+}
+
 TEST_CASE("What bytes make of a difference between seeds depends on their number alone", "[wire]") {
   const std::size_t size = GENERATE(0U, 1U, 2U, 3U, 511U, 4096U, 1'000'003U);
   const std::uint32_t left = GENERATE(0U, 1U, 0x80000000U, 0xE3069283U);
