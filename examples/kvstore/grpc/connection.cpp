@@ -21,7 +21,11 @@ constexpr std::chrono::milliseconds kDrainGrace{100};
 constexpr std::chrono::nanoseconds kPlainPingTimeout = std::chrono::minutes(1);
 // A write that took so long has waited for the client to empty the socket's buffer.
 constexpr std::chrono::milliseconds kBlockedWrite{100};
-constexpr std::size_t kBatchBytes = std::size_t{64} << 10;
+constexpr std::size_t kLargeReadBytes = std::size_t{64} << 10;
+// A batch of output can exceed this by one frame of 16 KiB, and must still be smaller than 64 KiB.
+// Asio, TLS and the kernel each split a write at about that size, and the few bytes that are left
+// over would cost a system call and a packet of their own.
+constexpr std::size_t kBatchBytes = std::size_t{47} << 10;
 // Most connections are idle, or have little to say at a time.
 constexpr std::size_t kSmallBuffer = std::size_t{4} << 10;
 
@@ -121,7 +125,7 @@ void Connection::on_read(error_code failed, std::size_t count) {
   is_flushing_soon_ = false;
   if (!is_http2) return close();
   if (count == in_.size()) {
-    in_.resize(kBatchBytes);
+    in_.resize(kLargeReadBytes);
   } else if (in_.size() > kSmallBuffer && count < kSmallBuffer) {
     in_ = std::vector<std::uint8_t>(kSmallBuffer);
   }

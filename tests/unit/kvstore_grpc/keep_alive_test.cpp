@@ -1,5 +1,8 @@
 // What becomes of a connection whose client is silent.
+#include <algorithm>
 #include <array>
+#include <numeric>
+#include <sys/socket.h>
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/read.hpp>
@@ -20,16 +23,19 @@ constexpr char kPing = 6;  // type of a frame
 constexpr char kData = 0;
 constexpr char kGoAway = 7;
 
+/// With `packets`, each read of the client returns exactly one write of the server.
+enum class SocketKind { stream, packets };
+
 /// A client that says nothing unless it is told to.
 class SilentClient {
  public:
-  explicit SilentClient(const ConnectionRules& rules, const PlainService& plain = {})
+  explicit SilentClient(const ConnectionRules& rules,
+                        const PlainService& plain = {},
+                        SocketKind kind = SocketKind::stream)
       : socket_(io_) {
     methods_.set_connection_rules(rules);
-    tcp::acceptor acceptor(io_, tcp::endpoint(boost::asio::ip::address_v4::loopback(), 0));
-    socket_.connect(acceptor.local_endpoint());
     connection_ = std::make_shared<Connection>(
-        acceptor.accept(),
+        kind == SocketKind::stream ? connect_stream() : connect_packets(),
         methods_,
         io_.get_executor(),
         "1",
@@ -39,7 +45,7 @@ class SilentClient {
     const std::string greeting =
         std::string("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n") + std::string("\0\0\0\4\0\0\0\0\0", 9);
     boost::asio::write(socket_, boost::asio::buffer(greeting));
-    (void)types_of_frames();
+    if (kind == SocketKind::stream) (void)types_of_frames();
   }
 
   /// Calls a method that answers with `answer`.
@@ -102,6 +108,14 @@ class SilentClient {
     }
     return types;
   }
+  /// Reads until the server has nothing more to send. Needs SocketKind::packets.
+  std::vector<std::size_t> sizes_of_writes() {
+    std::vector<char> any(std::size_t{1} << 20);
+    std::vector<std::size_t> sizes;
+    for (io_.poll(); socket_.available() > 0; io_.poll())
+      sizes.push_back(socket_.read_some(boost::asio::buffer(any)));
+    return sizes;
+  }
   bool is_closed() {
     io_.poll();
     socket_.non_blocking(true);
@@ -113,6 +127,19 @@ class SilentClient {
   }
 
  private:
+  /// Both functions connect the client's socket and return the server's.
+  tcp::socket connect_stream() {
+    tcp::acceptor acceptor(io_, tcp::endpoint(boost::asio::ip::address_v4::loopback(), 0));
+    socket_.connect(acceptor.local_endpoint());
+    return acceptor.accept();
+  }
+  tcp::socket connect_packets() {
+    std::array<int, 2> ends{};
+    REQUIRE(::socketpair(AF_UNIX, SOCK_SEQPACKET, 0, ends.data()) == 0);
+    socket_.assign(tcp::v4(), ends[0]);
+    return {io_, tcp::v4(), ends[1]};
+  }
+
   boost::asio::io_context io_;
   tcp::socket socket_;
   Methods methods_;
@@ -131,6 +158,20 @@ TEST_CASE("A silent connection frees the buffer of its last answer", "[kvstore][
     client.pass(seconds(1));
   });
   CHECK(kept < answer->size() / 2);
+}
+
+TEST_CASE("A large response is sent in large writes only", "[kvstore][grpc]") {
+  SilentClient client({}, {}, SocketKind::packets);
+  const auto answer = std::make_shared<const std::string>(std::size_t{2} << 20, 'x');
+  client.ask_for(answer);
+  std::vector<std::size_t> sizes = client.sizes_of_writes();  // up to the initial window
+  const std::size_t first = std::accumulate(sizes.begin(), sizes.end(), std::size_t{0});
+
+  client.open_windows();
+  sizes = client.sizes_of_writes();
+
+  REQUIRE(std::accumulate(sizes.begin(), sizes.end(), first) > answer->size());
+  CHECK(*std::min_element(sizes.begin(), sizes.end() - 1) >= std::size_t{32} << 10);
 }
 
 TEST_CASE("A silent client is pinged, and left when nothing comes back", "[kvstore][grpc]") {
