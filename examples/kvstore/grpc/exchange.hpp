@@ -108,6 +108,10 @@ class Exchange {
   /// request are in memory, and begin with a message of `message_bytes` (0 if unknown). Returns
   /// false if the connection uses too much memory, and the request must be refused.
   [[nodiscard]] bool open_window(std::size_t stored_bytes, std::size_t message_bytes);
+  /// Whether the budget covers all of the message that was passed to open_window().
+  [[nodiscard]] bool has_reservation() const {
+    return is_in_budget_ && connection_->budget.has_reservation(id_);
+  }
   /// Must be called when the message that was passed to open_window() has been freed.
   void release_reservation();
 

@@ -93,7 +93,10 @@ std::string_view Http2Call::metadata(std::string_view name) const {
 }
 
 void Http2Call::receive(std::string_view bytes) {
-  if (!is_finished_) in_.add(bytes);
+  if (is_finished_) return;
+  in_.add(bytes);
+  // Outside the budget, a length that the client has merely announced must not allocate memory.
+  if (has_reservation()) in_.reserve_next();
 }
 
 void Http2Call::advance() {

@@ -23,6 +23,11 @@ class MessageReader {
   /// Sets the compression algorithm that the client uses, if any.
   void set_encoding(std::string_view encoding) { encoding_ = encoding; }
   void add(std::string_view bytes);
+  /// Allocates the memory for all of the next message, so that add() does not have to move the part
+  /// that has arrived. It invalidates the result of next().
+  void reserve_next() {
+    if (failure_.is_ok()) buffer_.reserve(taken_ + next_size());
+  }
 
   /// Returns the next complete message. It is valid until the next call of next() or add().
   [[nodiscard]] std::optional<std::string_view> next();

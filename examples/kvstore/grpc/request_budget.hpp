@@ -18,6 +18,9 @@ class RequestBudget {
 
   /// Whether `stream` holds a reservation now. If not, it waits for admit_next().
   [[nodiscard]] bool reserve(std::int32_t stream, std::size_t bytes);
+  [[nodiscard]] bool has_reservation(std::int32_t stream) const {
+    return reserved_.contains(stream);
+  }
   /// Ends the reservation of `stream`, or its wait.
   void release(std::int32_t stream);
   /// Gives the oldest waiting stream its reservation, if that fits now, and returns the stream.

@@ -8,6 +8,7 @@
 #include <catch2/catch.hpp>
 #include <google/protobuf/wrappers.pb.h>
 
+#include "client.hpp"
 #include "grpc/message_reader.hpp"
 #include "grpc/send_queue.hpp"
 #include "support/heap.hpp"
@@ -27,6 +28,22 @@ std::size_t bytes_after(Act act) {
       act(i);
   };
   return raftkit::test::heap_growth(repeat) / kCount;
+}
+
+/// The memory that `calls` requests of `size` bytes use after their first few bytes have arrived.
+std::size_t bytes_of_begun_requests(std::size_t calls, std::size_t size) {
+  Methods methods;
+  methods.add("/Put", {.answer = [](const std::shared_ptr<Call>&, std::string_view) {}});
+  kvstore::test::Client client(methods);
+  const std::string begin = kvstore::test::framed(std::string(size, 'x')).substr(0, 100);
+  return raftkit::test::heap_growth([&] {
+    for (std::size_t i = 0; i < calls; ++i) {
+      const std::int32_t id = client.call("/Put", begin, false);
+      client.run();
+      client.send(id, "more", false);
+      client.run();
+    }
+  });
 }
 
 }  // namespace
@@ -74,6 +91,18 @@ TEST_CASE("A stream between two messages holds no memory", "[kvstore][grpc]") {
           while (readers[i].next())
             continue;
         }) < 10);
+}
+
+TEST_CASE("A large request gets all of its memory at once, within the budget", "[kvstore][grpc]") {
+  const std::size_t size = std::size_t{1} << 20;
+  CHECK(bytes_of_begun_requests(1, size) > size);
+  CHECK(bytes_of_begun_requests(100, size) < kRequestBudgetBytes + size);
+}
+
+TEST_CASE("A request outside the budget uses memory only for the bytes that have arrived",
+          "[kvstore][grpc]") {
+  const std::size_t size = kStreamWindowBytes - kPrefixBytes;
+  CHECK(bytes_of_begun_requests(100, size) < 10 * size);
 }
 
 }  // namespace kvstore::http2::test
