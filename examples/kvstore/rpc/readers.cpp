@@ -98,6 +98,8 @@ void Readers::tick(std::chrono::steady_clock::time_point now) {
     given_up = take_out(
         [](const Waiting& each) { return each.hooks.is_given_up && each.hooks.is_given_up(); });
     overdue = take_overdue();
+    has_trimmed_since_tick_ = false;
+    maybe_trim_heap();
   }
   for (const Read& read : given_up)
     read(Errc::timed_out);
@@ -235,7 +237,14 @@ void Readers::release(const std::string& client, std::size_t bytes, const Deadli
   if (found->second.held_bytes == 0) clients_.erase(found);
   for (Lane* lane : {&keys_, &ranges_, &history_})
     wake(*lane);
-  if (held_bytes_ > 0 || released_bytes_ < kWorthGivingBack) return;
+  maybe_trim_heap();
+}
+
+/// A client that lists without a pause needs the same memory again at once, and would pay a page
+/// fault for each page that was returned. The heap is therefore trimmed at most once per tick.
+void Readers::maybe_trim_heap() {
+  if (has_trimmed_since_tick_ || held_bytes_ > 0 || released_bytes_ < kWorthGivingBack) return;
+  has_trimmed_since_tick_ = true;
   released_bytes_ = 0;
   boost::asio::post(ranges_.pool, [] { platform::trim_heap(); });
 }

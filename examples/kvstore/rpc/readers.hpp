@@ -137,6 +137,7 @@ class Readers : public std::enable_shared_from_this<Readers> {
   /// Removes the client reads for which `is_chosen` is true from all queues, and returns them.
   [[nodiscard]] std::vector<Read> take_out(const std::function<bool(const Waiting&)>& is_chosen);
   [[nodiscard]] std::vector<Holder> take_overdue();
+  void maybe_trim_heap();
 
   void release(const std::string& client, std::size_t bytes, const Deadline& deadline);
 
@@ -149,7 +150,8 @@ class Readers : public std::enable_shared_from_this<Readers> {
   std::uint64_t holds_ = 0;
   std::chrono::nanoseconds elapsed_ = {};  // between the first tick and the last
   std::optional<std::chrono::steady_clock::time_point> last_tick_;
-  std::size_t released_bytes_ = 0;         // Since memory was last returned to the system.
+  std::size_t released_bytes_ = 0;  // Since memory was last returned to the system.
+  bool has_trimmed_since_tick_ = false;
   std::map<std::string, Client> clients_;  // The clients that have unread responses.
   Lane keys_;
   Lane ranges_;

@@ -260,28 +260,56 @@ TEST_CASE("A call is ended for its answer only if that is late for its size, and
 }
 
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)  // they have their own malloc
-TEST_CASE("The memory of large answers goes back to the system", "[kvstore][rpc]") {
-  const auto resident_bytes = [] {
-    std::size_t all_pages = 0;
-    std::size_t resident_pages = 0;
-    std::ifstream("/proc/self/statm") >> all_pages >> resident_pages;
-    return resident_pages * static_cast<std::size_t>(::getpagesize());
-  };
-  const std::size_t bytes = std::size_t{64} << 20;
+namespace {
+
+constexpr std::size_t kLargeAnswerBytes = std::size_t{64} << 20;
+
+std::size_t resident_bytes() {
+  std::size_t all_pages = 0;
+  std::size_t resident_pages = 0;
+  std::ifstream("/proc/self/statm") >> all_pages >> resident_pages;
+  return resident_pages * static_cast<std::size_t>(::getpagesize());
+}
+
+/// Leaves nearly kLargeAnswerBytes of free memory between the blocks of the result. By itself
+/// malloc gives back only what lies behind the last block in use.
+std::vector<std::string> fragment_heap() {
   const std::size_t count = 4096;
-  const auto readers = make_readers();
-  auto held = readers->hold("slow", bytes);
-  std::vector<std::string> values(count, std::string(bytes / count, 'x'));
-  // By itself malloc gives back only what lies behind the last block in use.
+  std::vector<std::string> values(count, std::string(kLargeAnswerBytes / count, 'x'));
   for (std::size_t i = 0; i < count; ++i) {
     if (i % 256 != 0) std::string().swap(values[i]);
   }
+  return values;
+}
+
+}  // namespace
+
+TEST_CASE("The memory of large answers goes back to the system", "[kvstore][rpc]") {
+  const auto readers = make_readers();
+  auto held = readers->hold("slow", kLargeAnswerBytes);
+  const auto values = fragment_heap();
   const std::size_t before = resident_bytes();
 
   held.reset();
   readers->join();
 
-  CHECK(resident_bytes() + bytes / 2 < before);
+  CHECK(resident_bytes() + kLargeAnswerBytes / 2 < before);
+}
+
+TEST_CASE("The memory of further large answers stays until the next tick", "[kvstore][rpc]") {
+  const bool ticks = GENERATE(false, true);
+  const auto readers = make_readers();
+  readers->hold("fast", kLargeAnswerBytes).reset();
+  REQUIRE_FALSE(Read(*readers, Kind::range).outcome());  // runs after the first trim
+  auto held = readers->hold("fast", kLargeAnswerBytes);
+  const auto values = fragment_heap();
+  const std::size_t before = resident_bytes();
+
+  held.reset();
+  if (ticks) readers->tick({});
+  readers->join();
+
+  CHECK((resident_bytes() + kLargeAnswerBytes / 2 < before) == ticks);
 }
 #endif
 
