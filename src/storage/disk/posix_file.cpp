@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "storage/disk/file_calls.hpp"
+#include "storage/disk/zero_ahead_file.hpp"
 
 namespace raftkit::storage::posix {
 
@@ -37,7 +38,7 @@ Result<std::uint64_t> size_of(const Descriptor& file, const std::string& path) {
 class PosixWritableFile final : public WritableFile {
  public:
   PosixWritableFile(std::string path, Descriptor file, std::uint64_t size)
-      : path_(std::move(path)), file_(std::move(file)), size_(size), blank_from_(size) {}
+      : path_(std::move(path)), file_(std::move(file)), size_(size) {}
 
   Result<void> append(std::span<const std::byte> bytes) override { return write_at(size_, bytes); }
 
@@ -51,8 +52,6 @@ class PosixWritableFile final : public WritableFile {
       bytes = bytes.subspan(written);
       offset += written;
       size_ = std::max(size_, offset);
-      has_grown_ = has_grown_ || offset > blank_from_;
-      blank_from_ = std::max(blank_from_, offset);
       note_unsynced(written);
     }
     return {};
@@ -75,12 +74,11 @@ class PosixWritableFile final : public WritableFile {
         without_interruption([&] { return ::ftruncate(file_.number(), static_cast<off_t>(size)); });
     if (result != 0) return system_error("truncate", path_, errno);
     size_ = size;
-    blank_from_ = std::min(blank_from_, size);
     return {};
   }
 
   Result<void> sync() override {
-    write_ahead();
+    unsynced_bytes_ = 0;
     const int result = without_interruption([&] { return sync_data(file_.number()); });
     if (result != 0) return system_error("fsync", path_, errno);
     return {};
@@ -96,18 +94,6 @@ class PosixWritableFile final : public WritableFile {
     constexpr std::uint64_t kStepBytes = 512 << 10;
     const std::uint64_t before = std::exchange(unsynced_bytes_, unsynced_bytes_ + bytes);
     if (before / kStepBytes != unsynced_bytes_ / kStepBytes) start_writeback(file_.number());
-  }
-
-  /// The first write to a reserved block changes the file system's own data, which costs the sync
-  /// a second write to the device. Where syncs are small, one of them pays that for many.
-  void write_ahead() {
-    constexpr std::uint64_t kSmallSyncBytes = 32 << 10;
-    constexpr std::uint64_t kAheadBytes = 256 << 10;
-    const bool is_small = std::exchange(unsynced_bytes_, 0) < kSmallSyncBytes;
-    if (!std::exchange(has_grown_, false) || !is_small) return;
-    const std::uint64_t end = std::min(size_, blank_from_ + kAheadBytes);
-    (void)write_zeros(blank_from_, end);  // if it fails, zeros are read there all the same
-    blank_from_ = end;
   }
 
   /// 0 or an errno.
@@ -139,8 +125,6 @@ class PosixWritableFile final : public WritableFile {
   std::string path_;
   Descriptor file_;
   std::uint64_t size_;
-  std::uint64_t blank_from_;  // from here on the file is reserved, and was never written
-  bool has_grown_ = false;    // into that part, since the last sync
   std::uint64_t unsynced_bytes_ = 0;
 };
 
@@ -219,7 +203,7 @@ Result<std::unique_ptr<WritableFile>> open_writable(const std::string& path, Dis
   if (!file.is_open()) return system_error("open", path, errno);
   const auto size = size_of(file, path);
   if (!size) return size.error();
-  return std::make_unique<PosixWritableFile>(path, std::move(file), *size);
+  return make_zero_ahead_file(std::make_unique<PosixWritableFile>(path, std::move(file), *size));
 }
 
 Result<std::unique_ptr<ReadableFile>> open_readable(const std::string& path) {

@@ -51,6 +51,8 @@ TEST_CASE("The zeros that a sync writes ahead change neither content nor size",
   for (const auto& offsets : {std::vector{300'000U, 0U, 690'000U, 500U}, std::vector{100U}}) {
     const auto file = posix_disk().open_writable(directory / "f", Disk::Open::append).value();
     REQUIRE(file->preallocate(expected.size()));
+    for (int sync = 0; sync < 16; ++sync)  // Zeros are written only after several small syncs.
+      REQUIRE(file->sync());
     for (const unsigned offset : offsets) {
       REQUIRE(file->write_at(offset, bytes_of("abc")));
       REQUIRE(file->sync());
@@ -59,6 +61,21 @@ TEST_CASE("The zeros that a sync writes ahead change neither content nor size",
   }
 
   CHECK((read_file(posix_disk(), directory / "f", 1 << 20).value() == expected));
+}
+
+TEST_CASE("After several small syncs, the preallocated blocks ahead are written",
+          "[storage][posix]") {
+  const TemporaryDirectory directory;
+  const auto file = posix_disk().open_writable(directory / "f", Disk::Open::create_new).value();
+  REQUIRE(file->preallocate(1 << 20));
+
+  for (unsigned offset = 0; offset < 16; ++offset)
+    REQUIRE((file->write_at(offset, bytes_of("a")) && file->sync()));
+
+  // File systems report preallocated blocks that were never written as a hole.
+  const int descriptor = ::open((directory / "f").c_str(), O_RDONLY | O_CLOEXEC);
+  CHECK(::lseek(descriptor, 0, SEEK_HOLE) >= 256 << 10);
+  ::close(descriptor);
 }
 
 TEST_CASE("Only the owner can reach what is made", "[storage][posix]") {
