@@ -18,7 +18,7 @@ case "${1:-}" in
     ;;
   "")
     cmake --build "$root/build/release" --target node-bench || fail "cannot build node-bench; run tests/run.sh first"
-    set -- "$root/build/release/bin/node-bench" --clients 1 --in-flight 0 --floor 0 --rounds 1 --seconds 5
+    set -- "$root/build/release/bin/node-bench" --clients 1 --in-flight 0 --floor 0 --bytes 256 --peer 0 --rounds 1 --seconds 5
     ;;
 esac
 ensure_packages linux-perf

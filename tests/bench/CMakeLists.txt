@@ -14,10 +14,21 @@ if(RAFTKIT_BUILD_EXAMPLES)
   endforeach()
 endif()
 
-add_executable(node-bench kv_processes.cpp node/cluster.cpp node/floor.cpp node/main.cpp)
+add_executable(node-bench kv_processes.cpp node/floor.cpp node/libraft_cluster.cpp node/load.cpp node/main.cpp
+               node/raftkit_cluster.cpp)
 target_include_directories(node-bench PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(node-bench PRIVATE raftkit::raftkit raftkit_warnings)
 raftkit_uses_asio(node-bench)
+# node-bench also measures libraft if Debian 12's libraft-dev and libuv1-dev are installed. The header of Debian 13's
+# libraft 0.22 does not compile as C++.
+find_package(PkgConfig QUIET)
+if(PKG_CONFIG_FOUND)
+  pkg_check_modules(LIBRAFT QUIET IMPORTED_TARGET raft=0.15.0 libuv)
+endif()
+if(LIBRAFT_FOUND)
+  target_compile_definitions(node-bench PRIVATE RAFTKIT_BENCH_LIBRAFT)
+  target_link_libraries(node-bench PRIVATE PkgConfig::LIBRAFT)
+endif()
 
 add_executable(core-bench core_bench.cpp)
 target_link_libraries(core-bench PRIVATE raftkit_core raftkit_warnings)

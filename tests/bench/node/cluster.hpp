@@ -1,16 +1,15 @@
-// Three durable members in three processes; this one leads, and holds the clients.
+// The clusters that node-bench measures: three durable members in three processes.
 #pragma once
 
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
+#include <span>
 #include <string>
-#include <thread>
-#include <utility>
-
-#include <boost/asio/io_context.hpp>
-
-#include "raftkit/launch.hpp"
-
-#include "bench/node/measure.hpp"
+#include <vector>
 
 namespace raftkit::bench {
 
@@ -19,34 +18,34 @@ struct ClusterOptions {
   int port = 24500;  ///< the first of three
   bool apply_on_strand = false;
   std::chrono::microseconds worker_spin{0};
+  std::size_t command_bytes = 0;
 };
 
-/// Throws what fails. Owner: the main thread.
+/// The member in this process is the leader. Thread-safe.
 class Cluster {
  public:
-  explicit Cluster(const ClusterOptions& options);
+  /// Receives the reason if the proposal failed, and null otherwise.
+  using Handler = std::function<void(const char* failure)>;
+
+  Cluster() = default;
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
   Cluster(Cluster&&) = delete;
   Cluster& operator=(Cluster&&) = delete;
-  ~Cluster();  // joins the thread
+  virtual ~Cluster() = default;
 
-  /// Threads, each of which waits for its answer before it proposes again.
-  [[nodiscard]] Latencies run_blocking(std::size_t clients, Seconds time);
-  /// Handlers, each of which proposes the next command.
-  [[nodiscard]] Latencies run_pipeline(std::size_t in_flight, Seconds time);
+  /// Copies and proposes `command`. The leader's thread calls `handler` after it has applied the
+  /// command, and never inside this call.
+  virtual void propose(std::span<const std::byte> command, Handler handler) = 0;
 
-  [[nodiscard]] std::uint64_t syncs_of_leader() const { return counters_.file_syncs; }
-  [[nodiscard]] std::vector<int> pids() const { return {::getpid(), second_.pid(), third_.pid()}; }
-
- private:
-  Child second_;
-  Child third_;
-  boost::asio::io_context io_{1};
-  storage::DiskCounters counters_;
-  std::unique_ptr<storage::Disk> disk_ = make_counting_disk(storage::posix_disk(), counters_);
-  std::unique_ptr<Instance> leader_;
-  std::thread thread_;
+  /// Returns nothing if the library's syncs cannot be counted.
+  [[nodiscard]] virtual std::optional<std::uint64_t> syncs_of_leader() const = 0;
+  [[nodiscard]] virtual std::vector<int> pids() const = 0;
 };
+
+/// These functions return when the cluster has a leader, and throw if it cannot start.
+[[nodiscard]] std::unique_ptr<Cluster> start_raftkit(const ClusterOptions& options);
+/// Defined only if the build found libraft and set RAFTKIT_BENCH_LIBRAFT.
+[[nodiscard]] std::unique_ptr<Cluster> start_libraft(const ClusterOptions& options);
 
 }  // namespace raftkit::bench

@@ -1,18 +1,22 @@
-// Measures raftkit::Node as embedders use it, beside what disk and network cost without it.
+// Measures raftkit::Node as embedders use it, beside libraft and the bare disk and network.
 #include <filesystem>
+#include <fstream>
 #include <map>
 #include <sstream>
 
 #include "bench/kv_processes.hpp"
 #include "bench/node/cluster.hpp"
 #include "bench/node/floor.hpp"
+#include "bench/node/load.hpp"
 
 namespace raftkit::bench {
 
 namespace {
 
 constexpr const char* kUsage = R"(usage: node-bench [OPTION VALUE]...
-Three durable members in three processes, new in each round, commit commands of 256 bytes.
+Three durable members in three processes, new for each measurement, commit random commands.
+  --bytes N,...      sizes of the commands: multiples of 8, up to 1 MiB (default 256,16384)
+  --peer 0           leaves out libraft, which is measured if the build found it
   --clients N,...    threads that wait for each answer (default 1,8,32,64; 0: none)
   --in-flight N,...  proposals that handlers keep going (default 1,1024; 0: none)
   --seconds S        for each figure in each round (default 2)
@@ -26,11 +30,13 @@ Three durable members in three processes, new in each round, commit commands of 
 
 struct Options {
   ClusterOptions cluster{"."};
+  std::vector<std::size_t> command_bytes = {kCommandBytes, 16 << 10};
   std::vector<std::size_t> clients = {1, 8, 32, 64};
   std::vector<std::size_t> in_flight = {1, 1024};
   Seconds time{2};
   int rounds = 3;
   bool has_floor = true;
+  bool has_peer = true;
 };
 
 std::vector<std::size_t> numbers(const std::string& text) {
@@ -42,9 +48,20 @@ std::vector<std::size_t> numbers(const std::string& text) {
   return all;
 }
 
+std::vector<std::size_t> command_sizes(const std::string& text) {
+  std::vector<std::size_t> sizes = numbers(text);
+  for (const std::size_t size : sizes) {
+    // libraft requires a multiple of 8.
+    if (size % 8 != 0 || size > kMaxCommandBytes) throw std::invalid_argument(text);
+  }
+  return sizes;
+}
+
 Options parse(std::span<char*> words) {
   Options options;
   const std::map<std::string, std::function<void(const std::string&)>> setters = {
+      {"--bytes", [&](auto& value) { options.command_bytes = command_sizes(value); }},
+      {"--peer", [&](auto& value) { options.has_peer = value != "0"; }},
       {"--clients", [&](auto& value) { options.clients = numbers(value); }},
       {"--in-flight", [&](auto& value) { options.in_flight = numbers(value); }},
       {"--seconds", [&](auto& value) { options.time = Seconds(std::stod(value)); }},
@@ -80,13 +97,17 @@ class Table {
   }
 
   void print() {
-    std::puts("                  per second   median us      p99 us cpu us of 3 leader syncs");
+    std::printf("%-32s", "");
+    for (const char* title :
+         {"per second", "median us", "p99 us", "cpu us of 3", "disk B of 1", "leader syncs"})
+      std::printf("%13s", title);
+    std::puts("");
     for (const std::string& name : names_) {
-      std::printf("%-16s", name.c_str());
+      std::printf("%-32s", name.c_str());
       for (std::vector<double>& rounds : rows_[name]) {
         std::sort(rounds.begin(), rounds.end());
         const double median = rounds[rounds.size() / 2];
-        std::printf("%12.*f", median < 10 ? 1 : 0, median);
+        std::printf("%13.*f", median < 10 ? 1 : 0, median);
       }
       std::puts("");
     }
@@ -101,7 +122,75 @@ std::vector<double> figures_of(Latencies latencies, Seconds time) {
   return {latencies.count() / time.count(), latencies.quantile(0.5), latencies.quantile(0.99)};
 }
 
-void run_round(const Options& options, Table& table) {
+struct Library {
+  std::string name;
+  std::unique_ptr<Cluster> (*start)(const ClusterOptions&);
+};
+
+std::vector<Library> libraries_of(const Options& options) {
+  std::vector<Library> libraries = {{"raftkit", start_raftkit}};
+  if (!options.has_peer) return libraries;
+#ifdef RAFTKIT_BENCH_LIBRAFT
+  libraries.push_back({"libraft", start_libraft});
+#else
+  (void)std::fputs(
+      "libraft is left out: install libraft-dev 0.15.0 and libuv1-dev "
+      "(Debian 12), and build again after running cmake\n",
+      stderr);
+#endif
+  return libraries;
+}
+
+struct Load {
+  std::string name;
+  Latencies (*run)(Cluster&, Commands&, std::size_t, Seconds);
+  std::size_t width;
+};
+
+std::vector<Load> loads_of(const Options& options) {
+  std::vector<Load> loads;
+  loads.reserve(options.clients.size() + options.in_flight.size());
+  for (const std::size_t width : options.clients)
+    loads.push_back({std::to_string(width) + " blocking", run_blocking, width});
+  for (const std::size_t width : options.in_flight)
+    loads.push_back({std::to_string(width) + " in flight", run_pipeline, width});
+  return loads;
+}
+
+/// The bytes that the kernel has counted as written to disk, on average for one member.
+double disk_bytes_of(const Cluster& cluster) {
+  const std::vector<int> pids = cluster.pids();
+  double sum = 0;
+  for (const int pid : pids) {
+    std::ifstream counters("/proc/" + std::to_string(pid) + "/io");
+    std::string name;
+    for (double value = 0; counters >> name >> value;)
+      sum += name == "write_bytes:" ? value : 0;
+  }
+  return sum / static_cast<double>(pids.size());
+}
+
+/// Returns one row of the table. CPU time and disk bytes are per command.
+std::vector<double> measure(Cluster& cluster, Commands& commands, const Load& load, Seconds time) {
+  // The slower follower connects during this warm-up.
+  (void)run_blocking(cluster, commands, 1, Seconds(0.2));
+  const double cpu_before = use_of(cluster.pids()).cpu_seconds;
+  const double bytes_before = disk_bytes_of(cluster);
+  const std::uint64_t syncs_before = cluster.syncs_of_leader().value_or(0);
+  const auto begin = Clock::now();
+  const Latencies latencies = load.run(cluster, commands, load.width, time);
+  const Seconds elapsed = Clock::now() - begin;
+  const double cpu = use_of(cluster.pids()).cpu_seconds - cpu_before;
+  const double bytes = disk_bytes_of(cluster) - bytes_before;
+  auto figures = figures_of(latencies, elapsed);
+  figures.push_back(cpu * 1e6 / latencies.count());
+  figures.push_back(bytes / latencies.count());
+  if (const auto syncs = cluster.syncs_of_leader())
+    figures.push_back(static_cast<double>(*syncs - syncs_before));
+  return figures;
+}
+
+void run_round(const Options& options, const std::vector<Library>& libraries, Table& table) {
   const std::string& directory = options.cluster.directory;
   if (options.has_floor) {
     const Seconds time = options.time / 2;
@@ -109,31 +198,30 @@ void run_round(const Options& options, Table& table) {
     table.add("round trip", figures_of(measure_round_trip(time), time));
     table.add("bare commit", figures_of(measure_bare_commit(directory, time), time));
   }
-  Cluster cluster(options.cluster);
-  const auto measure = [&](std::size_t width, const char* kind, auto load) {
-    const double cpu_before = use_of(cluster.pids()).cpu_seconds;
-    const std::uint64_t syncs_before = cluster.syncs_of_leader();
-    const auto begin = Clock::now();
-    const Latencies latencies = (cluster.*load)(width, options.time);
-    const Seconds time = Clock::now() - begin;
-    const double cpu = use_of(cluster.pids()).cpu_seconds - cpu_before;
-    auto figures = figures_of(latencies, time);
-    figures.push_back(cpu * 1e6 / latencies.count());
-    figures.push_back(static_cast<double>(cluster.syncs_of_leader() - syncs_before));
-    table.add(std::to_string(width) + kind, figures);
-  };
-  for (const std::size_t width : options.clients)
-    measure(width, " blocking", &Cluster::run_blocking);
-  for (const std::size_t width : options.in_flight)
-    measure(width, " in flight", &Cluster::run_pipeline);
+  ClusterOptions cluster = options.cluster;
+  cluster.directory += "/cluster";
+  for (const std::size_t bytes : options.command_bytes) {
+    cluster.command_bytes = bytes;
+    Commands commands(bytes);
+    for (const Load& load : loads_of(options)) {
+      for (const Library& library : libraries) {
+        const auto figures = measure(*library.start(cluster), commands, load, options.time);
+        table.add(std::to_string(bytes) + " B, " + load.name + ", " + library.name, figures);
+        std::filesystem::remove_all(cluster.directory);
+      }
+    }
+  }
 }
 
 void run(const Options& options) {
   Table table;
+  std::vector<Library> libraries = libraries_of(options);
   for (int round = 1; round <= options.rounds; ++round) {
     (void)std::fprintf(stderr, "round %d of %d\n", round, options.rounds);
     std::filesystem::create_directories(options.cluster.directory);
-    run_round(options, table);
+    run_round(options, libraries, table);
+    // A disk may be slower after a load, so the libraries take turns to go first.
+    std::reverse(libraries.begin(), libraries.end());
     std::filesystem::remove_all(options.cluster.directory);
   }
   table.print();
