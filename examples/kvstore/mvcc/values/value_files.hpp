@@ -1,0 +1,40 @@
+// The value files of a store at one moment, for reading.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "raftkit/disk.hpp"
+#include "raftkit/result.hpp"
+
+#include "mvcc/values/value_ref.hpp"
+
+namespace kvstore::mvcc {
+
+inline constexpr std::string_view kValueFileSuffix = ".val";
+
+[[nodiscard]] std::string value_file_path(const std::string& directory, std::uint32_t number);
+/// Returns the number in the name of a value file, or nothing for any other name.
+[[nodiscard]] std::optional<std::uint32_t> value_file_number(std::string_view name);
+[[nodiscard]] raftkit::Error missing_value_file(const std::string& directory, std::uint32_t number);
+
+/// A set of open value files. The files stay on disk for as long as any set contains them.
+/// Immutable.
+struct ValueFiles {
+  std::string directory;
+  std::map<std::uint32_t, std::shared_ptr<const raftkit::storage::ReadableFile>> by_number;
+
+  /// Reads a value into `out`, which has `ref.size` bytes, and verifies its checksum.
+  /// Errors: io_error · corrupt_data: the file is missing, too short or damaged.
+  [[nodiscard]] raftkit::Result<void> read(const ValueRef& ref, std::span<std::byte> out) const;
+  /// Does the same, and resizes `out` first.
+  [[nodiscard]] raftkit::Result<void> read(const ValueRef& ref, std::string& out) const;
+};
+
+}  // namespace kvstore::mvcc
