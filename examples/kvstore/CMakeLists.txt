@@ -34,14 +34,14 @@ kvstore_layer(mvcc
   SOURCES mvcc/db/stage.cpp mvcc/db/staged_db.cpp mvcc/db/staged_snapshot.cpp mvcc/db/verified_db.cpp
           mvcc/alarms.cpp mvcc/key_counts.cpp mvcc/compactor.cpp mvcc/cursors.cpp mvcc/database.cpp
           mvcc/deletions.cpp mvcc/lease_records.cpp mvcc/leases.cpp mvcc/key_cache.cpp mvcc/reclaimer.cpp mvcc/records.cpp
-          mvcc/store.cpp mvcc/view.cpp mvcc/writer.cpp mvcc/writer_leases.cpp
+          mvcc/store.cpp mvcc/view.cpp mvcc/writer.cpp mvcc/writer_leases.cpp mvcc/writer_values.cpp
           mvcc/hash/agreement.cpp mvcc/hash/hasher.cpp mvcc/hash/history_hash.cpp
-          mvcc/values/value_files.cpp mvcc/values/value_log.cpp mvcc/values/victims.cpp
+          mvcc/value_collector.cpp mvcc/values/value_files.cpp mvcc/values/value_log.cpp mvcc/values/victims.cpp
   LIBRARIES kvstore_platform raftkit::raftkit leveldb::leveldb)
 kvstore_layer(state_machine
   SOURCES state_machine/applier.cpp state_machine/changes.cpp state_machine/compare.cpp state_machine/features.cpp
           state_machine/kv_state_machine.cpp state_machine/lease_commands.cpp
-          state_machine/reads.cpp state_machine/request_error.cpp
+          state_machine/range_encoding.cpp state_machine/reads.cpp state_machine/request_error.cpp
           state_machine/result.cpp state_machine/snapshot_stream.cpp state_machine/space.cpp state_machine/transaction.cpp
           state_machine/validate.cpp
   LIBRARIES kvstore_mvcc kvstore_proto)

@@ -124,7 +124,7 @@ class Upgrade(MixedCluster):
         self.stop(0)
         self.programs[0] = self.older
         self.start(0)
-        if cluster.processes[0].wait(START_SECONDS) != 1 or "its format is 5" not in cluster.log(0):
+        if cluster.processes[0].wait(START_SECONDS) != 1 or "its format is 6" not in cluster.log(0):
             raise Failed("the older program does not refuse a store of the newer level")
         self.programs[0] = self.newer
         self.start(0)

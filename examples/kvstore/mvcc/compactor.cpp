@@ -23,6 +23,8 @@ namespace {
 constexpr std::size_t kChangesPerBatch = 1000;
 // Between two steps: so ten thousand changes a second go under any load.
 constexpr std::chrono::milliseconds kLongestPause{100};
+// How often the thread looks whether the readers of retired value files are done.
+constexpr std::chrono::seconds kRetiredFilesPoll{1};
 // Watchers that are always behind must not keep the disk space for ever.
 constexpr std::chrono::seconds kLongestPostponement{40};
 
@@ -32,7 +34,10 @@ Compactor::Compactor(std::shared_ptr<Database> database, Options options)
     : database_(std::move(database)),
       options_(std::move(options)),
       // A deletion that fails here is tried again, and reported, in the round after the merge.
-      reclaimer_(*database_, [this] { (void)repeat(options_.carry_out_deletions); }) {}
+      reclaimer_(*database_, [this] { (void)repeat(options_.carry_out_deletions); }),
+      value_collector_(*database_,
+                       {.commit = options_.commit, .before_step = [this] { catch_up(); }},
+                       is_stopping_) {}
 
 void Compactor::stop() {
   {
@@ -40,6 +45,10 @@ void Compactor::stop() {
     is_stopping_ = true;
   }
   stopping_.notify_all();
+  boost::asio::post(pool_, [this] {
+    collection_timer_.cancel();
+    deletion_timer_.cancel();
+  });
   pool_.join();
   stop_waiting();
 }
@@ -99,7 +108,9 @@ void Compactor::run() {
       continue;
     }
     reach(goal);
+    collect_values();
     merge_tables(goal);
+    delete_value_files();
     has_more_to_do = finish();
   }
 }
@@ -121,6 +132,43 @@ Result<void> Compactor::work(std::int64_t revision) {
     return forgotten;
   // Callers are told that it is gone, and a merge of tables drops only what LevelDB knows to be.
   return database_->drain();
+}
+
+/// Between the steps of a collection, which can take minutes. What fails here is tried again, and
+/// reported, in the next round.
+void Compactor::catch_up() {
+  std::unique_lock lock(mutex_);
+  const std::int64_t goal = wanted_;
+  const bool is_behind = reached_ < goal;
+  lock.unlock();
+  if (!is_behind) {
+    (void)repeat(options_.carry_out_deletions);
+  } else if (work(goal) && !is_stopping_) {
+    reach(goal);
+  }
+}
+
+/// A failure does not hold up the other work: it may be due to one damaged value.
+void Compactor::collect_values() {
+  const Result<void> collected = value_collector_.maybe_collect();
+  if (collected || collected.error() == Errc::stopped || is_stopping_) return;
+  options_.log->log(raftkit::LogLevel::warn,
+                    "value_collection_failed",
+                    "cannot free the disk space of old values, or convert the store's format",
+                    {{"error", collected.error().message()}});
+  if (!value_collector_.is_requested()) return;
+  collection_timer_.expires_after(options_.retry_after);
+  collection_timer_.async_wait([this](boost::system::error_code cancelled) {
+    if (!cancelled) start(0);
+  });
+}
+
+void Compactor::delete_value_files() {
+  if (!database_->values().delete_retired() || is_stopping_) return;
+  deletion_timer_.expires_after(kRetiredFilesPoll);
+  deletion_timer_.async_wait([this](boost::system::error_code cancelled) {
+    if (!cancelled) delete_value_files();
+  });
 }
 
 /// What cannot be removed only takes space, and may be removed later: e.g. when files can be opened
@@ -159,9 +207,10 @@ void Compactor::merge_tables(std::int64_t revision) {
   if (maybe_postpone_merge()) return;
   is_merge_due_ = false;
   if (asked == 0) return reclaimer_.merge_tables(is_stopping_, options_.rewrite);
+  const Result<void> collected = value_collector_.collect_all();
   reclaimer_.merge_all_tables(is_stopping_, options_.rewrite);
   if (is_stopping_) return;
-  const Result<void> outcome = database_->drain();
+  const Result<void> outcome = collected ? database_->drain() : collected;
   std::vector<Done> done;
   {
     const std::lock_guard lock(mutex_);
@@ -239,6 +288,7 @@ Result<bool> Compactor::step(std::int64_t revision) {
   std::size_t count = 0;
   std::string next;
   std::string record;
+  const bool has_value_files = database_->values().has_files();
   changes->Seek(std::max(next_, change_key(0, 0)));
   for (; changes->Valid() && count < kChangesPerBatch; changes->Next(), ++count) {
     const auto main = main_of_change(view(changes->key()));
@@ -246,7 +296,12 @@ Result<bool> Compactor::step(std::int64_t revision) {
     auto change = decode_change(view(changes->value()));
     if (!change) return database_->corruption("the record of a change is damaged");
     const auto previous = std::exchange(change->previous, 0);
-    if (previous != 0) batch.Delete(history_key(change->key, previous));
+    if (previous != 0) {
+      const std::string superseded = history_key(change->key, previous);
+      if (auto released = has_value_files ? release_value(superseded) : Result<void>(); !released)
+        return released.error();
+      batch.Delete(superseded);
+    }
     if (*main < revision) {
       batch.Delete(changes->key());
     } else if (previous != 0) {
@@ -263,6 +318,14 @@ Result<bool> Compactor::step(std::int64_t revision) {
   next_ = std::move(next);
   has_removed_ = true;
   return count == kChangesPerBatch;
+}
+
+Result<void> Compactor::release_value(const std::string& history_record) {
+  const auto stored = database_->get(history_record, nullptr);
+  if (!stored) return stored.error();
+  if (const auto version = *stored ? decode_version(**stored) : std::nullopt)
+    database_->values().add_garbage(version->ref.size);
+  return {};
 }
 
 /// As step(): all but the one that holds for `revision`.

@@ -20,6 +20,7 @@
 
 #include "mvcc/database.hpp"
 #include "mvcc/reclaimer.hpp"
+#include "mvcc/value_collector.hpp"
 #include "platform/thread_pool.hpp"
 
 namespace kvstore::mvcc {
@@ -37,6 +38,7 @@ class Compactor {
     /// Lets go of the newest view, in which everything that was removed is still there.
     std::function<void()> renew_view;
     Reclaimer::Rewrite rewrite;
+    ValueCollector::Commit commit;
     std::shared_ptr<raftkit::LogSink> log;
     std::chrono::milliseconds retry_after;
   };
@@ -52,6 +54,8 @@ class Compactor {
 
   /// Versions superseded at `revision` or before may go; and there may be deletions to carry out.
   void start(std::int64_t revision);
+  /// The next start() also moves the values that the feature level wants elsewhere.
+  void request_value_collection() { value_collector_.request(); }
   /// `bytes` of versions were superseded at `revision`, or before.
   void add_superseded(std::int64_t revision, std::uint64_t bytes) {
     reclaimer_.add(revision, bytes);
@@ -75,6 +79,11 @@ class Compactor {
   /// One batch; returns whether there may be more.
   [[nodiscard]] raftkit::Result<bool> step(std::int64_t revision);
   [[nodiscard]] raftkit::Result<bool> forget_lease_sums(std::int64_t revision);
+  /// Counts the value of a history record that is about to be removed as garbage.
+  [[nodiscard]] raftkit::Result<void> release_value(const std::string& history_record);
+  void catch_up();
+  void collect_values();
+  void delete_value_files();
   void reach(std::int64_t revision);
   void merge_tables(std::int64_t revision);
   /// Returns whether the merge has to wait; then the thread looks again soon.
@@ -96,6 +105,7 @@ class Compactor {
   bool is_merge_due_ = false;
   std::optional<std::chrono::steady_clock::time_point> postponed_since_;
   std::atomic<bool> is_stopping_ = false;
+  ValueCollector value_collector_;
   std::mutex mutex_;  // guards everything down to defragmenting_
   std::condition_variable stopping_;
   bool is_running_ = false;
@@ -106,7 +116,10 @@ class Compactor {
   std::multimap<std::int64_t, Done> waiting_;
   std::vector<Done> defragmenting_;
   platform::ThreadPool pool_{"kvstore-compact"};
-  boost::asio::steady_timer merge_timer_{pool_};  // the pool's
+  // The pool's:
+  boost::asio::steady_timer merge_timer_{pool_};
+  boost::asio::steady_timer collection_timer_{pool_};
+  boost::asio::steady_timer deletion_timer_{pool_};
 };
 
 }  // namespace kvstore::mvcc

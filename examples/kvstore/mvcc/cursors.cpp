@@ -54,7 +54,7 @@ void PresentCursor::read() {
     outcome_ = database_.corruption("a key's record is damaged");
     return;
   }
-  now_ = {key, version->info, version->value};
+  now_ = version->of(key);
   at_end_ = false;
 }
 
@@ -97,7 +97,7 @@ void PastCursor::read() {
     if (!version) return fail(database_.corruption("a history record is damaged"));
     if (version->superseded_by > revision_) {
       key_ = std::move(place->key);
-      now_ = {key_, version->info, version->value};
+      now_ = version->of(key_);
       return;
     }
     iterator_->Seek(history_after(view(iterator_->key())));

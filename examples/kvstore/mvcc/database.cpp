@@ -44,13 +44,22 @@ Result<std::shared_ptr<Database>> Database::open(raftkit::storage::Disk& disk,
   leveldb::DB* opened = nullptr;
   const leveldb::Status status = leveldb::DB::Open(settings, directory, &opened);
   if (!status.ok()) return database->error(status);
-  database->db_ = std::make_unique<StagedDb>(verify_reads(std::unique_ptr<leveldb::DB>(opened)),
-                                             options.stages);
+  auto verified = verify_reads(std::unique_ptr<leveldb::DB>(opened));
+  auto values = ValueLog::open(disk, directory, options.values);
+  if (!values) return std::move(values).error();
+  database->values_ = *std::move(values);
+  // Whatever LevelDB gets may reach the disk at once, so the values that it refers to go first.
+  const auto sync_values = [&log = *database->values_] {
+    const auto synced = log.sync();
+    return synced ? leveldb::Status::OK() : leveldb::Status::IOError(synced.error().message());
+  };
+  database->db_ = std::make_unique<StagedDb>(std::move(verified), options.stages, sync_values);
   return database;
 }
 
 Database::~Database() {
   db_.reset();
+  values_.reset();
   if (then_) then_();
 }
 

@@ -19,6 +19,7 @@
 #include "mvcc/db/priority_mutex.hpp"
 #include "mvcc/db/slice.hpp"
 #include "mvcc/db/staged_db.hpp"
+#include "mvcc/values/value_log.hpp"
 
 namespace kvstore::mvcc {
 
@@ -26,6 +27,7 @@ struct DatabaseOptions {
   std::size_t cache_bytes = std::size_t{16} << 20;
   std::size_t write_buffer_bytes = std::size_t{16} << 20;
   StagedDb::Limits stages = {};
+  ValueOptions values = {};
 };
 
 /// Thread-safe.
@@ -45,6 +47,8 @@ class Database {
 
   /// Its reads are verified, and its iterators end where something cannot be read: verify_reads().
   [[nodiscard]] leveldb::DB& db() { return *db_; }
+  /// The large values. What has been flushed there is durable before a later write() is.
+  [[nodiscard]] ValueLog& values() { return *values_; }
   [[nodiscard]] const std::string& directory() const { return directory_; }
 
   /// The value at `key`, or empty.
@@ -82,6 +86,7 @@ class Database {
   std::unique_ptr<leveldb::Env> env_;
   std::unique_ptr<const leveldb::FilterPolicy> filter_;
   std::unique_ptr<leveldb::Cache> cache_;
+  std::unique_ptr<ValueLog> values_;
   std::unique_ptr<StagedDb> db_;
   // LevelDB 1.23 crashes when a sync fails while it merges tables on request: the failure wakes the
   // caller, who takes back the request that LevelDB's thread is still at.

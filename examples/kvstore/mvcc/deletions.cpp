@@ -62,7 +62,7 @@ std::optional<EndedRecords> records_of_ended(Deletions& deletions,
   if (deletion.revision > compacted) {
     change.previous = ended.info.mod_revision;
     auto& version = records.emplace_back(history_key(ended.key, change.previous), "");
-    encode({ended.info, deletion.revision, ended.value}, version.second);
+    encode({ended.info, deletion.revision, ended.value, ended.ref}, version.second);
   }
   auto& record = records.emplace_back(change_key(deletion.revision, deletion.next_change++), "");
   encode(change, record.second);

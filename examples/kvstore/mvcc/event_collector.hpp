@@ -16,12 +16,16 @@ class EventCollector {
     is_started_ = true;
     events_.emplace();
   }
-  void add(const KeyValue& now, const std::optional<KeyValue>& previous) {
+  [[nodiscard]] bool is_collecting() const { return events_.has_value(); }
+  /// Observers will have to read the events of this batch from the store.
+  void give_up() { events_.reset(); }
+  void add(Event event) {
     if (!events_) return;
-    bytes_ += sizeof(Event) + now.value.size() + (previous ? previous->value.size() : 0);
-    events_->push_back({now, previous});
+    bytes_ += sizeof(Event) + event.now.value.size() +
+              (event.previous ? event.previous->value.size() : 0);
+    events_->push_back(std::move(event));
     // One transaction can replace a huge amount of data. Observers then read it from the store.
-    if (bytes_ > kMaxBytes) events_.reset();
+    if (bytes_ > kMaxBytes) give_up();
   }
   void end_revision() { kept_ = events_ ? events_->size() : 0; }
   void rollback() {

@@ -11,7 +11,8 @@ namespace {
 constexpr std::size_t kNodeBytes = 180;  // with what the allocator adds
 
 bool is_worth_keeping(const KeyValueView& version) {
-  return version.key.size() + version.value.size() <= KeyCache::kLargestBytes;
+  return version.is_loaded() &&
+         version.key.size() + version.value.size() <= KeyCache::kLargestBytes;
 }
 
 std::size_t memory_of(const KeyValue& version) {
@@ -67,6 +68,7 @@ void KeyCache::keep(const KeyValueView& version) {
       std::string(version.value).swap(known->version.value);
     }
     known->version.info = version.info;
+    known->version.ref = version.ref;
     known->was_used = true;
     bytes_ += memory_of(known->version);
   } else {

@@ -105,6 +105,7 @@ const std::string& KeyCounts::add(std::string_view key, const Tally& change) {
   const auto bucket = std::prev(buckets_.upper_bound(key));
   if (change == Tally{}) return bucket->first;
   bucket->second += change;
+  has_unstored_keys_ = true;
   changed_.insert(bucket->first);
   return bucket->first;
 }
@@ -162,6 +163,7 @@ void KeyCounts::replace(const Buckets& buckets, bool is_complete) {
 }
 
 void KeyCounts::store(std::int64_t revision, leveldb::WriteBatch& batch) {
+  has_unstored_keys_ = false;
   for (const std::string& begin : changed_) {
     auto bucket = buckets_.find(begin);
     const bool is_empty = bucket != buckets_.end() && bucket->second == Tally{};

@@ -24,7 +24,7 @@ struct Tally {
   std::int64_t bytes = 0;
 
   [[nodiscard]] static Tally of(const KeyValueView& version) {
-    return {1, static_cast<std::int64_t>(version.key.size() + version.value.size())};
+    return {1, static_cast<std::int64_t>(version.key.size() + version.value_size())};
   }
   Tally& operator+=(const Tally& other) {
     keys += other.keys;
@@ -96,12 +96,15 @@ class KeyCounts {
 
   /// Appends the changes since the last call to `batch`.
   void store(std::int64_t revision, leveldb::WriteBatch& batch);
+  /// Whether add() has changed a count since the last store().
+  [[nodiscard]] bool has_unstored_keys() const { return has_unstored_keys_; }
 
  private:
   [[nodiscard]] bool is_oversized(const Tally& tally, std::size_t max_bytes) const;
 
   std::map<std::string, Tally, std::less<>> buckets_ = {{"", {}}};
   std::set<std::string> changed_;
+  bool has_unstored_keys_ = false;
   bool is_complete_ = false;
   std::size_t max_bytes_ = 0;
 };

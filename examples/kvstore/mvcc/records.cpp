@@ -2,6 +2,8 @@
 
 #include <array>
 #include <bit>
+#include <cstring>
+#include <utility>
 
 #include <boost/endian/conversion.hpp>
 
@@ -14,6 +16,10 @@ namespace {
 constexpr std::string_view kEndOfKey("\x00\x01", 2);
 constexpr std::string_view kZeroInKey("\x00\xff", 2);
 
+// The highest bit of a version's record, which no create_revision has: a ValueRef follows in place
+// of the value.
+constexpr std::uint64_t kHasValueRef = std::uint64_t{1} << 63;
+
 // Big-endian, so that numbers sort.
 void append_number(std::string& out, std::uint64_t number) {
   const auto bytes =
@@ -23,10 +29,8 @@ void append_number(std::string& out, std::uint64_t number) {
 
 std::uint64_t number_at(std::string_view bytes, std::size_t offset) {
   std::uint64_t number = 0;
-  for (std::size_t i = 0; i < kNumberBytes; ++i) {
-    number = (number << 8) | static_cast<unsigned char>(bytes[offset + i]);
-  }
-  return number;
+  std::memcpy(&number, &bytes[offset], kNumberBytes);
+  return boost::endian::big_to_native(number);
 }
 
 std::int64_t revision_at(std::string_view bytes, std::size_t field) {
@@ -92,6 +96,13 @@ std::optional<HistoryPlace> parse_history_key(std::string_view stored) {
   return place;
 }
 
+std::optional<std::string> key_of_version(std::string_view stored) {
+  if (stored.starts_with(kCurrentTable)) return std::string(key_of_current(stored));
+  auto place = parse_history_key(stored);
+  if (!place) return std::nullopt;
+  return std::move(place->key);
+}
+
 std::string change_key(std::int64_t main, std::uint32_t sub) {
   std::string out(1, kChangeTable);
   append_number(out, static_cast<std::uint64_t>(main));
@@ -105,27 +116,47 @@ std::optional<std::int64_t> main_of_change(std::string_view stored) {
 }
 
 void encode(const StoredVersion& version, std::string& out) {
+  const ValueRef& ref = version.ref;
   out.clear();
-  out.reserve(5 * kNumberBytes + version.value.size());
-  for (const std::int64_t number : {version.info.create_revision,
-                                    version.info.mod_revision,
+  out.reserve(7 * kNumberBytes + (ref.is_set() ? 0 : version.value.size()));
+  append_number(
+      out,
+      static_cast<std::uint64_t>(version.info.create_revision) | (ref.is_set() ? kHasValueRef : 0));
+  for (const std::int64_t number : {version.info.mod_revision,
                                     version.info.version,
                                     version.info.lease,
                                     version.superseded_by}) {
     append_number(out, static_cast<std::uint64_t>(number));
   }
-  out.append(version.value);
+  if (ref.is_set()) {
+    append_number(out, (std::uint64_t{ref.file} << 32) | ref.offset);
+    append_number(out, (std::uint64_t{ref.size} << 32) | ref.checksum);
+  } else {
+    out.append(version.value);
+  }
 }
 
 std::optional<StoredVersion> decode_version(std::string_view bytes) {
   if (bytes.size() < 5 * kNumberBytes) return std::nullopt;
+  const std::uint64_t first = number_at(bytes, 0);
   StoredVersion version;
-  version.info.create_revision = revision_at(bytes, 0);
+  version.info.create_revision = static_cast<std::int64_t>(first & ~kHasValueRef);
   version.info.mod_revision = revision_at(bytes, 1);
   version.info.version = revision_at(bytes, 2);
   version.info.lease = revision_at(bytes, 3);
   version.superseded_by = revision_at(bytes, 4);
-  version.value = bytes.substr(5 * kNumberBytes);
+  if ((first & kHasValueRef) == 0) {
+    version.value = bytes.substr(5 * kNumberBytes);
+    return version;
+  }
+  if (bytes.size() != 7 * kNumberBytes) return std::nullopt;
+  const std::uint64_t place = number_at(bytes, 5 * kNumberBytes);
+  const std::uint64_t content = number_at(bytes, 6 * kNumberBytes);
+  version.ref = {.file = static_cast<std::uint32_t>(place >> 32),
+                 .offset = static_cast<std::uint32_t>(place),
+                 .size = static_cast<std::uint32_t>(content >> 32),
+                 .checksum = static_cast<std::uint32_t>(content)};
+  if (!version.ref.is_set()) return std::nullopt;
   return version;
 }
 

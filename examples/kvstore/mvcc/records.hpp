@@ -8,6 +8,8 @@
 //   m NAME                   -> applied index, revision, compacted revision, format, deletions that
 //                               are not carried out yet, how many leases there are,
 //                               alarms, feature level
+//
+// The record of a version holds its value, or a reference to it in a value file.
 #pragma once
 
 #include <cstddef>
@@ -42,6 +44,9 @@ inline constexpr std::uint64_t kFormatWithAlarms = 4;
 /// this format; later ones look at the level itself.
 inline constexpr std::uint64_t kFormatWithLevel = 5;
 inline constexpr std::uint32_t kFirstGuardedLevel = 4;
+/// From the first value in a value file on, until the last file is gone. Snapshots contain the
+/// values themselves, and never have this format.
+inline constexpr std::uint64_t kFormatWithValueFiles = 6;
 
 inline constexpr char kCurrentTable = 'c';
 inline constexpr char kHistoryTable = 'h';
@@ -52,7 +57,10 @@ inline constexpr char kTallyTable = 'n';
 struct StoredVersion {
   VersionInfo info;
   std::int64_t superseded_by = 0;
-  std::string_view value;
+  std::string_view value;  ///< Empty if `ref` is set.
+  ValueRef ref = {};
+
+  [[nodiscard]] KeyValueView of(std::string_view key) const { return {key, info, value, ref}; }
 };
 
 /// One change of one revision. `previous` is the mod_revision of the version that it superseded, 0
@@ -82,9 +90,17 @@ struct HistoryPlace {
 };
 [[nodiscard]] std::optional<HistoryPlace> parse_history_key(std::string_view stored);
 
+/// Whether `stored` is a key in the table of present versions or in the history.
+[[nodiscard]] inline bool is_version_key(std::string_view stored) {
+  return stored.starts_with(kCurrentTable) || stored.starts_with(kHistoryTable);
+}
+/// The user's key in such a key; empty if it is damaged.
+[[nodiscard]] std::optional<std::string> key_of_version(std::string_view stored);
+
 [[nodiscard]] std::string change_key(std::int64_t main, std::uint32_t sub);
 [[nodiscard]] std::optional<std::int64_t> main_of_change(std::string_view stored);
 
+/// Stores `ref` if it is set, and otherwise `value`.
 void encode(const StoredVersion& version, std::string& out);
 [[nodiscard]] std::optional<StoredVersion> decode_version(std::string_view bytes);
 void encode(const Change& change, std::string& out);

@@ -33,10 +33,10 @@ Result<View::Position> read_position(Database& database, std::uint32_t newest_le
   };
   const auto format = number(kFormatKey);
   if (!format) return format.error();
-  if (*format < kFormat || *format > kFormatWithLevel) {
+  if (*format < kFormat || *format > kFormatWithValueFiles) {
     return database.corruption("its format is " + std::to_string(*format) +
                                ", and this version understands only " + std::to_string(kFormat) +
-                               " to " + std::to_string(kFormatWithLevel));
+                               " to " + std::to_string(kFormatWithValueFiles));
   }
   const auto applied = number(kAppliedKey);
   const auto revision = number(kRevisionKey);
@@ -159,14 +159,20 @@ Result<void> Store::use(std::shared_ptr<Database> database, const View::Position
   if (!key_counts) return std::move(key_counts).error();
   auto compactor = std::make_shared<Compactor>(
       database,
-      Compactor::Options{.carry_out_deletions = [this] { return take_step(); },
-                         .renew_view = [this] { renew_view(); },
-                         .rewrite = [this](std::string_view stored) { rewrite(stored); },
-                         .log = options_.log,
-                         .retry_after = options_.retry_after});
+      Compactor::Options{
+          .carry_out_deletions = [this] { return take_step(); },
+          .renew_view = [this] { renew_view(); },
+          .rewrite = [this](std::string_view stored) { rewrite(stored); },
+          .commit = [this, &own = *database](
+                        const ValueCollector::Edit& edit) { return commit_edit(own, edit); },
+          .log = options_.log,
+          .retry_after = options_.retry_after});
   auto view = std::make_shared<const View>(std::move(database), position);
-  const bool has_work =
-      position.compacted > 0 || !position.deletions.empty() || !key_counts->is_complete();
+  const bool has_value_files =
+      position.format == kFormatWithValueFiles || !view->values().by_number.empty();
+  if (has_value_files) compactor->request_value_collection();
+  const bool has_work = position.compacted > 0 || !position.deletions.empty() ||
+                        !key_counts->is_complete() || has_value_files;
   {
     const auto write_lock = write_mutex_.lock_for_request();
     key_cache_.reset(position.revision);
@@ -231,7 +237,10 @@ Result<void> Store::commit(Writer& writer, std::uint64_t applied) {
     compactor_->add_superseded(writer.position().revision, writer.take_superseded_bytes());
     const View::Position& now = writer.position();
     const View::Position& then = before->position();
-    if (now.compacted > then.compacted || now.deletions.size() > then.deletions.size()) {
+    const bool converts_values = now.allows_value_files() != then.allows_value_files();
+    if (converts_values) compactor_->request_value_collection();
+    if (writer.take_has_wasted_values() || converts_values || now.compacted > then.compacted ||
+        now.deletions.size() > then.deletions.size()) {
       compactor_->start(now.compacted);
     }
   }
@@ -239,11 +248,18 @@ Result<void> Store::commit(Writer& writer, std::uint64_t applied) {
   return {};
 }
 
+Result<void> Store::check_no_failed_writer() const {
+  if (!key_counts_->has_unstored_keys()) return {};
+  return Error(Errc::io_error,
+               "store in " + options_.directory + ": an earlier command has failed");
+}
+
 Result<bool> Store::take_step() {
   const auto write_lock = write_mutex_.lock_for_background();
   const auto now = view();
   const bool has_deletions = !now->position().deletions.empty();
   if (!has_deletions && key_counts_->is_complete()) return false;
+  if (auto usable = check_no_failed_writer(); !usable) return usable.error();
   Writer writer = begin();
   if (auto done = has_deletions ? writer.carry_out_deletion() : writer.count_more(); !done) {
     return done.error();
@@ -254,6 +270,17 @@ Result<bool> Store::take_step() {
   }
   if (auto written = commit(writer, now->position().applied); !written) return written.error();
   return true;
+}
+
+Result<std::shared_ptr<const View>> Store::commit_edit(const Database& database,
+                                                       const ValueCollector::Edit& edit) {
+  const auto write_lock = write_mutex_.lock_for_background();
+  if (&view()->database() != &database) return Errc::stopped;
+  if (auto usable = check_no_failed_writer(); !usable) return usable.error();
+  Writer writer = begin();
+  if (auto edited = edit(writer); !edited) return edited.error();
+  if (auto written = commit(writer, writer.position().applied); !written) return written.error();
+  return view();
 }
 
 void Store::renew_view() {
@@ -305,7 +332,7 @@ void Store::stop_waiting() {
 Store::Sizes Store::sizes() const {
   const auto now = view();
   Sizes sizes;
-  sizes.in_use_bytes = now->database().used_bytes();
+  sizes.in_use_bytes = now->database().used_bytes() + now->database().values().live_bytes();
   sizes.file_bytes = now->database().staged_bytes();
   const std::string& directory = now->database().directory();
   const auto names = disk_.list(directory);
@@ -335,14 +362,53 @@ Store::Replacement::~Replacement() {
 }
 
 Result<void> Store::Replacement::add(std::string_view key, std::string_view value) {
-  batch_.Put(slice(key), slice(value));
-  if (batch_.ApproximateSize() < kReplacementBatchBytes) return {};
-  return database_->write(batch_, Durability::staged);
+  if (key == kLevelKey) {
+    View::Position position;
+    position.feature_level = decode_feature_level(value).value_or(FeatureLevel{});
+    allows_value_files_ = position.allows_value_files();
+  }
+  if (!is_version_key(key)) {
+    batch_.Put(slice(key), slice(value));
+  } else if (auto added = add_version(key, value); !added) {
+    return added;
+  }
+  // With the values in files: each file stays open until a write has made it durable.
+  added_bytes_ += key.size() + value.size();
+  if (added_bytes_ < kReplacementBatchBytes) return {};
+  return write(Durability::staged);
+}
+
+Result<void> Store::Replacement::add_version(std::string_view key, std::string_view record) {
+  auto version = decode_version(record);
+  if (!version || version->ref.is_set())
+    return Error(Errc::corrupt_data, "the snapshot has a damaged record of a version");
+  ValueLog& values = database_->values();
+  if (!allows_value_files_ || version->value.size() < values.options().separate_bytes) {
+    batch_.Put(slice(key), slice(record));
+    return {};
+  }
+  // History is compacted soon, so it does not share files with the present versions.
+  const auto age = version->superseded_by == 0 ? ValueLog::Age::old : ValueLog::Age::fresh;
+  const auto ref = values.append(version->value, age);
+  if (!ref) return ref.error();
+  version->ref = *ref;
+  std::string separated;
+  encode(*version, separated);
+  batch_.Put(slice(key), separated);
+  return {};
+}
+
+Result<void> Store::Replacement::write(Durability durability) {
+  added_bytes_ = 0;
+  if (auto flushed = database_->values().flush(); !flushed) return flushed;
+  return database_->write(batch_, durability);
 }
 
 Result<void> Store::Replacement::commit(std::uint64_t applied) {
   batch_.Put(slice(kAppliedKey), encode_number(applied));
-  if (auto written = database_->write(batch_, Durability::synced); !written) return written;
+  if (database_->values().has_files())
+    batch_.Put(slice(kFormatKey), encode_number(kFormatWithValueFiles));
+  if (auto written = write(Durability::synced); !written) return written;
   const auto position = read_position(*database_, store_.options_.newest_level);
   if (!position) return position.error();
   is_named_ = true;

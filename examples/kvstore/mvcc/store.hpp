@@ -100,7 +100,8 @@ class Store {
   /// A copy of a View::raw(), to take this store's place.
   class Replacement {
    public:
-    /// In any order. Errors: io_error · out_of_space.
+    /// In any order, and with the values themselves. Large values go to value files at once if
+    /// the feature level comes before them. Errors: io_error · out_of_space · corrupt_data.
     [[nodiscard]] raftkit::Result<void> add(std::string_view key, std::string_view value);
     /// Durable and in place on return. Errors: io_error · out_of_space · corrupt_data (what was
     /// added is no store).
@@ -110,11 +111,15 @@ class Store {
    private:
     friend class Store;
     Replacement(Store& store, std::string name, std::shared_ptr<Database> database);
+    [[nodiscard]] raftkit::Result<void> add_version(std::string_view key, std::string_view record);
+    [[nodiscard]] raftkit::Result<void> write(Database::Durability durability);
 
     Store& store_;
     std::string name_;
     std::shared_ptr<Database> database_;
     leveldb::WriteBatch batch_;
+    std::size_t added_bytes_ = 0;  // since the last write
+    bool allows_value_files_ = false;
     bool is_named_ = false;  // perhaps: from then on only the next start may remove it
   };
   [[nodiscard]] raftkit::Result<std::unique_ptr<Replacement>> replace();
@@ -127,8 +132,14 @@ class Store {
   void remove_leftovers(const std::string& current);
   [[nodiscard]] raftkit::Result<void> use(std::shared_ptr<Database> database,
                                           const View::Position& position);
+  /// Fails if a writer was given up, whose changes a commit in the background would store in part.
+  /// The caller holds write_mutex_.
+  [[nodiscard]] raftkit::Result<void> check_no_failed_writer() const;
   /// A step of carrying out deletions, or of counting keys; returns whether there was one to take.
   [[nodiscard]] raftkit::Result<bool> take_step();
+  /// ValueCollector::Commit, for the collector of `database`.
+  [[nodiscard]] raftkit::Result<std::shared_ptr<const View>> commit_edit(
+      const Database& database, const ValueCollector::Edit& edit);
   /// The same state, without the snapshot that LevelDB keeps removed records for.
   void renew_view();
   /// Changes nothing but where LevelDB has what stands at `stored`, a key of its own.

@@ -1,12 +1,15 @@
 // The words of the store.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
+
+#include "mvcc/values/value_ref.hpp"
 
 namespace kvstore::mvcc {
 
@@ -22,22 +25,31 @@ struct VersionInfo {
 };
 
 /// A key's version, for as long as whoever shows it says.
+///
+/// The store does not read a value from a value file unless it is asked to: `ref` is set then, and
+/// `value` is empty until the caller loads it.
 struct KeyValueView {
   std::string_view key;
   VersionInfo info;
   std::string_view value;
+  ValueRef ref = {};
+
+  [[nodiscard]] std::size_t value_size() const { return ref.is_set() ? ref.size : value.size(); }
+  [[nodiscard]] bool is_loaded() const { return value.size() == value_size(); }
 };
 
 struct KeyValue {
   std::string key;
   VersionInfo info;
   std::string value;
+  ValueRef ref;  ///< as in KeyValueView
 
   KeyValue() = default;
   KeyValue(std::string its_key, const VersionInfo& its_info)
       : key(std::move(its_key)), info(its_info) {}
-  explicit KeyValue(const KeyValueView& view) : key(view.key), info(view.info), value(view.value) {}
-  [[nodiscard]] KeyValueView view() const { return {key, info, value}; }
+  explicit KeyValue(const KeyValueView& view)
+      : key(view.key), info(view.info), value(view.value), ref(view.ref) {}
+  [[nodiscard]] KeyValueView view() const { return {key, info, value, ref}; }
 };
 
 /// What keys may hang on: they go when it does. Its times mean nothing to the store.

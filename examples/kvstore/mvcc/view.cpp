@@ -8,10 +8,15 @@ namespace kvstore::mvcc {
 
 using raftkit::Result;
 
+Result<void> load_value(const ValueFiles& files, KeyValue& version) {
+  return version.view().is_loaded() ? Result<void>() : files.read(version.ref, version.value);
+}
+
 View::View(std::shared_ptr<Database> database, const Position& position)
     : database_(std::move(database)),
       position_(position),
-      snapshot_(database_->db().GetSnapshot()) {}
+      snapshot_(database_->db().GetSnapshot()),
+      values_(database_->values().files()) {}
 
 View::~View() {
   database_->db().ReleaseSnapshot(snapshot_);
@@ -30,7 +35,7 @@ Result<std::optional<KeyValue>> View::get(std::string_view key, std::int64_t rev
   if (*present) {
     const auto version = decode_version(**present);
     if (!version) return database_->corruption("a key's record is damaged");
-    const KeyValueView stored = {key, version->info, version->value};
+    const KeyValueView stored = version->of(key);
     if (was_present(stored, revision)) found.emplace(stored);
     if (version->info.mod_revision <= revision) return found;
   }
@@ -51,7 +56,7 @@ Result<std::optional<KeyValue>> View::version(std::string_view key,
     const auto found = decode_version(**stored);
     if (!found) return database_->corruption("the record of a version is damaged");
     if (found->info.mod_revision != mod_revision) continue;
-    return std::optional<KeyValue>(KeyValueView{key, found->info, found->value});
+    return std::optional<KeyValue>(found->of(key));
   }
   return std::optional<KeyValue>();
 }

@@ -13,7 +13,11 @@
 
 namespace kvstore::mvcc {
 
-/// Everything up to revision(), undisturbed by what is written or compacted meanwhile. Immutable.
+/// Reads the value of `version` if it is in a value file. Errors: io_error · corrupt_data.
+[[nodiscard]] raftkit::Result<void> load_value(const ValueFiles& files, KeyValue& version);
+
+/// Everything up to revision(), undisturbed by what is written or compacted meanwhile. The versions
+/// that it shows lack the values that are in values(). Immutable.
 class View {
  public:
   /// Where the store stands, written with every batch.
@@ -28,7 +32,12 @@ class View {
     std::uint64_t format = 0;     ///< of the database, with every batch that needs another one
     FeatureLevel feature_level = {};
 
-    /// The lowest format that says all there is, once the deletions are carried out.
+    /// kvstore 0.2.0 cannot read value files. Below this level a member may go back to it.
+    [[nodiscard]] bool allows_value_files() const {
+      return feature_level.level >= kFirstGuardedLevel;
+    }
+    /// The lowest format that says all there is, once the deletions are carried out and all values
+    /// are in their records.
     [[nodiscard]] std::uint64_t format_without_deletions() const {
       if (feature_level.level >= kFirstGuardedLevel) return kFormatWithLevel;
       if (!alarms.empty()) return kFormatWithAlarms;
@@ -66,6 +75,9 @@ class View {
   /// For reads of the database as it was.
   [[nodiscard]] const leveldb::Snapshot* snapshot() const { return snapshot_; }
 
+  /// The files that the versions of this view refer to.
+  [[nodiscard]] const ValueFiles& values() const { return *values_; }
+
   [[nodiscard]] Database& database() const { return *database_; }
   [[nodiscard]] const std::shared_ptr<Database>& database_handle() const { return database_; }
 
@@ -85,6 +97,7 @@ class View {
   std::shared_ptr<Database> database_;
   Position position_;
   const leveldb::Snapshot* snapshot_;
+  std::shared_ptr<const ValueFiles> values_;
 };
 
 }  // namespace kvstore::mvcc

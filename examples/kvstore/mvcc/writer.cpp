@@ -36,14 +36,16 @@ bool Writer::is_ended(const KeyValueView& stored) const {
 
 Result<std::optional<KeyValue>> Writer::get(std::string_view key) const {
   if (const auto found = pending_.find(key); found != pending_.end()) return found->second;
-  if (auto known = key_cache_.find(key, stored_revision_); known && !is_ended(known->view()))
+  // The garbage collector may have moved a value since a reader cached its reference.
+  if (auto known = key_cache_.find(key, stored_revision_);
+      known && !known->ref.is_set() && !is_ended(known->view()))
     return known;
   const auto stored = database_->get(current_key(key), nullptr);
   if (!stored) return stored.error();
   if (!*stored) return std::optional<KeyValue>();
   const auto version = decode_version(**stored);
   if (!version) return database_->corruption("a key's record is damaged");
-  const KeyValueView found = {key, version->info, version->value};
+  const KeyValueView found = version->of(key);
   if (is_ended(found)) return std::optional<KeyValue>();
   return std::optional<KeyValue>(found);
 }
@@ -79,15 +81,17 @@ void Writer::put(std::string_view key,
                  std::int64_t lease) {
   KeyValue next;
   next.key = key;
-  next.value = value;
+  next.ref = maybe_separate(value, ValueLog::Age::fresh);
+  if (!next.ref.is_set()) next.value = value;
+  separated_bytes_ += next.ref.size;
   next.info.create_revision = previous ? previous->info.create_revision : next_revision();
   next.info.mod_revision = next_revision();
   next.info.version = previous ? previous->info.version + 1 : 1;
   next.info.lease = lease;
   previous ? supersede(*previous) : move_ended(key);
-  replaced_bytes_ += previous ? previous->value.size() : 0;
+  replaced_bytes_ += previous ? previous->view().value_size() : 0;
   record_change({Change::Kind::put, previous ? previous->info.mod_revision : 0, key});
-  events_.add(next, previous);
+  add_event({key, next.info, value}, previous ? &*previous : nullptr);
   attach(next.view());
   Tally change = Tally::of(next.view());
   if (previous) change += -Tally::of(previous->view());
@@ -97,8 +101,18 @@ void Writer::put(std::string_view key,
 void Writer::erase(const KeyValue& previous) {
   supersede(previous);
   record_change({Change::Kind::erase, previous.info.mod_revision, previous.key});
-  events_.add({previous.key, {.mod_revision = next_revision()}}, previous);
+  add_event({previous.key, {.mod_revision = next_revision()}, {}}, &previous);
   set_pending(previous.key, std::nullopt, -Tally::of(previous.view()));
+}
+
+void Writer::add_event(const KeyValueView& now, const KeyValue* previous) {
+  if (!events_.is_collecting()) return;
+  Event event = {KeyValue(now), previous != nullptr ? std::optional(*previous) : std::nullopt};
+  // The change itself does not need the old value. Only the watchers that do will get the error.
+  if (previous != nullptr && !previous->view().is_loaded() &&
+      !read_value(previous->ref, event.previous->value))
+    return events_.give_up();
+  events_.add(std::move(event));
 }
 
 Result<void> Writer::erase(const KeyRange& range) {
@@ -170,8 +184,8 @@ void Writer::move_ended(std::string_view key) {
   const auto version = stored && *stored ? decode_version(**stored) : std::nullopt;
   if (version) {
     if (!undo_deletions_) undo_deletions_ = position_.deletions;
-    append_ended({key, version->info, version->value}, revision_);
-    detach({key, version->info, version->value}, revision_);
+    append_ended(version->of(key), revision_);
+    detach(version->of(key), revision_);
   } else if (!stored) {
     outcome_ = stored.error();
   } else if (*stored) {
@@ -181,6 +195,8 @@ void Writer::move_ended(std::string_view key) {
 
 void Writer::append_ended(const KeyValueView& ended, leveldb::WriteBatch& batch) {
   const auto records = records_of_ended(position_.deletions, ended, position_.compacted);
+  // What has been compacted meanwhile gets no record in the history.
+  if (!records || records->size() == 1) database_->values().add_garbage(ended.ref.size);
   if (!records) return;
   for (const auto& [key, value] : *records)
     batch.Put(key, value);
@@ -188,7 +204,7 @@ void Writer::append_ended(const KeyValueView& ended, leveldb::WriteBatch& batch)
 
 void Writer::supersede(const KeyValue& previous) {
   superseded_bytes_ += kRecordBytes + previous.key.size() + previous.value.size();
-  encode({previous.info, next_revision(), previous.value}, scratch_);
+  encode({previous.info, next_revision(), previous.value, previous.ref}, scratch_);
   revision_.Put(history_key(previous.key, previous.info.mod_revision), scratch_);
   detach(previous.view(), revision_);
 }
@@ -203,6 +219,7 @@ void Writer::end_revision() {
   ++position_.revision;
   sub_ = 0;
   replaced_bytes_ = 0;
+  separated_bytes_ = 0;
   batch_.Append(revision_);
   revision_.Clear();
   undo_.clear();
@@ -213,6 +230,8 @@ void Writer::end_revision() {
 
 void Writer::rollback() {
   events_.rollback();
+  has_wasted_values_ = has_wasted_values_ || separated_bytes_ > 0;
+  database_->values().add_garbage(std::exchange(separated_bytes_, 0));
   // Backwards: a key that changed twice gets back what it had first.
   for (auto undo = undo_.rbegin(); undo != undo_.rend(); ++undo) {
     pending_.erase(undo->key);
@@ -287,7 +306,7 @@ Result<bool> Writer::carry_out_deletion_at(std::string_view key) {
   if (!*stored) return false;
   const auto version = decode_version(**stored);
   if (!version) return database_->corruption("a key's record is damaged");
-  const KeyValueView found = {key, version->info, version->value};
+  const KeyValueView found = version->of(key);
   if (!is_ended(found)) return false;
   superseded_bytes_ += kRecordBytes + key.size() + found.value.size();
   append_ended(found, batch_);
@@ -335,11 +354,12 @@ Result<void> Writer::update_key_counts() {
 
 Result<void> Writer::commit(std::uint64_t applied) {
   if (!outcome_) return outcome_;
+  if (auto flushed = database_->values().flush(); !flushed) return flushed;
   if (auto updated = update_key_counts(); !updated) return updated;
   position_.applied = applied;
   for (const auto& [key, version] : pending_) {
     if (version) {
-      encode({version->info, 0, version->value}, scratch_);
+      encode({version->info, 0, version->value, version->ref}, scratch_);
       batch_.Put(current_key(key), scratch_);
     } else {
       batch_.Delete(current_key(key));
@@ -391,6 +411,7 @@ void Writer::store_format() {
   std::uint64_t format = position_.format_without_deletions();
   if (format == kFormat && !position_.deletions.empty())
     format = std::clamp(position_.format, kFormatWithDeletions, kFormatWithAlarms);
+  if (uses_value_files_) format = kFormatWithValueFiles;
   if (format == position_.format) return;
   batch_.Put(slice(kFormatKey), encode_number(format));
   position_.format = format;

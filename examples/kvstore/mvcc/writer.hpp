@@ -49,6 +49,10 @@ class Writer {
   /// The present versions in a range. Errors: as get().
   [[nodiscard]] raftkit::Result<void> scan(const KeyRange& range, const Visitor& visit) const;
 
+  /// Reads a value that get() or scan() has left in its value file. Errors: as get() ·
+  /// out_of_space.
+  [[nodiscard]] raftkit::Result<void> read_value(const ValueRef& ref, std::string& out) const;
+
   /// What scan() shows in a range of more than one key, without showing it. Errors: as get().
   [[nodiscard]] raftkit::Result<Tally> count(const KeyRange& range) const;
 
@@ -99,6 +103,16 @@ class Writer {
   /// One step of counting the keys of a store whose key counts are incomplete. Errors: as get().
   [[nodiscard]] raftkit::Result<void> count_more();
 
+  /// Stores the value of `loaded` anew, in its record or in a value file, whichever is right now.
+  /// Does nothing if that version has been compacted. Only in a writer that changes no keys.
+  /// Errors: as get().
+  [[nodiscard]] raftkit::Result<void> move_value(const KeyValueView& loaded);
+
+  /// No record refers to a value file any more, so the next commit may lower the store's format.
+  void leave_value_files() { uses_value_files_ = false; }
+  /// Whether rollback() has left garbage in a value file since the last call.
+  [[nodiscard]] bool take_has_wasted_values() { return std::exchange(has_wasted_values_, false); }
+
   /// Of the values that puts have replaced in this revision.
   [[nodiscard]] std::size_t replaced_bytes() const { return replaced_bytes_; }
   /// Of the versions that have ended since the last call, roughly.
@@ -123,6 +137,9 @@ class Writer {
   [[nodiscard]] bool is_ended(const KeyValueView& stored) const;
   void move_ended(std::string_view key);
   void append_ended(const KeyValueView& ended, leveldb::WriteBatch& batch);
+  /// Returns where the value is, which is no file if it belongs into its record.
+  [[nodiscard]] ValueRef maybe_separate(std::string_view value, ValueLog::Age age);
+  void add_event(const KeyValueView& now, const KeyValue* previous);
   void store_deletions();
   void store_leases();
   void store_format();
@@ -155,8 +172,11 @@ class Writer {
   bool has_new_attached_ = false;
   std::size_t replaced_bytes_ = 0;
   std::size_t superseded_bytes_ = 0;
-  leveldb::WriteBatch batch_;     // of the revisions that have ended
-  leveldb::WriteBatch revision_;  // of the one that has not
+  bool uses_value_files_ = position_.format == kFormatWithValueFiles;
+  bool has_wasted_values_ = false;
+  std::int64_t separated_bytes_ = 0;  // in this revision
+  leveldb::WriteBatch batch_;         // of the revisions that have ended
+  leveldb::WriteBatch revision_;      // of the one that has not
   std::vector<Undo> undo_;
   std::optional<Deletions> undo_deletions_;  // if this revision has changed them
   EventCollector events_;

@@ -145,8 +145,8 @@ Result<void> Writer::move_attached(const Attached& attached) {
   if (!version || version->info.mod_revision != attached.mod_revision) {
     return database_->corruption("a key does not match the record that attaches it to its lease");
   }
-  const KeyValueView ended = {attached.key, version->info, version->value};
-  superseded_bytes_ += static_cast<std::size_t>(attached.bytes + kHeldBytes);
+  const KeyValueView ended = version->of(attached.key);
+  superseded_bytes_ += static_cast<std::size_t>(attached.bytes + kHeldBytes) - ended.ref.size;
   append_ended(ended, batch_);
   batch_.Delete(current_key(attached.key));
   detach(ended, batch_);

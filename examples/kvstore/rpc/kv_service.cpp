@@ -4,6 +4,7 @@
 
 #include "rpc/propose.hpp"
 #include "rpc/quota_check.hpp"
+#include "state_machine/range_encoding.hpp"
 #include "state_machine/reads.hpp"
 #include "state_machine/space.hpp"
 #include "state_machine/validate.hpp"
@@ -25,20 +26,51 @@ namespace {
 // A range of this size does not wait for room: it takes no more memory than a single key may.
 constexpr std::size_t kSmallRangeBytes = std::size_t{1} << 20;
 
-raftkit::Result<etcdserverpb::RangeResponse> read_store(const KvStateMachine& state,
-                                                        const etcdserverpb::RangeRequest& request,
-                                                        std::size_t max_bytes) {
-  const auto view = state.view();
-  if (!is_point_read(request)) return evaluate(*view, request, max_bytes);
-  const auto found = view->get(request.key(), view->revision());
-  if (!found) return found.error();
-  if (*found) state.key_cache().remember((*found)->view(), view->revision());
-  return answer_point_read(request, *found, view->revision());
+template <class Call>
+void finish_read(const ServiceContext& context, Call& call, typename Call::Response response) {
+  context.state_machine.operation_counts().add(response);
+  call.response.Swap(&response);
+  call.finish();
 }
-raftkit::Result<etcdserverpb::TxnResponse> read_store(const KvStateMachine& state,
-                                                      const etcdserverpb::TxnRequest& request,
-                                                      std::size_t max_bytes) {
-  return evaluate(*state.view(), request, max_bytes);
+
+raftkit::Result<void> answer_key(const ServiceContext& context, RangeCall& call) {
+  const auto view = context.state_machine.view();
+  auto found = view->get(call.request.key(), view->revision());
+  if (!found) return found.error();
+  if (*found && !call.request.count_only() && !call.request.keys_only()) {
+    if (auto loaded = load_value(view->values(), **found); !loaded) return loaded;
+    context.state_machine.key_cache().remember((*found)->view(), view->revision());
+  }
+  finish_read(context, call, answer_point_read(call.request, *found, view->revision()));
+  return {};
+}
+
+/// Finishes the call, unless it returns an error.
+raftkit::Result<void> answer_from_store(const ServiceContext& context,
+                                        RangeCall& call,
+                                        std::size_t max_bytes) {
+  if (is_point_read(call.request)) return answer_key(context, call);
+  const auto view = context.state_machine.view();
+  auto range = evaluate_unread(*view, call.request, max_bytes);
+  if (!range) return range.error();
+  if (range->refs.empty()) {
+    finish_read(context, call, std::move(range->response));
+    return {};
+  }
+  context.state_machine.operation_counts().add(range->response);
+  context.complete(*range->response.mutable_header(), context.replica.status());
+  auto encoded = encode_range(view->values(), *std::move(range));
+  if (!encoded) return encoded.error();
+  call.finish_encoded(*std::move(encoded));
+  return {};
+}
+raftkit::Result<void> answer_from_store(const ServiceContext& context,
+                                        TxnCall& call,
+                                        std::size_t max_bytes) {
+  auto response = evaluate(*context.state_machine.view(), call.request, max_bytes);
+  if (!response) return response.error();
+  finish_read(context, call, *std::move(response));
+  return {};
 }
 
 /// False: the store has to be read, which this thread must not do.
@@ -65,22 +97,17 @@ bool answer_now(const ServiceContext& context, Call& call, std::size_t max_bytes
     call.finish({StatusCode::cancelled});
     return true;
   }
-  Status status;
+  raftkit::Result<void> answered;
   try {
-    auto answer = read_store(context.state_machine, call.request, max_bytes);
-    if (answer) {
-      context.state_machine.operation_counts().add(*answer);
-      call.response.Swap(&*answer);
-    } else if (max_bytes < kMaxResponseBytes &&
-               request_error(answer.error()) == RequestError::response_too_large) {
-      return false;
-    } else {
-      status = to_status(answer.error());
-    }
+    answered = answer_from_store(context, call, max_bytes);
   } catch (const std::bad_alloc&) {
-    status = to_status(RequestError::response_too_large);
+    call.finish(to_status(RequestError::response_too_large));
   }
-  status.is_ok() ? call.finish() : call.finish(std::move(status));
+  if (answered) return true;
+  if (max_bytes < kMaxResponseBytes &&
+      request_error(answered.error()) == RequestError::response_too_large)
+    return false;
+  call.finish(to_status(answered.error()));
   return true;
 }
 

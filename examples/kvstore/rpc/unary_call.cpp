@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <new>
+#include <span>
 
 #include <boost/asio/dispatch.hpp>
 
@@ -13,23 +14,16 @@ namespace {
 constexpr std::size_t kSmall = std::size_t{16} << 10;
 
 struct Encoded {
-  std::unique_ptr<std::uint8_t[]> bytes;  // NOLINT(cppcoreguidelines-avoid-c-arrays): not zeroed
-  std::size_t size = 0;
+  raftkit::Bytes bytes;
   std::unique_ptr<Readers::Held> held;
-
-  [[nodiscard]] std::string_view text() const {
-    return {reinterpret_cast<const char*>(bytes.get()), size};
-  }
 };
 
-std::shared_ptr<const Encoded> encode(const google::protobuf::MessageLite& message,
-                                      std::size_t size,
-                                      const std::shared_ptr<Call>& call,
-                                      Readers& readers) {
+std::shared_ptr<const Encoded> hold(raftkit::Bytes bytes,
+                                    const std::shared_ptr<Call>& call,
+                                    Readers& readers) {
   auto encoded = std::make_shared<Encoded>();
-  encoded->bytes = std::make_unique_for_overwrite<std::uint8_t[]>(size);
-  encoded->size = size;
-  if (size > kSmall) {
+  encoded->bytes = std::move(bytes);
+  if (const std::size_t size = encoded->bytes.size(); size > kSmall) {
     encoded->held = readers.hold(
         call->client(), size, [weak = std::weak_ptr(call), executor = call->executor()] {
           boost::asio::dispatch(executor, [weak] {
@@ -37,7 +31,6 @@ std::shared_ptr<const Encoded> encode(const google::protobuf::MessageLite& messa
           });
         });
   }
-  (void)message.SerializeWithCachedSizesToArray(encoded->bytes.get());
   return encoded;
 }
 
@@ -63,14 +56,21 @@ void answer(const std::shared_ptr<Call>& call,
     return call->finish({});
   }
   try {
-    boost::asio::dispatch(call->executor(),
-                          [call, encoded = encode(response, size, call, readers)] {
-                            call->send(encoded->text(), encoded);
-                            call->finish({});
-                          });
+    const auto serialize = [&](std::span<std::byte> out) {
+      (void)response.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(out.data()));
+    };
+    answer(call, raftkit::Bytes::build(size, serialize), readers);
   } catch (const std::bad_alloc&) {
     answer(call, to_status(RequestError::response_too_large));
   }
+}
+
+void answer(const std::shared_ptr<Call>& call, raftkit::Bytes response, Readers& readers) {
+  boost::asio::dispatch(call->executor(),
+                        [call, encoded = hold(std::move(response), call, readers)] {
+                          call->send(encoded->bytes.view(), encoded);
+                          call->finish({});
+                        });
 }
 
 void answer(const std::shared_ptr<Call>& call, Status error) {

@@ -8,6 +8,8 @@
 #include <string_view>
 #include <utility>
 
+#include "raftkit/bytes.hpp"
+
 #include "grpc/methods.hpp"
 #include "rpc/service_context.hpp"
 #include "rpc/status.hpp"
@@ -26,6 +28,8 @@ namespace kvstore {
 void answer(const std::shared_ptr<Call>& call,
             const google::protobuf::MessageLite& response,
             Readers& readers);
+/// Does the same with a response that is already encoded.
+void answer(const std::shared_ptr<Call>& call, raftkit::Bytes response, Readers& readers);
 /// Finishes the call with an error, from any thread.
 void answer(const std::shared_ptr<Call>& call, Status error);
 
@@ -56,6 +60,10 @@ class UnaryCall {
   void finish() {
     context_.complete(*response.mutable_header(), context_.replica.status());
     answer(call_, response, context_.readers);
+  }
+  /// For a response that the caller has encoded, with its header, in place of `response`.
+  void finish_encoded(raftkit::Bytes encoded) {
+    answer(call_, std::move(encoded), context_.readers);
   }
   /// For the few responses whose header etcd leaves out.
   void finish_without_header() { answer(call_, response, context_.readers); }

@@ -47,6 +47,10 @@ Monitoring::Monitoring(boost::asio::io_context& io, raftkit::Metrics& metrics, S
       {"kvstore_feature_level", "The feature level of the cluster that this member has applied."},
       read(
           [&machine = services.context().state_machine] { return machine.feature_level().level; }));
+  metrics.gauge({"kvstore_store_format", "The format version that this member's store has now."},
+                read([&machine = services.context().state_machine] {
+                  return machine.view()->position().format;
+                }));
   add_metric_sources(metrics, metric_sources_of(services, probes_.health_counts()));
 }
 

@@ -213,6 +213,7 @@ class Server {
   Result<std::unique_ptr<raftkit::StateMachine>> open_state(const raftkit::StateMachineHome& home) {
     mvcc::StoreOptions options;
     options.directory = home.directory;
+    options.database.values.convert_below_bytes = make_quota(options_)->most_bytes() / 4 * 3;
     options.disk = home.disk;
     options.must_exist = !home.is_first_start;
     options.log = log_;

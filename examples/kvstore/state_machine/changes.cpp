@@ -45,10 +45,14 @@ Result<void> check_put_in_transaction(const Writer& writer,
 }
 
 Result<etcdserverpb::PutResponse> put(Writer& writer, const etcdserverpb::PutRequest& request) {
-  const auto previous = writer.get(request.key());
+  auto previous = writer.get(request.key());
   if (!previous) return previous.error();
   const bool keeps_value = request.ignore_value() && *previous;
   const bool keeps_lease = request.ignore_lease() && *previous;
+  if ((keeps_value || request.prev_kv()) && *previous && !(*previous)->view().is_loaded()) {
+    if (auto read = writer.read_value((*previous)->ref, (*previous)->value); !read)
+      return read.error();
+  }
   writer.put(request.key(),
              *previous,
              keeps_value ? (*previous)->value : request.value(),
@@ -68,27 +72,31 @@ class Found {
         const etcdserverpb::DeleteRangeRequest& request,
         const Limits& limits,
         etcdserverpb::DeleteRangeResponse& response)
-      : max_held_bytes_(writer.step_bytes()),
+      : writer_(writer),
+        max_held_bytes_(writer.step_bytes()),
         shows_all_(request.prev_kv()),
         limits_(limits),
         response_(response) {}
 
   /// Returns whether it wants to see more.
   bool add(const KeyValueView& version) {
-    const std::size_t bytes = version.key.size() + version.value.size();
+    const std::size_t bytes = version.key.size() + version.value_size();
     held_bytes_ += bytes + sizeof(KeyValue);
     if (is_all_held()) held_.emplace_back(version);
     if (!shows_all_) return is_all_held();
     shown_bytes_ += bytes + limits_.response_key_bytes;
-    copy_to(version, *response_.add_prev_kvs());
-    return !is_too_large();
+    outcome_ = load_to(writer_, version, *response_.add_prev_kvs());
+    return outcome_ && !is_too_large();
   }
 
+  [[nodiscard]] const Result<void>& outcome() const { return outcome_; }
   [[nodiscard]] bool is_too_large() const { return shown_bytes_ > limits_.response_bytes; }
   [[nodiscard]] bool is_all_held() const { return held_bytes_ <= max_held_bytes_; }
   [[nodiscard]] const std::vector<KeyValue>& held() const { return held_; }
 
  private:
+  const Writer& writer_;
+  Result<void> outcome_;
   std::size_t max_held_bytes_;
   bool shows_all_;
   const Limits& limits_;
@@ -120,7 +128,10 @@ Result<etcdserverpb::DeleteRangeResponse> erase(Writer& writer,
     if (!single) return single.error();
     if (*single) {
       response.set_deleted(1);
-      if (request.prev_kv()) copy_to((*single)->view(), *response.add_prev_kvs());
+      const auto shown = request.prev_kv()
+                             ? load_to(writer, (*single)->view(), *response.add_prev_kvs())
+                             : Result<void>();
+      if (!shown) return shown.error();
       writer.erase(**single);
     }
   } else {
@@ -129,6 +140,7 @@ Result<etcdserverpb::DeleteRangeResponse> erase(Writer& writer,
     const auto scanned =
         writer.scan(range, [&](const KeyValueView& version) { return found.add(version); });
     if (!scanned) return scanned.error();
+    if (!found.outcome()) return found.outcome().error();
     if (found.is_too_large()) return make_error(RequestError::response_too_large);
     if (found.is_all_held()) {
       for (const KeyValue& each : found.held())

@@ -1,6 +1,7 @@
 #include "state_machine/compare.hpp"
 
 #include <compare>
+#include <string>
 
 #include "state_machine/ranges.hpp"
 
@@ -41,6 +42,15 @@ bool holds(const Compare& compare, const KeyValueView& kv) {
   }
 }
 
+Result<bool> holds(const Reader& reader, const Compare& compare, KeyValueView kv) {
+  std::string value;
+  if (compare.target() == Compare::VALUE && !kv.is_loaded()) {
+    if (auto read = reader.read_value(kv.ref, value); !read) return read.error();
+    kv.value = value;
+  }
+  return holds(compare, kv);
+}
+
 // No value is not an empty value: comparing it always fails. Counters of a missing key are zero.
 bool holds_without_key(const Compare& compare) {
   return compare.target() != Compare::VALUE && holds(compare, {});
@@ -50,18 +60,20 @@ Result<bool> evaluate(const Reader& reader, const Compare& compare) {
   if (compare.range_end().empty()) {
     const auto found = reader.get(compare.key(), reader.revision());
     if (!found) return found.error();
-    return *found ? holds(compare, (*found)->view()) : holds_without_key(compare);
+    if (!*found) return holds_without_key(compare);
+    return holds(reader, compare, (*found)->view());
   }
-  bool is_met = true;
+  Result<bool> is_met = true;
   bool is_empty = true;
   const auto scanned = reader.scan(
       range_of(compare.key(), compare.range_end()), reader.revision(), [&](const KeyValueView& kv) {
         is_empty = false;
-        is_met = holds(compare, kv);
-        return is_met;
+        is_met = holds(reader, compare, kv);
+        return is_met && *is_met;
       });
   if (!scanned) return scanned.error();
-  return is_empty ? holds_without_key(compare) : is_met;
+  if (is_empty) return holds_without_key(compare);
+  return is_met;
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "raftkit/result.hpp"
 
@@ -28,6 +29,9 @@ class Reader {
   /// How many keys scan() would show, in less time. Not for a single key.
   [[nodiscard]] virtual raftkit::Result<std::int64_t> count(const mvcc::KeyRange& range,
                                                             std::int64_t revision) const = 0;
+  /// Reads a value that get() or scan() has left in its value file.
+  [[nodiscard]] virtual raftkit::Result<void> read_value(const mvcc::ValueRef& ref,
+                                                         std::string& out) const = 0;
 };
 
 /// Reads a view, which must outlive it.
@@ -49,6 +53,10 @@ class ViewReader final : public Reader {
   [[nodiscard]] raftkit::Result<std::int64_t> count(const mvcc::KeyRange& range,
                                                     std::int64_t revision) const override {
     return view_.count(range, revision);
+  }
+  [[nodiscard]] raftkit::Result<void> read_value(const mvcc::ValueRef& ref,
+                                                 std::string& out) const override {
+    return view_.values().read(ref, out);
   }
 
  private:
@@ -79,6 +87,11 @@ class WriterReader final : public Reader {
     const auto tally = writer_.count(range);
     if (!tally) return tally.error();
     return tally->keys;
+  }
+  /// The write lock keeps the files of `before`, too: only its holder removes any.
+  [[nodiscard]] raftkit::Result<void> read_value(const mvcc::ValueRef& ref,
+                                                 std::string& out) const override {
+    return writer_.read_value(ref, out);
   }
 
  private:

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <utility>
 
 #include "state_machine/compare.hpp"
 #include "state_machine/ranges.hpp"
@@ -64,8 +65,12 @@ void sort(const RangeRequest& request, RepeatedPtrField<mvccpb::KeyValue>& kvs) 
 /// Takes keys in order and keeps what the request wants to see.
 class Collector {
  public:
-  Collector(const RangeRequest& request, RangeResponse& response, const Limits& limits)
-      : request_(request), response_(response), limits_(limits), is_sorted_(is_sorted(request)) {}
+  Collector(const RangeRequest& request, UnreadRange& found, const Limits& limits)
+      : request_(request),
+        response_(found.response),
+        refs_(found.refs),
+        limits_(limits),
+        is_sorted_(is_sorted(request)) {}
 
   /// Returns whether there is room for more.
   bool add(const KeyValueView& version) {
@@ -104,14 +109,17 @@ class Collector {
   }
   void copy(const KeyValueView& version) {
     const bool needs_value = !request_.keys_only() || request_.sort_target() == RangeRequest::VALUE;
-    KeyValueView shown = version;
-    if (!needs_value) shown.value = {};
+    const KeyValueView shown = needs_value ? version : KeyValueView{version.key, version.info, {}};
     copy_to(shown, *response_.add_kvs());
-    bytes_ += limits_.response_key_bytes + shown.key.size() + shown.value.size();
+    bytes_ += limits_.response_key_bytes + shown.key.size() + shown.value_size();
+    if (shown.is_loaded() && refs_.empty()) return;
+    refs_.resize(static_cast<std::size_t>(response_.kvs_size()));
+    refs_.back() = shown.ref;
   }
 
   const RangeRequest& request_;
   RangeResponse& response_;
+  std::vector<mvcc::ValueRef>& refs_;
   const Limits& limits_;
   bool is_sorted_;
   std::int64_t passed_ = 0;
@@ -130,28 +138,29 @@ Result<void> append_branches(const Reader& reader, const TxnRequest& request, Br
   return {};
 }
 
-}  // namespace
-
-void copy_to(const KeyValueView& from, mvccpb::KeyValue& to) {
-  to.set_key(from.key.data(), from.key.size());
-  to.set_create_revision(from.info.create_revision);
-  to.set_mod_revision(from.info.mod_revision);
-  to.set_version(from.info.version);
-  to.set_value(from.value.data(), from.value.size());
-  to.set_lease(from.info.lease);
+Result<void> read_values(const Reader& reader, UnreadRange& range) {
+  auto kv = range.response.mutable_kvs()->begin();
+  for (const mvcc::ValueRef& ref : std::exchange(range.refs, {})) {
+    if (ref.is_set()) {
+      if (auto read = reader.read_value(ref, *kv->mutable_value()); !read) return read;
+    }
+    ++kv;
+  }
+  return {};
 }
 
-Result<RangeResponse> range(const Reader& reader,
-                            const RangeRequest& request,
-                            const Limits& limits) {
+Result<UnreadRange> find_range(const Reader& reader,
+                               const RangeRequest& request,
+                               const Limits& limits) {
   const std::int64_t current = reader.revision();
   if (request.revision() > current) return make_error(RequestError::future_revision);
   const std::int64_t revision = request.revision() <= 0 ? current : request.revision();
   if (revision < reader.compacted()) return make_error(RequestError::compacted);
 
-  RangeResponse response;
+  UnreadRange range;
+  RangeResponse& response = range.response;
   response.mutable_header()->set_revision(current);
-  Collector collector(request, response, limits);
+  Collector collector(request, range, limits);
   if (request.range_end().empty()) {
     const auto found = reader.get(request.key(), revision);
     if (!found) return found.error();
@@ -170,8 +179,31 @@ Result<RangeResponse> range(const Reader& reader,
     }
   }
   if (collector.is_too_large()) return make_error(RequestError::response_too_large);
+  if (is_sorted(request)) {  // sorting separates the keys from their references
+    if (auto read = read_values(reader, range); !read) return read.error();
+  }
   collector.finish();
-  return response;
+  return range;
+}
+
+}  // namespace
+
+void copy_to(const KeyValueView& from, mvccpb::KeyValue& to) {
+  to.set_key(from.key.data(), from.key.size());
+  to.set_create_revision(from.info.create_revision);
+  to.set_mod_revision(from.info.mod_revision);
+  to.set_version(from.info.version);
+  to.set_value(from.value.data(), from.value.size());
+  to.set_lease(from.info.lease);
+}
+
+Result<RangeResponse> range(const Reader& reader,
+                            const RangeRequest& request,
+                            const Limits& limits) {
+  auto found = find_range(reader, request, limits);
+  if (!found) return std::move(found).error();
+  if (auto read = read_values(reader, *found); !read) return read.error();
+  return std::move(found->response);
 }
 
 bool is_point_read(const RangeRequest& request) {
@@ -181,13 +213,13 @@ bool is_point_read(const RangeRequest& request) {
 RangeResponse answer_point_read(const RangeRequest& request,
                                 const std::optional<mvcc::KeyValue>& found,
                                 std::int64_t revision) {
-  RangeResponse response;
-  response.mutable_header()->set_revision(revision);
+  UnreadRange range;
+  range.response.mutable_header()->set_revision(revision);
   const Limits& limits = limits_of(Level::first_release);
-  Collector collector(request, response, limits);
+  Collector collector(request, range, limits);
   if (found) collector.add(found->view());
   collector.finish();
-  return response;
+  return std::move(range.response);
 }
 
 Result<void> check_revision(const Reader& reader, const RangeRequest& request) {
@@ -209,6 +241,14 @@ Result<RangeResponse> evaluate(const mvcc::View& view,
   Limits limits = limits_of(Level::first_release);
   limits.response_bytes = max_bytes;
   return range(ViewReader(view), request, limits);
+}
+
+Result<UnreadRange> evaluate_unread(const mvcc::View& view,
+                                    const RangeRequest& request,
+                                    std::size_t max_bytes) {
+  Limits limits = limits_of(Level::first_release);
+  limits.response_bytes = max_bytes;
+  return find_range(ViewReader(view), request, limits);
 }
 
 Result<TxnResponse> evaluate(const mvcc::View& view,

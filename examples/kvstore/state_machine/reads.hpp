@@ -25,9 +25,19 @@ namespace kvstore {
     const etcdserverpb::TxnRequest& request,
     std::size_t max_bytes = kMaxResponseBytes);
 
+/// A response that may still lack values, for encode_range().
+struct UnreadRange {
+  etcdserverpb::RangeResponse response;
+  /// Empty if the response is complete. Otherwise one for each key, set if its value is lacking.
+  std::vector<mvcc::ValueRef> refs;
+};
+/// As evaluate(), but leaves values in their files where it can.
+[[nodiscard]] raftkit::Result<UnreadRange> evaluate_unread(
+    const mvcc::View& view, const etcdserverpb::RangeRequest& request, std::size_t max_bytes);
+
 /// Whether it asks what one key is now.
 [[nodiscard]] bool is_point_read(const etcdserverpb::RangeRequest& request);
-/// The answer to a point read that has `found` this at `revision`.
+/// The answer to a point read that has `found` this, with its value loaded, at `revision`.
 [[nodiscard]] etcdserverpb::RangeResponse answer_point_read(
     const etcdserverpb::RangeRequest& request,
     const std::optional<mvcc::KeyValue>& found,
@@ -49,6 +59,16 @@ using Branches = std::vector<bool>;
 [[nodiscard]] raftkit::Result<void> check_revision(const Reader& reader,
                                                    const etcdserverpb::RangeRequest& request);
 
+/// Leaves out a value that is not loaded.
 void copy_to(const mvcc::KeyValueView& from, mvccpb::KeyValue& to);
+/// Also reads such a value, from a Reader or an mvcc::Writer. Errors: io_error · corrupt_data.
+template <class Source>
+[[nodiscard]] raftkit::Result<void> load_to(const Source& source,
+                                            const mvcc::KeyValueView& from,
+                                            mvccpb::KeyValue& to) {
+  copy_to(from, to);
+  if (from.is_loaded()) return {};
+  return source.read_value(from.ref, *to.mutable_value());
+}
 
 }  // namespace kvstore

@@ -44,6 +44,9 @@ class Source final : public raftkit::SnapshotSource {
         records_(view_->raw()),
         text_(kFirstLine) {
     records_->SeekToFirst();
+    // Ahead of its place in the order, so that the receiver can write value files from the start.
+    if (view_->position().allows_value_files())
+      append(mvcc::kLevelKey, encode(view_->position().feature_level));
   }
 
   [[nodiscard]] const SnapshotMeta& meta() const override { return meta_; }
@@ -74,27 +77,37 @@ class Source final : public raftkit::SnapshotSource {
       return {};
     }
     const std::string_view key = mvcc::view(records_->key());
-    const std::string_view value = mvcc::view(records_->value());
-    if (deletions_.empty() || !carry_out_deletion(key, value)) append(key, value);
+    const auto value = exported(key, mvcc::view(records_->value()));
+    if (!value) return value.error();
+    if (deletions_.empty() || !carry_out_deletion(key, *value)) append(key, *value);
     records_->Next();
     return {};
+  }
+
+  /// Returns the record as a store without value files has it, valid until the next call.
+  Result<std::string_view> exported(std::string_view key, std::string_view stored) {
+    if (key == mvcc::kFormatKey) {
+      record_ = mvcc::encode_number(view_->position().format_without_deletions());
+      return std::string_view(record_);
+    }
+    const auto version = mvcc::is_version_key(key) ? mvcc::decode_version(stored) : std::nullopt;
+    if (!version || !version->ref.is_set()) return stored;
+    if (auto read = view_->values().read(version->ref, value_); !read) return read.error();
+    encode(mvcc::StoredVersion{version->info, version->superseded_by, value_}, record_);
+    return std::string_view(record_);
   }
 
   /// Members of an older version may read this: they get the store as it will be when all deletions
   /// are carried out. Returns whether it dealt with the record.
   bool carry_out_deletion(std::string_view key, std::string_view value) {
     if (key == mvcc::kDeletionsKey) return true;
-    if (key == mvcc::kFormatKey) {
-      append(key, mvcc::encode_number(view_->position().format_without_deletions()));
-      return true;
-    }
     if (key[0] == mvcc::kAttachedTable) {
       const auto attached = mvcc::decode_attached(key, value);
       return attached && find_deletion(deletions_, attached->version()) != nullptr;
     }
     const auto version = key[0] == mvcc::kCurrentTable ? mvcc::decode_version(value) : std::nullopt;
     if (!version) return false;
-    const mvcc::KeyValueView stored = {mvcc::key_of_current(key), version->info, version->value};
+    const mvcc::KeyValueView stored = version->of(mvcc::key_of_current(key));
     if (find_deletion(deletions_, stored) == nullptr) return false;
     const auto ended = records_of_ended(deletions_, stored, view_->compacted());
     if (ended) {
@@ -116,6 +129,8 @@ class Source final : public raftkit::SnapshotSource {
   std::unique_ptr<leveldb::Iterator> records_;  // before its view ends
   std::string text_;                            // of one record, and what of it is read already
   std::size_t offset_ = 0;
+  std::string value_;  // these two are buffers
+  std::string record_;
   bool is_ended_ = false;
 };
 

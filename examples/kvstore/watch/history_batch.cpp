@@ -86,6 +86,9 @@ Result<mvcc::Event> HistoryBatch::find(std::int64_t revision,
     const bool may_be_gone = revision <= oldest_;
     if (found && !*found && !may_be_gone)
       return view_.database().corruption("a version of a key is missing from the history");
+    if (found && *found) {
+      if (auto loaded = load_value(view_.values(), **found); !loaded) return loaded.error();
+    }
     return found;
   };
   mvcc::Event event;

@@ -6,7 +6,7 @@ set(sources
   random_requests.cpp rollback_test.cpp range_test.cpp readers_test.cpp result_test.cpp snapshot_test.cpp space_test.cpp
   transaction_test.cpp store_test.cpp validate_test.cpp defragment_test.cpp
   alarms_test.cpp feature_level_test.cpp key_cache_test.cpp staged_db_test.cpp
-  value_log_test.cpp)
+  value_collector_test.cpp value_files_test.cpp value_log_test.cpp)
 raftkit_unit_test(kvstore
   SOURCES ${sources} ../../support/tsan_options.cpp
   LIBRARIES kvstore_server raftkit::testing rapidcheck)

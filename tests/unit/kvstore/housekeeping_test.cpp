@@ -112,6 +112,7 @@ TEST_CASE("A deletion that comes during a defragmentation is carried out before 
        },
        .renew_view = [&] { steps_left = 3; },  // the last thing before the merge
        .rewrite = [&](std::string_view) { left_at_pieces.push_back(steps_left); },
+       .commit = [](const auto&) { return raftkit::Errc::not_supported; },  // no values to move
        .log = raftkit::null_log_sink(),
        .retry_after = {}});
 

@@ -103,6 +103,7 @@ class Machine {
     options.disk = disk_.get();
     options.database.write_buffer_bytes = write_buffer_bytes_;
     options.database.stages.bytes = write_buffer_bytes_ / 2;
+    options.database.values = values_;
     options.step_bytes = step_bytes_;
     auto opened = KvStateMachine::open(options);
     if (!opened) throw std::runtime_error(opened.error().message());
@@ -122,6 +123,9 @@ class Machine {
   void set_write_buffer_bytes(std::size_t bytes) { write_buffer_bytes_ = bytes; }
   /// From the next open() on: with small ones all range deletions are carried out in many steps.
   void set_step_bytes(std::size_t bytes) { step_bytes_ = bytes; }
+
+  /// From the next open() on.
+  void set_value_options(const mvcc::ValueOptions& values) { values_ = values; }
 
   /// Of the entries from now on.
   void set_term(std::uint64_t term) { term_ = raftkit::Term{term}; }
@@ -232,6 +236,7 @@ class Machine {
       std::make_unique<raftkit::testing::MemoryDisk>();
   std::size_t write_buffer_bytes_ = std::size_t{64} << 10;
   std::size_t step_bytes_ = mvcc::StoreOptions().step_bytes;
+  mvcc::ValueOptions values_;
   std::unique_ptr<KvStateMachine> machine_;
   std::uint64_t index_ = 0;
   raftkit::Term term_{1};

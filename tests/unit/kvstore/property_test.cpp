@@ -80,7 +80,8 @@ rc::Gen<std::vector<Step>> scripts() {
 /// The store and its twin.
 class Run {
  public:
-  Run(std::size_t write_buffer_bytes, std::size_t step_bytes) {
+  Run(std::size_t write_buffer_bytes, std::size_t step_bytes, const mvcc::ValueOptions& values) {
+    machine_.set_value_options(values);
     machine_.set_write_buffer_bytes(write_buffer_bytes);
     machine_.set_step_bytes(step_bytes);
     machine_.reopen();
@@ -216,7 +217,7 @@ class Run {
       if (key[0] != mvcc::kCurrentTable) continue;
       const auto version = mvcc::decode_version(value).value();
       if (version.info.lease == 0) continue;
-      const mvcc::KeyValueView stored = {mvcc::key_of_current(key), version.info, version.value};
+      const mvcc::KeyValueView stored = version.of(mvcc::key_of_current(key));
       const mvcc::Attached attached = {.lease = version.info.lease,
                                        .key = stored.key,
                                        .mod_revision = version.info.mod_revision,
@@ -301,6 +302,8 @@ class Run {
 
   void restore(RandomRequests& random) {
     Machine other;
+    other.set_value_options({.separate_bytes = std::size_t{1} << random.below(12)});
+    other.reopen();
     // Something that must be gone afterwards.
     other.apply({command_of(put_of("a", "other")), command_of(put_of("zz", "other"))});
     const auto piece = std::size_t{1} + random.below(5000);
@@ -359,7 +362,11 @@ TEST_CASE("After any history every read answers as the twin does, and power loss
     const auto script = *scripts();
     const auto buffer = *rc::gen::element(kSmallBuffer, kUsualBuffer);
     const auto step_bytes = *rc::gen::element(kSmallStep, kUsualStep);
-    Run run(buffer, step_bytes);
+    // Every value but the empty one is in a file, and every compaction collects garbage.
+    const mvcc::ValueOptions eager = {
+        .separate_bytes = 1, .file_bytes = 64, .least_garbage_bytes = 0};
+    const auto values = *rc::gen::arbitrary<bool>() ? eager : mvcc::ValueOptions();
+    Run run(buffer, step_bytes, values);
     for (const Step& step : script)
       run.take(step);
     run.finish();

@@ -9,9 +9,10 @@ namespace kvstore::mvcc {
 
 using leveldb::Status;
 
-StagedDb::StagedDb(std::unique_ptr<leveldb::DB> inner, const Limits& limits)
+StagedDb::StagedDb(std::unique_ptr<leveldb::DB> inner, const Limits& limits, Barrier barrier)
     : inner_(std::move(inner)),
       limits_(limits),
+      barrier_(std::move(barrier)),
       layers_(std::make_shared<Layers>(Layers{std::make_shared<Stage>(), {}, snapshot_of_inner()})),
       thread_([this] { run(); }) {
   platform::set_thread_name(thread_, "kvstore-stages");
@@ -64,13 +65,18 @@ Status StagedDb::stage(const leveldb::WriteBatch& batch, Lock& lock) {
 
 Status StagedDb::write_directly(leveldb::WriteBatch& batch, Lock& lock) {
   if (!drain(lock).ok()) return outcome_;
-  if (const Status written = inner_->Write({}, &batch); !written.ok()) {
+  if (const Status written = store(batch); !written.ok()) {
     fail(written);
   } else {
     // With a new stage: a reader may be about to combine the old one with what was stored before.
     set_layers({std::make_shared<Stage>(), {}, snapshot_of_inner()});
   }
   return outcome_;
+}
+
+Status StagedDb::store(leveldb::WriteBatch& batch) {
+  const Status passed = barrier_ ? barrier_() : Status::OK();
+  return passed.ok() ? inner_->Write({}, &batch) : passed;
 }
 
 void StagedDb::fail(const Status& why) {
@@ -127,7 +133,7 @@ void StagedDb::store_closed_stage(leveldb::WriteBatch& batch, Lock& lock) {
   lock.unlock();
   batch.Clear();
   closed->copy_to(batch);
-  const Status status = inner_->Write({}, &batch);
+  const Status status = store(batch);
   auto stored = snapshot_of_inner();
   lock.lock();
   if (!status.ok()) return fail(status);

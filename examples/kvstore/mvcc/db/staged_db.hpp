@@ -5,6 +5,7 @@
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -34,7 +35,10 @@ class StagedDb final : public leveldb::DB {
     std::chrono::milliseconds age{100};  ///< a stage is flushed this long after its first write
   };
 
-  StagedDb(std::unique_ptr<leveldb::DB> inner, const Limits& limits);
+  /// Is called before each write to LevelDB, one call at a time. An error counts as LevelDB's.
+  using Barrier = std::function<leveldb::Status()>;
+
+  StagedDb(std::unique_ptr<leveldb::DB> inner, const Limits& limits, Barrier barrier = {});
   StagedDb(const StagedDb&) = delete;
   StagedDb& operator=(const StagedDb&) = delete;
   StagedDb(StagedDb&&) = delete;
@@ -86,6 +90,7 @@ class StagedDb final : public leveldb::DB {
   [[nodiscard]] StagedSnapshot snapshot_for(const leveldb::ReadOptions& options) const;
   [[nodiscard]] std::shared_ptr<const leveldb::Snapshot> snapshot_of_inner();
   [[nodiscard]] leveldb::Status take(leveldb::WriteBatch& batch);
+  [[nodiscard]] leveldb::Status store(leveldb::WriteBatch& batch);
   void run();
 
   // These functions require mutex_.
@@ -99,6 +104,7 @@ class StagedDb final : public leveldb::DB {
 
   const std::unique_ptr<leveldb::DB> inner_;
   const Limits limits_;
+  const Barrier barrier_;
 
   // Guards layers_ for readers, which must not wait for a write. Changing layers_ requires both
   // this mutex and mutex_.

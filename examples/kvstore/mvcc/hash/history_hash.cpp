@@ -33,14 +33,12 @@ Result<bool> HistoryHash::step(std::size_t bytes) {
   }
   // The table of present versions, right behind it their history, and then the leases.
   static_assert(kCurrentTable < kHistoryTable && kHistoryTable < kLeaseTable);
-  for (std::size_t read = 0; records_->Valid() && read < bytes; records_->Next()) {
+  for (read_bytes_ = 0; records_->Valid() && read_bytes_ < bytes; records_->Next()) {
     const char table = records_->key()[0];
     if (table > kLeaseTable) return false;
-    const bool is_read = table == kCurrentTable   ? add_present()
-                         : table == kHistoryTable ? add_past()
-                                                  : add_lease();
-    if (!is_read) return view_->database().corruption("a record is damaged");
-    read += records_->key().size() + records_->value().size();
+    if (auto added = table == kLeaseTable ? add_lease() : add_version(); !added)
+      return added.error();
+    read_bytes_ += records_->key().size() + records_->value().size();
   }
   if (!records_->status().ok()) return view_->database().error(records_->status());
   return records_->Valid();
@@ -50,23 +48,15 @@ std::uint32_t HistoryHash::value() const {
   return static_cast<std::uint32_t>(sum_ ^ (sum_ >> 32));
 }
 
-bool HistoryHash::add_present() {
+Result<void> HistoryHash::add_version() {
+  const auto key = key_of_version(view(records_->key()));
   const auto version = decode_version(view(records_->value()));
-  if (!version) return false;
-  const KeyValueView stored = {
-      key_of_current(view(records_->key())), version->info, version->value};
+  if (!key || !version) return view_->database().corruption("a record is damaged");
+  const KeyValueView stored = version->of(*key);
+  if (records_->key()[0] == kHistoryTable) return add(stored, version->superseded_by);
   // What a range deletion ended is moved to the history sooner on one member than on another.
   const Deletion* deletion = find_deletion(view_->position().deletions, stored);
-  add(stored, deletion == nullptr ? 0 : deletion->revision);
-  return true;
-}
-
-bool HistoryHash::add_past() {
-  const auto place = parse_history_key(view(records_->key()));
-  const auto version = decode_version(view(records_->value()));
-  if (!place || !version) return false;
-  add({place->key, version->info, version->value}, version->superseded_by);
-  return true;
+  return add(stored, deletion == nullptr ? 0 : deletion->revision);
 }
 
 /// The leases of now are read, each of them. In their place counts the sum that was noted when
@@ -84,20 +74,27 @@ Result<void> HistoryHash::begin() {
   return {};
 }
 
-bool HistoryHash::add_lease() {
+Result<void> HistoryHash::add_lease() {
   const auto lease = decode_lease(view(records_->key()), view(records_->value()));
-  if (!lease) return false;
+  if (!lease) return view_->database().corruption("a record is damaged");
   sum_ += lease_hash(*lease);
-  return true;
+  return {};
 }
 
 // A version that is present on one member is in the history of another that is further, elsewhere
 // in the order of the records: so they are summed up, which has no order.
-void HistoryHash::add(const KeyValueView& version, std::int64_t superseded_by) {
+Result<void> HistoryHash::add(const KeyValueView& version, std::int64_t superseded_by) {
   // What cannot be read any more is removed sooner on one member than on another.
   const bool is_compacted = superseded_by != 0 && superseded_by <= view_->compacted();
-  if (is_compacted || version.info.mod_revision > revision_) return;
-  std::uint64_t hash = (std::uint64_t{checksum(version.key)} << 32) | checksum(version.value);
+  if (is_compacted || version.info.mod_revision > revision_) return {};
+  // The reference has the value's checksum, but only reading the value finds a damaged file.
+  if (version.ref.is_set()) {
+    if (auto read = view_->values().read(version.ref, value_); !read) return read;
+    read_bytes_ += value_.size();
+  }
+  const std::uint32_t of_value =
+      version.ref.is_set() ? ~version.ref.checksum : checksum(version.value);
+  std::uint64_t hash = (std::uint64_t{checksum(version.key)} << 32) | of_value;
   for (const std::int64_t number : {version.info.create_revision,
                                     version.info.mod_revision,
                                     version.info.version,
@@ -106,6 +103,7 @@ void HistoryHash::add(const KeyValueView& version, std::int64_t superseded_by) {
     hash = mix_bits(hash ^ static_cast<std::uint64_t>(number));
   }
   sum_ += hash;
+  return {};
 }
 
 }  // namespace kvstore::mvcc

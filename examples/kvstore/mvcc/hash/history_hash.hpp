@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string>
 
 #include "mvcc/view.hpp"
 
@@ -32,17 +33,18 @@ class HistoryHash {
 
  private:
   [[nodiscard]] raftkit::Result<void> begin();
-  /// These functions add the iterator's current record, and return whether it could be decoded.
-  [[nodiscard]] bool add_present();
-  [[nodiscard]] bool add_past();
-  [[nodiscard]] bool add_lease();
-  void add(const KeyValueView& version, std::int64_t superseded_by);
+  /// These functions add the iterator's current record.
+  [[nodiscard]] raftkit::Result<void> add_version();
+  [[nodiscard]] raftkit::Result<void> add_lease();
+  [[nodiscard]] raftkit::Result<void> add(const KeyValueView& version, std::int64_t superseded_by);
 
   std::shared_ptr<const View> view_;
   std::int64_t revision_;
   std::unique_ptr<leveldb::Iterator> records_;  // must be destroyed before view_
   bool has_begun_ = false;
   std::uint64_t sum_ = 0;
+  std::size_t read_bytes_ = 0;  // in this step
+  std::string value_;           // a buffer
 };
 
 }  // namespace kvstore::mvcc
