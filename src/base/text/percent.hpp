@@ -1,5 +1,5 @@
-// Percent encoding that matches Go's net/url. Member IDs are computed from re-serialised URLs, so
-// the result must match byte for byte.
+// Percent encoding as Go's net/url does it: re-serialised URLs enter the member IDs, so every byte
+// counts.
 #pragma once
 
 #include <optional>
@@ -8,15 +8,14 @@
 
 namespace raftkit::config {
 
-/// The part of a URL. Each part has its own set of characters that need no escape.
+/// Each part of a URL has its own set of characters that may stand as they are.
 enum class UrlPart { host, zone, user_info, fragment };
 
 [[nodiscard]] bool must_escape(char character, UrlPart part);
 
 [[nodiscard]] std::string escape(std::string_view text, UrlPart part);
 
-/// Returns nullopt if `text` has a malformed escape, or a character or escape that is not allowed
-/// in `part`.
+/// Nothing if there is a broken escape, or a character or an escape that must not stand in `part`.
 [[nodiscard]] std::optional<std::string> unescape(std::string_view text, UrlPart part);
 
 }  // namespace raftkit::config

@@ -1,4 +1,4 @@
-// String helpers for option values.
+// Small things done to option texts.
 #pragma once
 
 #include <span>
@@ -9,27 +9,26 @@
 
 namespace raftkit::config {
 
-/// Removes Unicode white space from both ends, as Go's strings.TrimSpace does.
+/// Without Unicode white space at both ends, as Go's strings.TrimSpace.
 [[nodiscard]] std::string_view trim_space(std::string_view text);
 
-/// Splits `text` at each separator. Returns at least one piece.
+/// What stands between separators, at least one piece.
 [[nodiscard]] std::vector<std::string_view> split(std::string_view text, char separator);
 
-/// Returns the text before and after the first separator. The second part is empty if there is no
-/// separator.
+/// What stands before and after the first separator; the second is empty if there is none.
 [[nodiscard]] std::pair<std::string_view, std::string_view> cut(std::string_view text,
                                                                 char separator);
 
-/// Joins the pieces with commas.
+/// With a comma between the pieces.
 [[nodiscard]] std::string join(std::span<const std::string> pieces);
 
-/// Puts text in double quotes and escapes control characters and invisible characters. It is an
-/// object because argument-dependent lookup would prefer std::quoted to a function.
+/// In double quotes, with escapes for what would break a line or a terminal, or cannot be seen.
+/// An object, because argument-dependent lookup would prefer std::quoted to a function.
 inline constexpr struct Quoted {
   [[nodiscard]] std::string operator()(std::string_view text) const;
 } quoted;
 
-/// Converts ASCII letters to lower case and leaves other bytes unchanged.
+/// ASCII letters only; other bytes stay.
 [[nodiscard]] std::string lower_case(std::string_view text);
 
 }  // namespace raftkit::config
