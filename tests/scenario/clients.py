@@ -106,7 +106,9 @@ def disk_that_does_not_answer(cluster):
     """Stopping has a last deadline. A pipe stands in for the disk: opening it waits for ever."""
     process = start_alone(cluster)
     os.mkfifo(f"{cluster.data(0)}/member/state/db-1/CURRENT-LOG.tmp")
-    if all(etcdctl(["put", f"k{i}"], cluster.client(0), MIB).returncode == 0 for i in range(NEW_FILE_MIB)):
+    # Large values would bypass LevelDB, which opens the pipe when it begins another file. Keys do not.
+    keys = (f"k{i}".ljust(len(MIB) // 10, "k") for i in range(10 * NEW_FILE_MIB))
+    if all(etcdctl(["put", key, "v"], cluster.client(0)).returncode == 0 for key in keys):
         raise Failed("the store has not opened the pipe")
     process.send_signal(signal.SIGTERM)
     ended(process, -signal.SIGTERM)
