@@ -23,7 +23,7 @@ constexpr std::chrono::milliseconds kPause{50};
 // The last one that is put.
 const std::string kLastKey = "the end";
 
-std::shared_ptr<grpc::Channel> connect(const std::string& endpoint) {
+std::shared_ptr<grpc::Channel> connect_watcher(const std::string& endpoint) {
   grpc::ChannelArguments arguments;
   arguments.SetMaxReceiveMessageSize(-1);  // a watcher that catches up gets many values at once
   return grpc::CreateCustomChannel(endpoint, grpc::InsecureChannelCredentials(), arguments);
@@ -48,7 +48,7 @@ bool is_last(const std::vector<Heard>& heard) {
 
 /// Adds what one stream says, until that ends.
 void listen_once(const std::string& endpoint, std::vector<Heard>& heard) {
-  const auto stub = etcdserverpb::Watch::NewStub(connect(endpoint));
+  const auto stub = etcdserverpb::Watch::NewStub(connect_watcher(endpoint));
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + kStreamTime);
   const auto stream = stub->Watch(&context);
@@ -75,7 +75,7 @@ void put_last_key(const std::vector<std::string>& endpoints) {
     grpc::ClientContext context;
     context.set_deadline(std::chrono::system_clock::now() + kStreamTime);
     etcdserverpb::PutResponse response;
-    const auto stub = etcdserverpb::KV::NewStub(connect(endpoints[i % endpoints.size()]));
+    const auto stub = etcdserverpb::KV::NewStub(connect_watcher(endpoints[i % endpoints.size()]));
     if (stub->Put(&context, request, &response).ok()) return;
   }
   throw std::runtime_error("cannot put the last key");

@@ -124,8 +124,8 @@ TEST_CASE("A range that is encoded from the files equals protobuf's", "[kvstore]
   auto unread = evaluate_unread(*view, request, kMaxResponseBytes).value();
 
   REQUIRE_FALSE(unread.refs.empty());
-  CHECK(encode_range(view->values(), std::move(unread)).value().view() ==
-        machine.read(request).value().SerializeAsString());
+  const auto encoded = encode_range(view->values(), std::move(unread)).value();
+  CHECK(encoded.view() == machine.read(request).value().SerializeAsString());
 }
 
 TEST_CASE("Values in files count against the size limit of a response", "[kvstore][values]") {

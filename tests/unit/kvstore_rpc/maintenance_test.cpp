@@ -7,7 +7,6 @@ namespace kvstore::test {
 
 using etcdserverpb::AlarmRequest;
 using etcdserverpb::AlarmResponse;
-using grpc::StatusCode;
 
 namespace {
 
@@ -66,7 +65,7 @@ TEST_CASE("A client cannot end an alarm whose cause is still there", "[kvstore][
   Member member(*machine);
   member.replica.set([](raftkit::NodeStatus& status) { status.log_full = true; });
   CHECK(change(member, machine, AlarmRequest::DEACTIVATE).status.error_code() ==
-        StatusCode::FAILED_PRECONDITION);
+        grpc::StatusCode::FAILED_PRECONDITION);
 }
 
 TEST_CASE("No alarm is raised that some member would not understand", "[kvstore][rpc]") {
@@ -78,7 +77,7 @@ TEST_CASE("No alarm is raised that some member would not understand", "[kvstore]
     status.membership = std::make_shared<const raftkit::Membership>(membership);
   });
   const auto refused = ask(member, AlarmRequest::ACTIVATE, etcdserverpb::NOSPACE).get().status;
-  CHECK(refused.error_code() == StatusCode::UNAVAILABLE);
+  CHECK(refused.error_code() == grpc::StatusCode::UNAVAILABLE);
   CHECK(refused.error_message() == "etcdserver: not capable");
 }
 

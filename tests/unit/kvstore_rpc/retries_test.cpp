@@ -6,7 +6,6 @@
 
 namespace kvstore::test {
 
-using grpc::StatusCode;
 using raftkit::Errc;
 
 namespace {
@@ -21,13 +20,14 @@ struct Outcome {
 
 TEST_CASE("A write that may yet happen is told from one that never will", "[kvstore][rpc]") {
   const auto outcome = GENERATE(
-      Outcome{Errc::commit_unknown, StatusCode::UNAVAILABLE, "etcdserver: request timed out"},
-      Outcome{Errc::proposal_dropped, StatusCode::UNAVAILABLE, "etcdserver: leader changed"},
-      Outcome{Errc::no_leader, StatusCode::UNAVAILABLE, "etcdserver: no leader"},
-      Outcome{Errc::stopped, StatusCode::UNAVAILABLE, "etcdserver: server stopped"},
-      Outcome{Errc::overloaded, StatusCode::RESOURCE_EXHAUSTED, "etcdserver: too many requests"},
+      Outcome{Errc::commit_unknown, grpc::StatusCode::UNAVAILABLE, "etcdserver: request timed out"},
+      Outcome{Errc::proposal_dropped, grpc::StatusCode::UNAVAILABLE, "etcdserver: leader changed"},
+      Outcome{Errc::no_leader, grpc::StatusCode::UNAVAILABLE, "etcdserver: no leader"},
+      Outcome{Errc::stopped, grpc::StatusCode::UNAVAILABLE, "etcdserver: server stopped"},
+      Outcome{
+          Errc::overloaded, grpc::StatusCode::RESOURCE_EXHAUSTED, "etcdserver: too many requests"},
       Outcome{Errc::command_too_large,
-              StatusCode::INVALID_ARGUMENT,
+              grpc::StatusCode::INVALID_ARGUMENT,
               "etcdserver: request is too large"});
   Machine machine;
   Member member(*machine);
@@ -51,7 +51,7 @@ TEST_CASE("A write that waits for room on the device is answered with the cause"
   member.replica.next_proposal().done(Errc::commit_unknown, {});
 
   const grpc::Status status = reply.get().status;
-  CHECK(status.error_code() == StatusCode::UNAVAILABLE);
+  CHECK(status.error_code() == grpc::StatusCode::UNAVAILABLE);
   CHECK(status.error_message().find("etcdserver: request timed out") == 0);
   CHECK((status.error_message().find("no disk space for the Raft log") != std::string::npos) ==
         is_full);
@@ -106,7 +106,7 @@ TEST_CASE("A read that the cluster did not confirm says nothing about the store"
   member.replica.next_read()(Errc::timed_out);
 
   const auto answered = reply.get();
-  CHECK(answered.status.error_code() == StatusCode::UNAVAILABLE);
+  CHECK(answered.status.error_code() == grpc::StatusCode::UNAVAILABLE);
   CHECK(answered.response.kvs().empty());
 }
 
