@@ -173,23 +173,28 @@ Result<void> ValueCollector::move_values(Pass& pass) {
     if (is_stopping_) return Errc::stopped;
     const auto versions = read_step(pass);
     if (!versions) return versions.error();
-    const auto move = [&](Writer& writer) -> Result<void> {
-      for (const KeyValue& each : *versions) {
-        if (auto moved = writer.move_value(each.view()); !moved) return moved;
-        unmerged_bytes += each.ref.is_set() ? 0 : each.value.size();
-      }
-      return {};
-    };
-    if (!versions->empty()) {
-      if (auto fits = check_disk_space(*versions, pass); !fits) return fits;
-      if (auto committed = hooks_.commit(move); !committed) return committed.error();
-    }
+    if (auto moved = move_step(*versions, pass); !moved) return moved;
+    for (const KeyValue& each : *versions)
+      unmerged_bytes += each.ref.is_set() ? 0 : each.value.size();
     if (unmerged_bytes >= (pass.next.empty() ? 1 : kConvertedPieceBytes)) {
       const std::string end = pass.next.empty() ? std::string(1, kHistoryTable + 1) : pass.next;
       database_.merge_tables(std::exchange(unmerged_from, end), end);
       unmerged_bytes = 0;
     }
   }
+  return {};
+}
+
+Result<void> ValueCollector::move_step(const std::vector<KeyValue>& step, const Pass& pass) const {
+  if (step.empty()) return {};
+  if (auto fits = check_disk_space(step, pass); !fits) return fits;
+  const auto committed = hooks_.commit([&](Writer& writer) -> Result<void> {
+    for (const KeyValue& each : step) {
+      if (auto moved = writer.move_value(each.view()); !moved) return moved;
+    }
+    return {};
+  });
+  if (!committed) return committed.error();
   return {};
 }
 

@@ -74,6 +74,8 @@ class ValueCollector {
   [[nodiscard]] raftkit::Result<void> move_values(Pass& pass);
   /// Reads the values for one step, and advances the pass.
   [[nodiscard]] raftkit::Result<std::vector<KeyValue>> read_step(Pass& pass) const;
+  [[nodiscard]] raftkit::Result<void> move_step(const std::vector<KeyValue>& step,
+                                                const Pass& pass) const;
   /// Fails if the step could fill the disk. A write that fails would stop the member.
   [[nodiscard]] raftkit::Result<void> check_disk_space(const std::vector<KeyValue>& step,
                                                        const Pass& pass) const;

@@ -85,9 +85,11 @@ Result<void> ChangeCursor::read(std::int64_t revision, const Visit& visit) {
 }
 
 std::optional<std::uint32_t> ChangeCursor::stored_number(std::int64_t revision) const {
-  if (!stored_->Valid() || mvcc::main_of_change(mvcc::view(stored_->key())) != revision) return std::nullopt;
+  if (!stored_->Valid() || mvcc::main_of_change(mvcc::view(stored_->key())) != revision)
+    return std::nullopt;
   const std::string_view key = mvcc::view(stored_->key());
-  return static_cast<std::uint32_t>(mvcc::decode_number(key.substr(1 + mvcc::kNumberBytes)).value_or(0));
+  return static_cast<std::uint32_t>(
+      mvcc::decode_number(key.substr(1 + mvcc::kNumberBytes)).value_or(0));
 }
 
 Result<void> ChangeCursor::read_stored(bool is_of_large_deletion, const Visit& visit) {
