@@ -12,7 +12,7 @@ namespace {
 
 struct Outcome {
   Errc error;
-  StatusCode code;
+  grpc::StatusCode code;
   std::string text;
 };
 
