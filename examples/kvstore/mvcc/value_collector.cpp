@@ -16,7 +16,7 @@ namespace {
 
 // A collection leaves garbage of at most 40 % of the live bytes, and the next one begins when a
 // quarter has been added to that. With the copies that it makes, and the writes during it, the
-// files stay below twice the live bytes.
+// files reach about twice the live bytes.
 constexpr std::uint64_t kGarbagePercentLeft = 40;
 constexpr std::uint64_t kLivePerNewGarbage = 4;
 // A file of less than this fraction of the usual size is merged with others.
