@@ -91,6 +91,9 @@ class Stream {
   /// also requires that the certificate is valid for `host` or names no host at all.
   [[nodiscard]] bool has_certificate() const;
   [[nodiscard]] bool is_certified_for(const std::string& host) const;
+  /// Returns the common name (CN) of the other side's certificate in UTF-8, or an empty string. The
+  /// name proves nothing unless the TlsOptions make this side verify certificates.
+  [[nodiscard]] std::string certificate_name() const;
 
   template <class Buffers, class Token>
   auto async_read_some(const Buffers& buffers, Token&& token) {

@@ -47,6 +47,11 @@ bool Stream::is_certified_for(const std::string& host) const {
   return tls::hosts_of(*certificate).empty() || tls::is_for(*certificate, host);
 }
 
+std::string Stream::certificate_name() const {
+  const auto certificate = channel_ == nullptr ? nullptr : channel_->certificate();
+  return certificate == nullptr ? std::string() : tls::common_name_of(*certificate);
+}
+
 void Stream::read_put_back(boost::asio::mutable_buffer room, Handler handler) {
   const std::size_t count = boost::asio::buffer_copy(room, boost::asio::buffer(put_back_));
   put_back_.erase(0, count);
