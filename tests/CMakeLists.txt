@@ -97,7 +97,7 @@ if(RAFTKIT_BUILD_EXAMPLES)
     COMMAND ${CMAKE_COMMAND} -E make_directory ${generated}
     COMMAND protobuf::protoc --plugin=protoc-gen-grpc=${GRPC_CPP_PLUGIN} --grpc_out=${generated} -I${protos}
             ${protos}/proto/rpc.proto
-    DEPENDS ${protos}/proto/rpc.proto ${protos}/proto/kv.proto
+    DEPENDS ${protos}/proto/rpc.proto ${protos}/proto/auth.proto ${protos}/proto/kv.proto
     VERBATIM)
   add_library(kvstore_client STATIC ${generated}/proto/rpc.grpc.pb.cc ${generated}/proto/rpc.grpc.pb.h)
   target_compile_options(kvstore_client PRIVATE -w)

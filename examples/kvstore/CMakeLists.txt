@@ -1,6 +1,6 @@
 # The example server: raftkit with etcd's v3 API. Layers, each knowing only those before it:
-# kvstore_proto, kvstore_platform, kvstore_mvcc, kvstore_state_machine, kvstore_lease, kvstore_watch, kvstore_grpc,
-# kvstore_server (all other folders). README.md lists the folders.
+# kvstore_proto, kvstore_platform, kvstore_auth, kvstore_credentials, kvstore_mvcc, kvstore_state_machine,
+# kvstore_lease, kvstore_watch, kvstore_grpc, kvstore_server (all other folders). README.md lists the folders.
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 find_package(ZLIB REQUIRED)
@@ -8,8 +8,8 @@ find_package(ZLIB REQUIRED)
 # Generated code: without our warnings, "proto/rpc.pb.h" as if it stood beside its source.
 set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
 file(MAKE_DIRECTORY ${generated})
-add_library(kvstore_proto STATIC proto/election.proto proto/health.proto proto/kv.proto proto/kvstore.proto proto/lock.proto
-                                 proto/rpc.proto)
+add_library(kvstore_proto STATIC proto/auth.proto proto/election.proto proto/health.proto proto/kv.proto proto/kvstore.proto
+                                 proto/lock.proto proto/rpc.proto)
 protobuf_generate(TARGET kvstore_proto LANGUAGE cpp IMPORT_DIRS ${CMAKE_CURRENT_SOURCE_DIR}
                   PROTOC_OUT_DIR ${generated})
 target_compile_options(kvstore_proto PRIVATE -w)
@@ -30,6 +30,10 @@ kvstore_layer(platform
   SOURCES platform/heap_linux.cpp platform/process_usage_linux.cpp platform/service_manager_linux.cpp
           platform/tcp_socket_linux.cpp platform/thread_name_linux.cpp platform/thread_pool.cpp platform/unix_socket_linux.cpp
   LIBRARIES raftkit::raftkit)
+kvstore_layer(auth
+  SOURCES auth/key_set.cpp auth/permissions.cpp auth/policy.cpp auth/records.cpp auth/rights.cpp auth/watch_permit.cpp
+  LIBRARIES kvstore_proto raftkit::raftkit)
+add_subdirectory(auth/credentials)
 kvstore_layer(mvcc
   SOURCES mvcc/db/stage.cpp mvcc/db/staged_db.cpp mvcc/db/staged_snapshot.cpp mvcc/db/verified_db.cpp
           mvcc/alarms.cpp mvcc/key_counts.cpp mvcc/compactor.cpp mvcc/cursors.cpp mvcc/database.cpp
@@ -37,10 +41,10 @@ kvstore_layer(mvcc
           mvcc/store.cpp mvcc/view.cpp mvcc/writer.cpp mvcc/writer_leases.cpp mvcc/writer_values.cpp
           mvcc/hash/agreement.cpp mvcc/hash/hasher.cpp mvcc/hash/history_hash.cpp
           mvcc/value_collector.cpp mvcc/values/value_files.cpp mvcc/values/value_log.cpp mvcc/values/victims.cpp
-  LIBRARIES kvstore_platform raftkit::raftkit leveldb::leveldb)
+  LIBRARIES kvstore_auth kvstore_platform raftkit::raftkit leveldb::leveldb)
 kvstore_layer(state_machine
-  SOURCES state_machine/applier.cpp state_machine/changes.cpp state_machine/compare.cpp state_machine/features.cpp
-          state_machine/kv_state_machine.cpp state_machine/lease_commands.cpp
+  SOURCES state_machine/applier.cpp state_machine/auth_commands.cpp state_machine/changes.cpp state_machine/compare.cpp
+          state_machine/features.cpp state_machine/kv_state_machine.cpp state_machine/lease_commands.cpp
           state_machine/range_encoding.cpp state_machine/reads.cpp state_machine/request_error.cpp
           state_machine/result.cpp state_machine/snapshot_stream.cpp state_machine/space.cpp state_machine/transaction.cpp
           state_machine/validate.cpp
@@ -58,26 +62,29 @@ kvstore_layer(watch
   LIBRARIES kvstore_state_machine)
 kvstore_layer(server
   SOURCES json/base64.cpp json/json.cpp json/json_reader.cpp json/json_scanner.cpp
-          rpc/alarms.cpp rpc/auth_service.cpp rpc/cluster_service.cpp rpc/health_service.cpp rpc/kv_service.cpp rpc/propose.cpp
+          rpc/access.cpp rpc/alarms.cpp rpc/cluster_service.cpp rpc/health_service.cpp rpc/kv_service.cpp rpc/propose.cpp
           rpc/readers.cpp rpc/reconfiguration.cpp rpc/required_leader.cpp rpc/member_progress.cpp rpc/quota_check.cpp rpc/status.cpp
-          rpc/unary_call.cpp rpc/version.cpp rpc/watch_service.cpp
+          rpc/refusal_log.cpp rpc/unary_call.cpp rpc/version.cpp rpc/watch_service.cpp
+          rpc/auth/access_guard.cpp rpc/auth/auth_changes.cpp rpc/auth/auth_service.cpp rpc/auth/guarded_stream.cpp
+          rpc/auth/identify.cpp rpc/auth/login_queue.cpp rpc/auth/logins.cpp rpc/auth/password_worker.cpp
           rpc/leases/late_answers.cpp rpc/leases/lease_checkpointer.cpp rpc/leases/lease_expiry.cpp rpc/leases/lease_keeper.cpp
           rpc/leases/lease_service.cpp
           rpc/locks/lock_waiter.cpp rpc/locks/election_service.cpp rpc/locks/leader_observer.cpp rpc/locks/local_watch.cpp
           rpc/locks/lock_service.cpp
           http/access.cpp http/target.cpp http/timed_stream.cpp http/websocket.cpp
           gateway/json_call.cpp gateway/json_error.cpp gateway/json_gateway.cpp gateway/json_stream.cpp gateway/paths.cpp
-          metrics/call_metrics.cpp metrics/checks.cpp metrics/member_metrics.cpp metrics/metrics_page.cpp metrics/probes.cpp
+          metrics/auth_metrics.cpp metrics/call_metrics.cpp metrics/checks.cpp metrics/member_metrics.cpp metrics/metrics_page.cpp metrics/probes.cpp
           metrics/process_metrics.cpp metrics/raft_metrics.cpp metrics/slow_operation_log.cpp
           maintenance/auto_compaction.cpp maintenance/compaction_plan.cpp maintenance/corruption_check.cpp
           maintenance/feature_level.cpp maintenance/hash_exchange.cpp maintenance/hash_kv.cpp maintenance/hash_page.cpp
           maintenance/maintenance_service.cpp maintenance/quarantine.cpp
           process/descriptors.cpp process/process_exit.cpp process/protobuf_log.cpp process/socket_file.cpp
           process/descriptor_limited_disk.cpp
+          server/auth_options.cpp server/client_address.cpp
           server/connection_limiter.cpp server/client_listener.cpp server/client_options.cpp server/http.cpp server/http1_reply.cpp
           server/http2_site.cpp server/http_routes.cpp server/monitoring.cpp server/options.cpp server/other_names.cpp
           server/peer_version.cpp server/server.cpp server/server_main.cpp server/services.cpp server/unused_options.cpp
-  LIBRARIES kvstore_lease kvstore_watch kvstore_grpc)
+  LIBRARIES kvstore_credentials kvstore_lease kvstore_watch kvstore_grpc)
 set_target_properties(kvstore_server PROPERTIES UNITY_BUILD_BATCH_SIZE 22)  # each takes about a minute
 if(TARGET absl::log_initialize)  # process/protobuf_log.cpp
   target_link_libraries(kvstore_server PRIVATE absl::log_entry absl::log_globals absl::log_initialize absl::log_sink_registry)

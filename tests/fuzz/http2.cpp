@@ -42,12 +42,16 @@ class Echo final : public StreamHandler {
 
 Methods make_methods(int& open) {
   Methods methods;
-  methods.add("/a", {.answer = [](const std::shared_ptr<Call>& call, std::string_view message) {
+  methods.add("/a",
+              Rule::anyone,
+              {.answer = [](const std::shared_ptr<Call>& call, std::string_view message) {
                 const auto copy = std::make_shared<const std::string>(message);
                 call->send(*copy, copy);
                 call->finish({});
               }});
-  methods.add("/b", {.open = [&open](Call& call) { return std::make_unique<Echo>(call, open); }});
+  methods.add("/b", Rule::anyone, {.open = [&open](Call& call) {
+                return std::make_unique<Echo>(call, open);
+              }});
   return methods;
 }
 

@@ -15,7 +15,7 @@ JsonCall::JsonCall(Executor executor,
                    const google::protobuf::Descriptor& response,
                    Work work,
                    std::unique_ptr<JsonOutput> output)
-    : Call(std::move(executor), std::move(caller.name)),
+    : Call(std::move(executor), std::make_shared<const ClientInfo>(std::move(caller.client))),
       metadata_(std::move(caller.metadata)),
       response_(response),
       work_(work),

@@ -60,7 +60,7 @@ class JsonCall final : public Call {
     Readers& readers;  ///< Counts the memory of unread responses.
   };
   struct Caller {
-    std::string name;  ///< Identifies the connection.
+    ClientInfo client;
     Metadata metadata;
   };
 

@@ -157,7 +157,7 @@ std::size_t JsonGateway::max_request_bytes() const {
 
 void JsonGateway::serve(const std::string& path,
                         Request request,
-                        std::string client,
+                        ClientInfo client,
                         const std::shared_ptr<HttpReply>& reply) {
   auto found = find(path, request.method());
   if (auto* refused = std::get_if<HttpAnswer>(&found)) return reply->answer(std::move(*refused));
@@ -167,7 +167,7 @@ void JsonGateway::serve(const std::string& path,
 
 void JsonGateway::serve_messages(const std::string& path,
                                  const Request& upgrade,
-                                 std::string client,
+                                 ClientInfo client,
                                  const std::shared_ptr<DuplexReply>& reply) {
   auto found = find(path, http::verb::post);
   if (auto* refused = std::get_if<HttpAnswer>(&found)) return reply->answer(std::move(*refused));

@@ -39,15 +39,15 @@ class JsonGateway {
 
   /// Starts serving clients. Until then, requests are refused with UNAVAILABLE.
   void open() { is_open_ = true; }
-  /// Serves `request`, whose `path` must be a gateway path. `client` identifies the connection.
+  /// Serves `request`, whose `path` must be a gateway path.
   void serve(const std::string& path,
              Request request,
-             std::string client,
+             ClientInfo client,
              const std::shared_ptr<HttpReply>& reply);
   /// Like serve(), for a client that sends its requests as messages of `reply` after `upgrade`.
   void serve_messages(const std::string& path,
                       const Request& upgrade,
-                      std::string client,
+                      ClientInfo client,
                       const std::shared_ptr<DuplexReply>& reply);
   /// Finishes the calls that might never finish, and refuses new requests. Calls `done`, if it is
   /// set, when the other calls have been answered or after `limit`, whichever comes first.

@@ -12,9 +12,18 @@
 #include <boost/asio/io_context.hpp>
 #include <google/protobuf/message_lite.h>
 
+#include "auth/caller.hpp"
 #include "grpc/status.hpp"
 
 namespace kvstore {
+
+/// What the server knows about the other end of a connection.
+struct ClientInfo {
+  std::string name;          ///< Unique among the open connections.
+  std::string address = {};  ///< The IP address without the port, or "unix".
+  /// The common name of the client's verified certificate, if certificates identify users.
+  std::string certificate_name = {};
+};
 
 /// A method answers a call with any number of messages and then a status. Messages that are sent
 /// after the call has finished are dropped. Owner: the thread of executor(), unless noted
@@ -24,9 +33,10 @@ class Call : public std::enable_shared_from_this<Call> {
   using Executor = boost::asio::io_context::executor_type;
 
   Call(Executor executor, std::string client)
-      : Call(std::move(executor), std::make_shared<const std::string>(std::move(client))) {}
-  /// Shares the client's name, because one client can have thousands of calls.
-  Call(Executor executor, std::shared_ptr<const std::string> client)
+      : Call(std::move(executor),
+             std::make_shared<const ClientInfo>(ClientInfo{std::move(client)})) {}
+  /// Shares `client`, because one client can have thousands of calls.
+  Call(Executor executor, std::shared_ptr<const ClientInfo> client)
       : executor_(std::move(executor)), client_(std::move(client)) {}
   Call(const Call&) = delete;
   Call& operator=(const Call&) = delete;
@@ -37,7 +47,19 @@ class Call : public std::enable_shared_from_this<Call> {
   /// Threads: any.
   [[nodiscard]] const Executor& executor() const { return executor_; }
   /// Identifies the connection. Threads: any.
-  [[nodiscard]] const std::string& client() const { return *client_; }
+  [[nodiscard]] const std::string& client() const { return client_->name; }
+  /// Threads: any.
+  [[nodiscard]] const ClientInfo& client_info() const { return *client_; }
+  /// Who makes this call. It is anonymous until set_caller(). Threads: any, once it is set.
+  [[nodiscard]] const auth::Caller& caller() const { return caller_; }
+  [[nodiscard]] bool has_caller() const { return has_caller_; }
+  void set_caller(auth::Caller caller) {
+    caller_ = std::move(caller);
+    has_caller_ = true;
+  }
+  /// The method's path, for log lines. `path` must outlive the call.
+  [[nodiscard]] std::string_view path() const { return path_; }
+  void set_path(std::string_view path) { path_ = path; }
   /// Whether the client has stopped waiting for a response. Threads: any.
   [[nodiscard]] bool is_over() const { return is_over_; }
   /// Calls `then` once, when the client stops waiting. This includes a call that was answered.
@@ -66,7 +88,10 @@ class Call : public std::enable_shared_from_this<Call> {
 
  private:
   const Executor executor_;
-  const std::shared_ptr<const std::string> client_;
+  const std::shared_ptr<const ClientInfo> client_;
+  auth::Caller caller_;
+  bool has_caller_ = false;
+  std::string_view path_;
   std::atomic<bool> is_over_ = false;
   std::function<void()> then_;
 };

@@ -32,8 +32,8 @@ inline constexpr std::size_t kRequestBudgetBytes = std::size_t{32} << 20;
 struct ConnectionState {
   const Methods& methods;
   Call::Executor executor;
-  std::shared_ptr<const std::string> client;  ///< Identifies the connection.
-  std::function<void()> on_output;            ///< Called when a stream has something to send.
+  std::shared_ptr<const ClientInfo> client;
+  std::function<void()> on_output;  ///< Called when a stream has something to send.
 
   nghttp2_session* session = nullptr;
   RequestBudget budget{kRequestBudgetBytes};

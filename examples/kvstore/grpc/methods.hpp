@@ -39,6 +39,17 @@ class StreamHandler {
   /// While this returns false, incoming messages wait and flow control blocks the client. It is
   /// called again when some of the handler's output has been sent.
   [[nodiscard]] virtual bool can_receive() const { return true; }
+  /// Called within about a second after users, roles or permissions have changed.
+  virtual void on_policy_change() {}
+};
+
+/// Who may call a method while authentication is enabled. rpc/auth/access_guard.hpp enforces it.
+enum class Rule : std::uint8_t {
+  root,  ///< Holders of the role root.
+  user,  ///< Any valid identity.
+  /// It depends on the request, so the handler must judge Call::caller(): see rpc/access.hpp.
+  by_request,
+  anyone,  ///< Tokens and certificates are ignored.
 };
 
 struct Method {
@@ -49,6 +60,7 @@ struct Method {
   std::shared_ptr<CallObserver> observer = nullptr;  ///< If null, calls are not counted.
   /// Whether the method may block indefinitely. A server that shuts down does not wait for it.
   bool waits = false;
+  Rule rule = Rule::root;  ///< Set by Methods::add().
 };
 
 /// Limits and keep-alive settings for client connections.
@@ -78,7 +90,8 @@ struct ConnectionRules {
 /// The methods by their paths, such as "/etcdserverpb.KV/Range".
 class Methods {
  public:
-  void add(std::string path, Method method) {
+  void add(std::string path, Rule rule, Method method) {
+    method.rule = rule;
     methods_.insert_or_assign(std::move(path), std::move(method));
   }
   /// Calls `visit` with each path and its method, which `visit` may modify.

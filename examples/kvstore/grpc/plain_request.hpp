@@ -44,7 +44,7 @@ class PlainRequest final : public Exchange, public std::enable_shared_from_this<
   [[nodiscard]] const RequestHead& head() const { return head_; }
   [[nodiscard]] std::string take_body() { return std::move(body_); }
   [[nodiscard]] const Call::Executor& executor() const { return connection()->executor; }
-  [[nodiscard]] const std::string& client() const { return *connection()->client; }
+  [[nodiscard]] const std::string& client() const { return connection()->client->name; }
 
   void listen(Listener listener) { listener_ = std::move(listener); }
   /// Declares, before any output, that the response may take indefinitely long. Returns false if

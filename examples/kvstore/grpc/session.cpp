@@ -144,7 +144,8 @@ Session::Session(const Methods& methods,
     : options_(std::move(served)),
       connection_{methods,
                   std::move(executor),
-                  std::make_shared<const std::string>(std::move(client)),
+                  std::make_shared<const ClientInfo>(
+                      ClientInfo{std::move(client), options_.address, options_.certificate_name}),
                   std::move(on_output)} {
   nghttp2_session_server_new2(&connection_.session, Callbacks::all(), this, options());
   announce_streams();

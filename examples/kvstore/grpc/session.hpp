@@ -27,6 +27,9 @@ struct SessionOptions {
   bool holds_calls = false;
   /// The only source of time for the session and its connection.
   std::function<Clock::time_point()> now = [] { return Clock::now(); };
+  /// See ClientInfo.
+  std::string address = {};
+  std::string certificate_name = {};
 };
 
 /// Owner: the thread of `executor`.

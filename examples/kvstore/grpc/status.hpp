@@ -1,8 +1,11 @@
 // gRPC's status codes, and the status with which a call finishes.
 #pragma once
 
+#include <array>
+#include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 namespace kvstore {
 
@@ -26,6 +29,29 @@ enum class StatusCode : std::uint8_t {
   data_loss = 15,
   unauthenticated = 16,
 };
+
+/// By their numbers, as Go's gRPC library writes them.
+inline constexpr std::array<std::string_view, 17> kStatusCodeNames = {"OK",
+                                                                      "Canceled",
+                                                                      "Unknown",
+                                                                      "InvalidArgument",
+                                                                      "DeadlineExceeded",
+                                                                      "NotFound",
+                                                                      "AlreadyExists",
+                                                                      "PermissionDenied",
+                                                                      "ResourceExhausted",
+                                                                      "FailedPrecondition",
+                                                                      "Aborted",
+                                                                      "OutOfRange",
+                                                                      "Unimplemented",
+                                                                      "Internal",
+                                                                      "Unavailable",
+                                                                      "DataLoss",
+                                                                      "Unauthenticated"};
+
+[[nodiscard]] constexpr std::string_view name_of(StatusCode code) {
+  return kStatusCodeNames.at(static_cast<std::size_t>(code));
+}
 
 struct Status {
   StatusCode code = StatusCode::ok;

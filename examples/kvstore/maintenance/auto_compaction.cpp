@@ -55,13 +55,14 @@ void AutoCompaction::wait() {
 void AutoCompaction::compact(std::int64_t revision) {
   Command command;
   command.mutable_compaction()->set_revision(revision);
-  context_.replica.propose(
-      encode(command),
-      [this, revision](raftkit::error_code failed, const raftkit::ProposeResult& proposed) {
-        boost::asio::post(io_, [this, revision, outcome = outcome_of(failed, proposed)] {
-          if (plan_ != nullptr) finish(revision, outcome);
-        });
-      });
+  submit(context_,
+         auth::Caller::server(),
+         command,
+         [this, revision](raftkit::error_code failed, const raftkit::ProposeResult& proposed) {
+           boost::asio::post(io_, [this, revision, outcome = outcome_of(failed, proposed)] {
+             if (plan_ != nullptr) finish(revision, outcome);
+           });
+         });
 }
 
 void AutoCompaction::finish(std::int64_t revision, const Result<void>& outcome) {

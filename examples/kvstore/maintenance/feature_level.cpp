@@ -6,6 +6,7 @@
 
 #include "rpc/propose.hpp"
 #include "rpc/version.hpp"
+#include "state_machine/auth_commands.hpp"
 #include "state_machine/features.hpp"
 
 namespace kvstore {
@@ -37,6 +38,9 @@ void carry_out_downgrade(const ServiceContext& context,
                          const std::shared_ptr<DowngradeCall>& call) {
   const Status refused = downgrade_refusal(call->request, context.state_machine.feature_level());
   if (!refused.is_ok()) return call->finish(refused);
+  if (call->request.action() != DowngradeRequest::CANCEL &&
+      !allows_rollback(*context.state_machine.policy()))
+    return call->finish(to_status(RequestError::rollback_with_auth));
   const auto finish = [&context, call] {
     call->response.set_version(cluster_version_of(context.version).value_or(""));
     call->finish();
@@ -74,10 +78,13 @@ void LevelRaiser::check() {
     if (!level) return;
     Command command;
     command.mutable_feature_level()->set_level(*level);
-    submit(context_, command, [this](raftkit::error_code, const raftkit::ProposeResult&) {
-      is_raising_ = false;
-      log_change();
-    });
+    submit(context_,
+           auth::Caller::server(),
+           command,
+           [this](raftkit::error_code, const raftkit::ProposeResult&) {
+             is_raising_ = false;
+             log_change();
+           });
   });
 }
 
@@ -96,9 +103,7 @@ void LevelRaiser::log_change() {
 }
 
 void serve_downgrade(const ServiceContext& context, const std::shared_ptr<DowngradeCall>& call) {
-  context.replica.read_index([&context, call](raftkit::error_code failed) {
-    failed ? call->finish(to_status(raftkit::Error(failed))) : carry_out_downgrade(context, call);
-  });
+  if_confirmed(context, call, needs_root, [&context, call] { carry_out_downgrade(context, call); });
 }
 
 }  // namespace kvstore

@@ -8,6 +8,7 @@
 
 #include <google/protobuf/util/json_util.h>
 
+#include "auth/policy.hpp"
 #include "maintenance/hash_kv.hpp"
 
 namespace kvstore {
@@ -52,6 +53,11 @@ HttpAnswer page_of(const Result<HashKVResponse>& hash) {
 
 HttpPage make_hash_page(const ServiceContext& context) {
   return [&context](const std::string& query, const std::function<void(HttpAnswer)>& done) {
+    // No member of 0.2.0 can be in such a cluster. Newer members ask over the peer connection.
+    if (context.state_machine.policy()->is_enabled()) {
+      return done(sentence(http::status::forbidden,
+                           "authentication is enabled; use the HashKV method as root"));
+    }
     const auto revision = revision_in(query);
     if (!revision)
       return done(

@@ -104,10 +104,12 @@ void move_leader(const ServiceContext& context, const std::shared_ptr<MoveLeader
 void add_maintenance_methods(Methods& methods, const ServiceContext& context) {
   const std::string service = "/etcdserverpb.Maintenance/";
   methods.add(service + "Alarm",
+              Rule::user,
               unary<AlarmRequest, AlarmResponse>(
                   context, [&context](const auto& call) { serve_alarms(context, call); }));
   // It asks the file system.
   methods.add(service + "Status",
+              Rule::user,
               unary<StatusRequest, StatusResponse>(context, [&context](const auto& call) {
                 context.readers.async_read(
                     Readers::Kind::key, call->client(), [&context, call](raftkit::error_code) {
@@ -115,18 +117,23 @@ void add_maintenance_methods(Methods& methods, const ServiceContext& context) {
                     });
               }));
   methods.add(service + "Defragment",
+              Rule::root,
               unary<DefragmentRequest, DefragmentResponse>(
                   context, [&context](const auto& call) { defragment(context, call); }));
   methods.add(service + "Hash",
+              Rule::root,
               unary<HashRequest, HashResponse>(
                   context, [&context](const auto& call) { hash(context, call); }));
   methods.add(service + "HashKV",
+              Rule::root,
               unary<HashKVRequest, HashKVResponse>(
                   context, [&context](const auto& call) { hash_kv(context, call); }));
   methods.add(service + "MoveLeader",
+              Rule::root,
               unary<MoveLeaderRequest, MoveLeaderResponse>(
                   context, [&context](const auto& call) { move_leader(context, call); }));
   methods.add(service + "Downgrade",
+              Rule::root,
               unary<DowngradeCall::Request, DowngradeCall::Response>(
                   context, [&context](const auto& call) { serve_downgrade(context, call); }));
 }

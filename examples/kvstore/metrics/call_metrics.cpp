@@ -13,24 +13,6 @@ namespace {
 
 using Labels = std::map<std::string, std::string>;
 
-// By their numbers, as go-grpc writes them.
-constexpr std::array<std::string_view, 17> kCodes = {"OK",
-                                                     "Canceled",
-                                                     "Unknown",
-                                                     "InvalidArgument",
-                                                     "DeadlineExceeded",
-                                                     "NotFound",
-                                                     "AlreadyExists",
-                                                     "PermissionDenied",
-                                                     "ResourceExhausted",
-                                                     "FailedPrecondition",
-                                                     "Aborted",
-                                                     "OutOfRange",
-                                                     "Unimplemented",
-                                                     "Internal",
-                                                     "Unavailable",
-                                                     "DataLoss",
-                                                     "Unauthenticated"};
 const std::vector<double> kSeconds = {.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10};
 
 /// `path` as in "/etcdserverpb.KV/Range".
@@ -69,8 +51,8 @@ class CallCounter final : public CallObserver {
         sent_bytes_(metrics.counter({"etcd_network_client_grpc_sent_bytes_total",
                                      "The total number of bytes sent to grpc clients."})) {
     Labels with_code = labels;
-    for (std::size_t code = 0; code < kCodes.size(); ++code) {
-      with_code["grpc_code"] = kCodes[code];
+    for (std::size_t code = 0; code < kStatusCodeNames.size(); ++code) {
+      with_code["grpc_code"] = kStatusCodeNames[code];
       handled_[code] = &metrics.counter(
           {"grpc_server_handled_total",
            "Total number of RPCs completed on the server, regardless of success or failure.",
@@ -96,7 +78,7 @@ class CallCounter final : public CallObserver {
   prometheus::Counter& started_;
   prometheus::Counter& received_;
   prometheus::Counter& sent_;
-  std::array<prometheus::Counter*, kCodes.size()> handled_{};
+  std::array<prometheus::Counter*, kStatusCodeNames.size()> handled_{};
   prometheus::Histogram& seconds_;
   prometheus::Counter& received_bytes_;  // of all methods together
   prometheus::Counter& sent_bytes_;

@@ -65,11 +65,14 @@ Result<void> scan_leases(const View& view, const LeaseVisitor& visit) {
 }
 
 Result<void> scan_attached(const View& view, std::int64_t lease, const KeyVisitor& visit) {
+  return scan_attached(view, AttachedRange{lease, ""}, visit);
+}
+
+Result<void> scan_attached(const View& view, const AttachedRange& range, const KeyVisitor& visit) {
   const Deletions& deletions = view.position().deletions;
-  return scan_attached(
-      view.database(), view.snapshot(), {lease, ""}, [&](const Attached& attached) {
-        return find_deletion(deletions, attached.version()) != nullptr || visit(attached.key);
-      });
+  return scan_attached(view.database(), view.snapshot(), range, [&](const Attached& attached) {
+    return find_deletion(deletions, attached.version()) != nullptr || visit(attached.key);
+  });
 }
 
 }  // namespace kvstore::mvcc

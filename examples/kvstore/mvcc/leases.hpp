@@ -17,6 +17,12 @@ namespace kvstore::mvcc {
 using LeaseVisitor = std::function<bool(const Lease&)>;
 using KeyVisitor = std::function<bool(std::string_view)>;
 
+/// The keys of a lease from `begin` on.
+struct AttachedRange {
+  std::int64_t lease = 0;
+  std::string_view begin;
+};
+
 /// Every function in this file can fail with io_error or corrupt_data.
 [[nodiscard]] raftkit::Result<std::optional<Lease>> find_lease(const View& view, std::int64_t id);
 /// Visits all leases in the order of their IDs. Negative IDs come last.
@@ -25,6 +31,9 @@ using KeyVisitor = std::function<bool(std::string_view)>;
 [[nodiscard]] raftkit::Result<void> scan_attached(const View& view,
                                                   std::int64_t lease,
                                                   const KeyVisitor& visit);
+[[nodiscard]] raftkit::Result<void> scan_attached(const View& view,
+                                                  const AttachedRange& range,
+                                                  const KeyVisitor& visit);
 
 // The store itself uses the following functions, which read its tables directly. A null `snapshot`
 // reads the newest state.
@@ -32,10 +41,6 @@ using KeyVisitor = std::function<bool(std::string_view)>;
 [[nodiscard]] raftkit::Result<std::optional<Lease>> find_lease(Database& database,
                                                                const leveldb::Snapshot* snapshot,
                                                                std::int64_t id);
-struct AttachedRange {
-  std::int64_t lease = 0;
-  std::string_view begin;
-};
 /// Also visits versions that a pending Deletion has deleted.
 [[nodiscard]] raftkit::Result<void> scan_attached(
     Database& database,

@@ -5,6 +5,7 @@
 //   r MAIN SUB               -> what changed in revision MAIN, in order
 //   n KEY                    -> how many keys there are from this one to the next record's
 //   l, a, p                  -> leases: mvcc/lease_records.hpp
+//   u                        -> users and roles: auth/records.hpp
 //   m NAME                   -> applied index, revision, compacted revision, format, deletions that
 //                               are not carried out yet, how many leases there are,
 //                               alarms, feature level

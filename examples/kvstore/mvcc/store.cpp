@@ -5,6 +5,7 @@
 
 #include <boost/asio/post.hpp>
 
+#include "auth/records.hpp"
 #include "mvcc/records.hpp"
 
 namespace kvstore::mvcc {
@@ -20,6 +21,18 @@ constexpr std::size_t kMaxNameBytes = 64;
 constexpr std::size_t kReplacementBatchBytes = std::size_t{1} << 20;
 constexpr const char* kCurrentFile = "current";
 const std::string kDatabasePrefix = "db-";
+
+Result<auth::PolicyPtr> read_policy(Database& database) {
+  auto policy = std::make_shared<auth::Policy>();
+  const std::unique_ptr<leveldb::Iterator> records(database.db().NewIterator({}));
+  for (records->Seek(leveldb::Slice(&auth::kAuthTable, 1)); records->Valid(); records->Next()) {
+    if (!view(records->key()).starts_with(auth::kAuthTable)) break;
+    if (!auth::load_record(*policy, view(records->key()), view(records->value())))
+      return database.corruption("the record of a user or role is damaged");
+  }
+  if (!records->status().ok()) return database.error(records->status());
+  return auth::PolicyPtr(std::move(policy));
+}
 
 /// Where an existing database stands.
 Result<View::Position> read_position(Database& database, std::uint32_t newest_level) {
@@ -70,6 +83,8 @@ Result<View::Position> read_position(Database& database, std::uint32_t newest_le
                      ", but this version supports only up to level " +
                      std::to_string(newest_level) + ": start the newer kvstore");
   }
+  auto policy = read_policy(database);
+  if (!policy) return std::move(policy).error();
   return View::Position{.applied = *applied,
                         .revision = static_cast<std::int64_t>(*revision),
                         .compacted = static_cast<std::int64_t>(*compacted),
@@ -78,7 +93,8 @@ Result<View::Position> read_position(Database& database, std::uint32_t newest_le
                         .lease_sum = *lease_sum,
                         .alarms = *std::move(alarms),
                         .format = *format,
-                        .feature_level = *feature_level};
+                        .feature_level = *feature_level,
+                        .policy = *std::move(policy)};
 }
 
 }  // namespace
@@ -207,6 +223,11 @@ Alarms Store::alarms() const {
 FeatureLevel Store::feature_level() const {
   const std::lock_guard lock(mutex_);
   return view_->position().feature_level;
+}
+
+auth::PolicyPtr Store::policy() const {
+  const std::lock_guard lock(mutex_);
+  return view_->position().policy;
 }
 
 void Store::observe(Observer* observer) {

@@ -66,6 +66,7 @@ class Store {
   [[nodiscard]] std::int64_t revision() const;
   [[nodiscard]] Alarms alarms() const;
   [[nodiscard]] FeatureLevel feature_level() const;
+  [[nodiscard]] auth::PolicyPtr policy() const;
   /// For readers to find() and remember() in. Threads: any.
   [[nodiscard]] KeyCache& key_cache() const { return key_cache_; }
 

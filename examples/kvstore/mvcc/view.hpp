@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 
+#include "auth/policy_ptr.hpp"
 #include "mvcc/alarms.hpp"
 #include "mvcc/database.hpp"
 #include "mvcc/deletions.hpp"
@@ -31,6 +32,7 @@ class View {
     Alarms alarms = {};           ///< that are raised
     std::uint64_t format = 0;     ///< of the database, with every batch that needs another one
     FeatureLevel feature_level = {};
+    auth::PolicyPtr policy = auth::initial_policy();  ///< users and roles; never null
 
     /// kvstore 0.2.0 cannot read value files. Below this level a member may go back to it.
     [[nodiscard]] bool allows_value_files() const {

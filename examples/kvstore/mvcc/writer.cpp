@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "auth/records.hpp"
 #include "mvcc/cursors.hpp"
 #include "mvcc/records.hpp"
 
@@ -266,6 +267,14 @@ void Writer::set_alarms(Alarms alarms) {
 void Writer::set_feature_level(const FeatureLevel& feature_level) {
   position_.feature_level = feature_level;
   batch_.Put(slice(kLevelKey), encode(feature_level));
+}
+
+void Writer::set_policy(auth::PolicyPtr policy) {
+  auth::for_each_changed_record(
+      *position_.policy, *policy, [this](const std::string& key, const auto& value) {
+        value ? batch_.Put(key, *value) : batch_.Delete(key);
+      });
+  position_.policy = std::move(policy);
 }
 
 void Writer::compact(std::int64_t revision) {

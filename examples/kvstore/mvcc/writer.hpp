@@ -76,6 +76,8 @@ class Writer {
   /// Ends the lease and all versions that hang on it, however many, in the order of their keys. Not
   /// while has_new_attached(). Errors: as get().
   [[nodiscard]] raftkit::Result<void> end_lease(const Lease& lease);
+  /// Whether any key has changed since the last commit.
+  [[nodiscard]] bool has_uncommitted_keys() const { return revision() != stored_revision_; }
   /// What was put since the last commit hangs on a lease.
   [[nodiscard]] bool has_new_attached() const { return has_new_attached_; }
 
@@ -88,6 +90,8 @@ class Writer {
   void set_alarms(Alarms alarms);
   /// The same.
   void set_feature_level(const FeatureLevel& feature_level);
+  /// The same.
+  void set_policy(auth::PolicyPtr policy);
 
   /// What observers are told of the changes.
   [[nodiscard]] EventCollector& events() { return events_; }

@@ -76,15 +76,15 @@ void propose_alarm(const ServiceContext& context,
   request.set_memberid(alarm.member);
   request.set_alarm(static_cast<etcdserverpb::AlarmType>(alarm.kind));
   submit(context,
+         auth::Caller::server(),
          command,
          [done = std::move(done)](raftkit::error_code, const raftkit::ProposeResult&) { done(); });
 }
 
 void serve_alarms(const ServiceContext& context, const std::shared_ptr<AlarmCall>& call) {
-  if (call->request.action() != AlarmRequest::GET) return change(context, call);
-  context.replica.read_index([&context, call](raftkit::error_code failed) {
-    failed ? call->finish(to_status(raftkit::Error(failed))) : list(context, *call);
-  });
+  if (call->request.action() == AlarmRequest::GET)
+    return if_confirmed(context, call, needs_user, [&context, call] { list(context, *call); });
+  if_permitted(context, call, needs_root, [&context, call] { change(context, call); });
 }
 
 void raise_no_space(const ServiceContext& context,

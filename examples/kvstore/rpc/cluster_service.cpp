@@ -13,6 +13,7 @@
 #include "raftkit/tcp_transport.hpp"
 
 #include "json/json_scanner.hpp"
+#include "rpc/access.hpp"
 #include "rpc/reconfiguration.hpp"
 #include "rpc/unary_call.hpp"
 
@@ -66,17 +67,31 @@ void list(const Membership& membership, Response& response) {
     describe(membership, known, *response.add_members());
 }
 
+/// etcdctl 3.4 lists the members without credentials for each `--cluster`, so a stranger gets what
+/// it needs to connect. A client with a bad token must learn that it has to log in again.
+auth::Verdict may_list_members(const auth::Rights& rights) {
+  const auth::Verdict verdict = rights.identity();
+  const bool is_stranger =
+      verdict == auth::Verdict::no_identity || verdict == auth::Verdict::denied;
+  return is_stranger ? auth::Verdict::allowed : verdict;
+}
+
 /// The members as they were after the call began.
 void serve_list(const ServiceContext& context,
                 const std::shared_ptr<UnaryCall<MemberListRequest, MemberListResponse>>& call) {
   const auto finish = [&context, call] {
     list(*context.replica.status().membership, call->response);
+    if (judge_locally(context, *call->untyped(), needs_user) != auth::Verdict::allowed) {
+      for (etcdserverpb::Member& member : *call->response.mutable_members()) {
+        member.clear_name();
+        member.clear_peerurls();
+        member.clear_islearner();
+      }
+    }
     call->finish();
   };
-  if (!call->request.linearizable()) return finish();
-  context.replica.read_index([call, finish](raftkit::error_code code) {
-    code ? call->finish(to_status(raftkit::Error(code))) : finish();
-  });
+  if (call->request.linearizable()) return if_confirmed(context, call, may_list_members, finish);
+  if_permitted(context, call, may_list_members, finish);
 }
 
 /// One request to change the members, until it is answered. Lives in the callbacks that it waits
@@ -86,11 +101,12 @@ class Change : public std::enable_shared_from_this<Change> {
   using Plan = std::function<Reconfiguration(const ClusterView&)>;
   using Done = std::function<void(const Status&, const MembershipPtr&)>;
 
-  Change(const ServiceContext& context, const Call::Executor& executor, Plan plan, Done done)
+  Change(const ServiceContext& context, std::shared_ptr<const Call> call, Plan plan, Done done)
       : context_(context),
+        call_(std::move(call)),
         plan_(std::move(plan)),
         done_(std::move(done)),
-        timer_(executor),
+        timer_(call_->executor()),
         deadline_(std::chrono::steady_clock::now() + kPatience + 2 * context.election_timeout) {}
 
   /// What the others have changed before counts.
@@ -105,6 +121,8 @@ class Change : public std::enable_shared_from_this<Change> {
   static constexpr std::chrono::milliseconds kRetryAfter{50};
 
   void call_roll() {
+    const Status refusal = report(context_, *call_, judge_locally(context_, *call_, needs_root));
+    if (!refusal.is_ok()) return done_(refusal, nullptr);
     const MembershipPtr membership = context_.replica.status().membership;
     async_poll_progress(context_.replica,
                         membership->all(),
@@ -136,6 +154,7 @@ class Change : public std::enable_shared_from_this<Change> {
   }
 
   const ServiceContext& context_;
+  const std::shared_ptr<const Call> call_;
   const Plan plan_;
   const Done done_;
   boost::asio::steady_timer timer_;
@@ -148,7 +167,7 @@ Method changing(const ServiceContext& context, Plan plan) {
   return unary<Request, Response>(context, [&context, plan](const auto& call) {
     std::make_shared<Change>(
         context,
-        call->executor(),
+        call->untyped(),
         [plan, call](const ClusterView& cluster_view) { return plan(cluster_view, call->request); },
         [call](const Status& refusal, const MembershipPtr& membership) {
           if (!refusal.is_ok()) return call->finish(refusal);
@@ -173,7 +192,7 @@ void serve_addition(const ServiceContext& context,
   if (!id) return call->finish(to_status(id.error()));
   std::make_shared<Change>(
       context,
-      call->executor(),
+      call->untyped(),
       [peer_urls, id = *id, learns = call->request.islearner()](const ClusterView& cluster_view) {
         return add_member(cluster_view, id, peer_urls, learns);
       },
@@ -192,23 +211,28 @@ void serve_addition(const ServiceContext& context,
 void add_cluster_methods(Methods& methods, const ServiceContext& context) {
   const std::string service = "/etcdserverpb.Cluster/";
   methods.add(service + "MemberList",
+              Rule::by_request,
               unary<MemberListRequest, MemberListResponse>(
                   context, [&context](const auto& call) { serve_list(context, call); }));
   methods.add(service + "MemberAdd",
+              Rule::root,
               unary<MemberAddRequest, MemberAddResponse>(
                   context, [&context](const auto& call) { serve_addition(context, call); }));
   methods.add(service + "MemberRemove",
+              Rule::root,
               changing<MemberRemoveRequest, MemberRemoveResponse>(
                   context, [](const ClusterView& cluster_view, const auto& request) {
                     return remove_member(cluster_view, NodeId{request.id()});
                   }));
   methods.add(service + "MemberUpdate",
+              Rule::root,
               changing<MemberUpdateRequest, MemberUpdateResponse>(
                   context, [](const ClusterView& cluster_view, const auto& request) {
                     return update_member(
                         cluster_view, NodeId{request.id()}, urls_of(request.peerurls()));
                   }));
   methods.add(service + "MemberPromote",
+              Rule::root,
               changing<MemberPromoteRequest, MemberPromoteResponse>(
                   context, [&context](const ClusterView& cluster_view, const auto& request) {
                     return promote_member(

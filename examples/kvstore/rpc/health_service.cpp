@@ -40,6 +40,7 @@ class HealthWatch final : public StreamHandler {
 
 void add_health_methods(Methods& methods) {
   methods.add("/grpc.health.v1.Health/Check",
+              Rule::anyone,
               {.answer = [&methods](const std::shared_ptr<Call>& call, std::string_view message) {
                 HealthCheckRequest request;
                 if (!parse(message, request))
@@ -51,7 +52,7 @@ void add_health_methods(Methods& methods) {
                 call->send(response);
                 call->finish({});
               }});
-  methods.add("/grpc.health.v1.Health/Watch", {.open = [&methods](Call& call) {
+  methods.add("/grpc.health.v1.Health/Watch", Rule::anyone, {.open = [&methods](Call& call) {
                 return std::make_unique<HealthWatch>(methods, call);
               }});
 }

@@ -2,6 +2,8 @@
 
 #include <new>
 
+#include "auth/permissions.hpp"
+#include "rpc/access.hpp"
 #include "rpc/propose.hpp"
 #include "rpc/quota_check.hpp"
 #include "state_machine/range_encoding.hpp"
@@ -26,6 +28,12 @@ namespace {
 // A range of this size does not wait for room: it takes no more memory than a single key may.
 constexpr std::size_t kSmallRangeBytes = std::size_t{1} << 20;
 
+/// The permission check of the call's request. The call must outlive it.
+template <class Call>
+auto check_of(const Call& call) {
+  return [&call](const auth::Rights& rights) { return auth::judge(rights, call.request); };
+}
+
 template <class Call>
 void finish_read(const ServiceContext& context, Call& call, typename Call::Response response) {
   context.state_machine.operation_counts().add(response);
@@ -33,25 +41,26 @@ void finish_read(const ServiceContext& context, Call& call, typename Call::Respo
   call.finish();
 }
 
-raftkit::Result<void> answer_key(const ServiceContext& context, RangeCall& call) {
-  const auto view = context.state_machine.view();
-  auto found = view->get(call.request.key(), view->revision());
+raftkit::Result<void> answer_key(const ServiceContext& context,
+                                 const mvcc::View& view,
+                                 RangeCall& call) {
+  auto found = view.get(call.request.key(), view.revision());
   if (!found) return found.error();
   if (*found && !call.request.count_only() && !call.request.keys_only()) {
-    if (auto loaded = load_value(view->values(), **found); !loaded) return loaded;
-    context.state_machine.key_cache().remember((*found)->view(), view->revision());
+    if (auto loaded = load_value(view.values(), **found); !loaded) return loaded;
+    context.state_machine.key_cache().remember((*found)->view(), view.revision());
   }
-  finish_read(context, call, answer_point_read(call.request, *found, view->revision()));
+  finish_read(context, call, answer_point_read(call.request, *found, view.revision()));
   return {};
 }
 
 /// Finishes the call, unless it returns an error.
 raftkit::Result<void> answer_from_store(const ServiceContext& context,
+                                        const mvcc::View& view,
                                         RangeCall& call,
                                         std::size_t max_bytes) {
-  if (is_point_read(call.request)) return answer_key(context, call);
-  const auto view = context.state_machine.view();
-  auto range = evaluate_unread(*view, call.request, max_bytes);
+  if (is_point_read(call.request)) return answer_key(context, view, call);
+  auto range = evaluate_unread(view, call.request, max_bytes);
   if (!range) return range.error();
   if (range->refs.empty()) {
     finish_read(context, call, std::move(range->response));
@@ -59,15 +68,16 @@ raftkit::Result<void> answer_from_store(const ServiceContext& context,
   }
   context.state_machine.operation_counts().add(range->response);
   context.complete(*range->response.mutable_header(), context.replica.status());
-  auto encoded = encode_range(view->values(), *std::move(range));
+  auto encoded = encode_range(view.values(), *std::move(range));
   if (!encoded) return encoded.error();
   call.finish_encoded(*std::move(encoded));
   return {};
 }
 raftkit::Result<void> answer_from_store(const ServiceContext& context,
+                                        const mvcc::View& view,
                                         TxnCall& call,
                                         std::size_t max_bytes) {
-  auto response = evaluate(*context.state_machine.view(), call.request, max_bytes);
+  auto response = evaluate(view, call.request, max_bytes);
   if (!response) return response.error();
   finish_read(context, call, *std::move(response));
   return {};
@@ -77,6 +87,10 @@ raftkit::Result<void> answer_from_store(const ServiceContext& context,
 bool answer_from_memory(KvStateMachine& state, RangeCall& call) {
   if (!is_point_read(call.request)) return false;
   const std::int64_t revision = state.revision();
+  // The policy is read second, so it includes every revocation up to that revision.
+  const auth::PolicyPtr policy = state.policy();
+  if (auth::judge({*policy, call.untyped()->caller()}, call.request) != auth::Verdict::allowed)
+    return false;
   const auto found = state.key_cache().find(call.request.key(), revision);
   if (!found) return false;
   call.response = answer_point_read(call.request, found, revision);
@@ -97,9 +111,19 @@ bool answer_now(const ServiceContext& context, Call& call, std::size_t max_bytes
     call.finish({StatusCode::cancelled});
     return true;
   }
+  // The check and the read see the same state.
+  const auto view = context.state_machine.view();
+  const Status refusal =
+      report(context,
+             *call.untyped(),
+             auth::judge({*view->position().policy, call.untyped()->caller()}, call.request));
+  if (!refusal.is_ok()) {
+    call.finish(refusal);
+    return true;
+  }
   raftkit::Result<void> answered;
   try {
-    answered = answer_from_store(context, call, max_bytes);
+    answered = answer_from_store(context, *view, call, max_bytes);
   } catch (const std::bad_alloc&) {
     call.finish(to_status(RequestError::response_too_large));
   }
@@ -139,8 +163,25 @@ void read(const ServiceContext& context, Consistency consistency, std::shared_pt
          .answer_if_small = [&context,
                              kept] { return answer_now(context, *kept, kSmallRangeBytes); }});
   };
-  if (consistency == Consistency::serializable) return answer({});
+  // This member may lag behind a grant, so it refuses even a serializable read only after a round.
+  const auth::Verdict verdict = judge_locally(context, *call->untyped(), check_of(*call));
+  if (verdict == auth::Verdict::bad_token)
+    return call->finish(report(context, *call->untyped(), verdict));
+  if (consistency == Consistency::serializable && verdict == auth::Verdict::allowed)
+    return answer({});
   context.replica.read_index(answer);
+}
+
+/// Calls `then` if the write is permitted and fits into the quota. The state machine has the last
+/// word, but this way a refusal costs no log entry and raises no alarm.
+template <class Call, class Then>
+void if_admitted(const ServiceContext& context,
+                 const std::shared_ptr<Call>& call,
+                 std::size_t bytes,
+                 Then then) {
+  if_permitted(context, call, check_of(*call), [&context, call, bytes, then = std::move(then)] {
+    if_within_quota(context, bytes, call, then);
+  });
 }
 
 void range(const ServiceContext& context, std::shared_ptr<RangeCall> call) {
@@ -152,7 +193,7 @@ void range(const ServiceContext& context, std::shared_ptr<RangeCall> call) {
 
 void put(const ServiceContext& context, std::shared_ptr<PutCall> call) {
   if (const auto refused = validate(call->request)) return call->finish(to_status(*refused));
-  if_within_quota(context, space_of(call->request), call, [&context, call] {
+  if_admitted(context, call, space_of(call->request), [&context, call] {
     Command command;
     command.mutable_put()->Swap(&call->request);
     propose(context, command, call);
@@ -161,9 +202,11 @@ void put(const ServiceContext& context, std::shared_ptr<PutCall> call) {
 
 void erase(const ServiceContext& context, std::shared_ptr<DeleteRangeCall> call) {
   if (const auto refused = validate(call->request)) return call->finish(to_status(*refused));
-  Command command;
-  command.mutable_delete_range()->Swap(&call->request);
-  propose(context, command, std::move(call));
+  if_admitted(context, call, 0, [&context, call] {
+    Command command;
+    command.mutable_delete_range()->Swap(&call->request);
+    propose(context, command, call);
+  });
 }
 
 void transact(const ServiceContext& context, std::shared_ptr<TxnCall> call) {
@@ -175,7 +218,7 @@ void transact(const ServiceContext& context, std::shared_ptr<TxnCall> call) {
         is_serializable(call->request) ? Consistency::serializable : Consistency::linearizable;
     return read(context, consistency, std::move(call));
   }
-  if_within_quota(context, space_of(call->request), call, [&context, call] {
+  if_admitted(context, call, space_of(call->request), [&context, call] {
     Command command;
     command.mutable_txn()->Swap(&call->request);
     propose(context, command, call);
@@ -198,10 +241,12 @@ void compact(const ServiceContext& context, std::shared_ptr<CompactCall> call) {
 template <class Call>
 void add(Methods& methods,
          const std::string& name,
+         Rule rule,
          const ServiceContext& context,
          void (*serve)(const ServiceContext&, Call)) {
   using Unary = typename Call::element_type;
   methods.add("/etcdserverpb.KV/" + name,
+              rule,
               unary<typename Unary::Request, typename Unary::Response>(
                   context, [&context, serve](Call call) { serve(context, std::move(call)); }));
 }
@@ -209,11 +254,11 @@ void add(Methods& methods,
 }  // namespace
 
 void add_kv_methods(Methods& methods, const ServiceContext& context) {
-  add(methods, "Range", context, range);
-  add(methods, "Put", context, put);
-  add(methods, "DeleteRange", context, erase);
-  add(methods, "Txn", context, transact);
-  add(methods, "Compact", context, compact);
+  add(methods, "Range", Rule::by_request, context, range);
+  add(methods, "Put", Rule::by_request, context, put);
+  add(methods, "DeleteRange", Rule::by_request, context, erase);
+  add(methods, "Txn", Rule::by_request, context, transact);
+  add(methods, "Compact", Rule::root, context, compact);
 }
 
 }  // namespace kvstore

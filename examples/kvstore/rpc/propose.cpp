@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "auth/permissions.hpp"
 #include "state_machine/features.hpp"
 
 namespace kvstore {
@@ -13,7 +14,11 @@ raftkit::Bytes encode(const google::protobuf::MessageLite& message) {
   });
 }
 
-void submit(const ServiceContext& context, Command& command, Replica::ProposeDone done) {
+void submit(const ServiceContext& context,
+            const auth::Caller& caller,
+            Command& command,
+            Replica::ProposeDone done) {
+  auth::set_proposer(command, caller);
   Replica& replica = context.replica;
   const Level needed = level_needed(command);
   const bool has_limits = command.has_delete_range() || command.has_txn();
@@ -33,9 +38,13 @@ void submit(const ServiceContext& context, Command& command, Replica::ProposeDon
 
   // A founder is late, and the level is not recorded yet. In the log it keeps that founder out if
   // it is too old.
-  const Level possible = unrecorded(level_of_started_members);
+  Level possible = unrecorded(level_of_started_members);
+  const bool is_held = context.state_machine.feature_level().ceiling != 0;
+  if (needed == Level::auth && members != nullptr && !is_held)
+    possible = level_of_started_members(*members);
   if (needed > possible) return done(make_error(RequestError::not_capable).code(), {});
   Command raise;
+  auth::set_proposer(raise, auth::Caller::server());
   raise.mutable_feature_level()->set_level(number_of(possible));
   replica.propose(encode(raise),
                   [&replica, bytes = encode(command), done = std::move(done)](

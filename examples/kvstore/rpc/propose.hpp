@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "proto/kvstore.pb.h"
+#include "rpc/access.hpp"
 #include "rpc/status.hpp"
 #include "rpc/unary_call.hpp"
 #include "state_machine/result.hpp"
@@ -13,10 +14,13 @@ namespace kvstore {
 
 [[nodiscard]] raftkit::Bytes encode(const google::protobuf::MessageLite& message);
 
-/// Proposes `command` if the cluster's feature level allows it, and may modify it first. Every
-/// command enters the log through this function. Errors: RequestError::not_capable, and those of
-/// Replica::propose().
-void submit(const ServiceContext& context, Command& command, Replica::ProposeDone done);
+/// Proposes `command` on behalf of `caller` if the cluster's feature level allows it, and may
+/// modify it first. Every command enters the log through this function. Errors:
+/// RequestError::not_capable, and those of Replica::propose().
+void submit(const ServiceContext& context,
+            const auth::Caller& caller,
+            Command& command,
+            Replica::ProposeDone done);
 
 /// Returns the status for a client whose proposal failed with `code`.
 [[nodiscard]] Status failed_proposal(const Replica& replica, raftkit::error_code code);
@@ -32,11 +36,12 @@ void propose(const ServiceContext& context,
              std::shared_ptr<Call> call,
              Then then) {
   using raftkit::ProposeResult;
-  const auto finish = [call, then](const ProposeResult& proposed) {
+  const auto finish = [&context, call, then](const ProposeResult& proposed) {
     const auto decoded = decode_result(proposed.result, call->response);
-    decoded ? then() : call->finish(to_status(decoded.error()));
+    decoded ? then() : call->finish(report(context, *call->untyped(), decoded.error()));
   };
   submit(context,
+         call->untyped()->caller(),
          command,
          [&context, call, finish](raftkit::error_code code, const ProposeResult& proposed) {
            if (code) return call->finish(failed_proposal(context.replica, code));

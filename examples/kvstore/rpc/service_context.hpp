@@ -5,13 +5,17 @@
 #include <cstddef>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "raftkit/log_sink.hpp"
 
+#include "auth/credentials/password.hpp"
+#include "auth/credentials/tokens.hpp"
 #include "proto/rpc.pb.h"
 #include "rpc/leader_absence.hpp"
 #include "rpc/quota.hpp"
 #include "rpc/readers.hpp"
+#include "rpc/refusal_log.hpp"
 #include "rpc/replica.hpp"
 #include "state_machine/kv_state_machine.hpp"
 
@@ -36,6 +40,10 @@ struct ServiceContext {
   std::shared_ptr<LeaderAbsence> leader_absence = std::make_shared<LeaderAbsence>();
   std::shared_ptr<Quota> quota = std::make_shared<Quota>();
   std::shared_ptr<raftkit::LogSink> log = raftkit::null_log_sink();
+  std::shared_ptr<auth::Tokens> tokens = std::make_shared<auth::Tokens>(auth::TokenOptions{});
+  int bcrypt_cost = auth::kDefaultBcryptCost;
+  std::shared_ptr<RefusalLog> refusals = std::make_shared<RefusalLog>();
+  std::vector<std::string> auth_warnings = {};  ///< Logged when authentication is enabled.
 
   /// Fills in what only the serving member knows; the revision is the response's own.
   void complete(etcdserverpb::ResponseHeader& header, const raftkit::NodeStatus& status) const {

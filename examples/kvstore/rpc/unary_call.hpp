@@ -46,6 +46,7 @@ class UnaryCall {
   Request request;
   Response response;
 
+  [[nodiscard]] const std::shared_ptr<Call>& untyped() const { return call_; }
   /// Identifies the connection.
   [[nodiscard]] const std::string& client() const { return call_->client(); }
   /// Whether the client has stopped waiting for the response.

@@ -7,6 +7,9 @@
 
 #include <boost/asio/post.hpp>
 
+#include "auth/watch_permit.hpp"
+#include "rpc/access.hpp"
+
 namespace kvstore {
 
 using etcdserverpb::WatchRequest;
@@ -18,10 +21,16 @@ constexpr std::size_t kMaxWaitingBytes = std::size_t{64} << 10;
 // Of answers to a client that sends requests faster than it reads; its next requests wait.
 constexpr std::size_t kMaxUnreadAnswerBytes = std::size_t{1} << 20;
 
+/// Formats a refusal as Go prints a gRPC error. Clients compare this text.
+std::string cancel_reason_of(const Status& refusal) {
+  return "rpc error: code = " + std::string(name_of(refusal.code)) + " desc = " + refusal.text;
+}
+
 /// Moves messages from the hub to the client as fast as the client reads them.
 class Pump : public std::enable_shared_from_this<Pump> {
  public:
-  explicit Pump(Call& call) : call_(call) {}
+  Pump(const ServiceContext& context, Call& call)
+      : context_(context), call_(call), permit_(context.state_machine.policy()) {}
 
   void start(watch::Hub& hub) {
     const auto on_ready = [weak = weak_from_this(), executor = call_.executor()] {
@@ -40,26 +49,53 @@ class Pump : public std::enable_shared_from_this<Pump> {
     WatchRequest request;
     if (!request.ParseFromArray(message.data(), static_cast<int>(message.size())))
       return call_.finish({StatusCode::internal, "grpc: error unmarshalling request"});
-    stream_->receive(request);
+    if (!renew_permit()) return;
+    const Status refusal =
+        request.has_create_request() ? judge(request.create_request()) : Status{};
+    refusal.is_ok() ? stream_->receive(request)
+                    : stream_->refuse_watcher(cancel_reason_of(refusal));
     run();
   }
 
   void run() {
     while (call_.waiting_bytes() < kMaxWaitingBytes) {
       const auto message = stream_->take();
-      if (!message) return;
+      // The store publishes a revocation before any later event, so the check must follow take().
+      if (!message || !renew_permit()) return;
       call_.send(**message, *message);
     }
   }
 
+  /// Ends the call and returns false if the client has lost a permission that it was using. Clients
+  /// log in again and resume their watches after UNAVAILABLE, so only the affected watchers fail.
+  bool renew_permit() {
+    if (has_lost_permit_) return false;
+    if (permit_.renew(context_.state_machine.policy(), call_.caller())) return true;
+    has_lost_permit_ = true;
+    stream_->close();
+    call_.finish({StatusCode::unavailable,
+                  "kvstore: the permissions or credentials of this stream have changed; log in "
+                  "again and reopen it"});
+    return false;
+  }
+
  private:
+  Status judge(const etcdserverpb::WatchCreateRequest& request) {
+    return report(
+        context_, call_, permit_.admit(call_.caller(), request.key(), request.range_end()));
+  }
+
+  const ServiceContext& context_;
   Call& call_;
+  auth::WatchPermit permit_;
+  bool has_lost_permit_ = false;
   std::shared_ptr<watch::Stream> stream_;
 };
 
 class WatchHandler final : public StreamHandler {
  public:
-  WatchHandler(watch::Hub& hub, Call& call) : pump_(std::make_shared<Pump>(call)) {
+  WatchHandler(const ServiceContext& context, watch::Hub& hub, Call& call)
+      : pump_(std::make_shared<Pump>(context, call)) {
     pump_->start(hub);
   }
   WatchHandler(const WatchHandler&) = delete;
@@ -71,6 +107,7 @@ class WatchHandler final : public StreamHandler {
   void receive(std::string_view message) override { pump_->receive(message); }
   void receive_end() override {}  // it may go on to listen, as with etcd
   void on_writable() override { pump_->run(); }
+  void on_policy_change() override { (void)pump_->renew_permit(); }
   [[nodiscard]] bool can_receive() const override { return pump_->can_receive(); }
 
  private:
@@ -79,10 +116,11 @@ class WatchHandler final : public StreamHandler {
 
 }  // namespace
 
-void add_watch_methods(Methods& methods, watch::Hub& hub) {
+void add_watch_methods(Methods& methods, const ServiceContext& context, watch::Hub& hub) {
   methods.add("/etcdserverpb.Watch/Watch",
+              Rule::by_request,
               {.open = [&](Call& call) -> std::unique_ptr<StreamHandler> {
-                return std::make_unique<WatchHandler>(hub, call);
+                return std::make_unique<WatchHandler>(context, hub, call);
               }});
 }
 

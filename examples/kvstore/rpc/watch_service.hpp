@@ -2,6 +2,7 @@
 #pragma once
 
 #include "grpc/methods.hpp"
+#include "rpc/service_context.hpp"
 #include "watch/hub.hpp"
 
 namespace kvstore {
@@ -10,7 +11,7 @@ namespace kvstore {
 /// not apply to them.
 inline constexpr const char* kServerAsClient = "the server itself";
 
-/// `hub` must outlive the methods.
-void add_watch_methods(Methods& methods, watch::Hub& hub);
+/// `context` and `hub` must outlive the methods.
+void add_watch_methods(Methods& methods, const ServiceContext& context, watch::Hub& hub);
 
 }  // namespace kvstore

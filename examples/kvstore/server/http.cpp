@@ -14,6 +14,7 @@
 #include "http/target.hpp"
 #include "http/timed_stream.hpp"
 #include "http/websocket.hpp"
+#include "server/client_address.hpp"
 #include "server/http1_reply.hpp"
 #include "server/http_routes.hpp"
 
@@ -65,7 +66,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Connection(raftkit::Stream stream, const HttpSite& site)
       : stream_(std::make_shared<TimedStream>(std::move(stream))),
         site_(site),
-        peer_{name_of_connection(stream_->stream()), stream_->stream().is_encrypted()} {}
+        peer_{{name_of_connection(stream_->stream()), client_address(stream_->stream())},
+              stream_->stream().is_encrypted()} {}
 
   void read() {
     parser_.emplace();
@@ -132,7 +134,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
                      max_body_bytes(site_),
                      [self = shared_from_this(), path](const std::shared_ptr<DuplexReply>& reply) {
                        self->site_.gateway->serve_messages(
-                           path, self->parser_->get(), self->peer_.name, reply);
+                           path, self->parser_->get(), self->peer_.client, reply);
                      });
   }
 

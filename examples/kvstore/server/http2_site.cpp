@@ -8,6 +8,7 @@
 #include <boost/algorithm/string/case_conv.hpp>
 
 #include "http/target.hpp"
+#include "server/client_address.hpp"
 #include "server/http_routes.hpp"
 
 namespace kvstore {
@@ -103,10 +104,11 @@ void serve_plain_request(const HttpSite& site,
 }  // namespace
 
 http2::PlainService http2_site(const HttpSite& site, const raftkit::Stream& stream) {
-  const auto serve = [&site, is_encrypted = stream.is_encrypted()](
-                         const std::shared_ptr<http2::PlainRequest>& request) {
-    serve_plain_request(site, {request->client(), is_encrypted}, request);
-  };
+  const auto serve =
+      [&site, address = client_address(stream), is_encrypted = stream.is_encrypted()](
+          const std::shared_ptr<http2::PlainRequest>& request) {
+        serve_plain_request(site, {{request->client(), address}, is_encrypted}, request);
+      };
   return {serve, max_body_bytes(site)};
 }
 

@@ -73,7 +73,7 @@ void route(const HttpSite& site,
   if (request.method() == http::verb::options)
     return reply->answer({http::status::ok, kTextType, ""});
   if (site.gateway != nullptr && is_gateway_path(path))
-    return site.gateway->serve(path, std::move(request), peer.name, reply);
+    return site.gateway->serve(path, std::move(request), peer.client, reply);
   show_page(site, path, request, reply);
 }
 

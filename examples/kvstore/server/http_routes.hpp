@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "grpc/call.hpp"
 #include "grpc/request_head.hpp"
 #include "http/reply.hpp"
 #include "server/http.hpp"
@@ -16,7 +17,9 @@ namespace kvstore {
 
 /// The connection that a request came on.
 struct HttpPeer {
-  std::string name;  ///< Unique among the open connections.
+  /// It has no certificate name. A browser presents its certificate to any page's requests, so
+  /// only a token identifies a client of the gateway.
+  ClientInfo client;
   bool is_encrypted = false;
 };
 

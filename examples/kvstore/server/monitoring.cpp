@@ -1,5 +1,6 @@
 #include "server/monitoring.hpp"
 
+#include "metrics/auth_metrics.hpp"
 #include "metrics/call_metrics.hpp"
 #include "metrics/member_metrics.hpp"
 #include "metrics/metrics_page.hpp"
@@ -43,6 +44,7 @@ Monitoring::Monitoring(boost::asio::io_context& io, raftkit::Metrics& metrics, S
   count_calls(services.methods(), metrics);
   add_process_metrics(metrics);
   add_member_metrics(metrics, services.context());
+  add_auth_metrics(metrics, services.context());
   metrics.gauge(
       {"kvstore_feature_level", "The feature level of the cluster that this member has applied."},
       read(

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "rpc/version.hpp"
+#include "server/auth_options.hpp"
 #include "server/client_options.hpp"
 #include "server/other_names.hpp"
 #include "server/unused_options.hpp"
@@ -187,6 +188,7 @@ config::Program program() {
           .groups = {"Member",
                      "Clustering",
                      "Security",
+                     "Auth",
                      "Profiling and Monitoring",
                      "Logging",
                      "Experimental",
@@ -207,6 +209,7 @@ std::unique_ptr<config::OptionTable> make_option_table(ServerOptions& options) {
   add_client_options(*table, options);
   add_compaction(*table, options);
   add_membership(*table, options);
+  add_auth_options(*table, options);
   add_checks_of_data(*table, options);
   add_reported_version(*table, options);
   table->add({.name = "metrics",

@@ -9,6 +9,7 @@
 
 #include "raftkit/config.hpp"
 
+#include "auth/credentials/token_options.hpp"
 #include "grpc/methods.hpp"
 #include "maintenance/compaction_plan.hpp"
 
@@ -47,6 +48,10 @@ struct ServerOptions {
   std::uint64_t max_watcher_bytes = std::uint64_t{128} << 20;
   std::chrono::nanoseconds warning_apply_duration = std::chrono::milliseconds(100);
   std::chrono::nanoseconds warning_request_duration = std::chrono::milliseconds(300);
+  std::string auth_token = "simple";
+  std::uint64_t auth_token_ttl = 300;
+  auth::TokenOptions tokens;  ///< what these two say
+  std::uint64_t bcrypt_cost = 10;
   // What other_names.hpp makes of these stands above, or in `member`.
   std::string log_format;
   std::vector<std::string> log_output = {"default"};

@@ -26,6 +26,8 @@
 #include "process/process_exit.hpp"
 #include "rpc/status.hpp"
 #include "rpc/version.hpp"
+#include "server/auth_options.hpp"
+#include "server/client_address.hpp"
 #include "server/client_listener.hpp"
 #include "server/connection_limiter.hpp"
 #include "server/http.hpp"
@@ -248,6 +250,9 @@ class Server {
     context.watch_progress_interval = options_.watch_progress_interval;
     context.max_watcher_bytes = options_.max_watcher_bytes;
     context.log = log_;
+    context.tokens = std::make_shared<auth::Tokens>(options_.tokens);
+    context.bcrypt_cost = static_cast<int>(options_.bcrypt_cost);
+    context.auth_warnings = auth_warnings(options_);
     context.quota = make_quota(options_);
     context.election_timeout = election_timeout();
     services_ = std::make_unique<Services>(io_, std::move(context), lessor_);
@@ -267,7 +272,11 @@ class Server {
   void serve_http2(raftkit::Stream stream, const HttpSite& site, Grpc offer) {
     http2::SessionOptions options{.offers_grpc = offer == Grpc::offered,
                                   .plain = http2_site(site, stream),
-                                  .holds_calls = !is_serving_};
+                                  .holds_calls = !is_serving_,
+                                  .address = client_address(stream)};
+    // As in etcd, a trusted CA alone does not make certificates name users.
+    if (options_.client_tls.options.client_cert_auth)
+      options.certificate_name = stream.certificate_name();
     clients_->serve(std::move(stream), std::move(options));
   }
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "maintenance/maintenance_service.hpp"
-#include "rpc/auth_service.hpp"
+#include "rpc/auth/auth_service.hpp"
 #include "rpc/cluster_service.hpp"
 #include "rpc/health_service.hpp"
 #include "rpc/kv_service.hpp"
@@ -53,6 +53,7 @@ Services::Services(boost::asio::io_context& io,
       hub_(context_.state_machine, hub_options(context_)),
       required_leader_(context_),
       quarantine_(context_),
+      access_guard_(context_),
       level_raiser_(context_),
       quota_check_(context_),
       hash_responder_(io, context_),
@@ -69,16 +70,17 @@ Services::Services(boost::asio::io_context& io,
       timer_(io) {
   methods_.set_max_message_bytes(context_.max_request_bytes + kMessageOverhead);
   add_kv_methods(methods_, context_);
-  add_watch_methods(methods_, hub_);
+  add_watch_methods(methods_, context_, hub_);
   add_lease_methods(methods_, context_, lease_keeper_);
   add_cluster_methods(methods_, context_);
   add_maintenance_methods(methods_, context_);
   add_lock_methods(methods_, context_);
   add_election_methods(methods_, context_);
-  add_auth_methods(methods_, context_);
+  add_auth_methods(methods_, context_, io.get_executor());
   add_health_methods(methods_);
   required_leader_.guard(methods_);
   quarantine_.guard(methods_);
+  access_guard_.guard(methods_);  // Installed last, so it runs first.
   tick();
 }
 
@@ -100,6 +102,7 @@ void Services::tick() {
     context_.readers.tick(now);
     required_leader_.tick(now);
     quarantine_.tick();
+    access_guard_.tick();
     level_raiser_.check();
     quota_check_.tick();
     tick();

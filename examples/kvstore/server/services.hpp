@@ -7,6 +7,7 @@
 #include "maintenance/feature_level.hpp"
 #include "maintenance/hash_exchange.hpp"
 #include "maintenance/quarantine.hpp"
+#include "rpc/auth/access_guard.hpp"
 #include "rpc/leases/lease_checkpointer.hpp"
 #include "rpc/leases/lease_expiry.hpp"
 #include "rpc/leases/lease_keeper.hpp"
@@ -50,6 +51,7 @@ class Services {
   watch::Hub hub_;
   RequiredLeader required_leader_;
   Quarantine quarantine_;
+  AccessGuard access_guard_;
   LevelRaiser level_raiser_;
   QuotaCheck quota_check_;
   HashResponder hash_responder_;

@@ -33,8 +33,6 @@ constexpr std::string_view kBatches = "kvstore writes changes to the store after
 constexpr std::string_view kSizedSteps = "kvstore compacts in steps of about 1 MiB";
 constexpr std::string_view kCheckpoints =
     "lease checkpoints are always enabled and always persisted";
-constexpr std::string_view kNoUsers =
-    "kvstore has no user authentication, so every client that can connect has full access";
 constexpr std::string_view kListMembers =
     "kvstore does not support discovery; list the members in --initial-cluster";
 constexpr std::string_view kNoDiscovery = "kvstore does not support discovery";
@@ -96,10 +94,6 @@ constexpr std::array kUnused = {
     Unused{"discovery-user", Type::text, "", kNoDiscovery},
     Unused{"enable-v2", Type::boolean, "false", kNoV2},
     Unused{"v2-deprecation", Type::text, "", kNoV2},
-
-    Unused{"auth-token", Type::text, "simple", kNoUsers},
-    Unused{"auth-token-ttl", Type::number, "300", kNoUsers},
-    Unused{"bcrypt-cost", Type::number, "10", kNoUsers},
 
     Unused{"compact-hash-check-time", Type::duration, "1m", kComparison},
     Unused{"distributed-tracing-address", Type::text, "localhost:4317", kNoTraces},
@@ -251,15 +245,6 @@ Result<void> judge(const Unused& option, const config::OptionTable& table, confi
 /// Refuses the values that etcd refuses, so that a configuration also works after a return to etcd.
 Result<void> check_as_etcd(const config::OptionTable& table) {
   const auto value = [&](std::string_view name) { return table.find(name)->value->text(); };
-  const std::string token = value("auth-token");
-  const std::string provider = token.substr(0, token.find(','));
-  if (provider != "simple" && provider != "jwt" && !token.empty())
-    return Error(Errc::invalid_option,
-                 "--auth-token=" + token + ": the token type must be simple or jwt");
-  if (provider == "jwt" && token.find(",sign-method=") == std::string::npos)
-    return Error(
-        Errc::invalid_option,
-        "--auth-token=" + token + ": jwt requires a signing method: add ,sign-method=METHOD");
   const std::string checkpoint = "experimental-enable-lease-checkpoint";
   if (value(checkpoint + "-persist") == "true" && value(checkpoint) != "true")
     return Error(

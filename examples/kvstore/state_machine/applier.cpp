@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "auth/permissions.hpp"
+#include "state_machine/auth_commands.hpp"
 #include "state_machine/changes.hpp"
 #include "state_machine/features.hpp"
 #include "state_machine/request_error.hpp"
@@ -73,10 +75,31 @@ Result<Bytes> Applier::apply(const raftkit::Command& entry) {
   Command command;
   if (!parse(entry.payload.span(), command)) return encode_refusal(RequestError::malformed_command);
   if (!is_understood(command)) return too_old_for(entry.id);
+  const auto verdict = judge(command, before);
+  if (!verdict) return verdict.error();
+  if (*verdict != auth::Verdict::allowed) return encode_refusal(to_request_error(*verdict));
   auto result = dispatch(command, entry.id);
   const bool is_refused = result && is_refusal(*result);
   is_refused ? writer_.rollback() : writer_.end_revision();
   return result;
+}
+
+Result<auth::Verdict> Applier::judge(const Command& command, std::uint64_t before) {
+  const auth::Policy& policy = *writer_.position().policy;
+  if (!policy.is_enabled()) return auth::Verdict::allowed;
+  const auth::Rights rights(policy, auth::proposer_of(command));
+  const auth::Verdict verdict = auth::judge(rights, command);
+  if (verdict != auth::Verdict::allowed || rights.is_unrestricted()) return verdict;
+  for (const std::int64_t lease : auth::leases_of(command)) {
+    // Members cut the log into different batches, so the verdict must not depend on which of the
+    // earlier commands have been committed.
+    if (writer_.has_uncommitted_keys()) {
+      if (auto written = commit(before); !written) return written.error();
+    }
+    auto of_lease = judge_lease(*store_.view(), rights, auth::Access::write, lease);
+    if (!of_lease || *of_lease != auth::Verdict::allowed) return of_lease;
+  }
+  return verdict;
 }
 
 Result<Bytes> Applier::dispatch(const Command& command, const raftkit::EntryId& entry) {
@@ -101,6 +124,8 @@ Result<Bytes> Applier::dispatch(const Command& command, const raftkit::EntryId& 
       return to_client(leases_.checkpoint(command.lease_checkpoints(), entry.term));
     case Command::kFeatureLevel:
       return to_client(change_level(command.feature_level(), index_before(entry)));
+    case Command::kAuth:
+      return to_client(change_auth(command.auth()));
     case Command::COMMAND_NOT_SET:
       break;
   }
@@ -161,6 +186,11 @@ Result<EmptyResponse> Applier::change_level(const FeatureLevelChange& change,
     features.level = std::max(features.level, change.level());
     if (features.level > features.ceiling) features.ceiling = 0;
   } else if (change.action() == FeatureLevelChange::HOLD) {
+    if (Level{change.level()} < Level::auth) {
+      if (!allows_rollback(*writer_.position().policy))
+        return make_error(RequestError::rollback_with_auth);
+      writer_.set_policy(auth::initial_policy());
+    }
     features = {.level = std::min(features.level, change.level()), .ceiling = change.level()};
   } else {
     features.ceiling = 0;
@@ -175,6 +205,18 @@ Result<EmptyResponse> Applier::change_level(const FeatureLevelChange& change,
     if (auto removed = leases_.remove_checkpoints(*store_.view()); !removed) return removed.error();
   }
   writer_.set_feature_level(features);
+  EmptyResponse response;
+  response.mutable_header()->set_revision(writer_.revision());
+  return response;
+}
+
+Result<EmptyResponse> Applier::change_auth(const AuthChange& change) {
+  // An operator may have lowered the level since a member proposed this.
+  if (Level{writer_.position().feature_level.level} < Level::auth)
+    return make_error(RequestError::not_capable);
+  auto policy = change_policy(writer_.position().policy, change);
+  if (!policy) return std::move(policy).error();
+  writer_.set_policy(*std::move(policy));
   EmptyResponse response;
   response.mutable_header()->set_revision(writer_.revision());
   return response;

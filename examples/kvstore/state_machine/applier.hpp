@@ -8,6 +8,7 @@
 #include "raftkit/result.hpp"
 #include "raftkit/state_machine.hpp"
 
+#include "auth/rights.hpp"
 #include "mvcc/store.hpp"
 #include "proto/kvstore.pb.h"
 #include "state_machine/lease_commands.hpp"
@@ -41,6 +42,8 @@ class Applier {
   /// Moves what deletions have left at the keys that `request` may put.
   [[nodiscard]] raftkit::Result<void> carry_out_deletions_under(
       const etcdserverpb::TxnRequest& request, std::uint64_t before);
+  /// Decides whether the proposer may run `command`, by the policy at this point of the log.
+  [[nodiscard]] raftkit::Result<auth::Verdict> judge(const Command& command, std::uint64_t before);
   /// `entry` is the log's that holds `command`.
   [[nodiscard]] raftkit::Result<raftkit::Bytes> dispatch(const Command& command,
                                                          const raftkit::EntryId& entry);
@@ -56,6 +59,7 @@ class Applier {
       const etcdserverpb::AlarmRequest& request);
   [[nodiscard]] raftkit::Result<EmptyResponse> change_level(const FeatureLevelChange& change,
                                                             std::uint64_t before);
+  [[nodiscard]] raftkit::Result<EmptyResponse> change_auth(const AuthChange& change);
 
   /// The same, and counts what was done.
   template <class Response>

@@ -23,6 +23,9 @@ Level level_needed(const Command& command) {
       return Level::alarms;
     case Command::kLeaseCheckpoints:
       return Level::lease_checkpoints;
+    case Command::kAuth:
+      if (command.auth().change_case() == AuthChange::CHANGE_NOT_SET) break;
+      return Level::auth;
     case Command::COMMAND_NOT_SET:
       break;
   }

@@ -17,10 +17,11 @@ enum class Level : std::uint32_t {
   leases = 2,
   alarms = 3,
   lease_checkpoints = 4,
+  auth = 5,
 };
 
 /// The highest level that this version supports.
-inline constexpr Level kNewestLevel = Level::lease_checkpoints;
+inline constexpr Level kNewestLevel = Level::auth;
 /// The highest level that kvstore 0.2.0 supports. A rollback lowers the cluster to it.
 inline constexpr Level kPreviousReleaseLevel = Level::alarms;
 

@@ -32,6 +32,7 @@ class KvStateMachine final : public raftkit::StateMachine {
   [[nodiscard]] std::shared_ptr<const mvcc::View> view() const { return store_->view(); }
   [[nodiscard]] std::int64_t revision() const { return store_->revision(); }
   [[nodiscard]] mvcc::FeatureLevel feature_level() const { return store_->feature_level(); }
+  [[nodiscard]] auth::PolicyPtr policy() const { return store_->policy(); }
   [[nodiscard]] mvcc::Alarms alarms() const { return store_->alarms(); }
   [[nodiscard]] mvcc::KeyCache& key_cache() const { return store_->key_cache(); }
   /// `observer` is told of each change: mvcc::Store::observe().

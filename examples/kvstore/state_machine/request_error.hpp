@@ -28,6 +28,26 @@ enum class RequestError : std::uint8_t {
   corrupt = 16,       ///< the alarm CORRUPT names this member
   void_in_term = 17,  ///< the command held only in the term of the leader that proposed it
   invalid_sort_option = 18,
+  // The refusals of auth::Verdict.
+  no_identity = 19,
+  bad_token = 20,
+  ended_token = 21,
+  permission_denied = 22,
+  // The refusals of changes to users and roles.
+  root_user_missing = 23,
+  root_role_missing = 24,
+  user_name_empty = 25,
+  user_exists = 26,
+  user_not_found = 27,
+  role_name_empty = 28,
+  role_exists = 29,
+  role_not_found = 30,
+  role_not_granted = 31,
+  permission_not_given = 32,
+  permission_not_granted = 33,
+  invalid_auth_management = 34,
+  auth_record_too_large = 35,
+  rollback_with_auth = 36,
 };
 
 [[nodiscard]] raftkit::Error make_error(RequestError error);

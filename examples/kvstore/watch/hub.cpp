@@ -17,6 +17,10 @@ void Stream::receive(const etcdserverpb::WatchRequest& request) {
   registry_->receive(*state_, request);
 }
 
+void Stream::refuse_watcher(const std::string& reason) {
+  registry_->refuse_watcher(*state_, reason);
+}
+
 std::optional<EncodedResponse> Stream::take() {
   auto taken = state_->outbox.take();
   if (taken.has_room_again) registry_->resume(*state_);

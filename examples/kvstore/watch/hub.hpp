@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "proto/rpc.pb.h"
 #include "state_machine/kv_state_machine.hpp"
@@ -57,6 +58,8 @@ class Stream {
   ~Stream();  // calls close()
 
   void receive(const etcdserverpb::WatchRequest& request);
+  /// Answers a create request with a refusal, in order with the other responses.
+  void refuse_watcher(const std::string& reason);
   /// Returns the next message for the client. If there is none, `on_ready` is called once when a
   /// message arrives. The caller must therefore call take() once after Hub::open().
   [[nodiscard]] std::optional<EncodedResponse> take();

@@ -29,26 +29,37 @@ void Registry::receive(StreamState& stream, const WatchRequest& request) {
   }
 }
 
+void Registry::refuse_watcher(StreamState& stream, const std::string& reason) {
+  const Lock lock(*this);
+  if (!is_ended_ && stream.is_open) send_refusal(stream, reason);
+}
+
+void Registry::send_refusal(StreamState& stream, const std::string& reason) {
+  WatchResponse response;
+  *response.mutable_header() = header(std::max(revision_, machine_.revision()));
+  response.set_created(true);
+  response.set_watch_id(-1);
+  response.set_canceled(true);
+  response.set_cancel_reason(reason);
+  send_response(stream, response);
+}
+
 void Registry::create(StreamState& stream, const WatchCreateRequest& request) {
   // Readers see a commit before live watchers do. A new watcher must not receive a revision that
   // its client may have read already.
   const std::int64_t current = std::max(revision_, machine_.revision());
-  WatchResponse response;
-  *response.mutable_header() = header(current);
-  response.set_created(true);
   auto subscription = subscription_of(request);
   std::int64_t id = request.watch_id();
-  if (const std::string reason = refusal(stream, id, subscription); !reason.empty()) {
-    response.set_watch_id(-1);
-    response.set_canceled(true);
-    response.set_cancel_reason(reason);
-    return send_response(stream, response);
-  }
+  if (const std::string reason = refusal(stream, id, subscription); !reason.empty())
+    return send_refusal(stream, reason);
   if (id == 0) {
     while (stream.watchers.contains(stream.next_id))
       ++stream.next_id;
     id = stream.next_id++;
   }
+  WatchResponse response;
+  *response.mutable_header() = header(current);
+  response.set_created(true);
   response.set_watch_id(id);
   send_response(stream, response);
 

@@ -42,6 +42,7 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
   void end();
 
   void receive(StreamState& stream, const etcdserverpb::WatchRequest& request);
+  void refuse_watcher(StreamState& stream, const std::string& reason);
   /// Resumes the watchers that were waiting for space in the stream's outbox.
   void resume(StreamState& stream);
   void tick(std::chrono::steady_clock::time_point now);
@@ -82,6 +83,7 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
   [[nodiscard]] std::string refusal(const StreamState& stream,
                                     std::int64_t watch_id,
                                     const std::optional<Subscription>& subscription) const;
+  void send_refusal(StreamState& stream, const std::string& reason);
   void cancel(StreamState& stream, std::int64_t watch_id);
 
   // publishing.cpp

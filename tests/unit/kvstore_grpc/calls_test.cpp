@@ -31,18 +31,25 @@ class Echo final : public StreamHandler {
 Methods echoing() {
   Methods methods;
   methods.add("/test/Echo",
+              Rule::anyone,
               {.answer = [](const std::shared_ptr<Call>& call, std::string_view message) {
                 call->send(message_with(message));
                 call->finish({});
               }});
-  methods.add("/test/Fail", {.answer = [](const std::shared_ptr<Call>& call, std::string_view) {
+  methods.add("/test/Fail",
+              Rule::anyone,
+              {.answer = [](const std::shared_ptr<Call>& call, std::string_view) {
                 call->finish({StatusCode::not_found, "not here: 100 % sch\xc3\xb6n"});
               }});
-  methods.add("/test/Token", {.answer = [](const std::shared_ptr<Call>& call, std::string_view) {
+  methods.add("/test/Token",
+              Rule::anyone,
+              {.answer = [](const std::shared_ptr<Call>& call, std::string_view) {
                 call->send(message_with(call->metadata("token")));
                 call->finish({});
               }});
-  methods.add("/test/Stream", {.open = [](Call& call) { return std::make_unique<Echo>(call); }});
+  methods.add("/test/Stream", Rule::anyone, {.open = [](Call& call) {
+                return std::make_unique<Echo>(call);
+              }});
   return methods;
 }
 
@@ -99,7 +106,9 @@ TEST_CASE("An aborted call frees its answer at once, and the connection goes on"
   Methods methods = echoing();
   const auto answer = std::make_shared<const std::string>(std::size_t{20} << 20, 'x');
   std::shared_ptr<Call> late;
-  methods.add("/test/Large", {.answer = [&](const std::shared_ptr<Call>& call, std::string_view) {
+  methods.add("/test/Large",
+              Rule::anyone,
+              {.answer = [&](const std::shared_ptr<Call>& call, std::string_view) {
                 late = call;
                 call->send(*answer, answer);
                 call->finish({});
@@ -227,7 +236,9 @@ TEST_CASE("Requests that decompress to much are served one in each turn of the l
           "[kvstore][grpc]") {
   Methods methods;
   int served = 0;
-  methods.add("/test/Count", {.answer = [&](const std::shared_ptr<Call>& call, std::string_view) {
+  methods.add("/test/Count",
+              Rule::anyone,
+              {.answer = [&](const std::shared_ptr<Call>& call, std::string_view) {
                 ++served;
                 call->finish({});
               }});

@@ -18,10 +18,13 @@ struct Kept {
       mvccpb::KeyValue().SerializeAsString() + std::string(kLarge, 'x'));
 
   Kept() {
-    methods.add("/test/Keep", {.answer = [this](std::shared_ptr<Call> call, std::string_view) {
+    methods.add("/test/Keep",
+                Rule::anyone,
+                {.answer = [this](std::shared_ptr<Call> call, std::string_view) {
                   calls.push_back(std::move(call));
                 }});
     methods.add("/test/Large",
+                Rule::anyone,
                 {.answer = [this](const std::shared_ptr<Call>& call, std::string_view) {
                   calls.push_back(call);
                   call->send(*large, large);
@@ -66,7 +69,7 @@ struct Flooding {
   bool is_open = false;
 
   Flooding() {
-    methods.add("/test/Flood", {.open = [this](Call& call) {
+    methods.add("/test/Flood", Rule::anyone, {.open = [this](Call& call) {
                   return std::make_unique<Flood>(call, sent, is_open);
                 }});
   }
@@ -238,7 +241,7 @@ TEST_CASE("Answers that a client has given up do not count against it", "[kvstor
 TEST_CASE("A server that stops answers what is under way, and ends streams", "[kvstore][grpc]") {
   Kept kept;
   Flooding flooding;
-  kept.methods.add("/test/Flood", *flooding.methods.find("/test/Flood"));
+  kept.methods.add("/test/Flood", Rule::anyone, *flooding.methods.find("/test/Flood"));
   Client client(kept.methods);
   const auto call = client.call("/test/Keep", framed(""));
   const auto stream = client.call("/test/Flood", "", false);

@@ -46,9 +46,9 @@ struct Service {
       calls.push_back(std::move(call));
     };
     methods.set_connection_rules(rules);
-    methods.add("/Put", {.answer = keep});
-    methods.add("/Lock", {.answer = keep, .waits = true});
-    methods.add("/Watch", {.open = [this](Call& call) {
+    methods.add("/Put", Rule::anyone, {.answer = keep});
+    methods.add("/Lock", Rule::anyone, {.answer = keep, .waits = true});
+    methods.add("/Watch", Rule::anyone, {.open = [this](Call& call) {
                   calls.push_back(call.shared_from_this());
                   return std::make_unique<Counter>(call, messages, can_receive);
                 }});

@@ -57,7 +57,7 @@ class SilentClient {
   }
   void call(Method method) {
     using std::string_literals::operator""s;
-    methods_.add("/s/m", std::move(method));
+    methods_.add("/s/m", Rule::anyone, std::move(method));
     // POST, http, path, authority and content-type, as HPACK writes them.
     const std::string fields = "\203\206\4\4/s/m\1\1h\17\20\20application/grpc";
     const std::string headers =

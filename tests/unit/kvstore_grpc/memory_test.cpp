@@ -33,7 +33,8 @@ std::size_t bytes_after(Act act) {
 /// The memory that `calls` requests of `size` bytes use after their first few bytes have arrived.
 std::size_t bytes_of_begun_requests(std::size_t calls, std::size_t size) {
   Methods methods;
-  methods.add("/Put", {.answer = [](const std::shared_ptr<Call>&, std::string_view) {}});
+  methods.add(
+      "/Put", Rule::anyone, {.answer = [](const std::shared_ptr<Call>&, std::string_view) {}});
   kvstore::test::Client client(methods);
   const std::string begin = kvstore::test::framed(std::string(size, 'x')).substr(0, 100);
   return raftkit::test::heap_growth([&] {

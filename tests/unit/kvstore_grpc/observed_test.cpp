@@ -45,6 +45,7 @@ struct Observed {
 
   Observed() {
     methods.add("/test/Host",
+                Rule::anyone,
                 {.answer =
                      [](const std::shared_ptr<Call>& call, std::string_view) {
                        mvccpb::KeyValue message;
@@ -56,6 +57,7 @@ struct Observed {
                  .observer = journal});
     methods.add(
         "/test/Mirror",
+        Rule::anyone,
         {.open = [](Call& call) { return std::make_unique<Mirror>(call); }, .observer = journal});
   }
 };

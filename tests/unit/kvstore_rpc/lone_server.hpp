@@ -18,7 +18,8 @@
 #include "../kvstore/machine.hpp"
 #include "maintenance/maintenance_service.hpp"
 #include "maintenance/quarantine.hpp"
-#include "rpc/auth_service.hpp"
+#include "rpc/auth/access_guard.hpp"
+#include "rpc/auth/auth_service.hpp"
 #include "rpc/cluster_service.hpp"
 #include "rpc/kv_service.hpp"
 #include "rpc/leases/lease_checkpointer.hpp"
@@ -35,9 +36,11 @@ namespace kvstore::test {
 template <class Response>
 class Asked final : public Call {
  public:
-  explicit Asked(Executor executor) : Call(std::move(executor), "a client") {}
+  Asked(Executor executor, const ClientInfo& client)
+      : Call(std::move(executor), std::make_shared<const ClientInfo>(client)) {}
 
   [[nodiscard]] std::string_view metadata(std::string_view name) const override {
+    if (name == "token") return token;
     return requires_leader && name == "hasleader" ? "true" : "";
   }
   void send(const google::protobuf::MessageLite& message) override {
@@ -56,6 +59,7 @@ class Asked final : public Call {
   }
 
   bool requires_leader = false;
+  std::string token;
   std::vector<Response> responses;
   std::optional<Status> status;  // as soon as it has ended
   std::unique_ptr<StreamHandler> handler;
@@ -72,15 +76,16 @@ class LoneServer : private Replica {
     now.membership = std::make_shared<const raftkit::Membership>();
     elect_again();
     add_kv_methods(methods_, context_);
-    add_watch_methods(methods_, hub_);
+    add_watch_methods(methods_, context_, hub_);
     add_lease_methods(methods_, context_, lease_keeper_);
     add_cluster_methods(methods_, context_);
     add_maintenance_methods(methods_, context_);
     add_lock_methods(methods_, context_);
     add_election_methods(methods_, context_);
-    add_auth_methods(methods_, context_);
+    add_auth_methods(methods_, context_, io_.get_executor());
     required_leader.guard(methods_);
     quarantine.guard(methods_);
+    access_guard.guard(methods_);
   }
 
   /// Makes the member the leader of the next term.
@@ -93,7 +98,8 @@ class LoneServer : private Replica {
 
   template <class Response, class Request>
   std::shared_ptr<Asked<Response>> ask(const std::string& path, const Request& request) {
-    auto asked = std::make_shared<Asked<Response>>(io_.get_executor());
+    auto asked = std::make_shared<Asked<Response>>(io_.get_executor(), client);
+    asked->token = token;
     asked->requires_leader = requires_leader;
     const Method& method = *methods_.find(path);
     const std::string message = request.SerializeAsString();
@@ -142,16 +148,23 @@ class LoneServer : private Replica {
   }
   [[nodiscard]] std::size_t watch_count() const { return hub_.counters().watchers; }
 
-  [[nodiscard]] const ServiceContext& context() const { return context_; }
+  [[nodiscard]] ServiceContext& context() { return context_; }
+  [[nodiscard]] Methods& methods() { return methods_; }
 
   Machine machine;
   raftkit::NodeStatus now;
   bool requires_leader = false;            ///< Applies to calls that start from now on.
+  std::string token;                       ///< The same.
+  ClientInfo client = {"a client"};        ///< The same.
   std::vector<raftkit::NodeId> transfers;  ///< The targets of its leadership transfers.
   /// The results of all future read rounds and proposals.
   raftkit::error_code read_failure;
   raftkit::error_code write_failure;
   int failed_writes = 0;
+  /// If set, it runs once before the next proposal is applied, or the next read round completes.
+  std::function<void()> before_next_proposal;
+  std::function<void()> before_next_round;
+  int proposals = 0;
 
  private:
   void propose(raftkit::Bytes bytes, ProposeDone done) override {
@@ -159,12 +172,17 @@ class LoneServer : private Replica {
       ++failed_writes;
       return done(write_failure, {});
     }
+    if (const auto first = std::exchange(before_next_proposal, nullptr)) first();
+    ++proposals;
     Command command;
     if (!parse(bytes.span(), command)) throw std::runtime_error("not a command");
     const auto result = machine.apply({command}).front();
     done({}, {raftkit::Index{1}, result});
   }
-  void read_index(ReadDone done) override { done(read_failure); }
+  void read_index(ReadDone done) override {
+    if (const auto first = std::exchange(before_next_round, nullptr)) first();
+    done(read_failure);
+  }
   void change_membership(raftkit::MembershipChange /*change*/, ChangeDone done) override {
     ++failed_writes;
     done(write_failure, now.membership);
@@ -211,6 +229,7 @@ class LoneServer : private Replica {
  public:
   RequiredLeader required_leader{context_};
   Quarantine quarantine{context_};
+  AccessGuard access_guard{context_};
   LeaseCheckpointer checkpointer{io_, context_, lessor_};
 };
 

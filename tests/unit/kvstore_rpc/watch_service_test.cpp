@@ -46,11 +46,14 @@ struct WatchService {
              .run = [](const std::function<void()>&) {},
              .held_bytes_per_stream = 1000,
              .max_watcher_bytes = max_watcher_bytes}) {
-    add_watch_methods(methods, hub);
+    add_watch_methods(methods, context, hub);
   }
 
   boost::asio::io_context io;
   Machine machine;
+  ScriptedReplica replica;
+  Readers readers{{}};
+  ServiceContext context{replica, *machine, readers, "3.5.24"};
   watch::Hub hub;
   Methods methods;
 };

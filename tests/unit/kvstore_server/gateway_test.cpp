@@ -139,7 +139,7 @@ struct SocketClient : HttpClientConnection {
 
 TEST_CASE("A method answers JSON with JSON", "[kvstore][gateway]") {
   Gateway server;
-  server.methods.add("/etcdserverpb.KV/Range", {.answer = answer_range});
+  server.methods.add("/etcdserverpb.KV/Range", Rule::anyone, {.answer = answer_range});
   const std::string path = GENERATE("/v3/kv/range", "/v3beta/kv/range");
   const std::string head = kClose + "authorization: T\r\nGrpc-Metadata-hasleader: L\r\n";
   const std::string answer = server.ask(post(path, R"({"key":"Zm9v","limit":5} more)", head));
@@ -149,7 +149,7 @@ TEST_CASE("A method answers JSON with JSON", "[kvstore][gateway]") {
 
 TEST_CASE("A failed call has the status of HTTP and the code of gRPC", "[kvstore][gateway]") {
   Gateway server;
-  server.methods.add("/etcdserverpb.KV/Range", {.answer = answer_range});
+  server.methods.add("/etcdserverpb.KV/Range", Rule::anyone, {.answer = answer_range});
   const auto [path, body, status, text] =
       GENERATE(table<std::string, std::string, int, std::string>({
           {"/v3/kv/range", "", 400, R"({"error":"no \"key\"","message":"no \"key\"","code":11})"},
@@ -172,7 +172,7 @@ TEST_CASE("Only POST calls a method", "[kvstore][gateway]") {
 
 TEST_CASE("Large messages pass in both directions", "[kvstore][gateway]") {
   Gateway server;
-  server.methods.add("/etcdserverpb.KV/Range", {.answer = answer_range});
+  server.methods.add("/etcdserverpb.KV/Range", Rule::anyone, {.answer = answer_range});
   const std::string key(1'500'000, 'A');  // in base64
   const std::string answer =
       server.ask(post("/v3/kv/range", R"({"key":")" + key + R"("})", kClose));
@@ -184,6 +184,7 @@ TEST_CASE("A connection is closed if its answer is past the deadline while a ran
   boost::asio::io_context io;
   Methods methods;
   methods.add("/etcdserverpb.KV/Range",
+              Rule::anyone,
               {.answer = [](const std::shared_ptr<Call>& call, std::string_view) {
                 etcdserverpb::RangeResponse response;
                 response.add_kvs()->set_value(std::string(std::size_t{9} << 20, 'v'));
@@ -223,7 +224,7 @@ TEST_CASE("A stream has an answer on each line, in order, and an error last",
           "[kvstore][gateway]") {
   Gateway server;
   Echo::Log log;
-  server.methods.add("/etcdserverpb.Watch/Watch", echo(log));
+  server.methods.add("/etcdserverpb.Watch/Watch", Rule::anyone, echo(log));
   // The first one is converted elsewhere.
   const std::string answer = server.ask(
       "POST /v3/watch HTTP/1.0\r\nContent-Length: 144\r\n\r\n"
@@ -242,7 +243,7 @@ TEST_CASE("A stream has an answer on each line, in order, and an error last",
 TEST_CASE("A stream that fails at once says so in its status", "[kvstore][gateway]") {
   Gateway server;
   Echo::Log log;
-  server.methods.add("/etcdserverpb.Watch/Watch", echo(log));
+  server.methods.add("/etcdserverpb.Watch/Watch", Rule::anyone, echo(log));
   const std::string answer =
       server.ask(post("/v3/watch", R"({"create_request":{"watch_id":-1}})", kClose));
   CHECK_THAT(answer, StartsWith("HTTP/1.1 503 Service Unavailable"));
@@ -253,6 +254,7 @@ TEST_CASE("A call whose answer waits ends with its client, or with the server",
   Gateway server;
   bool is_over = false;
   server.methods.add("/v3lockpb.Lock/Lock",
+                     Rule::anyone,
                      {.answer = [&](const std::shared_ptr<Call>& call,
                                     std::string_view) { call->on_over([&] { is_over = true; }); },
                       .waits = true});
@@ -272,7 +274,7 @@ TEST_CASE("A call whose answer waits ends with its client, or with the server",
 TEST_CASE("What a stream says is sent at once, and asks for more", "[kvstore][gateway]") {
   Gateway server;
   Echo::Log log;
-  server.methods.add("/etcdserverpb.Watch/Watch", echo(log));
+  server.methods.add("/etcdserverpb.Watch/Watch", Rule::anyone, echo(log));
   HttpClientConnection client(server.io, server.site);
   client.send(post("/v3/watch", R"({"create_request":{"watch_id":3}})"));
   client.read();
@@ -300,7 +302,7 @@ TEST_CASE("A stream is asked for more once the client has taken a large answer",
           "[kvstore][gateway]") {
   Gateway server;
   Echo::Log log;
-  server.methods.add("/etcdserverpb.Watch/Watch", echo(log));
+  server.methods.add("/etcdserverpb.Watch/Watch", Rule::anyone, echo(log));
   HttpClientConnection client(server.io, server.site);
   client.send(post("/v3/watch", R"({"create_request":{"start_revision":99999}})"));
   client.read();
@@ -315,7 +317,7 @@ TEST_CASE("A stream is asked for more once the client has taken a large answer",
 TEST_CASE("A body with many requests reaches its method a few at a time", "[kvstore][gateway]") {
   Echo::Log log;
   Gateway server;
-  server.methods.add("/etcdserverpb.Watch/Watch", echo(log));
+  server.methods.add("/etcdserverpb.Watch/Watch", Rule::anyone, echo(log));
   std::string body;
   for (int i = 0; i < 2000; ++i)
     body += "{}";
@@ -336,6 +338,7 @@ TEST_CASE("A stopping gateway is done when the calls under way have their answer
   std::shared_ptr<Call> kept;
   server.methods.add(
       "/etcdserverpb.KV/Put",
+      Rule::anyone,
       {.answer = [&](std::shared_ptr<Call> call, std::string_view) { kept = std::move(call); }});
   const HttpClientConnection idle(server.io, server.site);
   HttpClientConnection client(server.io, server.site);
@@ -364,7 +367,7 @@ TEST_CASE("Over a WebSocket a stream takes requests for as long as it is open",
           "[kvstore][gateway]") {
   Echo::Log log;
   Gateway server;
-  server.methods.add("/etcdserverpb.Watch/Watch", echo(log));
+  server.methods.add("/etcdserverpb.Watch/Watch", Rule::anyone, echo(log));
   SocketClient client(server, "/v3/watch");
   for (const std::string id : {"1", "2"}) {
     client.send(from_client(R"({"create_request":{"watch_id":)" + id + "}}"));
@@ -380,7 +383,7 @@ TEST_CASE("Over a WebSocket a stream takes requests for as long as it is open",
 TEST_CASE("A WebSocket that the server ends is told why", "[kvstore][gateway]") {
   Echo::Log log;
   Gateway server;
-  server.methods.add("/etcdserverpb.Watch/Watch", echo(log));
+  server.methods.add("/etcdserverpb.Watch/Watch", Rule::anyone, echo(log));
   SocketClient client(server, "/v3/watch");
   client.send(from_client(R"({"create_request":{"watch_id":1}})"));
   client.await(from_server(R"({"result":{"watch_id":"1"}})"));
@@ -405,7 +408,7 @@ TEST_CASE("A WebSocket that the server ends is told why", "[kvstore][gateway]") 
 
 TEST_CASE("Over a WebSocket a call gets its answer and then the end", "[kvstore][gateway]") {
   Gateway server;
-  server.methods.add("/etcdserverpb.KV/Range", {.answer = answer_range});
+  server.methods.add("/etcdserverpb.KV/Range", Rule::anyone, {.answer = answer_range});
   SocketClient client(server, "/v3/kv/range");
   client.send(from_client(R"({"key":"Zm9v"})"));
   client.await(kNormalClose);
@@ -426,7 +429,7 @@ TEST_CASE("A WebSocket is subject to the rules for hosts and for pages", "[kvsto
       }));
   Echo::Log log;
   Gateway server;
-  server.methods.add("/etcdserverpb.Watch/Watch", echo(log));
+  server.methods.add("/etcdserverpb.Watch/Watch", Rule::anyone, echo(log));
   server.site.access =
       HttpAccess({host}, raftkit::config::parse_url_list("http://listed:80").value());
   HttpClientConnection client(server.io, server.site);

@@ -60,10 +60,11 @@ struct Site {
   const Methods& with_methods(const ConnectionRules& rules) {
     methods.set_connection_rules(rules);
     methods.add("/etcdserverpb.KV/Put",
+                Rule::anyone,
                 {.answer = [this](std::shared_ptr<Call> call, std::string_view) {
                   calls.push_back(std::move(call));
                 }});
-    methods.add("/etcdserverpb.Watch/Watch", {.open = [this](Call& call) {
+    methods.add("/etcdserverpb.Watch/Watch", Rule::anyone, {.open = [this](Call& call) {
                   calls.push_back(call.shared_from_this());
                   return std::make_unique<Idle>();
                 }});

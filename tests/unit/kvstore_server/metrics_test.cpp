@@ -50,8 +50,8 @@ struct AllMetrics : QuietMember {
   Methods methods;
 
   AllMetrics() {
-    methods.add("/etcdserverpb.KV/Put", {});
-    methods.add("/etcdserverpb.Watch/Watch", {});
+    methods.add("/etcdserverpb.KV/Put", Rule::anyone, {});
+    methods.add("/etcdserverpb.Watch/Watch", Rule::anyone, {});
     count_calls(methods, metrics);
     add_process_metrics(metrics);
     add_member_metrics(metrics, context);

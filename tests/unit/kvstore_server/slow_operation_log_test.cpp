@@ -31,9 +31,9 @@ TEST_CASE("A batch that takes longer than it should is logged, and measured as b
 TEST_CASE("Of slow requests one in a second is logged, but for those that wait",
           "[kvstore][server]") {
   Methods methods;
-  methods.add("/a.B/Fast", {.answer = [](const auto&, auto) {}});
-  methods.add("/a.B/Other", {.answer = [](const auto&, auto) {}});
-  methods.add("/a.B/Lock", {.answer = [](const auto&, auto) {}, .waits = true});
+  methods.add("/a.B/Fast", Rule::anyone, {.answer = [](const auto&, auto) {}});
+  methods.add("/a.B/Other", Rule::anyone, {.answer = [](const auto&, auto) {}});
+  methods.add("/a.B/Lock", Rule::anyone, {.answer = [](const auto&, auto) {}, .waits = true});
   const auto log = std::make_shared<Lines>();
   log_slow_calls(methods, milliseconds(300), log);
 
@@ -49,7 +49,7 @@ TEST_CASE("Of slow requests one in a second is logged, but for those that wait",
 
 TEST_CASE("Without a limit nothing is slow", "[kvstore][server]") {
   Methods methods;
-  methods.add("/a.B/Fast", {.answer = [](const auto&, auto) {}});
+  methods.add("/a.B/Fast", Rule::anyone, {.answer = [](const auto&, auto) {}});
   log_slow_calls(methods, milliseconds(0), raftkit::null_log_sink());
   CHECK(methods.find("/a.B/Fast")->observer == nullptr);
 

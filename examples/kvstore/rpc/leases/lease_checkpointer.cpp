@@ -128,6 +128,7 @@ void LeaseCheckpointer::propose_command(Command& command, Done done) {
   command.mutable_lease_checkpoints()->set_term(term_->value);
   is_in_flight_ = true;
   submit(context_,
+         auth::Caller::server(),
          command,
          [this, term = term_, done = std::move(done)](error_code failed,
                                                       const raftkit::ProposeResult& proposed) {

@@ -33,11 +33,14 @@ void LeaseExpiry::propose_end(std::int64_t id, raftkit::Term term) {
   Command command;
   command.mutable_lease_revoke()->set_id(id);
   command.mutable_lease_revoke()->set_expired_in_term(term.value);
-  submit(context_, command, [this, id](error_code code, const raftkit::ProposeResult&) {
-    if (!code) return;
-    lessor_->expiry_failed(id);
-    boost::asio::post(timer_.get_executor(), [this] { check(); });
-  });
+  submit(context_,
+         auth::Caller::server(),
+         command,
+         [this, id](error_code code, const raftkit::ProposeResult&) {
+           if (!code) return;
+           lessor_->expiry_failed(id);
+           boost::asio::post(timer_.get_executor(), [this] { check(); });
+         });
 }
 
 void LeaseExpiry::stop() {

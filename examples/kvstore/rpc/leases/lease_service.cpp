@@ -9,8 +9,10 @@
 
 #include "lease/request.hpp"
 #include "mvcc/leases.hpp"
+#include "rpc/access.hpp"
 #include "rpc/propose.hpp"
 #include "rpc/quota_check.hpp"
+#include "state_machine/auth_commands.hpp"
 #include "state_machine/limits.hpp"
 #include "state_machine/space.hpp"
 
@@ -51,7 +53,19 @@ void revoke(const ServiceContext& context, const std::shared_ptr<RevokeCall>& ca
   propose(context, command, call);
 }
 
-/// Calls `fill` to read the latest applied state, and finishes the call with the result.
+/// Fails unless the caller has `access` to every key of the lease.
+Result<void> require_keys_of_lease(const mvcc::View& view,
+                                   const auth::Rights& rights,
+                                   auth::Access access,
+                                   std::int64_t lease) {
+  const auto verdict = judge_lease(view, rights, access, lease);
+  if (!verdict) return verdict.error();
+  if (*verdict != auth::Verdict::allowed) return make_error(to_request_error(*verdict));
+  return {};
+}
+
+/// Calls `fill` with the latest applied state and the caller's rights in it, and finishes the call
+/// with the result.
 template <class Call, class Fill>
 void read(const ServiceContext& context, const std::shared_ptr<Call>& call, Fill fill) {
   context.replica.read_index([&context, call, fill](error_code unable) {
@@ -61,14 +75,22 @@ void read(const ServiceContext& context, const std::shared_ptr<Call>& call, Fill
           if (refused) return call->finish(to_status(Error(refused)));
           const auto view = context.state_machine.view();
           call->response.mutable_header()->set_revision(view->revision());
-          if (const Result<void> filled = fill(*view, call->response); !filled)
-            return call->finish(to_status(filled.error()));
+          const auth::Rights rights(*view->position().policy, call->untyped()->caller());
+          if (rights.identity() != auth::Verdict::allowed)
+            return call->finish(report(context, *call->untyped(), rights.identity()));
+          if (const Result<void> filled = fill(*view, rights, call->response); !filled)
+            return call->finish(report(context, *call->untyped(), filled.error()));
           call->finish();
         });
   });
 }
 
-Result<void> add_keys(const mvcc::View& view, etcdserverpb::LeaseTimeToLiveResponse& response) {
+Result<void> add_keys(const mvcc::View& view,
+                      const auth::Rights& rights,
+                      etcdserverpb::LeaseTimeToLiveResponse& response) {
+  if (auto allowed = require_keys_of_lease(view, rights, auth::Access::read, response.id());
+      !allowed)
+    return allowed;
   std::size_t bytes = 0;
   auto scanned = mvcc::scan_attached(view, response.id(), [&](std::string_view key) {
     response.add_keys(key.data(), key.size());
@@ -91,18 +113,26 @@ void tell_time_to_live(const ServiceContext& context,
     call->response.set_grantedttl(answer->grantedttl());
     if (call->request.keys() && answer->ttl() >= 0) return read(context, call, add_keys);
     call->response.mutable_header()->set_revision(context.state_machine.revision());
-    call->finish();
+    if (!context.state_machine.policy()->is_enabled()) return call->finish();
+    if_confirmed(context, call, needs_user, [call] { call->finish(); });
   });
 }
 
 void list_leases(const ServiceContext& context,
                  const lease::Lessor& lessor,
                  const std::shared_ptr<ListCall>& call) {
-  read(context, call, [&lessor](const mvcc::View&, ListCall::Response& response) -> Result<void> {
-    for (const std::int64_t id : lessor.ids_by_expiry())
-      response.add_leases()->set_id(id);
-    return {};
-  });
+  read(context,
+       call,
+       [&lessor](const mvcc::View& view,
+                 const auth::Rights& rights,
+                 ListCall::Response& response) -> Result<void> {
+         for (const std::int64_t id : lessor.ids_by_expiry()) {
+           if (auto allowed = require_keys_of_lease(view, rights, auth::Access::read, id); !allowed)
+             return allowed;
+           response.add_leases()->set_id(id);
+         }
+         return {};
+       });
 }
 
 /// The renewals of one client. Each is answered as soon as it is confirmed. Owner: the call's
@@ -112,8 +142,39 @@ class KeepAlive final : public std::enable_shared_from_this<KeepAlive> {
   KeepAlive(const ServiceContext& context, LeaseKeeper& keeper, Call& call)
       : context_(context), keeper_(keeper), call_(call.weak_from_this()), io_(call.executor()) {}
 
-  void renew(std::int64_t id) {
+  /// Renews the lease if the client may write all of its keys, and ends the call otherwise.
+  void receive(std::shared_ptr<Call> call, std::int64_t id) {
     ++waiting_;
+    if (judge_locally(context_, *call, needs_root) == auth::Verdict::allowed) return renew(id);
+    const std::string client = call->client();
+    context_.readers.async_read(
+        Readers::Kind::key,
+        client,
+        [self = shared_from_this(), call = std::move(call), id](error_code refused) {
+          const Status status = refused ? to_status(Error(refused)) : self->judge(*call, id);
+          boost::asio::post(self->io_, [self, call, id, status] {
+            status.is_ok() ? self->renew(id) : call->finish(status);
+          });
+        });
+  }
+
+  [[nodiscard]] bool can_receive() const { return waiting_ < kMaxRenewals; }
+
+  void end() {
+    has_ended_ = true;
+    if (const auto call = call_.lock(); waiting_ == 0 && call != nullptr) call->finish({});
+  }
+
+ private:
+  /// Threads: a reader's.
+  [[nodiscard]] Status judge(const Call& call, std::int64_t id) const {
+    const auto view = context_.state_machine.view();
+    const auto allowed = require_keys_of_lease(
+        *view, {*view->position().policy, call.caller()}, auth::Access::write, id);
+    return allowed ? Status{} : report(context_, call, allowed.error());
+  }
+
+  void renew(std::int64_t id) {
     LeaseKeepAliveResponse response;
     response.set_id(id);
     // As it was before: what the client does after the answer is newer.
@@ -130,14 +191,6 @@ class KeepAlive final : public std::enable_shared_from_this<KeepAlive> {
         });
   }
 
-  [[nodiscard]] bool can_receive() const { return waiting_ < kMaxRenewals; }
-
-  void end() {
-    has_ended_ = true;
-    if (const auto call = call_.lock(); waiting_ == 0 && call != nullptr) call->finish({});
-  }
-
- private:
   void answer(LeaseKeepAliveResponse& response, const Status& status) {
     --waiting_;
     const auto call = call_.lock();
@@ -165,7 +218,7 @@ class KeepAliveHandler final : public StreamHandler {
     LeaseKeepAliveRequest request;
     if (!request.ParseFromArray(message.data(), static_cast<int>(message.size())))
       return call_.finish({StatusCode::internal, "grpc: error unmarshalling request"});
-    renewals_->renew(request.id());
+    renewals_->receive(call_.shared_from_this(), request.id());
   }
   void receive_end() override { renewals_->end(); }
   [[nodiscard]] bool can_receive() const override { return renewals_->can_receive(); }
@@ -179,6 +232,7 @@ class KeepAliveHandler final : public StreamHandler {
 template <class Call, class Serve>
 void add(Methods& methods, const std::string& name, const ServiceContext& context, Serve serve) {
   methods.add("/etcdserverpb.Lease/" + name,
+              Rule::user,
               unary<typename Call::Request, typename Call::Response>(context, serve));
 }
 
@@ -195,6 +249,7 @@ void add_lease_methods(Methods& methods, const ServiceContext& context, LeaseKee
     list_leases(context, keeper.lessor(), call);
   });
   methods.add("/etcdserverpb.Lease/LeaseKeepAlive",
+              Rule::user,
               {.open = [&](Call& call) -> std::unique_ptr<StreamHandler> {
                 return std::make_unique<KeepAliveHandler>(context, keeper, call);
               }});

@@ -34,7 +34,7 @@ void campaign(const Methods& methods,
               const std::shared_ptr<CampaignCall>& call) {
   const CampaignRequest& request = call->request;
   const auto waiter = std::make_shared<LockWaiter>(
-      LocalClient(methods, call->executor()),
+      LocalClient(methods, *call->untyped()),
       winners,
       LockWaiter::Entry{.name = request.name(), .lease = request.lease(), .value = request.value()},
       [call](const Status& status, const LockWaiter::Entry& entry) {
@@ -58,7 +58,7 @@ void finish_with_txn(const Methods& methods,
                      const std::shared_ptr<Call>& call,
                      const TxnRequest& request,
                      const Status& otherwise) {
-  LocalClient(methods, call->executor())
+  LocalClient(methods, *call->untyped())
       .template call<TxnResponse>(
           "/etcdserverpb.KV/Txn",
           request,
@@ -91,7 +91,7 @@ void resign(const Methods& methods, const std::shared_ptr<ResignCall>& call) {
 }
 
 void tell_leader(const Methods& methods, const std::shared_ptr<LeaderCall>& call) {
-  LocalClient(methods, call->executor())
+  LocalClient(methods, *call->untyped())
       .call<RangeResponse>("/etcdserverpb.KV/Range",
                            first_waiter_request(call->request.name()),
                            [call](const Status& status, const RangeResponse& response) {
@@ -119,8 +119,8 @@ class ObserveHandler final : public StreamHandler {
     if (observer_ != nullptr ||
         !request.ParseFromArray(message.data(), static_cast<int>(message.size())))
       return call_.finish({StatusCode::internal, "grpc: error unmarshalling request"});
-    observer_ = std::make_shared<LeaderObserver>(
-        LocalClient(methods_, call_.executor()), call_, request.name());
+    observer_ =
+        std::make_shared<LeaderObserver>(LocalClient(methods_, call_), call_, request.name());
     observer_->start();
   }
   void receive_end() override {}  // as with every call that has one request
@@ -143,17 +143,20 @@ void add_election_methods(Methods& methods, const ServiceContext& context) {
         campaign(methods, *winners, call);
       });
   waiting.waits = true;
-  methods.add(service + "Campaign", std::move(waiting));
+  methods.add(service + "Campaign", Rule::by_request, std::move(waiting));
   methods.add(service + "Proclaim",
+              Rule::by_request,
               unary<ProclaimRequest, ProclaimResponse>(
                   context, [&methods](const auto& call) { proclaim(methods, call); }));
   methods.add(service + "Leader",
+              Rule::by_request,
               unary<LeaderRequest, LeaderResponse>(
                   context, [&methods](const auto& call) { tell_leader(methods, call); }));
-  methods.add(service + "Observe", {.open = [&methods](Call& call) {
+  methods.add(service + "Observe", Rule::by_request, {.open = [&methods](Call& call) {
                 return std::make_unique<ObserveHandler>(methods, call);
               }});
   methods.add(service + "Resign",
+              Rule::by_request,
               unary<ResignRequest, ResignResponse>(
                   context, [&methods](const auto& call) { resign(methods, call); }));
 }

@@ -15,16 +15,38 @@
 
 namespace kvstore {
 
+/// A call that the server makes on behalf of a client. It has that client's identity and address,
+/// and so exactly its permissions.
+class CallOnBehalf : public Call {
+ public:
+  struct Origin {
+    explicit Origin(const Call& call)
+        : executor(call.executor()),
+          client(std::make_shared<const ClientInfo>(
+              ClientInfo{kServerAsClient, call.client_info().address})),
+          caller(call.caller()) {}
+
+    Executor executor;
+    std::shared_ptr<const ClientInfo> client;
+    auth::Caller caller;
+  };
+
+  explicit CallOnBehalf(const Origin& origin) : Call(origin.executor, origin.client) {
+    set_caller(origin.caller);
+  }
+
+  [[nodiscard]] std::string_view metadata(std::string_view /*name*/) const final { return {}; }
+  [[nodiscard]] std::size_t waiting_bytes() const final { return 0; }
+};
+
 /// The client's side of a unary call. Owner: the thread of its executor.
 template <class Response>
-class LocalCall final : public Call {
+class LocalCall final : public CallOnBehalf {
  public:
   using Done = std::function<void(const Status&, const Response&)>;
 
-  LocalCall(Executor executor, Done done)
-      : Call(std::move(executor), kServerAsClient), done_(std::move(done)) {}
+  LocalCall(const Origin& origin, Done done) : CallOnBehalf(origin), done_(std::move(done)) {}
 
-  [[nodiscard]] std::string_view metadata(std::string_view /*name*/) const override { return {}; }
   void send(const google::protobuf::MessageLite& message) override {
     response_.CheckTypeAndMergeFrom(message);
   }
@@ -40,7 +62,6 @@ class LocalCall final : public Call {
       done_(status, response_);
     });
   }
-  [[nodiscard]] std::size_t waiting_bytes() const override { return 0; }
 
  private:
   Done done_;
@@ -55,7 +76,7 @@ class LocalWatch {
   using OnEvent = std::function<void(const Status&, const etcdserverpb::WatchResponse&)>;
 
   LocalWatch(const Methods& methods,
-             const Call::Executor& executor,
+             const CallOnBehalf::Origin& origin,
              const etcdserverpb::WatchCreateRequest& request,
              OnEvent on_event);
   LocalWatch(const LocalWatch&) = delete;
@@ -71,19 +92,18 @@ class LocalWatch {
   std::unique_ptr<StreamHandler> handler_;  // Destroyed before its call.
 };
 
-/// Owner: the thread of `executor`.
+/// Owner: the thread of the client's call.
 class LocalClient {
  public:
-  /// `methods` must outlive it and all that it starts.
-  LocalClient(const Methods& methods, Call::Executor executor)
-      : methods_(&methods), executor_(std::move(executor)) {}
+  /// Acts on behalf of the client of `call`. `methods` must outlive it and all that it starts.
+  LocalClient(const Methods& methods, const Call& call) : methods_(&methods), origin_(call) {}
 
   /// Calls the unary method at `path`. `done` runs on the executor, never from within this call.
   template <class Response, class Request>
   void call(std::string_view path,
             const Request& request,
             typename LocalCall<Response>::Done done) const {
-    const auto started = std::make_shared<LocalCall<Response>>(executor_, std::move(done));
+    const auto started = std::make_shared<LocalCall<Response>>(origin_, std::move(done));
     const Method* method = methods_->find(path);
     if (method == nullptr) return started->finish({StatusCode::unimplemented, std::string(path)});
     method->answer(started, request.SerializeAsString());
@@ -92,12 +112,12 @@ class LocalClient {
   /// creation.
   [[nodiscard]] std::unique_ptr<LocalWatch> watch(const etcdserverpb::WatchCreateRequest& request,
                                                   LocalWatch::OnEvent on_event) const {
-    return std::make_unique<LocalWatch>(*methods_, executor_, request, std::move(on_event));
+    return std::make_unique<LocalWatch>(*methods_, origin_, request, std::move(on_event));
   }
 
  private:
   const Methods* methods_;
-  Call::Executor executor_;
+  CallOnBehalf::Origin origin_;
 };
 
 }  // namespace kvstore

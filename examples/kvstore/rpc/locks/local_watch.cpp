@@ -7,12 +7,11 @@ using etcdserverpb::WatchResponse;
 
 /// The Call that the Watch service sees. It delivers responses asynchronously, so that their
 /// receiver may destroy the watcher.
-class LocalWatch::Stream final : public Call {
+class LocalWatch::Stream final : public CallOnBehalf {
  public:
-  Stream(Executor executor, OnEvent on_event)
-      : Call(std::move(executor), kServerAsClient), on_event_(std::move(on_event)) {}
+  Stream(const Origin& origin, OnEvent on_event)
+      : CallOnBehalf(origin), on_event_(std::move(on_event)) {}
 
-  [[nodiscard]] std::string_view metadata(std::string_view /*name*/) const override { return {}; }
   void send(const google::protobuf::MessageLite& message) override {
     WatchResponse response;
     response.CheckTypeAndMergeFrom(message);
@@ -28,7 +27,6 @@ class LocalWatch::Stream final : public Call {
     if (status.is_ok()) status = {StatusCode::unavailable, "etcdserver: server stopped"};
     tell(std::move(status), {});
   }
-  [[nodiscard]] std::size_t waiting_bytes() const override { return 0; }
 
   void end() { set_over(); }
 
@@ -47,10 +45,10 @@ class LocalWatch::Stream final : public Call {
 };
 
 LocalWatch::LocalWatch(const Methods& methods,
-                       const Call::Executor& executor,
+                       const CallOnBehalf::Origin& origin,
                        const etcdserverpb::WatchCreateRequest& request,
                        OnEvent on_event)
-    : call_(std::make_shared<Stream>(executor, std::move(on_event))) {
+    : call_(std::make_shared<Stream>(origin, std::move(on_event))) {
   const Method* method = methods.find("/etcdserverpb.Watch/Watch");
   if (method == nullptr) {
     call_->finish({StatusCode::unimplemented, "the Watch service is not available"});

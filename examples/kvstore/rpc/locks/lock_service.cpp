@@ -18,7 +18,7 @@ namespace {
 
 void take(const Methods& methods, RecentWinners& winners, const std::shared_ptr<LockCall>& call) {
   const auto waiter = std::make_shared<LockWaiter>(
-      LocalClient(methods, call->executor()),
+      LocalClient(methods, *call->untyped()),
       winners,
       LockWaiter::Entry{.name = call->request.name(), .lease = call->request.lease()},
       [call](const Status& status, const LockWaiter::Entry& entry) {
@@ -34,7 +34,7 @@ void take(const Methods& methods, RecentWinners& winners, const std::shared_ptr<
 void release(const Methods& methods, const std::shared_ptr<UnlockCall>& call) {
   etcdserverpb::DeleteRangeRequest request;
   request.set_key(call->request.key());
-  LocalClient(methods, call->executor())
+  LocalClient(methods, *call->untyped())
       .call<DeleteRangeResponse>("/etcdserverpb.KV/DeleteRange",
                                  request,
                                  [call](const Status& status, const DeleteRangeResponse& response) {
@@ -52,8 +52,9 @@ void add_lock_methods(Methods& methods, const ServiceContext& context) {
         take(methods, *winners, call);
       });
   waiting.waits = true;
-  methods.add("/v3lockpb.Lock/Lock", std::move(waiting));
+  methods.add("/v3lockpb.Lock/Lock", Rule::by_request, std::move(waiting));
   methods.add("/v3lockpb.Lock/Unlock",
+              Rule::by_request,
               unary<UnlockRequest, UnlockResponse>(
                   context, [&methods](const auto& call) { release(methods, call); }));
 }

@@ -84,6 +84,19 @@ TxnRequest if_created_at(const std::string& key, std::int64_t revision) {
 
 void LockWaiter::start() {
   if (entry_.lease != 0) return enter();
+  // This read is refused if the caller has no access to the lock, and then no lease is left behind.
+  RangeRequest probe = first_waiter_request(entry_.name);
+  probe.set_count_only(true);
+  probe.set_serializable(true);
+  client_.call<etcdserverpb::RangeResponse>(
+      "/etcdserverpb.KV/Range",
+      probe,
+      [self = shared_from_this()](const Status& status, const auto&) {
+        status.is_ok() ? self->grant_lease() : self->finish(status);
+      });
+}
+
+void LockWaiter::grant_lease() {
   etcdserverpb::LeaseGrantRequest request;
   request.set_ttl(kLeaseSeconds);
   client_.call<LeaseGrantResponse>(

@@ -66,6 +66,7 @@ class LockWaiter : public std::enable_shared_from_this<LockWaiter> {
   void give_up();
 
  private:
+  void grant_lease();
   void enter();
   void on_entered(const etcdserverpb::TxnResponse& response);
   void take_key_over();

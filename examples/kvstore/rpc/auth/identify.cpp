@@ -1,0 +1,59 @@
+#include "rpc/auth/identify.hpp"
+
+#include <chrono>
+#include <string_view>
+#include <utility>
+
+#include "auth/credentials/tokens.hpp"
+#include "auth/policy.hpp"
+
+namespace kvstore {
+
+namespace {
+
+std::string_view token_of(const Call& call) {
+  constexpr std::string_view bearer = "Bearer ";
+  std::string_view token = call.metadata("token");
+  if (token.empty()) token = call.metadata("authorization");
+  if (token.starts_with(bearer) && token.size() > bearer.size()) token.remove_prefix(bearer.size());
+  return token;
+}
+
+auth::Caller with_bad_token(std::string_view flaw) {
+  return {.kind = auth::Caller::Kind::bad_token, .flaw = flaw};
+}
+
+}  // namespace
+
+Identification identify(const ServiceContext& context, const Call& call) {
+  using Kind = auth::Caller::Kind;
+  using Outcome = auth::CheckedToken::Outcome;
+  const std::string_view token = token_of(call);
+  if (token.empty()) {
+    const std::string& name = call.client_info().certificate_name;
+    return {{.kind = name.empty() ? Kind::anonymous : Kind::certificate, .user = name}};
+  }
+  const auth::PolicyPtr policy = context.state_machine.policy();
+  auto [outcome, claims] =
+      context.tokens->check(token, policy->settings.secret(), std::chrono::system_clock::now());
+  switch (outcome) {
+    case Outcome::valid:
+      return {
+          {.kind = Kind::token, .user = std::move(claims.user), .token_revision = claims.revision}};
+    case Outcome::expired:
+      return {with_bad_token("the token has expired")};
+    case Outcome::bad_signature: {
+      // Only enabling changes the secret, and it does not advance the auth revision.
+      const std::uint64_t first_unknown =
+          policy->settings.revision() + (policy->is_enabled() ? 1 : 0);
+      return {with_bad_token("the token's signature is wrong, or authentication was enabled again "
+                             "since the login"),
+              claims.revision >= first_unknown};
+    }
+    case Outcome::malformed:
+      break;
+  }
+  return {with_bad_token("the token is malformed, or --auth-token selects another kind of token")};
+}
+
+}  // namespace kvstore

@@ -1,0 +1,73 @@
+#include "server/auth_options.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "auth/credentials/password.hpp"
+
+namespace kvstore {
+
+namespace config = raftkit::config;
+
+namespace {
+
+raftkit::Result<void> check_auth_options(ServerOptions& options, config::Run& run) {
+  std::vector<std::string> warnings;
+  auto tokens = auth::parse_token_options(options.auth_token, options.auth_token_ttl, warnings);
+  if (!tokens) return std::move(tokens).error();
+  options.tokens = *std::move(tokens);
+  if (options.bcrypt_cost < auth::kMinBcryptCost || options.bcrypt_cost > auth::kMaxBcryptCost) {
+    warnings.push_back("--bcrypt-cost=" + std::to_string(options.bcrypt_cost) +
+                       " is not between 4 and 31, so the cost 10 is used");
+    options.bcrypt_cost = auth::kDefaultBcryptCost;
+  }
+  for (std::string& warning : warnings)
+    run.notices.push_back({raftkit::LogLevel::warn, "option_unused", std::move(warning)});
+  return {};
+}
+
+bool has_plain_tcp(const std::vector<config::Url>& urls) {
+  return std::any_of(urls.begin(), urls.end(), [](const config::Url& url) {
+    return !url.is_encrypted() && !url.is_unix();
+  });
+}
+
+}  // namespace
+
+void add_auth_options(config::OptionTable& table, ServerOptions& options) {
+  table.add({.name = "auth-token",
+             .group = "Auth",
+             .help = "Kind of token that a login returns: simple, or "
+                     "jwt,sign-method=METHOD,priv-key=FILE[,pub-key=FILE][,ttl=5m] (see auth.md). "
+                     "An empty value disables password logins. Use the same value on all members."},
+            config::bind_plain(options.auth_token));
+  table.add({.name = "auth-token-ttl",
+             .group = "Auth",
+             .help = "Number of seconds after its last use at which a simple token expires."},
+            config::bind(options.auth_token_ttl));
+  table.add({.name = "bcrypt-cost",
+             .group = "Auth",
+             .help = "bcrypt cost for new passwords, from 4 to 31. Each step doubles the CPU time "
+                     "of a login, and of an attempt to guess the password."},
+            config::bind(options.bcrypt_cost));
+  table.add_check([&options](config::Run& run) { return check_auth_options(options, run); });
+}
+
+std::vector<std::string> auth_warnings(const ServerOptions& options) {
+  std::vector<std::string> warnings;
+  const raftkit::TlsOptions& peers = options.member.peer_tls.options;
+  if (has_plain_tcp(options.member.listen_peer_urls) ||
+      (!peers.client_cert_auth && peers.trusted_ca_file.empty())) {
+    warnings.emplace_back(
+        "anybody who can connect to the peer port can read and change all data without a login; "
+        "use https in --listen-peer-urls, with --peer-trusted-ca-file and --peer-client-cert-auth");
+  }
+  if (has_plain_tcp(options.listen_client_urls) || has_plain_tcp(options.listen_client_http_urls)) {
+    warnings.emplace_back(
+        "passwords and tokens cross the network unencrypted; use https in --listen-client-urls and "
+        "--listen-client-http-urls");
+  }
+  return warnings;
+}
+
+}  // namespace kvstore
