@@ -37,6 +37,10 @@ def carry_out(cluster, request):
     elif request == "kill leader":
         wait_until("a member leads", lambda: cluster.leader() is not None)
         cluster.kill(cluster.leader())
+    elif request == "kill all":
+        for member, process in enumerate(cluster.processes):
+            if process is not None:
+                cluster.kill(member)
     elif request.startswith("kill all but "):
         for member, process in enumerate(cluster.processes):
             if process is not None and member != int(request.split()[-1]):

@@ -11,6 +11,7 @@ var answers = bufio.NewReader(os.Stdin)
 // ask has the program that started this one do something to the members, and returns when it is done:
 //
 //	kill leader     kills the member that leads
+//	kill all        kills every member
 //	kill all but 0  kills the others
 //	start           starts those that were killed
 func ask(request string) {

@@ -1,6 +1,6 @@
 // Judges with etcd's Go client: each subcommand uses the servers as programs written for etcd do.
 //
-// usage: go-clients --endpoints HOST:PORT,... JUDGE
+// usage: go-clients --endpoints HOST:PORT,... [--user NAME [--certificates DIRECTORY] [--token-seconds N]] JUDGE
 //
 // Exit status: 0 the servers did what such programs rely on, 1 not (the output says what was expected and what came),
 // 2 wrong usage. Some judges ask for members to be killed; see ask.go.
@@ -40,6 +40,9 @@ var judges = map[string]func(place){
 	"leases":            leases,
 	"lease-expiry":      leaseExpiry,
 	"failover":          failover,
+	"auth-rights":       authRights,
+	"auth-expiry":       authExpiry,
+	"auth-failover":     authFailover,
 }
 
 // place is where a judge works: keys that begin with prefix are its own.
@@ -54,7 +57,7 @@ func (p place) connect(endpoints ...string) *clientv3.Client {
 	if len(endpoints) == 0 {
 		endpoints = p.endpoints
 	}
-	client, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: patience})
+	client, err := clientv3.New(configOf(*userName, endpoints))
 	must("connect", err)
 	return client
 }
@@ -65,7 +68,8 @@ func usage() {
 		names = append(names, name)
 	}
 	sort.Strings(names)
-	fmt.Fprintln(os.Stderr, "usage: go-clients --endpoints HOST:PORT,... JUDGE\njudges:", strings.Join(names, " "))
+	fmt.Fprintln(os.Stderr, "usage: go-clients --endpoints HOST:PORT,... [OPTION]... JUDGE\njudges:", strings.Join(names, " "))
+	flag.PrintDefaults()
 	os.Exit(2)
 }
 
