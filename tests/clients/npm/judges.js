@@ -1,13 +1,14 @@
 // Judges with the npm package etcd3: each does to the servers what programs written with it do.
 //
-// usage: node judges.js HOST:PORT,... JUDGE
+// usage: node judges.js HOST:PORT,... JUDGE [--user NAME [--certificates DIRECTORY] [--token-seconds N]]
 //
 // Exit status: 0 the servers did what such programs rely on, 1 not (the output says what was expected and what came).
 'use strict';
 const assert = require('assert').strict;
 const { once } = require('events');
 const { setTimeout: sleep } = require('timers/promises');
-const { Etcd3 } = require('etcd3');
+const { parseArgs } = require('util');
+const auth = require('./auth');
 
 const PATIENCE_MS = 60000;
 const TTL_SECONDS = 2; // the least that a server with default options grants
@@ -134,20 +135,21 @@ async function election(client) {
   await second.resign();
 }
 
-const JUDGES = { values, transactions, watcher, lease, lock, election };
+const JUDGES = { values, transactions, watcher, lease, lock, election, ...auth.JUDGES };
 
-async function main([endpoints, name]) {
+async function main({ positionals: [endpoints, name], values: options }) {
   setTimeout(() => {
     console.log(`FAILED: ${name} is not done after ${PATIENCE_MS} ms`);
     process.exit(1);
   }, PATIENCE_MS).unref();
-  const client = new Etcd3({ hosts: endpoints.split(',').map(endpoint => `http://${endpoint}`) });
+  const cluster = new auth.Cluster(endpoints, `npm/${name}/`, options);
+  const client = cluster.connect();
   // A namespace is a client whose keys all have that prefix.
-  await JUDGES[name](Object.assign(client.namespace(`npm/${name}/`), { leaseClient: client.leaseClient }));
+  await JUDGES[name](Object.assign(client.namespace(cluster.prefix), { leaseClient: client.leaseClient }), cluster);
   client.close();
 }
 
-main(process.argv.slice(2)).then(
+main(parseArgs({ options: auth.OPTIONS, allowPositionals: true })).then(
   () => process.exit(0),
   error => {
     console.log('FAILED:', error.message, '\n', error.stack);
