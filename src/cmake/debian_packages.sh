@@ -9,7 +9,7 @@ build_packages=(
   prometheus-cpp-dev
 )
 # examples/kvstore, and etcd's client to talk to it.
-kvstore_packages=(libnghttp2-dev zlib1g-dev etcd-client)
+kvstore_packages=(libcrypt-dev libnghttp2-dev zlib1g-dev etcd-client)
 # The tests. gRPC's own client and etcd's judge kvstore's server.
 test_packages=(
   libgrpc++-dev protobuf-compiler-grpc golang-go golang-etcd-server-dev
