@@ -18,7 +18,7 @@ wrong_usage() {
   exit 2
 }
 
-mapfile -t all < <(sed -n 's/^raftkit_fuzz_target(\([a-z_]*\) .*/\1/p' tests/fuzz/CMakeLists.txt)
+mapfile -t all < <(sed -n 's/^ *raftkit_fuzz_target(\([a-z_]*\) .*/\1/p' tests/fuzz/CMakeLists.txt)
 case ${1:-} in
   -h | --help)
     usage
@@ -47,7 +47,7 @@ for target in "${targets[@]}"; do programs+=("fuzz_$target" "libfuzzer_$target")
 lock_build fuzz
 log=build/configure-fuzz.log
 cmake -S . -B build/fuzz -G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_CXX_COMPILER="$compiler" \
-  -DRAFTKIT_FUZZ=ON -DRAFTKIT_BUILD_EXAMPLES=OFF >"$log" 2>&1 || {
+  -DRAFTKIT_FUZZ=ON -DRAFTKIT_BUILD_EXAMPLES=ON >"$log" 2>&1 || {
   tail -n 30 "$log" >&2
   fail "configuring failed, see above; everything it said is in $log"
 }
