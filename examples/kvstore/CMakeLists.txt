@@ -79,7 +79,7 @@ kvstore_layer(server
           maintenance/feature_level.cpp maintenance/hash_exchange.cpp maintenance/hash_kv.cpp maintenance/hash_page.cpp
           maintenance/maintenance_service.cpp maintenance/quarantine.cpp
           process/descriptors.cpp process/process_exit.cpp process/protobuf_log.cpp process/socket_file.cpp
-          process/descriptor_limited_disk.cpp
+          process/descriptor_limited_disk.cpp process/private_directory.cpp
           server/auth_options.cpp server/client_address.cpp
           server/connection_limiter.cpp server/client_listener.cpp server/client_options.cpp server/http.cpp server/http1_reply.cpp
           server/http2_site.cpp server/http_routes.cpp server/monitoring.cpp server/options.cpp server/other_names.cpp

@@ -58,6 +58,10 @@ Verdict judge(const Rights& rights, const DeleteRangeRequest& request) {
 
 Verdict judge(const Rights& rights, const TxnRequest& request) {
   if (rights.is_unrestricted()) return Verdict::allowed;
+  // As in etcd, even an anonymous client may send an empty transaction. It costs no log entry.
+  const bool is_empty =
+      request.compare().empty() && request.success().empty() && request.failure().empty();
+  if (is_empty && rights.identity() == Verdict::no_identity) return Verdict::allowed;
   const auto may_compare = [&](const Compare& compare) {
     return rights.may(Access::read, compare.key(), compare.range_end());
   };

@@ -4,6 +4,7 @@
 #include <variant>
 
 #include <boost/algorithm/string/case_conv.hpp>
+#include <boost/algorithm/string/trim.hpp>
 #include <boost/asio/post.hpp>
 
 #include "gateway/json_error.hpp"
@@ -23,12 +24,22 @@ constexpr std::string_view kMetadataPrefix = "grpc-metadata-";
 constexpr std::chrono::milliseconds kLastLineGrace{100};
 constexpr std::chrono::milliseconds kReplyPollInterval{5};
 
+/// A browser cannot set headers for a WebSocket, so it offers the subprotocols "Bearer, TOKEN".
+std::string token_of_subprotocols(std::string_view offered) {
+  constexpr std::string_view bearer = "Bearer,";
+  if (!offered.starts_with(bearer)) return {};
+  offered.remove_prefix(bearer.size());
+  return boost::algorithm::trim_copy(std::string(offered.substr(0, offered.find(','))));
+}
+
 Metadata metadata_of(const http::fields& fields) {
   Metadata metadata;
   for (const auto& field : fields) {
     const std::string name = boost::algorithm::to_lower_copy(std::string(field.name_string()));
     const std::string value(field.value());
     if (name == "authorization") metadata.emplace_back("token", value);
+    if (name == "sec-websocket-protocol")
+      metadata.emplace_back("authorization", token_of_subprotocols(value));
     if (name.starts_with(kMetadataPrefix))
       metadata.emplace_back(name.substr(kMetadataPrefix.size()), value);
   }

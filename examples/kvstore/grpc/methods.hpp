@@ -60,6 +60,8 @@ struct Method {
   std::shared_ptr<CallObserver> observer = nullptr;  ///< If null, calls are not counted.
   /// Whether the method may block indefinitely. A server that shuts down does not wait for it.
   bool waits = false;
+  /// Whether a stream stays open while the cluster has no leader to confirm its permissions.
+  bool outlasts_outages = false;
   Rule rule = Rule::root;  ///< Set by Methods::add().
 };
 

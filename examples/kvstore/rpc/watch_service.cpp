@@ -120,8 +120,9 @@ void add_watch_methods(Methods& methods, const ServiceContext& context, watch::H
   methods.add("/etcdserverpb.Watch/Watch",
               Rule::by_request,
               {.open = [&](Call& call) -> std::unique_ptr<StreamHandler> {
-                return std::make_unique<WatchHandler>(context, hub, call);
-              }});
+                 return std::make_unique<WatchHandler>(context, hub, call);
+               },
+               .outlasts_outages = true});
 }
 
 }  // namespace kvstore

@@ -23,6 +23,7 @@
 #include "platform/service_manager.hpp"
 #include "process/descriptor_limited_disk.hpp"
 #include "process/descriptors.hpp"
+#include "process/private_directory.hpp"
 #include "process/process_exit.hpp"
 #include "rpc/status.hpp"
 #include "rpc/version.hpp"
@@ -102,6 +103,8 @@ class Server {
     if (!instance) return std::move(instance).error();
     instance_ = *std::move(instance);
     if (auto made = make_certificate(); !made) return made;
+    warn_unless_private(instance_->data_directory(), *log_);
+    warn_unless_private(options_.member.wal_dir, *log_);
     replica_ = make_replica(instance_->node());
     add_services();
     monitoring_->add_to(metrics_site_.pages);

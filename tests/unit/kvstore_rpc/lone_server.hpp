@@ -119,6 +119,8 @@ class LoneServer : private Replica {
       io_.run_one_for(std::chrono::milliseconds(100));
     }
   }
+  void finish_handlers() { io_.poll(); }
+  void run_one_handler() { io_.run_one(); }
   /// Runs until the call has finished, and returns its only response.
   template <class Response>
   Response wait_for(const std::shared_ptr<Asked<Response>>& asked) {
@@ -148,6 +150,7 @@ class LoneServer : private Replica {
   }
   [[nodiscard]] std::size_t watch_count() const { return hub_.counters().watchers; }
 
+  [[nodiscard]] const ServiceContext& context() const { return context_; }
   [[nodiscard]] ServiceContext& context() { return context_; }
   [[nodiscard]] Methods& methods() { return methods_; }
 

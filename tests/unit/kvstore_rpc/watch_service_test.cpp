@@ -87,8 +87,10 @@ TEST_CASE("A lock's watcher is created although clients have reached the limit",
   etcdserverpb::WatchCreateRequest request;
   request.set_key("a");
 
+  const UnreadWatch client(service.io.get_executor(), service.methods, "a client");
+
   const LocalWatch watcher(service.methods,
-                           service.io.get_executor(),
+                           CallOnBehalf::Origin(client),
                            request,
                            [](const Status&, const etcdserverpb::WatchResponse&) {});
 

@@ -2,6 +2,7 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "rpc/access.hpp"
 #include "rpc/auth/auth_changes.hpp"
@@ -120,10 +121,10 @@ void add_auth_methods(Methods& methods,
   const std::string service = "/etcdserverpb.Auth/";
   const auto worker = std::make_shared<PasswordWorker>(executor);
   const auto logins = std::make_shared<Logins>(context, executor, worker);
-  methods.add(service + "Authenticate",
-              Rule::anyone,
-              unary<LoginCall::Request, LoginCall::Response>(
-                  context, [logins](const auto& call) { logins->serve(call); }));
+  Method login = unary<LoginCall::Request, LoginCall::Response>(
+      context, [logins](const auto& call) { logins->serve(call); });
+  login.waits = true;  // In the login queue, which it leaves when its client disconnects.
+  methods.add(service + "Authenticate", Rule::anyone, std::move(login));
   methods.add(service + "AuthStatus", Rule::anyone, reading_policy(context, tell_auth_status));
   methods.add(service + "UserGet", Rule::user, reading_policy(context, get_user));
   methods.add(service + "RoleGet", Rule::user, reading_policy(context, get_role));

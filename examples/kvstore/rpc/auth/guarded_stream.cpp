@@ -1,8 +1,10 @@
 #include "rpc/auth/guarded_stream.hpp"
 
+#include <chrono>
 #include <utility>
 
 #include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
 
 #include "rpc/access.hpp"
 #include "rpc/auth/identify.hpp"
@@ -13,6 +15,7 @@ namespace {
 
 /// Above this, the client's next messages wait in its flow-control window.
 constexpr std::size_t kMaxUnconfirmedBytes = std::size_t{256} << 10;
+constexpr std::chrono::milliseconds kRoundRetryDelay{100};
 
 }  // namespace
 
@@ -59,6 +62,7 @@ GuardedStream::GuardedStream(const ServiceContext& context, Call& call, Rule rul
 
 std::unique_ptr<StreamHandler> GuardedStream::open(std::shared_ptr<GuardedStream> stream,
                                                    const Method& method) {
+  stream->outlasts_outages_ = method.outlasts_outages;
   stream->handler_ = method.open(stream->call_);
   if (stream->handler_ == nullptr) return nullptr;
   return std::make_unique<Handler>(std::move(stream));
@@ -95,8 +99,19 @@ void GuardedStream::start_round() {
   });
 }
 
+void GuardedStream::repeat_round() {
+  const auto timer =
+      std::make_shared<boost::asio::steady_timer>(call_.executor(), kRoundRetryDelay);
+  timer->async_wait([weak = weak_from_this(), timer](boost::system::error_code) {
+    if (const auto self = weak.lock(); self != nullptr && self->handler_ != nullptr)
+      self->start_round();
+  });
+}
+
 void GuardedStream::on_round(raftkit::error_code failed, std::size_t messages) {
   if (handler_ == nullptr) return;
+  // Go clients give up all watchers of a stream that ends with "no leader".
+  if (failed && outlasts_outages_ && failed != raftkit::Errc::stopped) return repeat_round();
   if (failed) return refuse(to_status(raftkit::Error(failed)));
   if (std::exchange(is_tentative_, false)) call_.set_caller(identify(context_, call_).caller);
   for (; messages > 0; --messages) {

@@ -36,6 +36,7 @@ class GuardedStream : public std::enable_shared_from_this<GuardedStream> {
   void receive(std::string_view message);
   void receive_end();
   void start_round();
+  void repeat_round();
   void on_round(raftkit::error_code failed, std::size_t messages);
   void deliver(std::string_view message);
   void refuse(const Status& status);
@@ -43,6 +44,7 @@ class GuardedStream : public std::enable_shared_from_this<GuardedStream> {
   const ServiceContext& context_;
   Call& call_;  // Valid while handler_ is set.
   const Rule rule_;
+  bool outlasts_outages_ = false;  // See Method.
   /// Lock and Election open streams for their caller just after a linearizable read.
   const bool is_in_process_;
   bool is_tentative_ = false;  // See Identification.

@@ -8,6 +8,7 @@
 
 #include "auth/credentials/mac.hpp"
 #include "auth/credentials/password.hpp"
+#include "auth/credentials/token_format.hpp"
 #include "auth/credentials/tokens.hpp"
 
 namespace kvstore {
@@ -31,6 +32,17 @@ LoginQueue::Time time_on(const Call::Executor& executor) {
 
 std::string network_of(const LoginCall& call) {
   return kvstore::network_of(call.untyped()->client_info().address);
+}
+
+/// Drops the bytes that cannot matter, because anybody can make thousands of requests wait. A name
+/// that is cut is still too long for a token, and a password with a NUL byte keeps one.
+void trim_login(LoginCall::Request& request) {
+  LoginCall::Request trimmed;
+  trimmed.set_name(request.name().substr(0, auth::kMaxTokenBytes));
+  trimmed.set_password(request.password().substr(0, auth::kMaxPasswordBytes));
+  if (request.password().find('\0') != std::string::npos)
+    trimmed.mutable_password()->push_back('\0');
+  request.Swap(&trimmed);
 }
 
 /// Returns an empty string if there is no such user.
@@ -58,6 +70,7 @@ Logins::Logins(const ServiceContext& context,
 }
 
 void Logins::serve(const std::shared_ptr<LoginCall>& call) {
+  trim_login(call->request);
   // Without a quorum, an operator who gives a user name out of habit can still read the status.
   if (!context_.state_machine.policy()->is_enabled() && !context_.replica.status().leader)
     return call->finish(auth_is_disabled());

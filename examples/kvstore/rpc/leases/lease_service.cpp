@@ -146,7 +146,8 @@ class KeepAlive final : public std::enable_shared_from_this<KeepAlive> {
   void receive(std::shared_ptr<Call> call, std::int64_t id) {
     ++waiting_;
     if (judge_locally(context_, *call, needs_root) == auth::Verdict::allowed) return renew(id);
-    const std::string client = call->client();
+    // A name of its own, so that renewals do not wait for the client to read large ranges.
+    const std::string client = call->client() + "/renewals";
     context_.readers.async_read(
         Readers::Kind::key,
         client,

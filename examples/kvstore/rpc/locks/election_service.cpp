@@ -30,6 +30,7 @@ const Status kNotLeader = {StatusCode::unknown, "election: not leader"};
 const Status kNoLeader = {StatusCode::unknown, "election: no leader"};
 
 void campaign(const Methods& methods,
+              const ServiceContext& context,
               RecentWinners& winners,
               const std::shared_ptr<CampaignCall>& call) {
   const CampaignRequest& request = call->request;
@@ -47,7 +48,7 @@ void campaign(const Methods& methods,
         leader.set_lease(entry.lease);
         call->finish();
       });
-  waiter->start();
+  waiter->start(context, call->untyped());
   call->on_over([waiter] { waiter->give_up(); });
 }
 
@@ -139,8 +140,8 @@ class ObserveHandler final : public StreamHandler {
 void add_election_methods(Methods& methods, const ServiceContext& context) {
   const std::string service = "/v3electionpb.Election/";
   Method waiting = unary<CampaignRequest, CampaignResponse>(
-      context, [&methods, winners = std::make_shared<RecentWinners>()](const auto& call) {
-        campaign(methods, *winners, call);
+      context, [&methods, &context, winners = std::make_shared<RecentWinners>()](const auto& call) {
+        campaign(methods, context, *winners, call);
       });
   waiting.waits = true;
   methods.add(service + "Campaign", Rule::by_request, std::move(waiting));

@@ -98,6 +98,13 @@ class LocalClient {
   /// Acts on behalf of the client of `call`. `methods` must outlive it and all that it starts.
   LocalClient(const Methods& methods, const Call& call) : methods_(&methods), origin_(call) {}
 
+  /// Returns a client with the server's own identity, which may do everything.
+  [[nodiscard]] LocalClient as_server() const {
+    LocalClient client = *this;
+    client.origin_.caller = auth::Caller::server();
+    return client;
+  }
+
   /// Calls the unary method at `path`. `done` runs on the executor, never from within this call.
   template <class Response, class Request>
   void call(std::string_view path,

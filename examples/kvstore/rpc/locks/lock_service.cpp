@@ -16,7 +16,10 @@ using UnlockCall = UnaryCall<UnlockRequest, UnlockResponse>;
 
 namespace {
 
-void take(const Methods& methods, RecentWinners& winners, const std::shared_ptr<LockCall>& call) {
+void take(const Methods& methods,
+          const ServiceContext& context,
+          RecentWinners& winners,
+          const std::shared_ptr<LockCall>& call) {
   const auto waiter = std::make_shared<LockWaiter>(
       LocalClient(methods, *call->untyped()),
       winners,
@@ -27,7 +30,7 @@ void take(const Methods& methods, RecentWinners& winners, const std::shared_ptr<
         call->response.set_key(entry.key);
         call->finish();
       });
-  waiter->start();
+  waiter->start(context, call->untyped());
   call->on_over([waiter] { waiter->give_up(); });
 }
 
@@ -48,8 +51,8 @@ void release(const Methods& methods, const std::shared_ptr<UnlockCall>& call) {
 
 void add_lock_methods(Methods& methods, const ServiceContext& context) {
   Method waiting = unary<LockRequest, LockResponse>(
-      context, [&methods, winners = std::make_shared<RecentWinners>()](const auto& call) {
-        take(methods, *winners, call);
+      context, [&methods, &context, winners = std::make_shared<RecentWinners>()](const auto& call) {
+        take(methods, context, *winners, call);
       });
   waiting.waits = true;
   methods.add("/v3lockpb.Lock/Lock", Rule::by_request, std::move(waiting));

@@ -4,6 +4,11 @@
 #include <charconv>
 #include <utility>
 
+#include <boost/asio/dispatch.hpp>
+
+#include "lease/request.hpp"
+#include "rpc/access.hpp"
+
 namespace kvstore {
 
 using etcdserverpb::Compare;
@@ -82,22 +87,28 @@ TxnRequest if_created_at(const std::string& key, std::int64_t revision) {
   return request;
 }
 
-void LockWaiter::start() {
+void LockWaiter::start(const ServiceContext& context, const std::shared_ptr<const Call>& call) {
   if (entry_.lease != 0) return enter();
-  // This read is refused if the caller has no access to the lock, and then no lease is left behind.
-  RangeRequest probe = first_waiter_request(entry_.name);
-  probe.set_count_only(true);
-  probe.set_serializable(true);
-  client_.call<etcdserverpb::RangeResponse>(
-      "/etcdserverpb.KV/Range",
-      probe,
-      [self = shared_from_this()](const Status& status, const auto&) {
-        status.is_ok() ? self->grant_lease() : self->finish(status);
+  // A caller that may not use the lock must not leave a lease behind.
+  const std::int64_t id = lease::new_lease_id();
+  const auto check = [all = first_waiter_request(entry_.name),
+                      key = key_of(entry_.name, id)](const auth::Rights& rights) {
+    return rights.require(rights.may(auth::Access::read, all.key(), all.range_end()) &&
+                          rights.may(auth::Access::write, key, ""));
+  };
+  if (judge_locally(context, *call, check) == auth::Verdict::allowed) return grant_lease(id);
+  async_judge_confirmed(
+      context, call, check, [self = shared_from_this(), call, id](const Status& status) {
+        boost::asio::dispatch(call->executor(), [self, id, status] {
+          // The code is that of every failed LocalCall.
+          status.is_ok() ? self->grant_lease(id) : self->finish({StatusCode::unknown, status.text});
+        });
       });
 }
 
-void LockWaiter::grant_lease() {
+void LockWaiter::grant_lease(std::int64_t id) {
   etcdserverpb::LeaseGrantRequest request;
+  request.set_id(id);
   request.set_ttl(kLeaseSeconds);
   client_.call<LeaseGrantResponse>(
       "/etcdserverpb.Lease/LeaseGrant",
@@ -233,7 +244,9 @@ void LockWaiter::leave(int attempts) {
   }
   *request.add_failure()->mutable_request_txn() =
       deletion_if(entry_.key, Compare::CREATE, entry_.revision);
-  client_.call<TxnResponse>(
+  // The caller was allowed to write this key, but may have lost its rights while it waited. The key
+  // must go all the same, or it would block the lock for as long as its lease is renewed.
+  client_.as_server().call<TxnResponse>(
       kTransact,
       request,
       [self = shared_from_this(), attempts](const Status& status, const TxnResponse&) {

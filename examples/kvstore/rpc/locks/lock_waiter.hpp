@@ -59,14 +59,15 @@ class LockWaiter : public std::enable_shared_from_this<LockWaiter> {
   LockWaiter(const LocalClient& client, RecentWinners& winners, Entry entry, Done done)
       : client_(client), winners_(winners), entry_(std::move(entry)), done_(std::move(done)) {}
 
-  /// Joins the queue. Calls `done` once, when this waiter is first or has failed.
-  void start();
+  /// Joins the queue for the client of `call`. Calls `done` once, when this waiter is first or has
+  /// failed.
+  void start(const ServiceContext& context, const std::shared_ptr<const Call>& call);
   /// Cancels the wait, unless `done` was already called. `done` is then never called. The key is
   /// deleted, unless another call of the same client may have acquired the lock with it.
   void give_up();
 
  private:
-  void grant_lease();
+  void grant_lease(std::int64_t id);
   void enter();
   void on_entered(const etcdserverpb::TxnResponse& response);
   void take_key_over();
