@@ -62,8 +62,11 @@ std::string signed_token(std::string_view header, std::string_view payload) {
 }
 
 auth::CheckedToken check_token(std::string_view token) {
-  static auth::Tokens warm(hs256());
   auth::CheckedToken checked = auth::Tokens(hs256()).check(token, "", kNow);
+  // This cache holds the example, from which most inputs are derived.
+  static const std::string example = signed_token(kHeader, kPayload);
+  auth::Tokens warm(hs256());
+  require(warm.check(example, "", kNow).outcome == Outcome::valid, "the example is not valid");
   const auth::CheckedToken cached = warm.check(token, "", kNow);
   require(cached.outcome == checked.outcome && cached.claims == checked.claims,
           "the cache changes the outcome");

@@ -30,13 +30,21 @@ std::string signed_token(std::string_view payload) {
   return signed_part + "." + auth::to_base64url(auth::hmac_sha256(kSecret, signed_part).value());
 }
 
+std::string example_payload() {
+  // The byte 0x18 begins an issue time shortly after kNow.
+  return "\1" + std::string(8, '\0') + std::string(8, '\x18') + "twelve bytes" + "alice";
+}
+
 std::string payload_of(std::string_view token) {
   return auth::from_base64url(token.substr(0, token.find('.'))).value_or("");
 }
 
 auth::CheckedToken check_token(std::string_view token) {
-  static auth::Tokens warm({});
   auth::CheckedToken checked = auth::Tokens({}).check(token, kSecret, kNow);
+  // This cache holds the example, from which most inputs are derived.
+  static const std::string example = signed_token(example_payload());
+  auth::Tokens warm({});
+  require(warm.check(example, kSecret, kNow).outcome == Outcome::valid, "the example is not valid");
   const auth::CheckedToken cached = warm.check(token, kSecret, kNow);
   require(cached.outcome == checked.outcome && cached.claims == checked.claims,
           "the cache changes the outcome");
@@ -56,9 +64,7 @@ void check_issued(const auth::Claims& claims) {
 }  // namespace
 
 std::vector<std::string> examples() {
-  // The byte 0x18 begins an issue time shortly after kNow.
-  const std::string payload =
-      "\1" + std::string(8, '\0') + std::string(8, '\x18') + "twelve bytes" + "alice";
+  const std::string payload = example_payload();
   const auto example = [](What what, std::string_view text) -> std::string {
     return Recipe().byte(static_cast<std::uint8_t>(what)).number(7).rest(text);
   };
