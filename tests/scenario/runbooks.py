@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the commands of runbooks.md, tls.md and backup.md in docs/, and checks that each runbook does what its page says.
+"""Runs the commands of runbooks.md, tls.md, auth.md and backup.md in docs/, and checks that each runbook does what its page says.
 
 The addresses 10.0.0.x of the pages become 127.0.0.x.
 
@@ -19,7 +19,8 @@ from members import STEP_SECONDS, environment, wait_until
 from steps import REMOVED, ended, must, status
 
 PREFIX = "runbook: "
-BLOCKS = pages.blocks("docs/runbooks.md") | pages.blocks("docs/tls.md") | pages.blocks("docs/backup.md")
+BLOCKS = {name: text for page in ("runbooks", "tls", "auth", "backup")
+          for name, text in pages.blocks(f"docs/{page}.md").items()}
 
 
 class Operator:
@@ -230,6 +231,24 @@ def recover_from_a_loss_of_quorum(cluster):
     operator.expect_members(4, etcd0=1, etcd3=4)
 
 
+def roles_for_a_service_registry(cluster):
+    operator = Operator(cluster)
+    for runbook in ("enable authentication", "roles for a service registry", "log in with curl"):
+        operator.follow(runbook)
+    as_mail = "ETCDCTL_USER=mail:mail-password etcdctl"
+    operator.type(f"{as_mail} put /services/mail/host1 x && {as_mail} get --prefix /services/")
+    operator.type(f"{as_mail} put /services/web/host1 x 2>&1 | grep 'permission denied'")
+    operator.type("env -u ETCDCTL_USER etcdctl get --prefix /services/ 2>&1 | grep 'user name is empty'")
+
+
+def reset_a_lost_root_password(cluster):
+    operator = Operator(cluster)
+    operator.follow("enable authentication")
+    operator.follow("reset a lost root password")
+    expect(must(["--user=root:new-password", "user", "list"], operator.client(1)), "root")
+    operator.type("etcdctl --user=root:change-me user list 2>&1 | grep 'authentication failed'")
+
+
 def fill(operator):
     """Writes keys that a backup could mishandle: overwritten, empty, binary, large, and attached to a lease."""
     client = operator.client(1)
@@ -273,9 +292,10 @@ def copy_and_restore_a_data_directory(cluster):
 CASES = [bootstrap, add_a_member, promote_a_learner, remove_a_member, replace_a_lost_member, move_the_leader,
          give_a_member_a_new_address, encrypt_a_running_cluster, rotate_a_certificate,
          give_a_member_with_a_certificate_a_new_address, recover_from_a_loss_of_quorum, export_and_import_the_keys,
-         copy_and_restore_a_data_directory]
+         copy_and_restore_a_data_directory, roles_for_a_service_registry, reset_a_lost_root_password]
 # A case follows the runbook of its own name. These runbooks share a case with their counterpart.
-PAIRED = ["export the keys", "import the keys", "copy a data directory", "restore a data directory"]
+PAIRED = ["export the keys", "import the keys", "copy a data directory", "restore a data directory",
+          "enable authentication", "log in with curl"]
 
 
 if __name__ == "__main__":

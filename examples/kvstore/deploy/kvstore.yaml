@@ -229,6 +229,20 @@
 # certificates. This prevents eavesdropping, but does not authenticate the other side.
 #  auto-tls: false
 
+# --- Auth
+
+# Kind of token that a login returns: simple, or
+# jwt,sign-method=METHOD,priv-key=FILE[,pub-key=FILE][,ttl=5m] (see auth.md). An empty value
+# disables password logins. Use the same value on all members.
+#auth-token: "simple"
+
+# Number of seconds after its last use at which a simple token expires.
+#auth-token-ttl: 300
+
+# bcrypt cost for new passwords, from 4 to 31. Each step doubles the CPU time of a login, and of an
+# attempt to guess the password.
+#bcrypt-cost: 10
+
 # --- Profiling and Monitoring
 
 # Additional comma-separated URLs that serve only /metrics and the health probes.
