@@ -38,7 +38,7 @@ raftkit::Member member_at(const std::string& level) {
 TEST_CASE("A member that has never started holds back a new level, and lowers none",
           "[kvstore][level]") {
   raftkit::Membership members;
-  members.members = {member_at("4"), member_at("70")};
+  members.members = {member_at(std::to_string(kNewest)), member_at("70")};
   CHECK(level_of_all_members(members) == kNewestLevel);
   members.members.emplace_back();
   CHECK(level_of_all_members(members) == Level::first_release);
@@ -104,11 +104,12 @@ TEST_CASE("A member stops at a command or a level that only a newer program know
   newer_limits.set_limits(kNewest + 1);
   Command newer_command;
   REQUIRE(newer_command.ParseFromString(std::string("\x9a\x06\x00", 3)));  // field 99
-  const Command command =
-      GENERATE_COPY(newer_limits,
-                    newer_command,
-                    command_of(level_change(FeatureLevelChange::RAISE, kNewest + 1)),
-                    command_of(level_change(static_cast<FeatureLevelChange::Action>(3), kNewest)));
+  const std::vector<Command> commands = {
+      newer_limits,
+      newer_command,
+      command_of(level_change(FeatureLevelChange::RAISE, kNewest + 1)),
+      command_of(level_change(static_cast<FeatureLevelChange::Action>(3), kNewest))};
+  const Command& command = commands.at(GENERATE(0U, 1U, 2U, 3U));
   Machine machine;
   must(machine.put("a", "1"));
 
@@ -130,7 +131,7 @@ TEST_CASE("A store at a level that this program does not know is refused", "[kvs
   Machine other;
   CHECK_THAT(
       other.restore(machine.capture(), 2).error().message(),
-      Catch::Contains("is at feature level 5, but this version supports only up to level 4"));
+      Catch::Contains("is at feature level 6, but this version supports only up to level 5"));
   CHECK_THROWS_WITH(machine.reopen(), Catch::Contains("start the newer kvstore"));
 }
 
@@ -146,7 +147,7 @@ TEST_CASE("A peer is admitted if its program knows the cluster's level", "[kvsto
   change(machine, FeatureLevelChange::RAISE, kNewest);
   CHECK_THAT(check_peer_version(previous_release, *machine).error().message(),
              Catch::StartsWith("member 9 runs an older kvstore, which supports feature level 3, "
-                               "but the cluster uses level 4"));
+                               "but the cluster uses level 5"));
   CHECK(check_peer_version({raftkit::NodeId{9}, kNewest, 2}, *machine));
 }
 

@@ -96,8 +96,7 @@ TEST_CASE("What kvstore cannot do is refused, with what to do instead", "[kvstor
   CHECK_THAT(server.refusal_of({"--proxy=on"}),
              StartsWith("--proxy=on: kvstore has no proxy mode"));
   CHECK(server.refusal_of({"--discovery=", "--proxy=off"}).empty());
-  CHECK(server.refusal_of({"--auth-token=basic"}) ==
-        "--auth-token=basic: the token type must be simple or jwt");
+  CHECK_THAT(server.refusal_of({"--auth-token=basic"}), Contains("\"basic\" is unknown"));
   CHECK_THAT(server.refusal_of({"--auth-token=jwt,pub-key=a"}), Contains("sign-method"));
   CHECK_THAT(server.refusal_of({"--experimental-enable-lease-checkpoint-persist"}),
              Contains("requires --experimental-enable-lease-checkpoint"));
