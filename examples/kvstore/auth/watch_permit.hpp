@@ -18,7 +18,8 @@ class WatchPermit {
   explicit WatchPermit(PolicyPtr policy) : policy_(std::move(policy)) {}
 
   /// Moves on to `policy`. Returns false if the stream must end, because the caller's identity has
-  /// ended or the caller may no longer read all of the keys.
+  /// ended or the caller may no longer read all of the keys. A watcher from a time without
+  /// authentication counts as watching every key.
   [[nodiscard]] bool renew(PolicyPtr policy, const Caller& caller);
   /// Judges a new watcher under the last policy, and remembers its keys if it is allowed.
   [[nodiscard]] Verdict admit(const Caller& caller,

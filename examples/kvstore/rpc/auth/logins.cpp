@@ -71,8 +71,10 @@ Logins::Logins(const ServiceContext& context,
 
 void Logins::serve(const std::shared_ptr<LoginCall>& call) {
   trim_login(call->request);
-  // Without a quorum, an operator who gives a user name out of habit can still read the status.
-  if (!context_.state_machine.policy()->is_enabled() && !context_.replica.status().leader)
+  // At a member that cannot finish a read round, an operator who gives a user name out of habit can
+  // still read the status and defragment.
+  const raftkit::NodeStatus status = context_.replica.status();
+  if (!context_.state_machine.policy()->is_enabled() && (!status.leader || !can_write(status)))
     return call->finish(auth_is_disabled());
   context_.replica.read_index([weak = weak_from_this(), call](raftkit::error_code failed) {
     if (failed) return call->finish(to_status(raftkit::Error(failed)));
