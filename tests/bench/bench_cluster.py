@@ -12,6 +12,8 @@ import tempfile
 import time
 import urllib.request
 
+import bench_auth
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BIN = pathlib.Path(os.environ.get("KVSTORE_BIN", ROOT / "build/release/bin"))
 MIB = 1 << 20
@@ -39,20 +41,30 @@ def output_of(*command):
     return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout
 
 
+def parse_system(system):
+    """Splits PROGRAM+FEATURE+... into the program and the set of features."""
+    name, features = re.fullmatch(rf"(.*?)((?:\+(?:{'|'.join(['tls', *bench_auth.TOKEN_KINDS])}))*)", system).groups()
+    return name, set(features.split("+")[1:])
+
+
 class Cluster:
     def __init__(self, system, directory, port, size, quota):
         self.members = range(size)
         self._quota = quota
         self._clients, self._peers, self._pages = ([f"127.0.0.1:{port + size * kind + member}" for member in self.members]
                                                    for kind in range(3))
-        name, tls, _ = system.partition("+tls")
+        name, features = parse_system(system)
+        tls = "tls" in features
+        self._token_kind = next((kind for kind in bench_auth.TOKEN_KINDS if kind in features), None)
         self._program = BIN / name if name == "kvstore" else shutil.which(name)
         if not self._program:
             sys.exit(f"there is no program {name} to compare with")
         self._scheme = "https://" if tls else "http://"
         self._directory = pathlib.Path(directory)
         self._processes = {}
-        self.is_encrypted = bool(tls)
+        self.is_encrypted = tls
+        self.has_auth = self._token_kind is not None
+        self._auth_flags = bench_auth.server_flags(self._token_kind, self._directory)
 
     def _page(self, member, path):
         try:
@@ -73,6 +85,7 @@ class Cluster:
                     f"--listen-client-urls={client}", f"--advertise-client-urls={client}",
                     f"--listen-metrics-urls=http://{self._pages[member]}", f"--quota-backend-bytes={self._quota}",
                     "--initial-cluster=" + ",".join(f"m{each}={self._scheme}{self._peers[each]}" for each in self.members),
+                    *self._auth_flags,
                     *(["--auto-tls", "--peer-auto-tls"] if self.is_encrypted else [])], stdout=log, stderr=log)
         for member in members:
             while "true" not in self._page(member, "/health"):
@@ -88,6 +101,14 @@ class Cluster:
 
     def leader(self):
         return next(member for member in self.members if "\netcd_server_is_leader 1" in self._page(member, "/metrics"))
+
+    def endpoints(self):
+        """Returns the client endpoints in kv-bench's notation. The leader is the first, which a single client uses."""
+        leader = self.leader()
+        return [("https://" if self.is_encrypted else "") + client for client in self._clients[leader:] + self._clients[:leader]]
+
+    def gateway(self, member):
+        return bench_auth.Gateway(self._scheme + self._clients[member])
 
     def syncs(self):
         return float(re.search(r"^etcd_disk_wal_fsync_duration_seconds_count (\S+)", self._page(0, "/metrics"), re.MULTILINE)[1])
@@ -120,11 +141,9 @@ class Cluster:
 
     def send(self, arguments, meanwhile=lambda: None):
         """Runs kv-bench and returns its figures. Calls `meanwhile` four times a second."""
-        leader = self.leader()
-        # A single client takes the first: the leader, for both systems.
-        endpoints = [("https://" if self.is_encrypted else "") + client for client in self._clients[leader:] + self._clients[:leader]]
-        with subprocess.Popen([BIN / "kv-bench", "--endpoints", ",".join(endpoints), "--clients", "100", *arguments.split()],
-                              stdout=subprocess.PIPE, text=True) as bench:
+        user = ["--user", f"{bench_auth.USER}:{bench_auth.PASSWORD}"] if self.has_auth else []
+        with subprocess.Popen([BIN / "kv-bench", "--endpoints", ",".join(self.endpoints()), "--clients", "100", *user,
+                               *arguments.split()], stdout=subprocess.PIPE, text=True) as bench:
             while not select.select([bench.stdout], [], [], 0.25)[0]:
                 if shutil.disk_usage(self._directory).free < RESERVE_BYTES:
                     bench.kill()
@@ -191,6 +210,8 @@ def fresh_cluster(system, port, options, quota=8 << 30):
         cluster = Cluster(system, directory, port, options.members, quota)
         try:
             cluster.start(cluster.members)
+            if cluster.has_auth:
+                cluster.gateway(cluster.leader()).enable_auth()
             cluster.come_to_rest()
             yield cluster
         finally:

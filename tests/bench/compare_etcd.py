@@ -14,7 +14,8 @@ import statistics
 import sys
 
 import value_loads
-from bench_cluster import BIN, fresh_cluster
+from bench_auth import TOKEN_KINDS
+from bench_cluster import BIN, fresh_cluster, parse_system
 from steady_state import report_steady_state
 
 FIRST_PORT = 24379
@@ -25,6 +26,8 @@ EXAMPLES = """examples:
       one of these loads
   --loads basic,256B --large 0 --pauses 0 --systems kvstore,/path/to/older/kvstore
       every load with small values, compared with another version
+  --systems kvstore+simple,kvstore+jwt,kvstore --only '100 clients'
+      puts and gets with auth on, compared with auth off
   --steady-state 400,4096 --systems kvstore --members 1
       disk space, CPU time and memory under overwrites of 400 MiB and of 4 GiB
 
@@ -67,7 +70,7 @@ def basic_measurements(cluster, options):
         yield "large: all start after kill -9", {"ms": 1000 * seconds}
     for signal in ["kill", "term"] * options.pauses:
         name = f"no writes after SIG{signal.upper()} of the leader"
-        if is_wanted(name) and not cluster.is_encrypted and len(cluster.members) >= 3:
+        if is_wanted(name) and not cluster.is_encrypted and not cluster.has_auth and len(cluster.members) >= 3:
             yield name, cluster.pause(signal)
 
 
@@ -93,7 +96,7 @@ def show_ratios(title, first, last):
 
     def show_row(label, pick):
         cells = ((f"{pick(values):.2f}" if len(values) == len(first) else "", " " * len(unit)) for unit, values in ratios.items())
-        print(f"  {label:12}", " ".join(f"{ratio:>7} {gap}" for ratio, gap in cells).rstrip())
+        print(f"  {label:14}", " ".join(f"{ratio:>7} {gap}" for ratio, gap in cells).rstrip())
 
     show_row(title, statistics.median)
     if len(first) >= 4:
@@ -105,7 +108,7 @@ def show(name, turns_by_system):
     print(name)
     for system, turns in turns_by_system.items():
         figures = {unit: (max if unit == "failed" else statistics.median)(each[unit] for each in turns) for unit in turns[0]}
-        print(f"  {system[-12:]:12}", *(f"{value:7.0f} {unit}" for unit, value in figures.items()))
+        print(f"  {system[-14:]:14}", *(f"{value:7.0f} {unit}" for unit, value in figures.items()))
     *others, last = turns_by_system.values()
     for number, turns in enumerate(others, 1):
         show_ratios("ratio" if len(others) == 1 else f"ratio of #{number}", turns, last)
@@ -122,7 +125,9 @@ def parse():
         variable = "BENCH_" + name.upper()
         parser.add_argument("--" + name, type=type(default), default=os.environ.get(variable, default),
                             help=f"{text} ({variable}, default {default})")
-    parser.add_argument("--systems", default="kvstore,etcd", help="names or paths of programs; NAME+tls encrypts all connections")
+    parser.add_argument("--systems", default="kvstore,etcd",
+                        help="names or paths of programs; NAME+tls encrypts all connections; NAME+simple and NAME+jwt enable "
+                             "auth with that kind of token, and the clients log in as a user who may use one prefix")
     parser.add_argument("--only", default="", help="a regular expression for the names of figures")
     parser.add_argument("--quick", action="store_true", help="one short round")
     groups = ["basic", *value_loads.SIZES]
@@ -137,6 +142,9 @@ def parse():
         parser.error(f"--loads {','.join(options.loads)}: choose among {','.join(groups)}")
     if options.scale <= 0 or min(options.steady_state or [1]) <= 0:
         parser.error("--scale and --steady-state need positive numbers")
+    has_auth = any(parse_system(system)[1] & set(TOKEN_KINDS) for system in options.systems.split(","))
+    if has_auth and (options.steady_state or options.loads != ["basic"]):
+        parser.error("+simple and +jwt need --loads basic: the other loads compact, which only root may do")
     if options.quick:
         options.seconds, options.rounds, options.large = 2, 1, 20_000
     return options

@@ -43,12 +43,23 @@ std::string without_scheme(const std::string& endpoint) {
   return endpoint.starts_with(kEncrypted) ? endpoint.substr(kEncrypted.size()) : endpoint;
 }
 
-boost::asio::ip::tcp::socket connect(boost::asio::io_context& io, const std::string& place) {
+boost::asio::ip::tcp::socket connect(boost::asio::io_context& io,
+                                     const std::string& place,
+                                     const std::string& source) {
   const std::size_t colon = place.rfind(':');
   if (colon == std::string::npos) throw std::invalid_argument(place);
   boost::asio::ip::tcp::resolver resolver(io);
   boost::asio::ip::tcp::socket socket(io);
-  boost::asio::connect(socket, resolver.resolve(place.substr(0, colon), place.substr(colon + 1)));
+  const std::string host = place.substr(0, colon);
+  const std::string port = place.substr(colon + 1);
+  if (source.empty()) {
+    boost::asio::connect(socket, resolver.resolve(host, port));
+  } else {
+    const boost::asio::ip::tcp::endpoint local(boost::asio::ip::make_address(source), 0);
+    socket.open(local.protocol());
+    socket.bind(local);
+    socket.connect(*resolver.resolve(local.protocol(), host, port).begin());
+  }
   socket.set_option(boost::asio::ip::tcp::no_delay(true));
   return socket;
 }
@@ -147,8 +158,10 @@ struct Connection::Callbacks {
   }
 };
 
-Connection::Connection(boost::asio::io_context& io, const std::string& endpoint)
-    : authority_(without_scheme(endpoint)), stream_(connect(io, authority_)) {
+Connection::Connection(boost::asio::io_context& io,
+                       const std::string& endpoint,
+                       const std::string& source)
+    : authority_(without_scheme(endpoint)), stream_(connect(io, authority_, source)) {
   if (authority_ != endpoint) encrypt(io);
 
   nghttp2_session_callbacks* callbacks = nullptr;
@@ -193,10 +206,12 @@ void Connection::begin(Call& call, std::string_view path, std::string message, b
                              field(":path", path),
                              field(":authority", authority_),
                              field("te", "trailers"),
-                             field("content-type", "application/grpc")};
+                             field("content-type", "application/grpc"),
+                             field("token", token_)};
+  const std::size_t count = fields.size() - (token_.empty() ? 1 : 0);
   nghttp2_data_provider body = {};
   body.read_callback = Callbacks::on_send;
-  call.id_ = nghttp2_submit_request(session_, nullptr, fields.data(), fields.size(), &body, &call);
+  call.id_ = nghttp2_submit_request(session_, nullptr, fields.data(), count, &body, &call);
   check(call.id_);
 }
 

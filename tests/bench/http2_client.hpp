@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
@@ -51,8 +52,10 @@ class Call {
 class Connection {
  public:
   /// Throws if there is no connection to `endpoint`, HOST:PORT or https://HOST:PORT, where any
-  /// certificate is taken.
-  Connection(boost::asio::io_context& io, const std::string& endpoint);
+  /// certificate is taken. If `source` is not empty, the connection comes from that IP address.
+  Connection(boost::asio::io_context& io,
+             const std::string& endpoint,
+             const std::string& source = "");
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
   Connection(Connection&&) = delete;
@@ -65,6 +68,8 @@ class Connection {
   void send(Call& call, std::string message);
   void cancel(Call& call);
   void flush();
+  /// The calls that begin from now on carry this auth token, or none if it is empty.
+  void use_token(std::string token) { token_ = std::move(token); }
 
  private:
   struct Callbacks;
@@ -74,6 +79,7 @@ class Connection {
   void write();
 
   const std::string authority_;
+  std::string token_;
   raftkit::Stream stream_;
   nghttp2_session* session_ = nullptr;
   std::array<char, 1 << 16> received_;

@@ -31,6 +31,7 @@ constexpr const char* kUsage =
   --value-bytes N    each put has new random bytes (default 256)
   --watchers N       for watch: each is told of all that the clients put (default 100)
   --serializable 1   reads that need no quorum
+  --user NAME:PASSWORD  log in once, and send the token with every request; all keys begin with key-
   --pids P,...       servers whose processor time and memory are printed
 prints one line: operations/s, median and p99 latency in us, server CPU us per operation, largest resident MiB,
 and the numbers of operations that succeeded and that failed
@@ -92,6 +93,8 @@ Options parse(int argc, char** argv) {
       load.value_bytes = std::stoul(value);
     else if (flag == "--serializable")
       load.serializable = value != "0";
+    else if (flag == "--user")
+      load.user = raftkit::bench::parse_credentials(value);
     else if (flag == "--pids")
       for (const auto& pid : split(value))
         options.pids.push_back(std::stoi(pid));

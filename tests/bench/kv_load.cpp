@@ -147,6 +147,22 @@ Connections::Connections(const LoadOptions& options) : longest_(options.duration
     all_.push_back(
         std::make_unique<Connection>(io_, options.endpoints[i % options.endpoints.size()]));
   }
+  if (options.user) log_in(*options.user);
+}
+
+void Connections::log_in(const Credentials& user) {
+  std::optional<LoginResult> result;
+  Login login([&](const LoginResult& ended) { result = ended; });
+  login.begin(of(0), user);
+  of(0).flush();
+  while (!result) {
+    if (io_.run_one_for(kPatience) == 0)
+      throw std::runtime_error("the server does not answer the login of " + user.name);
+  }
+  if (!result->failure.empty())
+    throw std::runtime_error("cannot log in as " + user.name + ": " + result->failure);
+  for (const auto& connection : all_)
+    connection->use_token(result->token);
 }
 
 void Connections::run() {

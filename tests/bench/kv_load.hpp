@@ -5,12 +5,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include <boost/asio/io_context.hpp>
 
 #include "bench/http2_client.hpp"
+#include "bench/kv_login.hpp"
 
 namespace raftkit::bench {
 
@@ -43,6 +45,8 @@ struct LoadOptions {
   /// put: if not 0, each revision that is a multiple of this number causes a compaction up to the
   /// previous multiple.
   std::int64_t compact_every = 0;
+  /// If set, the load logs in once, and all its clients use the token.
+  std::optional<Credentials> user;
 };
 
 struct LoadResult {
@@ -71,6 +75,8 @@ class Connections {
   void stop() { io_.stop(); }
 
  private:
+  void log_in(const Credentials& user);
+
   const std::chrono::milliseconds longest_;
   boost::asio::io_context io_{1};
   std::vector<std::unique_ptr<Connection>> all_;
