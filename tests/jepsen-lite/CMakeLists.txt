@@ -9,7 +9,7 @@ endforeach()
 add_executable(jepsen-lite
   certificate_faults.cpp certificates.cpp client.cpp cluster.cpp fault.cpp lease_holders.cpp lists.cpp machine_faults.cpp
   machines.cpp main.cpp nemesis.cpp network.cpp network_faults.cpp options.cpp power_disk.cpp process_faults.cpp program.cpp
-  coordination.cpp lock_holders.cpp service_check.cpp
+  coordination.cpp lock_holders.cpp service_check.cpp rights.cpp rights_check.cpp rights_root.cpp rights_user.cpp
   registers.cpp replacement.cpp storm.cpp switch.cpp transfers.cpp watchers.cpp workload.cpp)
 target_include_directories(jepsen-lite PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(jepsen-lite PRIVATE raftkit::testing kvstore_client raftkit_warnings)
@@ -19,6 +19,8 @@ if(NOT RAFTKIT_SANITIZE)  # a sanitizer wants to be loaded first
   add_dependencies(jepsen-lite slow_disk)
   target_compile_definitions(jepsen-lite PRIVATE JEPSEN_SLOW_DISK="$<TARGET_FILE:slow_disk>")
 endif()
+
+raftkit_unit_test(rights_check SOURCES rights_check.cpp rights_check_test.cpp)
 
 # A long lane, built and run by hand: see docs/testing.md.
 add_executable(kill-leaders EXCLUDE_FROM_ALL cluster.cpp kill_leaders.cpp program.cpp)
@@ -57,6 +59,7 @@ jepsen_test(faults kvstore linearizable --seconds 15 --faults all --members 3)
 # One round each. The first disk that hangs is the leader's.
 jepsen_test(late_member kvstore linearizable --faults late-member --workloads leases,locks,watches --members 3 --seconds 1)
 jepsen_test(hanging_disk kvstore linearizable --faults hanging-disk --workloads leases,locks,watches --members 3 --seconds 1)
+jepsen_test(rights kvstore linearizable --workloads rights --seconds 12)
 jepsen_test(notices_stolen_locks kvstore_wrong_stolen_locks locks --workloads locks --seconds 1)
 jepsen_test(notices_early_acknowledgement kvstore_wrong_early_acknowledgement registers --seconds 6)
 jepsen_test(notices_local_reads kvstore_wrong_local_reads registers --seconds 6)
@@ -65,6 +68,13 @@ jepsen_test(notices_late_members kvstore_wrong_local_reads lists,transfers,lease
             --faults partition --members 3 --seconds 8 --seed 4)
 jepsen_test(notices_torn_transactions kvstore_wrong_torn_transactions transfers --seconds 2)
 jepsen_test(notices_wrong_watches kvstore_wrong_watches watches --seconds 6)
+
+# Only `ctest -C long` runs this one.
+raftkit_test_ports(port)
+raftkit_cluster_test(rights_under_faults TIMEOUT 600
+  COMMAND $<TARGET_FILE:jepsen-lite> --server $<TARGET_FILE:kvstore> --workloads rights --faults all --members 3 --seconds 90
+          --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/rights_under_faults.data
+  CONFIGURATIONS long)
 
 # power_cut(<name> <cuts> <verdict>): as root, where there are loop devices.
 function(power_cut name cuts verdict)

@@ -17,6 +17,7 @@
 #include <grpcpp/grpcpp.h>
 
 #include "jepsen-lite/program.hpp"
+#include "jepsen-lite/token.hpp"
 
 namespace raftkit::jepsen {
 
@@ -186,6 +187,7 @@ void Cluster::resume(std::size_t member) {
 std::optional<etcdserverpb::StatusResponse> Cluster::status(std::size_t member) {
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + kStatusTimeout);
+  add_token(context, token_);
   etcdserverpb::StatusResponse response;
   if (!maintenance_[member]->Status(&context, {}, &response).ok()) return std::nullopt;
   return response;
@@ -195,6 +197,7 @@ std::optional<std::uint32_t> Cluster::hash(std::size_t member) {
   constexpr std::chrono::seconds kHashTimeout{10};
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + kHashTimeout);
+  add_token(context, token_);
   etcdserverpb::HashKVResponse response;
   if (!maintenance_[member]->HashKV(&context, {}, &response).ok()) return std::nullopt;
   return response.hash();

@@ -57,6 +57,10 @@ class Cluster {
   [[nodiscard]] std::string log_file(std::size_t member) const;
   [[nodiscard]] std::string peer_url(std::size_t member) const;
 
+  /// Root's token, for the calls that inspect and change the cluster. Empty while auth is off.
+  [[nodiscard]] const std::string& token() const { return token_; }
+  void set_token(std::string token) { token_ = std::move(token); }
+
   /// How it will be started.
   [[nodiscard]] Launch launch(std::size_t member) const;
   /// From its next start on.
@@ -92,6 +96,7 @@ class Cluster {
   std::vector<std::optional<pid_t>> processes_;
   std::vector<std::map<std::string, std::string>> changed_flags_;
   std::vector<std::unique_ptr<etcdserverpb::Maintenance::Stub>> maintenance_;
+  std::string token_;
 };
 
 }  // namespace raftkit::jepsen

@@ -5,6 +5,7 @@
 #include <grpcpp/generic/generic_stub.h>
 
 #include "jepsen-lite/client.hpp"
+#include "jepsen-lite/token.hpp"
 #include "proto/lock.pb.h"
 
 namespace raftkit::jepsen {
@@ -41,15 +42,17 @@ grpc::Status early_end_of(Stream& stream) {
 
 }  // namespace
 
-Coordination::Coordination(const std::string& endpoint)
+Coordination::Coordination(const std::string& endpoint, std::string token)
     : channel_(connect(endpoint)),
       kv_(etcdserverpb::KV::NewStub(channel_)),
       lease_(etcdserverpb::Lease::NewStub(channel_)),
-      watch_(etcdserverpb::Watch::NewStub(channel_)) {}
+      watch_(etcdserverpb::Watch::NewStub(channel_)),
+      token_(std::move(token)) {}
 
 std::unique_ptr<grpc::ClientContext> Coordination::make_context() const {
   auto context = std::make_unique<grpc::ClientContext>();
   context->set_deadline(std::chrono::system_clock::now() + timeout_);
+  add_token(*context, token_);
   return context;
 }
 

@@ -15,7 +15,8 @@ namespace raftkit::jepsen {
 /// Each call blocks for at most the timeout. Owner: one thread.
 class Coordination {
  public:
-  explicit Coordination(const std::string& endpoint);
+  /// With an empty token the calls are anonymous.
+  explicit Coordination(const std::string& endpoint, std::string token = {});
 
   void set_timeout(std::chrono::milliseconds timeout) { timeout_ = timeout; }
 
@@ -39,6 +40,7 @@ class Coordination {
   std::unique_ptr<etcdserverpb::Lease::Stub> lease_;
   std::unique_ptr<etcdserverpb::Watch::Stub> watch_;
   std::chrono::milliseconds timeout_{1000};
+  std::string token_;
 };
 
 }  // namespace raftkit::jepsen

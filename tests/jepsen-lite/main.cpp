@@ -12,6 +12,8 @@
 // * locks: contend for one lock with short leases; no two clients hold it at a time
 // * watches: hear of every change, at one member after the other; each hears everything once, in
 //   order
+// * rights (only by itself): root revokes and grants the rights of users; no request succeeds and
+//   no new value is seen after a revocation, and no request is denied after a grant
 //
 // After each fault every member has to serve again within a minute: it grants, renews and revokes
 // a lease, gives a lock, and delivers a put to a watch. In the end all members must hold the same
@@ -46,6 +48,7 @@
 #include "jepsen-lite/options.hpp"
 #include "jepsen-lite/power_disk.hpp"
 #include "jepsen-lite/registers.hpp"
+#include "jepsen-lite/rights.hpp"
 #include "jepsen-lite/service_check.hpp"
 #include "jepsen-lite/storm.hpp"
 #include "jepsen-lite/transfers.hpp"
@@ -61,7 +64,7 @@ using std::chrono::steady_clock;
 /// The kinds of clients that were asked for.
 class Clients {
  public:
-  Clients(const Options& options, const Cluster& cluster) {
+  Clients(const Options& options, Cluster& cluster) {
     std::vector<std::string> endpoints;
     for (std::size_t i = 0; i < cluster.size(); ++i)
       endpoints.push_back(cluster.endpoint(i));
@@ -79,6 +82,7 @@ class Clients {
         {"leases", [&] { return std::make_unique<LeaseHolders>(endpoints, options.seed); }},
         {"locks", [&] { return std::make_unique<LockHolders>(endpoints, options.seed); }},
         {"watches", [&] { return std::make_unique<Watchers>(endpoints); }},
+        {"rights", [&] { return std::make_unique<Rights>(cluster, options.seed); }},
     };
     for (const std::string& name : options.workloads)
       witnesses_.emplace_back(name, kinds.at(name)());
@@ -215,10 +219,11 @@ int run(const Options& options) {
     faults = equip(*machines, options.faults);
     cluster_options.addresses = machines->addresses();
     cluster_options.peer_scheme = machines->has_certificates() ? "https" : "http";
-    cluster_options.equip = [&](std::size_t member, Launch& launch) {
-      machines->equip(member, launch);
-    };
   }
+  cluster_options.equip = [&](std::size_t member, Launch& launch) {
+    if (machines) machines->equip(member, launch);
+    if (options.has_auth()) Rights::add_flags(launch);
+  };
   Cluster cluster(cluster_options);
   for (std::size_t i = 0; i < cluster.size(); ++i)
     cluster.start(i);

@@ -39,6 +39,7 @@ std::vector<FaultKind> parse_faults(const std::string& list) {
 
 std::vector<std::string> parse_workloads(const std::string& list) {
   if (list == "all") return kWorkloads;
+  if (list == "rights") return {list};
   const std::vector<std::string> wanted = split(list);
   const auto is_in = [](const std::vector<std::string>& all, const std::string& name) {
     return std::find(all.begin(), all.end(), name) != all.end();
@@ -121,7 +122,7 @@ std::string usage() {
          kinds + R"(.
                         Most need root. Without it: kills and pauses
   --workloads NAME,...  what clients do: all (default), or some of registers, lists, transfers,
-                        leases, locks, watches
+                        leases, locks, watches; or rights alone, which enables authentication
   --members N           (default: 3, and 5 with --faults)
   --directory DIR       for data and logs, not in memory; removed first, and after a
                         run with the expected verdict (default: ./jepsen-lite.data)

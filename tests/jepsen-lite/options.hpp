@@ -22,6 +22,9 @@ struct Options {
   std::uint64_t seed = 0;
   /// The workloads that have to see a violation; empty: none may.
   std::vector<std::string> convinced;
+
+  /// The workload `rights` enables authentication, so it runs without the anonymous workloads.
+  [[nodiscard]] bool has_auth() const { return workloads == std::vector<std::string>{"rights"}; }
 };
 
 /// Throws std::invalid_argument with what is wrong, or with nothing if only help is wanted.

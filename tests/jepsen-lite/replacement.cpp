@@ -8,6 +8,7 @@
 
 #include "jepsen-lite/client.hpp"
 #include "jepsen-lite/fault.hpp"
+#include "jepsen-lite/token.hpp"
 
 namespace raftkit::jepsen {
 
@@ -20,14 +21,14 @@ constexpr std::chrono::milliseconds kBetweenAttempts{100};
 /// answer may be lost.
 class Roster {
  public:
-  explicit Roster(const std::string& endpoint)
-      : stub_(etcdserverpb::Cluster::NewStub(connect(endpoint))) {}
+  Roster(const std::string& endpoint, std::string token)
+      : stub_(etcdserverpb::Cluster::NewStub(connect(endpoint))), token_(std::move(token)) {}
 
   std::vector<etcdserverpb::Member> members() {
     std::vector<etcdserverpb::Member> members;
     until("list the members", [&] {
       grpc::ClientContext context;
-      set_deadline(context);
+      prepare(context);
       etcdserverpb::MemberListResponse response;
       refusal_ = stub_->MemberList(&context, {}, &response).error_message();
       members.assign(response.members().begin(), response.members().end());
@@ -41,7 +42,7 @@ class Roster {
       const auto id = find(url);
       if (!id) return true;
       grpc::ClientContext context;
-      set_deadline(context);
+      prepare(context);
       etcdserverpb::MemberRemoveRequest request;
       request.set_id(*id);
       etcdserverpb::MemberRemoveResponse response;
@@ -54,7 +55,7 @@ class Roster {
     until("add " + url, [&] {
       if (find(url)) return true;
       grpc::ClientContext context;
-      set_deadline(context);
+      prepare(context);
       etcdserverpb::MemberAddRequest request;
       request.add_peerurls(url);
       request.set_islearner(is_learner);
@@ -67,7 +68,7 @@ class Roster {
   void promote(const std::string& url) {
     until("promote " + url, [&] {
       grpc::ClientContext context;
-      set_deadline(context);
+      prepare(context);
       etcdserverpb::MemberPromoteRequest request;
       request.set_id(find(url).value_or(0));
       etcdserverpb::MemberPromoteResponse response;
@@ -80,6 +81,11 @@ class Roster {
   }
 
  private:
+  void prepare(grpc::ClientContext& context) const {
+    set_deadline(context);
+    add_token(context, token_);
+  }
+
   std::optional<std::uint64_t> find(const std::string& url) {
     for (const etcdserverpb::Member& member : members()) {
       if (member.peerurls(0) == url) return member.id();
@@ -97,6 +103,7 @@ class Roster {
   }
 
   std::unique_ptr<etcdserverpb::Cluster::Stub> stub_;
+  std::string token_;
   std::string refusal_;
 };
 
@@ -139,7 +146,7 @@ class Replacement final : public Fault {
 
  private:
   [[nodiscard]] Roster roster_of_another() const {
-    return Roster(cluster_.endpoint((member_ + 1) % cluster_.size()));
+    return Roster(cluster_.endpoint((member_ + 1) % cluster_.size()), cluster_.token());
   }
 
   void join(std::size_t member, const std::vector<etcdserverpb::Member>& members) {

@@ -26,7 +26,7 @@ std::string failure_of(const std::string& step, const grpc::Status& status) {
 
 ServiceCheck::ServiceCheck(Cluster& cluster) : cluster_(cluster) {
   for (std::size_t member = 0; member < cluster.size(); ++member)
-    members_.emplace_back(cluster.endpoint(member));
+    members_.emplace_back(cluster.endpoint(member), cluster.token());
 }
 
 void ServiceCheck::require(std::chrono::seconds limit, const std::vector<std::size_t>& impaired) {
