@@ -14,6 +14,7 @@
 
 #include <rapidcheck.h>
 
+#include "differential/auth_comparison.hpp"
 #include "differential/known_differences.hpp"
 #include "differential/operation.hpp"
 #include "differential/server.hpp"
@@ -32,6 +33,8 @@ constexpr const char* kUsage =
     "  --seconds N       how long (default 20)\n"
     "  --operations N    how many, however long it takes\n"
     "  --without KIND    leave out leases or watches; may be repeated\n"
+    "  --auth PAGE       enable authentication, and generate users, roles and callers too;\n"
+    "                    PAGE (docs/auth.md) must state each difference that is tolerated\n"
     "  --directory PATH  for data and logs; removed first (default differential.data)\n"
     "  --port N          the first of four on 127.0.0.1 (default 24300)\n"
     "RC_PARAMS=\"seed=N\" in the environment replays a run that printed that seed.\n"
@@ -56,6 +59,20 @@ struct Options {
   seconds duration{20};
   std::uint64_t operations = 0;  ///< 0: as many as there is time for
   Kinds kinds;
+  std::string auth_page;  ///< empty: authentication stays disabled
+
+  [[nodiscard]] raftkit::jepsen::ClusterOptions of_etcd() const {
+    return {.server = etcd, .directory = directory + "/etcd", .first_port = port, .members = 1};
+  }
+  [[nodiscard]] raftkit::jepsen::ClusterOptions of_kvstore() const {
+    return {.server = server,
+            .directory = directory + "/kvstore",
+            .first_port = static_cast<std::uint16_t>(port + 2),
+            .members = 1};
+  }
+  [[nodiscard]] bool is_enough(std::uint64_t compared, steady_clock::time_point begin) const {
+    return operations > 0 ? compared >= operations : steady_clock::now() >= begin + duration;
+  }
 };
 
 std::uint64_t number(const std::string& text) {
@@ -83,6 +100,7 @@ Options parse(int argc, char** argv) {
       {"--seconds", [&](const auto& value) { options.duration = seconds(number(value)); }},
       {"--operations", [&](const auto& value) { options.operations = number(value); }},
       {"--without", [&](const auto& value) { leave_out(options.kinds, value); }},
+      {"--auth", [&](const auto& value) { options.auth_page = value; }},
       {"--directory", [&](const auto& value) { options.directory = value; }},
       {"--port",
        [&](const auto& value) { options.port = static_cast<std::uint16_t>(number(value)); }}};
@@ -99,15 +117,11 @@ Options parse(int argc, char** argv) {
 class Comparison {
  public:
   explicit Comparison(const Options& options)
-      : options_(options),
-        etcd_(cluster_options(options.etcd, "etcd", options.port)),
-        kvstore_(cluster_options(
-            options.server, "kvstore", static_cast<std::uint16_t>(options.port + 2))) {}
+      : options_(options), etcd_(options.of_etcd()), kvstore_(options.of_kvstore()) {}
 
   /// Not while an example is made smaller.
   [[nodiscard]] bool is_done() const {
-    if (has_failed_) return false;
-    return options_.operations > 0 ? compared_ >= options_.operations : steady_clock::now() >= end_;
+    return !has_failed_ && options_.is_enough(compared_, begin_);
   }
   void report() const {
     std::printf("%llu operations compared\n", static_cast<unsigned long long>(compared_));
@@ -127,32 +141,11 @@ class Comparison {
   }
 
  private:
-  [[nodiscard]] raftkit::jepsen::ClusterOptions cluster_options(const std::string& program,
-                                                                const std::string& name,
-                                                                std::uint16_t port) const {
-    return {.server = program,
-            .directory = options_.directory + "/" + name,
-            .first_port = port,
-            .members = 1};
-  }
-
   static etcdserverpb::RangeRequest everything() {
     etcdserverpb::RangeRequest request;
     request.set_key(std::string(1, '\0'));
     request.set_range_end(std::string(1, '\0'));
     return request;
-  }
-
-  /// Puts the window of the generated revisions around the newest one.
-  static Operation at_revision(Operation operation, std::int64_t newest) {
-    std::visit(
-        [&](auto& request) {
-          change_revisions(request, [&](std::int64_t revision) {
-            return std::max<std::int64_t>(1, newest + 1 - kWindow + revision);
-          });
-        },
-        operation.request);
-    return operation;
   }
 
   void take(const Operation& operation) {
@@ -189,25 +182,49 @@ class Comparison {
   Options options_;
   Server etcd_;
   Server kvstore_;
-  steady_clock::time_point end_ = steady_clock::now() + options_.duration;
+  steady_clock::time_point begin_ = steady_clock::now();
   std::uint64_t compared_ = 0;
   std::int64_t compacted_ = 1;  // up to which both have forgotten the history
   bool has_failed_ = false;
   std::map<const KnownDifference*, int> left_out_;
 };
 
+int compare_with_auth(const Options& options) {
+  AuthComparison comparison(options.of_etcd(), options.of_kvstore());
+  const auto begin = steady_clock::now();
+  const bool is_equal = rc::check("kvstore grants and denies as etcd does", [&] {
+    if (!comparison.has_failed() && options.is_enough(comparison.compared(), begin)) return;
+    comparison.run(*auth_scripts());
+  });
+  const bool proves_enough = comparison.report();
+  return is_equal && proves_enough ? 0 : 1;
+}
+
+bool are_differences_documented(const std::string& page) {
+  const auto missing = undocumented_differences(page);
+  for (const std::string& sentence : missing)
+    std::printf("%s does not say: %s\n", page.c_str(), sentence.c_str());
+  return missing.empty();
+}
+
 int run(const Options& options) {
+  const bool has_auth = !options.auth_page.empty();
+  if (has_auth && !are_differences_documented(options.auth_page)) return 1;
   if (access(options.etcd.c_str(), X_OK) != 0) {
     std::printf("SKIPPED: there is no program '%s' (Debian package etcd-server)\n",
                 options.etcd.c_str());
     return 77;
   }
+  std::filesystem::remove_all(options.directory);
+  for (const auto& server : {options.of_etcd(), options.of_kvstore()})
+    std::filesystem::create_directories(server.directory);
   // More cases than there is time for; those that are left when it is over do nothing.
   std::string parameters = "max_success=20000 ";
   // NOLINTNEXTLINE(concurrency-mt-unsafe): before any thread
   if (const char* given = std::getenv("RC_PARAMS")) parameters += given;
   // NOLINTNEXTLINE(concurrency-mt-unsafe): the same
   setenv("RC_PARAMS", parameters.c_str(), 1);
+  if (has_auth) return compare_with_auth(options);
   Comparison comparison(options);
   const bool is_equal = rc::check("kvstore answers as etcd does", [&] {
     if (comparison.is_done()) return;

@@ -1,5 +1,6 @@
 #include "differential/operation.hpp"
 
+#include <algorithm>
 #include <array>
 #include <memory>
 #include <ostream>
@@ -244,6 +245,17 @@ rc::Gen<Script> scripts(Kinds kinds) {
   return rc::gen::map(
       rc::gen::container<std::vector<Operation>>(one),
       [](std::vector<Operation> operations) { return Script{std::move(operations)}; });
+}
+
+Operation at_revision(Operation operation, std::int64_t newest) {
+  std::visit(
+      [&](auto& request) {
+        change_revisions(request, [&](std::int64_t revision) {
+          return std::max<std::int64_t>(1, newest + 1 - kWindow + revision);
+        });
+      },
+      operation.request);
+  return operation;
 }
 
 void change_revisions(Message& message, const std::function<std::int64_t(std::int64_t)>& change) {

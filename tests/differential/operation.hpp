@@ -53,6 +53,9 @@ struct Kinds {
 void change_revisions(google::protobuf::Message& message,
                       const std::function<std::int64_t(std::int64_t)>& change);
 
+/// Moves the window of the generated revisions to the newest revision.
+[[nodiscard]] Operation at_revision(Operation operation, std::int64_t newest);
+
 /// Returns the message on one line. A long value appears as its beginning, its size and a hash of
 /// all its bytes.
 [[nodiscard]] std::string one_line(const google::protobuf::Message& message);

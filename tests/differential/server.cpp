@@ -4,6 +4,10 @@
 #include <chrono>
 #include <stdexcept>
 
+#include <grpcpp/generic/generic_stub.h>
+
+#include "jepsen-lite/token.hpp"
+
 namespace kvstore::differential {
 
 using etcdserverpb::KV;
@@ -18,12 +22,15 @@ namespace {
 constexpr std::chrono::seconds kPatience{10};
 constexpr std::chrono::seconds kStartLimit{30};
 
-void set_deadline(grpc::ClientContext& context) {
-  context.set_deadline(std::chrono::system_clock::now() + kPatience);
-}
-
-std::string error_text(const grpc::Status& status) {
-  return "error " + std::to_string(status.error_code()) + ": " + status.error_message();
+const google::protobuf::MethodDescriptor& method_of(const google::protobuf::Message& request) {
+  const google::protobuf::FileDescriptor& file = *request.GetDescriptor()->file();
+  for (int service = 0; service < file.service_count(); ++service) {
+    for (int i = 0; i < file.service(service)->method_count(); ++i) {
+      const auto& method = *file.service(service)->method(i);
+      if (method.input_type() == request.GetDescriptor()) return method;
+    }
+  }
+  throw std::logic_error("no method takes " + std::string(request.GetDescriptor()->name()));
 }
 
 /// Seconds that are left depend on when it is asked; keys and leases have no order.
@@ -49,6 +56,10 @@ Request everything() {
 
 }  // namespace
 
+std::string error_text(const grpc::Status& status) {
+  return "error " + std::to_string(status.error_code()) + ": " + status.error_message();
+}
+
 /// One stream each.
 struct Server::Watcher {
   grpc::ClientContext context;
@@ -69,11 +80,39 @@ void Server::start() {
   process_->wait_until_serving(0, kStartLimit);
   grpc::ChannelArguments arguments;
   arguments.SetMaxReceiveMessageSize(-1);  // an answer may have many large values
-  const auto channel = grpc::CreateCustomChannel(
+  channel_ = grpc::CreateCustomChannel(
       process_->endpoint(0), grpc::InsecureChannelCredentials(), arguments);
-  kv_ = KV::NewStub(channel);
-  lease_ = Lease::NewStub(channel);
-  watch_ = etcdserverpb::Watch::NewStub(channel);
+  kv_ = KV::NewStub(channel_);
+  lease_ = Lease::NewStub(channel_);
+  watch_ = etcdserverpb::Watch::NewStub(channel_);
+}
+
+void Server::prepare(grpc::ClientContext& context) const {
+  context.set_deadline(std::chrono::system_clock::now() + kPatience);
+  raftkit::jepsen::add_token(context, token_);
+}
+
+std::pair<grpc::Status, std::unique_ptr<google::protobuf::Message>> Server::call_method(
+    const google::protobuf::Message& request) {
+  using google::protobuf::Message;
+  const auto& method = method_of(request);
+  const std::string path =
+      "/" + std::string(method.service()->full_name()) + "/" + std::string(method.name());
+  std::unique_ptr<Message> response(google::protobuf::MessageFactory::generated_factory()
+                                        ->GetPrototype(method.output_type())
+                                        ->New());
+  grpc::ClientContext context;
+  prepare(context);
+  grpc::CompletionQueue queue;
+  grpc::TemplatedGenericStub<Message, Message> stub(channel_);
+  const auto pending = stub.PrepareUnaryCall(&context, path, request, &queue);
+  grpc::Status status;
+  pending->StartCall();
+  pending->Finish(response.get(), &status, &status);
+  void* tag = nullptr;
+  bool is_ok = false;
+  queue.Next(&tag, &is_ok);
+  return {status, std::move(response)};
 }
 
 template <class Response>
@@ -91,7 +130,7 @@ template <class Response, class Request, class Method>
 std::string Server::call(Method method, Request request) {
   change_revisions(request, [this](std::int64_t revision) { return revision + before_; });
   grpc::ClientContext context;
-  set_deadline(context);
+  prepare(context);
   Response response;
   const grpc::Status status = method(&context, request, &response);
   return status.ok() ? shown(std::move(response)) : error_text(status);
@@ -100,7 +139,7 @@ std::string Server::call(Method method, Request request) {
 template <class Response, class Request, class Method>
 Response Server::must(Method method, const Request& request) {
   grpc::ClientContext context;
-  set_deadline(context);
+  prepare(context);
   Response response;
   const grpc::Status status = method(&context, request, &response);
   if (!status.ok()) throw std::runtime_error(options_.server + ": " + error_text(status));
@@ -181,7 +220,7 @@ std::string Server::ask(const etcdserverpb::LeaseLeasesRequest& request) {
 }
 std::string Server::ask(const etcdserverpb::LeaseKeepAliveRequest& request) {
   grpc::ClientContext context;
-  set_deadline(context);
+  prepare(context);
   const auto stream = lease_->LeaseKeepAlive(&context);
   stream->Write(request);
   stream->WritesDone();
@@ -195,7 +234,7 @@ std::string Server::ask(const etcdserverpb::LeaseKeepAliveRequest& request) {
 
 std::string Server::ask(WatchCreateRequest request) {
   auto watcher = std::make_unique<Watcher>();
-  set_deadline(watcher->context);
+  prepare(watcher->context);
   watcher->request = request;
   watcher->stream = watch_->Watch(&watcher->context);
   change_revisions(request, [this](std::int64_t revision) { return revision + before_; });

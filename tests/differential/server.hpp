@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <grpcpp/grpcpp.h>
@@ -12,6 +13,8 @@
 #include "proto/rpc.grpc.pb.h"
 
 namespace kvstore::differential {
+
+[[nodiscard]] std::string error_text(const grpc::Status& status);
 
 /// Owner: the test's thread.
 class Server {
@@ -24,6 +27,8 @@ class Server {
   Server& operator=(Server&&) = delete;
   ~Server();
 
+  /// Kills the server if it runs, and starts it with the data that it has.
+  void start();
   /// Deletes keys, leases and history, so that revisions count from 1 again; starts it anew if it
   /// has ended.
   void begin(Kinds kinds);
@@ -32,6 +37,11 @@ class Server {
   std::string perform(const Operation& operation);
   /// What each watcher has been told up to now, in the order of their creation.
   std::vector<std::string> finish_watches();
+  /// Calls the unary method that takes this type of request, and returns its response unchanged.
+  std::pair<grpc::Status, std::unique_ptr<google::protobuf::Message>> call_method(
+      const google::protobuf::Message& request);
+  /// Later calls carry this token. With an empty one they are anonymous.
+  void set_token(std::string token) { token_ = std::move(token); }
 
   /// That of the last answer that had one.
   [[nodiscard]] std::int64_t revision() const { return revision_; }
@@ -39,7 +49,7 @@ class Server {
  private:
   struct Watcher;
 
-  void start();
+  void prepare(grpc::ClientContext& context) const;
   template <class Response, class Request, class Method>
   std::string call(Method method, Request request);
   /// Without the text, for what must not fail.
@@ -63,6 +73,8 @@ class Server {
 
   raftkit::jepsen::ClusterOptions options_;
   std::unique_ptr<raftkit::jepsen::Cluster> process_;
+  std::shared_ptr<grpc::Channel> channel_;
+  std::string token_;
   std::unique_ptr<etcdserverpb::KV::Stub> kv_;
   std::unique_ptr<etcdserverpb::Lease::Stub> lease_;
   std::unique_ptr<etcdserverpb::Watch::Stub> watch_;
