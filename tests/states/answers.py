@@ -18,7 +18,7 @@ BROKEN = re.compile(r"connection error|connection closed|transport is closing|er
 # Fields of which only the presence counts; protobuf leaves out a field that is 0.
 PRESENT = {"create_revision", "mod_revision", "rev", "hash", "dbSize", "dbSizeInUse", "raftIndex", "raftTerm",
            "raftAppliedIndex", "remaining_bytes", "blob", "hash_revision", "compact_revision"}
-BYTES = {"key", "value", "name"}
+BYTES = {"key", "range_end", "value", "name"}
 GAUGES = ("etcd_server_has_leader", "etcd_server_is_learner")
 
 
@@ -68,6 +68,8 @@ def field(name: str, value: Any, client: Client) -> str:
         return name
     if name == "leases":  # others come and go meanwhile
         return f"leases={sorted(lease['ID'] for lease in value if lease['ID'] in (LEASE, OTHER_LEASE))}"
+    if name in ("users", "roles"):  # a stuck member may have passed on those of its own clients
+        return f"{name}={['own'] if client.account in value else []}"
     if name in ("member", "members"):
         return f"{name}=[{', '.join(sorted(map(member, value if name == 'members' else [value])))}]"
     if isinstance(value, list):

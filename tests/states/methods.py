@@ -33,6 +33,7 @@ class Client:
         self.protocol = protocol
         self.number = len(PROTOCOLS) * member + PROTOCOLS.index(protocol)
         self.prefix = f"client{self.number}/"
+        self.account = self.prefix + "account"  # the name of its user and of its role
         self.new_lease = str(100 + self.number)
         self.old_lease = str(200 + self.number)
         self.revision = 0  # at which its keys were written
@@ -55,6 +56,9 @@ class Client:
 
     def claim(self, name: str, lease: str = LEASE) -> Message:
         return {"name": self.key(name), "lease": lease}
+
+    def permission(self) -> Message:
+        return {"name": self.account, "perm": {"permType": "WRITE", **self.range("read")}}
 
     def alarm(self, action: str) -> Message:
         return {"action": action, "alarm": "NOSPACE", "memberID": self.bed.ids[self.member]}
@@ -164,6 +168,23 @@ ROWS = [
 
     Row("Authenticate", AUTH + "Authenticate", "/v3/auth/authenticate", lambda c: {"name": "user", "password": "word"}),
     Row("AuthStatus", AUTH + "AuthStatus", "/v3/auth/status", lambda c: {}),
+    # Authentication stays off, since there is no user root. A client's user and role exist only during its turn.
+    Row("AuthEnable", AUTH + "AuthEnable", "/v3/auth/enable", lambda c: {}, IN_TURN),
+    Row("AuthDisable", AUTH + "AuthDisable", "/v3/auth/disable", lambda c: {}, IN_TURN),
+    Row("UserAdd", AUTH + "UserAdd", "/v3/auth/user/add", lambda c: {"name": c.account, "password": "word"}, IN_TURN),
+    Row("UserChangePassword", AUTH + "UserChangePassword", "/v3/auth/user/changepw", lambda c: {"name": c.account, "password": "other"}, IN_TURN),
+    Row("RoleAdd", AUTH + "RoleAdd", "/v3/auth/role/add", lambda c: {"name": c.account}, IN_TURN),
+    Row("RoleGrantPermission", AUTH + "RoleGrantPermission", "/v3/auth/role/grant", lambda c: c.permission(), IN_TURN),
+    Row("UserGrantRole", AUTH + "UserGrantRole", "/v3/auth/user/grant", lambda c: {"user": c.account, "role": c.account}, IN_TURN),
+    Row("UserGet", AUTH + "UserGet", "/v3/auth/user/get", lambda c: {"name": c.account}, IN_TURN),
+    Row("UserList", AUTH + "UserList", "/v3/auth/user/list", lambda c: {}, IN_TURN),
+    Row("RoleGet", AUTH + "RoleGet", "/v3/auth/role/get", lambda c: {"role": c.account}, IN_TURN),
+    Row("RoleList", AUTH + "RoleList", "/v3/auth/role/list", lambda c: {}, IN_TURN),
+    Row("UserRevokeRole", AUTH + "UserRevokeRole", "/v3/auth/user/revoke", lambda c: {"name": c.account, "role": c.account}, IN_TURN),
+    Row("RoleRevokePermission", AUTH + "RoleRevokePermission", "/v3/auth/role/revoke", lambda c: {"role": c.account, **c.range("read")}, IN_TURN),
+    Row("UserDelete", AUTH + "UserDelete", "/v3/auth/user/delete", lambda c: {"name": c.account}, IN_TURN),
+    Row("RoleDelete", AUTH + "RoleDelete", "/v3/auth/role/delete", lambda c: {"role": c.account}, IN_TURN),
+
     Row("Health.Check", HEALTH + "Check", None, lambda c: {}),
     Row("Health.Watch", HEALTH + "Watch", None, lambda c: {}, messages=1),
 

@@ -14,7 +14,6 @@ import itertools
 import json
 import os
 import pathlib
-import re
 import shutil
 import subprocess
 import sys
@@ -31,6 +30,7 @@ from differences import Difference, Entry, compare, read_entries, undocumented
 from judges import NOT_INSTALLED
 from members import etcd_version
 from methods import ROWS
+from protos import declared_methods
 from states import HEALTHY, STATES, State, with_older_program
 from testbed import Programs, Testbed
 
@@ -55,13 +55,7 @@ def parse_arguments() -> argparse.Namespace:
 
 
 def methods_without_row() -> list[str]:
-    served = []
-    for proto in sorted((ROOT / "examples/kvstore/proto").glob("*.proto")):
-        text = proto.read_text(encoding="utf-8")
-        package = re.search(r"^package ([\w.]+);", text, re.MULTILINE)[1]
-        for service, body in re.findall(r"^service (\w+) \{(.*?)^\}", text, re.MULTILINE | re.DOTALL):
-            served += [f"{package}.{service}/{method}" for method in re.findall(r"^\s*rpc (\w+)", body, re.MULTILINE)]
-    return [method for method in served if all(row.method != method for row in ROWS)]
+    return [method for method in declared_methods() if all(row.method != method for row in ROWS)]
 
 
 def choose_states(options: argparse.Namespace) -> list[State]:

@@ -15,6 +15,7 @@ SETUP_SECONDS = 40
 # a connection has fallen silent.
 STEADY_SECONDS = 6.5
 FIRST_GROUP = 61000
+FLAGS = ["--pre-vote=true", "--bcrypt-cost=4"]  # Pre-vote is kvstore's default, but not etcd's.
 
 
 def encoded(text: str) -> str:
@@ -35,7 +36,7 @@ class Testbed(Cluster):
     refused or a wait that is in vain raises RuntimeError."""
 
     def __init__(self, programs: Programs, directory: str, host: str, port: int) -> None:
-        super().__init__(programs.server, directory, port, ["--pre-vote=true"])  # kvstore's default, but not etcd's
+        super().__init__(programs.server, directory, port, FLAGS)
         self.programs = programs
         self.host = host
         self.processes.append(None)

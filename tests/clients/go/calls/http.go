@@ -5,13 +5,22 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"net"
 	"net/http"
 
 	"go.etcd.io/etcd/etcdserver/api/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 )
 
-var httpClient = http.Client{Transport: &http.Transport{DisableKeepAlives: true, DisableCompression: true}}
+// httpClient returns a client that uses HTTP/1.1 on a new connection, and the scheme of its URLs.
+func httpClient(r route) (*http.Client, string) {
+	transport := &http.Transport{DisableKeepAlives: true, DisableCompression: true, TLSClientConfig: r.tlsConfig(),
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return r.dial(ctx) }}
+	if transport.TLSClientConfig == nil {
+		return &http.Client{Transport: transport}, "http://"
+	}
+	return &http.Client{Transport: transport}, "https://"
+}
 
 // callHTTP gets a page, or posts the order's requests to the gateway and hands each response to receive.
 func callHTTP(ctx context.Context, o order, receive func([]byte)) ending {
@@ -21,14 +30,19 @@ func callHTTP(ctx context.Context, o order, receive func([]byte)) ending {
 		verb = http.MethodPost
 		body.Write(text)
 	}
-	request, err := http.NewRequestWithContext(ctx, verb, "http://"+o.Endpoint+o.Path, &body)
+	client, scheme := httpClient(o.route)
+	request, err := http.NewRequestWithContext(ctx, verb, scheme+o.authority()+o.Path, &body)
 	if err != nil {
 		die(err)
 	}
 	if o.RequireLeader {
 		request.Header.Set("Grpc-Metadata-"+rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader)
 	}
-	response, err := httpClient.Do(request)
+	for name, value := range o.Headers {
+		request.Header.Set(name, value)
+	}
+	request.Host = request.Header.Get("Host") // if it is empty, the URL's host is sent
+	response, err := client.Do(request)
 	if err != nil {
 		return broken(err)
 	}

@@ -14,17 +14,30 @@ import (
 	"sync"
 )
 
-// order starts the call with the given ID, or cancels it.
+// order starts the call with the given ID, cancels it, or sends more requests on its gRPC stream.
 type order struct {
-	ID       int    `json:"id"`
-	Cancel   bool   `json:"cancel"`
-	Endpoint string `json:"endpoint"` // HOST:PORT
+	ID     int  `json:"id"`
+	Cancel bool `json:"cancel"`
+	More   bool `json:"more"`
+	route
 	// Method is a gRPC method such as etcdserverpb.KV/Put. If it is empty, Path is asked by HTTP.
 	Method string `json:"method"`
 	Path   string `json:"path"`
 	// Requests are the messages to send, as etcd's gateway takes them. Without any, HTTP uses GET.
 	Requests      []json.RawMessage `json:"requests"`
 	RequireLeader bool              `json:"require_leader"`
+	// Headers are gRPC metadata or HTTP header fields.
+	Headers map[string]string `json:"headers"`
+
+	later chan json.RawMessage // the requests of later orders
+}
+
+// maxLaterRequests is how many requests of later orders may wait to be sent on one stream.
+const maxLaterRequests = 16
+
+type openCall struct {
+	cancel context.CancelFunc
+	later  chan json.RawMessage
 }
 
 type report struct {
@@ -40,9 +53,9 @@ type ending struct {
 }
 
 type caller struct {
-	mutex   sync.Mutex // guards output and cancels
-	output  *json.Encoder
-	cancels map[int]context.CancelFunc
+	mutex  sync.Mutex // guards output and calls
+	output *json.Encoder
+	calls  map[int]openCall
 }
 
 func (c *caller) tell(what report) {
@@ -55,8 +68,9 @@ func (c *caller) tell(what report) {
 
 func (c *caller) start(o order) {
 	ctx, cancel := context.WithCancel(context.Background())
+	o.later = make(chan json.RawMessage, maxLaterRequests)
 	c.mutex.Lock()
-	c.cancels[o.ID] = cancel
+	c.calls[o.ID] = openCall{cancel, o.later}
 	c.mutex.Unlock()
 	call := callHTTP
 	if o.Method != "" {
@@ -72,9 +86,26 @@ func (c *caller) start(o order) {
 func (c *caller) cancel(id int) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
-	if cancel, runs := c.cancels[id]; runs {
-		cancel()
-		delete(c.cancels, id)
+	if call, runs := c.calls[id]; runs {
+		call.cancel()
+		delete(c.calls, id)
+	}
+}
+
+// sendMore drops the requests if the call has ended.
+func (c *caller) sendMore(o order) {
+	c.mutex.Lock()
+	call, runs := c.calls[o.ID]
+	c.mutex.Unlock()
+	if !runs {
+		return
+	}
+	for _, request := range o.Requests {
+		select {
+		case call.later <- request:
+		default:
+			die(fmt.Errorf("more than %d requests wait on call %d", maxLaterRequests, o.ID))
+		}
 	}
 }
 
@@ -84,7 +115,7 @@ func die(err error) {
 }
 
 func main() {
-	c := caller{output: json.NewEncoder(os.Stdout), cancels: map[int]context.CancelFunc{}}
+	c := caller{output: json.NewEncoder(os.Stdout), calls: map[int]openCall{}}
 	input := json.NewDecoder(os.Stdin)
 	for {
 		var o order
@@ -95,6 +126,8 @@ func main() {
 			die(err)
 		case o.Cancel:
 			c.cancel(o.ID)
+		case o.More:
+			c.sendMore(o)
 		default:
 			c.start(o)
 		}

@@ -38,9 +38,9 @@ func describe(name string) methodTypes {
 	if !known {
 		die(fmt.Errorf("the service of %s is unknown; add it in methods.go", name))
 	}
-	method, known := reflect.TypeOf(service).Elem().MethodByName(methodName)
+	method, known := reflect.TypeOf((*laterMethods)(nil)).Elem().MethodByName(methodName)
 	if !known {
-		method, known = reflect.TypeOf((*laterMethods)(nil)).Elem().MethodByName(methodName)
+		method, known = reflect.TypeOf(service).Elem().MethodByName(methodName)
 	}
 	if !known {
 		die(fmt.Errorf("the method %s is unknown; add it in methods.go", name))
@@ -57,11 +57,14 @@ func describe(name string) methodTypes {
 	return methodTypes{signature.In(0).Elem(), send.Type.In(0).Elem(), false}
 }
 
-// The rest of this file declares the methods of etcd 3.5 that Debian 12's client, 3.4, lacks.
+// The rest of this file declares the methods and fields of etcd 3.5 that Debian 12's client, 3.4, lacks.
 
 type laterMethods interface {
 	Downgrade(context.Context, *downgradeRequest) (*downgradeResponse, error)
 	AuthStatus(context.Context, *authStatusRequest) (*authStatusResponse, error)
+	UserAdd(context.Context, *userAddRequest) (*pb.AuthUserAddResponse, error)
+	UserChangePassword(context.Context, *changePasswordRequest) (*pb.AuthUserChangePasswordResponse, error)
+	MemberList(context.Context, *memberListRequest) (*pb.MemberListResponse, error)
 }
 
 type downgradeRequest struct {
@@ -82,6 +85,27 @@ type authStatusResponse struct {
 	AuthRevision uint64             `protobuf:"varint,3,opt,name=authRevision,proto3"`
 }
 
+type userAddRequest struct {
+	Name           string          `protobuf:"bytes,1,opt,name=name,proto3"`
+	Password       string          `protobuf:"bytes,2,opt,name=password,proto3"`
+	Options        *userAddOptions `protobuf:"bytes,3,opt,name=options,proto3"`
+	HashedPassword string          `protobuf:"bytes,4,opt,name=hashedPassword,proto3"`
+}
+
+type userAddOptions struct {
+	NoPassword bool `protobuf:"varint,1,opt,name=no_password,proto3"`
+}
+
+type changePasswordRequest struct {
+	Name           string `protobuf:"bytes,1,opt,name=name,proto3"`
+	Password       string `protobuf:"bytes,2,opt,name=password,proto3"`
+	HashedPassword string `protobuf:"bytes,3,opt,name=hashedPassword,proto3"`
+}
+
+type memberListRequest struct {
+	Linearizable bool `protobuf:"varint,1,opt,name=linearizable,proto3"`
+}
+
 func (m *downgradeRequest) Reset()         { *m = downgradeRequest{} }
 func (m *downgradeRequest) String() string { return fmt.Sprint(*m) }
 func (*downgradeRequest) ProtoMessage()    {}
@@ -97,3 +121,19 @@ func (*authStatusRequest) ProtoMessage()    {}
 func (m *authStatusResponse) Reset()         { *m = authStatusResponse{} }
 func (m *authStatusResponse) String() string { return fmt.Sprint(*m) }
 func (*authStatusResponse) ProtoMessage()    {}
+
+func (m *userAddRequest) Reset()         { *m = userAddRequest{} }
+func (m *userAddRequest) String() string { return fmt.Sprint(*m) }
+func (*userAddRequest) ProtoMessage()    {}
+
+func (m *userAddOptions) Reset()         { *m = userAddOptions{} }
+func (m *userAddOptions) String() string { return fmt.Sprint(*m) }
+func (*userAddOptions) ProtoMessage()    {}
+
+func (m *changePasswordRequest) Reset()         { *m = changePasswordRequest{} }
+func (m *changePasswordRequest) String() string { return fmt.Sprint(*m) }
+func (*changePasswordRequest) ProtoMessage()    {}
+
+func (m *memberListRequest) Reset()         { *m = memberListRequest{} }
+func (m *memberListRequest) String() string { return fmt.Sprint(*m) }
+func (*memberListRequest) ProtoMessage()    {}

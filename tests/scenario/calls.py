@@ -1,4 +1,5 @@
 """Calls by gRPC and HTTP, made by the program go-calls (tests/clients/go/calls)."""
+import base64
 import dataclasses
 import itertools
 import json
@@ -42,7 +43,7 @@ class Caller:
         self._reader.start()
 
     def start(self, **order: Any) -> int:
-        """`order` has the fields of `order` in main.go."""
+        """`order` has the fields of `order` in main.go. Values of the type bytes are sent in base64."""
         with self._changed:
             call = next(self._numbers)
             self._calls[call] = Outcome([], None)
@@ -66,6 +67,10 @@ class Caller:
             self._write({"id": call, "cancel": True})
         return outcome
 
+    def send_more(self, call: int, request: Message) -> None:
+        """Sends another request on an open gRPC stream."""
+        self._write({"id": call, "more": True, "requests": [request]})
+
     def close(self) -> None:
         self._process.stdin.close()
         self._process.wait()
@@ -73,7 +78,7 @@ class Caller:
 
     def _write(self, order: Message) -> None:
         with self._writing:
-            self._process.stdin.write(json.dumps(order) + "\n")
+            self._process.stdin.write(json.dumps(order, default=lambda raw: base64.b64encode(raw).decode()) + "\n")
             self._process.stdin.flush()
 
     def _read(self) -> None:
