@@ -17,6 +17,15 @@ scenario(options 300 --jobs 3)
 scenario(reconfigurations 300)
 scenario(runbooks 300 --jobs 3)
 scenario(refusals 300 --jobs 3 --inspect $<TARGET_FILE:raftkit-inspect>)
+scenario(auth_guards 300 --jobs 3)
+foreach(part listeners logins members service tokens)
+  scenario(auth_guards_${part} 300 --jobs 3)
+endforeach()
+raftkit_test_ports(port)
+raftkit_cluster_test(auth_guards_stalls TIMEOUT 300  # waits for a minute
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/auth_guards_stalls.py --kvstore $<TARGET_FILE:kvstore>
+          --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/auth_guards_stalls.data
+  CONFIGURATIONS long)
 raftkit_waiting_tests(cluster/etcdctl_transcript cluster/reconfigurations cluster/refusals)
 if(RAFTKIT_SANITIZE)  # sanitizers need memory of their own
   scenario(catch_up 300 --memory-mib 0)
@@ -47,3 +56,4 @@ endfunction()
 judged_by(gateway 200)
 judged_by(go_clients 300 --program ${RAFTKIT_GO_CLIENTS})
 judged_by(npm_clients 300)
+judged_by(auth_clients 300 --program ${RAFTKIT_GO_CLIENTS})
