@@ -274,6 +274,16 @@ def together():
         --auth-token=simple,a=b
         --auth-token=jwt
         --auth-token=Simple
+        --auth-token=simple,a
+        --auth-token=simple,a=b,a=c
+        --auth-token=jwt,sign-method=none
+        --auth-token=jwt,sign-method=HS256
+        --auth-token=jwt,sign-method=HS256,priv-key={dir}/base.yaml
+        --auth-token=jwt,sign-method=HS256,priv-key={dir}/base.yaml,ttl=1h,a=b
+        --auth-token=jwt,sign-method=HS256,priv-key={dir}/base.yaml,ttl=soon
+        --auth-token=jwt,sign-method=HS256,priv-key={dir}/missing.key
+        --auth-token=jwt,sign-method=RS256,priv-key={dir}/base.yaml
+        --auth-token=jwt,sign-method=ES256,pub-key={dir}/base.yaml
         --enable-v2 --enable-pprof --metrics=extensive
         --force-new-cluster --unsafe-no-fsync
         --wal-dir={dir}/data

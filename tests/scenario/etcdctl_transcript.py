@@ -56,6 +56,8 @@ def steps():
     yield from membership()
     yield from leases()
     yield from maintenance()
+    yield from users_and_roles()
+    yield from permissions()
     yield from peculiarities()
 
 
@@ -300,6 +302,60 @@ def maintenance():
     yield Step("put after 3 -w json", title="put at the end -w json")
 
 
+def users_and_roles():
+    yield Step("auth enable", title="auth enable without root")
+    yield Step("get a --user=root:word", title="get a --user=root:word while auth is off")
+    yield Step("user add root:word")
+    yield Step("user add app --interactive=false", stdin="first\n")
+    yield Step("user add app:again")
+    yield Step("user add certified --no-password")
+    yield Step("user passwd app --interactive=false", stdin="second\n")
+    yield Step("user passwd nobody --interactive=false", stdin="second\n")
+    yield Step("role add app", member=1)
+    yield Step("role add app")
+    yield Step("role add ''")
+    yield Step("role grant-permission app readwrite own/ --prefix")
+    yield Step("role grant-permission app read a")
+    yield Step("role grant-permission app read m p")
+    yield Step("role grant-permission app write x --from-key", member=2)
+    yield Step("role grant-permission nothing read a")
+    yield Step("role revoke-permission app m p")
+    yield Step("role revoke-permission app m q")
+    yield Step("user grant-role app app")
+    yield Step("user grant-role app nothing")
+    yield Step("user revoke-role certified app")
+    for format_ in ("simple", "json", "fields"):
+        for command in ("user list", "user get app", "role list", "role get app"):
+            yield Step(f"{command} -w {format_}")
+    yield Step("user get app --detail")
+    yield Step("user get nobody")
+    yield Step("user delete certified")
+    yield Step("user delete nobody")
+    yield Step("role delete nothing")
+
+
+def permissions():
+    """Leaves out the calls that etcd 3.4.23 lets through by mistake."""
+    app, root = "--user=app:second", "--user=root:word"
+    yield Step("auth enable")
+    yield Step("get a", title="get a without a user")
+    yield Step("put own/1 x", title="put own/1 x without a user")
+    yield Step("get a --user=app:first")
+    yield Step("get a --user=nobody:first")
+    for command in ("get a", "put a 1", "put own/1 x", "get own/ --prefix", "get own --prefix", "put y 1", "put y 2 --prev-kv",
+                    "del y", "del a", "user get app", "user get root", "role get app", "user list", "role add more",
+                    "member remove 1", "auth disable", "lock own/name echo locked", "endpoint health"):
+        yield Step(f"{command} {app}")
+    yield txn("within the user's rights", 'version("a") > "0"', "put own/2 x", "get own/1", app)
+    yield txn("beyond the user's rights", 'version("a") > "0"', "put own/2 x", "put a 1", app)
+    for command in ("user get root", "role list", "user delete root", "user revoke-role root root", "role delete root",
+                    "user revoke-role app app"):
+        yield Step(f"{command} {root}")
+    yield Step(f"get own/1 {app}", title="get own/1 after the role was revoked")
+    yield Step(f"role delete app {root}")
+    yield Step(f"auth disable {root}")
+
+
 def peculiarities():
     """Where kvstore does as etcd's documentation says, and etcd does not. Last, as the clusters differ then."""
     yield Step("get '' --from-key --sort-by=MODIFY --limit=2")
@@ -431,6 +487,7 @@ def main():
     answers = {}
     for name, program in (("etcd", "etcd"), ("kvstore", os.path.abspath(options.kvstore))):
         flags = [f"--reported-version={etcd_version()}"] if name == "kvstore" else []
+        flags.append("--bcrypt-cost=4")
         cluster = Cluster(program, os.path.abspath(f"{options.directory}/{name}"), options.port, flags)
         try:
             cluster.start()

@@ -12,7 +12,8 @@ A session is a file of requests, each with the answer that etcd 3.4.23 gives:
   <: NAME: VALUE            a header
 
 In JSON, "*" stands for anything that is there, and a number as a header for one with that revision. A request that
-begins with >> is one that later versions answer so; etcd is not asked it.
+begins with >> is one that later versions answer so; etcd is not asked it. After a login, the session's
+other requests carry its token.
 
 Exit status: 0 equal, 1 not, 77 curl, etcdctl or the server is not installed.
 """
@@ -41,16 +42,18 @@ class Request:
         self.is_later = line.startswith(">>")
         self.title = line.lstrip("> ")
         self.method, self.path, *self.body = self.title.split(" ", 2)
+        self.is_login = self.path.endswith("/authenticate")
         self.expected = []
 
-    def ask(self, place, protocol):
+    def ask(self, place, protocol, token):
         """Returns the lines of the answer: head and body."""
         body = [option for text in self.body for option in ("--data-raw", text)]
+        identity = ["--header", f"Authorization: {token}"] if token and not self.is_login else []
         wanted = sum(not line.startswith("<:") for line in self.expected)
         lines = []
         with tempfile.NamedTemporaryFile("r", encoding="utf-8") as head:
             with subprocess.Popen(["curl", protocol, "--silent", "--no-buffer", "--dump-header", head.name, "--globoff",
-                                   "--max-time", str(REQUEST_SECONDS), "--request", self.method, *body,
+                                   "--max-time", str(REQUEST_SECONDS), "--request", self.method, *body, *identity,
                                    f"http://{place}{self.path}"],
                                   stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, env=environment()) as curl:
                 for line in curl.stdout:
@@ -136,6 +139,7 @@ def hold(server, options, path, protocol):
     name = os.path.basename(path).removesuffix(".txt")
     cluster = Cluster(os.path.abspath(server), os.path.abspath(f"{options.directory}/{name}"), options.port)
     asked = failures = 0
+    token = None
     try:
         cluster.start_member(0, initial_cluster=f"alpha={cluster.peer(0)}")
         cluster.wait_until_healthy(0)
@@ -143,10 +147,13 @@ def hold(server, options, path, protocol):
             if request.is_later and os.path.basename(server) == "etcd":
                 continue
             asked += 1
-            found = list(differences(request, *request.ask(cluster.client(0), protocol)))
+            head, body = request.ask(cluster.client(0), protocol, token)
+            found = list(differences(request, head, body))
             if found:
                 failures += 1
                 print(f"{name} {protocol}: {request.title}", *found, sep="\n   ")
+            elif request.is_login:
+                token = json.loads(body[0]).get("token", token)
     finally:
         cluster.stop()
     return failures, asked
