@@ -5,7 +5,8 @@ Whenever both versions are there, members of each lead, die, and need a snapshot
 keys are deleted at once, and history is compacted. All members must hold the same after each step, now and at an
 older revision, and in the end all that clients were told is written. No member may end by itself. The older program
 is kept out of the upgraded cluster, with a data directory and without one. Values of up to 20 KiB are written in every
-phase. After each step, every member must return them and their history byte for byte.
+phase. After each step, every member must return them and their history byte for byte. Users and roles are
+refused while an older member runs. Once authentication is enabled, there is no way back.
 
 The older program is built from its commit, which takes minutes the first time; or say where it is. With the first
 release there are no leases, no watch and no way back.
@@ -30,6 +31,9 @@ from traffic import ABANDONED, Services, Writers
 PREVIOUS_RELEASE = "a66942f"
 RUNBOOK = pages.blocks("docs/upgrade.md")
 IDLE_TTL = 3000
+NEWEST_LEVEL = 5
+FAILED_PRECONDITION = 9
+ROOT = "root:password"
 
 
 class Upgrade(MixedCluster):
@@ -42,6 +46,10 @@ class Upgrade(MixedCluster):
         help_text = subprocess.run([older, "--help"], capture_output=True, check=False)
         self.is_first_release = b"--max-learners" not in help_text.stdout + help_text.stderr
         self.watcher = None
+        self.login = []  # etcdctl's flags
+
+    def ask(self, member, *arguments, stdin=""):
+        return super().ask(member, *self.login, *arguments, stdin=stdin)
 
     def flags(self, member):
         is_too_old_to_compare = self.programs[member] == self.older and self.is_first_release
@@ -89,6 +97,38 @@ class Upgrade(MixedCluster):
     def seconds_left(self, lease):
         return json.loads(self.ask(0, "lease", "timetolive", lease, "-w", "json"))["ttl"]
 
+    def refuse_auth(self, member):
+        """Repeats a command that fails for another reason, as it can while leaders change."""
+        for command in (["user", "add", ROOT], ["role", "add", "root"], ["auth", "enable"]):
+            def is_refused(arguments=command):
+                done = etcdctl(arguments, self.cluster.client(member))
+                if done.returncode == 0:
+                    raise Failed(f"{NAMES[member]} accepts {arguments}, which the older program cannot apply")
+                return b"etcdserver: not capable" in done.stderr
+
+            wait_until(f"{NAMES[member]} says why it refuses {command}", is_refused)
+
+    def refuse_rollback(self):
+        """Asks without a token, so authentication must be off."""
+        for action in ("VALIDATE", "ENABLE"):
+            answer = subprocess.run(["curl", "--silent", f"{self.cluster.client_url(0)}/v3/maintenance/downgrade", "--data",
+                                     json.dumps({"action": action, "version": "3.4"})], capture_output=True, check=False).stdout
+            if json.loads(answer).get("code") != FAILED_PRECONDITION:
+                raise Failed(f"the cluster does not refuse the downgrade request {action}: {answer}")
+
+    def enable_auth_for_good(self):
+        self.ask(0, "user", "add", ROOT)
+        self.refuse_rollback()
+        self.ask(0, "auth", "enable")
+        self.login = [f"--user={ROOT}"]
+        self.keep_older_out()
+        self.compare("authentication enabled")
+        self.ask(0, "auth", "disable")
+        self.login = []
+        self.ask(0, "user", "delete", "root")
+        self.ask(0, "role", "delete", "root")
+        self.refuse_rollback()
+
     def live_mixed(self):
         """While there are members of both versions."""
         newer, older = (next(i for i in range(len(NAMES)) if (self.programs[i] == self.newer) == is_newer)
@@ -98,6 +138,7 @@ class Upgrade(MixedCluster):
         full = self.compare("keys written")
         if self.is_first_release and etcdctl(["lease", "grant", "600"], self.cluster.client(newer)).returncode == 0:
             raise Failed(f"{NAMES[newer]} grants a lease, which older members do not know")
+        self.refuse_auth(newer)
         self.delete(newer, "a/", KEYS)
         self.delete(older, "b/", KEYS, "--prev-kv")
         deleted = self.compare("prefixes deleted", full)
@@ -113,7 +154,7 @@ class Upgrade(MixedCluster):
             self.replace(member, self.newer)
             if member + 1 < len(NAMES):
                 self.live_mixed()
-        self.wait_for_level(4)
+        self.wait_for_level(NEWEST_LEVEL)
         self.large.change(0)
         self.compare("upgraded")
         self.compact(0, self.large.churn())
@@ -123,12 +164,14 @@ class Upgrade(MixedCluster):
         cluster = self.cluster
         self.stop(0)
         self.programs[0] = self.older
+        before = len(cluster.log(0))
         self.start(0)
-        if cluster.processes[0].wait(START_SECONDS) != 1 or "its format is 6" not in cluster.log(0):
+        if cluster.processes[0].wait(START_SECONDS) != 1 or "its format is 6" not in cluster.log(0)[before:]:
             raise Failed("the older program does not refuse a store of the newer level")
         self.programs[0] = self.newer
         self.start(0)
-        cluster.wait_until_healthy()
+        for member in range(len(NAMES)):
+            self.ask(member, "get", "none")
 
         joiner = len(NAMES)
         cluster.names.append("delta")
@@ -140,6 +183,8 @@ class Upgrade(MixedCluster):
         if "ready: serving" in cluster.log(joiner):
             raise Failed("the older program has joined a cluster of the newer level")
         cluster.kill(joiner)
+        shutil.rmtree(cluster.data(joiner), ignore_errors=True)
+        os.remove(f"{cluster.data(joiner)}.log")
         cluster.names.pop()
         cluster.processes.pop()
         self.ask(1, "member", "remove", added)
@@ -158,6 +203,7 @@ class Upgrade(MixedCluster):
         lease = self.checkpoint()
         self.large.change(0)
         self.carry_out("prepare a rollback")
+        self.refuse_auth(0)
         for member in range(len(NAMES)):
             self.replace(member, self.older)
             if member == 0:
@@ -210,7 +256,7 @@ def there_and_back(upgrade):
         upgrade.replace(member, upgrade.newer)
     upgrade.wait_for_level(3)
     upgrade.carry_out("end the hold")
-    upgrade.wait_for_level(4)
+    upgrade.wait_for_level(NEWEST_LEVEL)
     upgrade.rewrite_large_values()
     check_hashes(cluster)
 
@@ -220,6 +266,7 @@ def run(upgrade):
         upgrade.start(member)
     upgrade.cluster.wait_until_healthy()
     (from_first_release if upgrade.is_first_release else there_and_back)(upgrade)
+    upgrade.enable_auth_for_good()
 
 
 def main():
