@@ -163,11 +163,13 @@ void read(const ServiceContext& context, Consistency consistency, std::shared_pt
          .answer_if_small = [&context,
                              kept] { return answer_now(context, *kept, kSmallRangeBytes); }});
   };
-  // This member may lag behind a grant, so it refuses even a serializable read only after a round.
-  const auth::Verdict verdict = judge_locally(context, *call->untyped(), check_of(*call));
-  if (verdict == auth::Verdict::bad_token)
-    return call->finish(report(context, *call->untyped(), verdict));
-  if (consistency == Consistency::serializable && verdict == auth::Verdict::allowed)
+  // A bad token is refused at once. Any other refusal waits for a round, even that of a
+  // serializable read, because this member may lag behind a grant.
+  const auto verdict = [&] { return judge_locally(context, *call->untyped(), check_of(*call)); };
+  const bool has_bad_token = call->untyped()->caller().kind == auth::Caller::Kind::bad_token;
+  if (has_bad_token && verdict() == auth::Verdict::bad_token)
+    return call->finish(report(context, *call->untyped(), auth::Verdict::bad_token));
+  if (consistency == Consistency::serializable && verdict() == auth::Verdict::allowed)
     return answer({});
   context.replica.read_index(answer);
 }

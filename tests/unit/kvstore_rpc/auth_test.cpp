@@ -8,6 +8,7 @@
 #include "guarded_server.hpp"
 #include "proto/lock.pb.h"
 #include "rpc/status.hpp"
+#include "support/log_lines.hpp"
 
 namespace kvstore::test::auth_test {
 
@@ -256,6 +257,25 @@ TEST_CASE("A login fails if the password changes while it is being hashed", "[kv
 
   CHECK(server.refusal_of(login).text ==
         "etcdserver: authentication failed, invalid user ID or password");
+}
+
+TEST_CASE("Disabling is logged even if authentication is enabled again before the next tick",
+          "[kvstore][auth]") {
+  GuardedServer server;
+  const auto log = std::make_shared<raftkit::test::Lines>();
+  server.access_guard.tick();
+  server.context().log = log;
+  AuthChange change;
+  change.mutable_disable();
+  server.apply(change);
+  change.set_enable("another secret");
+  server.apply(change);
+
+  server.access_guard.tick();
+
+  CHECK(log->contain(
+      "auth_disabled: authentication was disabled, which gives every client full access"));
+  CHECK(log->contain("auth_enabled: authentication is enabled"));
 }
 
 TEST_CASE("Every request error has a status of its own", "[kvstore][auth]") {

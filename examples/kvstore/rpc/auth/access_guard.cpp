@@ -64,7 +64,7 @@ void AccessGuard::tick() {
   std::erase_if(streams_, [](const auto& stream) { return stream.expired(); });
   auth::PolicyPtr now = context_.state_machine.policy();
   if (now == policy_) return;
-  if (now->is_enabled() != policy_->is_enabled()) log_change(*now);
+  log_change(*now);
   policy_ = std::move(now);
   // A copy, because a stream that ends may open another one.
   const auto streams = streams_;
@@ -75,11 +75,15 @@ void AccessGuard::tick() {
 
 void AccessGuard::log_change(const auth::Policy& now) const {
   using raftkit::LogLevel;
-  if (!now.is_enabled()) {
-    return context_.log->log(LogLevel::warn,
-                             "auth_disabled",
-                             "authentication is disabled, so every client has full access");
+  // Authentication may have been disabled and enabled again since the last tick.
+  const bool was_disabled =
+      policy_->is_enabled() && now.settings.disabled_at() != policy_->settings.disabled_at();
+  if (was_disabled) {
+    context_.log->log(LogLevel::warn,
+                      "auth_disabled",
+                      "authentication was disabled, which gives every client full access");
   }
+  if (!now.is_enabled() || (policy_->is_enabled() && !was_disabled)) return;
   context_.log->log(LogLevel::info, "auth_enabled", "authentication is enabled");
   for (const std::string& warning : context_.auth_warnings)
     context_.log->log(LogLevel::warn, "auth_unprotected", warning);
