@@ -7,7 +7,7 @@ elseif(Catch2_VERSION VERSION_GREATER_EQUAL 3)
 endif()
 
 # Not among those that the system gives to clients.
-set(RAFTKIT_TEST_PORT 24790 CACHE STRING "The first of 500 ports on the loopback device for tests with real servers")
+set(RAFTKIT_TEST_PORT 24790 CACHE STRING "The first of 1200 ports on the loopback device for tests with real servers")
 
 # raftkit_test_ports(<variable>): the first of 24 ports that no other test uses.
 function(raftkit_test_ports variable)
