@@ -43,13 +43,13 @@ class Echo final : public StreamHandler {
 Methods make_methods(int& open) {
   Methods methods;
   methods.add("/a",
-              Rule::anyone,
+              kvstore::Rule::anyone,
               {.answer = [](const std::shared_ptr<Call>& call, std::string_view message) {
                 const auto copy = std::make_shared<const std::string>(message);
                 call->send(*copy, copy);
                 call->finish({});
               }});
-  methods.add("/b", Rule::anyone, {.open = [&open](Call& call) {
+  methods.add("/b", kvstore::Rule::anyone, {.open = [&open](Call& call) {
                 return std::make_unique<Echo>(call, open);
               }});
   return methods;
