@@ -231,9 +231,9 @@
 
 # --- Auth
 
-# Kind of token that a login returns: simple, or
-# jwt,sign-method=METHOD,priv-key=FILE[,pub-key=FILE][,ttl=5m] (see auth.md). An empty value
-# disables password logins. Use the same value on all members.
+# Kind of token that a login returns: simple, or jwt followed by the settings sign-method, priv-key,
+# pub-key and ttl (see auth.md). An empty value disables password logins. Use the same value on all
+# members.
 #auth-token: "simple"
 
 # Number of seconds after its last use at which a simple token expires.

@@ -37,9 +37,9 @@ bool has_plain_tcp(const std::vector<config::Url>& urls) {
 void add_auth_options(config::OptionTable& table, ServerOptions& options) {
   table.add({.name = "auth-token",
              .group = "Auth",
-             .help = "Kind of token that a login returns: simple, or "
-                     "jwt,sign-method=METHOD,priv-key=FILE[,pub-key=FILE][,ttl=5m] (see auth.md). "
-                     "An empty value disables password logins. Use the same value on all members."},
+             .help = "Kind of token that a login returns: simple, or jwt followed by the settings "
+                     "sign-method, priv-key, pub-key and ttl (see auth.md). An empty value "
+                     "disables password logins. Use the same value on all members."},
             config::bind_plain(options.auth_token));
   table.add({.name = "auth-token-ttl",
              .group = "Auth",
