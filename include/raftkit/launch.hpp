@@ -18,6 +18,7 @@
 #include "raftkit/metrics_sink.hpp"
 #include "raftkit/node.hpp"
 #include "raftkit/result.hpp"
+#include "raftkit/seed.hpp"
 #include "raftkit/state_machine.hpp"
 #include "raftkit/tcp_transport.hpp"
 
@@ -66,6 +67,7 @@ struct LaunchOptions {
   std::uint32_t program_version = 0;  ///< as in TcpTransportOptions
   AdmitProgram admit_program = {};    ///< as in TcpTransportOptions
   std::string admin_tool = {};        ///< as in TcpTransportOptions
+  SeedFactory seed = {};              ///< the data of a new cluster; empty: it starts without any
 };
 
 /// A running member and what it stands on. Destroying it ends the node abruptly; stop it first with
@@ -101,6 +103,11 @@ class Instance {
 /// · invalid_argument (no state machine) · whatever making the state machine gave.
 [[nodiscard]] Result<std::unique_ptr<Instance>> launch(boost::asio::any_io_executor executor,
                                                        LaunchOptions options);
+
+/// Prepares the data directory of an initial member as its first launch() would, with
+/// LaunchOptions::seed, but opens no port and contacts no other member. Errors: as launch() ·
+/// already_exists: the directory belongs to a member already.
+[[nodiscard]] Result<void> initialise(LaunchOptions options);
 
 /// What to add to a message about an address that this host does not have: if --initial-cluster has
 /// one member here, and it is not --name, the options are those of another host. Otherwise empty.

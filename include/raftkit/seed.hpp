@@ -1,0 +1,40 @@
+// The data that a new cluster starts from: a backup, or a database that exists already.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "raftkit/membership.hpp"
+#include "raftkit/result.hpp"
+#include "raftkit/state_machine.hpp"
+#include "raftkit/types.hpp"
+
+namespace raftkit {
+
+/// The IDs of a new cluster and of its initial members, if they do not come from the --initial
+/// options.
+struct Founding {
+  ClusterId cluster;
+  NodeId self;
+  std::vector<Member> members;  ///< All are voters. Only `id` and `peer_urls` are used.
+};
+
+/// Every initial member of the cluster must be given a seed with the same data. The cluster's ID
+/// includes a digest of the data, so members with other data, or with none, refuse each other.
+/// Members that join later need no seed.
+struct Seed {
+  /// Replaces the whole state of the state machine with the data, as StateMachine::restore() does,
+  /// and returns a digest of the data that is the same on every member. It is called again if a
+  /// first start was interrupted.
+  std::function<Result<std::string>(StateMachine&, const SnapshotMeta&)> install;
+  /// The new cluster's log continues after this entry. The index must be at least 2.
+  EntryId last = {Term{1}, Index{2}};
+  std::optional<Founding> founding = {};
+};
+
+/// Called only at the first start of an initial member.
+using SeedFactory = std::function<Result<Seed>()>;
+
+}  // namespace raftkit
