@@ -50,6 +50,8 @@ class PolicyEditor {
         return grant_permission(change.grant_permission());
       case AuthChange::kRevokePermission:
         return revoke_permission(change.revoke_permission());
+      case AuthChange::kSetSecret:
+        return set_secret(change.set_secret());
       case AuthChange::CHANGE_NOT_SET:
         break;
     }
@@ -75,6 +77,14 @@ class PolicyEditor {
     if (root == nullptr) return RequestError::root_user_missing;
     if (!auth::holds(*root, kRoot)) return RequestError::root_role_missing;
     policy_.settings.set_enabled(true);
+    policy_.settings.set_secret(secret);
+    has_changed_ = true;
+    return {};
+  }
+
+  /// Only the first secret counts, so several members may propose one at the same time.
+  Refusal set_secret(const std::string& secret) {
+    if (!policy_.is_enabled() || !policy_.settings.secret().empty()) return {};
     policy_.settings.set_secret(secret);
     has_changed_ = true;
     return {};

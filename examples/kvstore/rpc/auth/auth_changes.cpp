@@ -51,6 +51,7 @@ Subject subject_of(const AuthChange& change) {
       return {.role = change.revoke_permission().role()};
     case AuthChange::kEnable:
     case AuthChange::kDisable:
+    case AuthChange::kSetSecret:
     case AuthChange::CHANGE_NOT_SET:
       break;
   }
