@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/membership_changer.hpp"
+#include "driver/snapshot_steps.hpp"
 
 namespace raftkit::driver {
 
@@ -174,16 +175,57 @@ Result<NewestMembers> newest_members(LogStorage& log,
   return newest;
 }
 
+Result<void> begin_after(LogStorage& log, GroupId group, const SnapshotMeta& snapshot) {
+  PersistBatch batch;
+  batch.group = group;
+  batch.snapshot = snapshot;
+  batch.hard_state = HardState{snapshot.last.term, std::nullopt, snapshot.last.index};
+  batch.sync_hard_state = true;
+  return log.write({&batch, 1});
+}
+
+Result<void> save_seed(StateMachine& state_machine,
+                       SnapshotStore& snapshots,
+                       const SnapshotMeta& seed) {
+  const SnapshotSteps steps(state_machine, StateMachineKind::in_memory, snapshots);
+  const auto state = steps.capture(seed);
+  if (state) return steps.write(**state, seed);
+  if (state.error() != Errc::not_supported) return state.error();
+  return Error(Errc::not_supported,
+               "a state machine in memory needs capture() and restore() to start from a seed");
+}
+
 }  // namespace
 
 Result<void> bootstrap(LogStorage& log, GroupId group, const MembershipPtr& membership) {
   if (auto fits = core::check_growth({}, *membership); !fits) return fits;
-  PersistBatch batch;
-  batch.group = group;
-  batch.snapshot = SnapshotMeta{kBootstrap, membership};
-  batch.hard_state = HardState{kBootstrap.term, std::nullopt, kBootstrap.index};
-  batch.sync_hard_state = true;
-  return log.write({&batch, 1});
+  return begin_after(log, group, {kBootstrap, membership});
+}
+
+Result<void> check_seed(const SnapshotMeta& seed) {
+  // Recovery takes a snapshot at kBootstrap for empty, and a leader would send a new member only
+  // the log after it. The upper limit leaves the cluster room to count on.
+  constexpr std::uint64_t limit = std::uint64_t{1} << 62;
+  const auto [term, index] = seed.last;
+  if (term < kBootstrap.term || index <= kBootstrap.index || term.value > limit ||
+      index.value > limit) {
+    return Error(Errc::invalid_argument,
+                 "a seed cannot end at term " + to_string(term) + " and index " + to_string(index) +
+                     ": the term must be from 1 to 2^62, and the index from 2 to 2^62");
+  }
+  return core::check_growth({}, *seed.membership);
+}
+
+Result<void> bootstrap_from_seed(LogStorage& log,
+                                 SnapshotStore& snapshots,
+                                 StateMachine& state_machine,
+                                 GroupId group,
+                                 const SnapshotMeta& seed) {
+  if (auto valid = check_seed(seed); !valid) return valid;
+  if (state_machine.kind() == StateMachineKind::in_memory) {
+    if (auto saved = save_seed(state_machine, snapshots, seed); !saved) return saved;
+  }
+  return begin_after(log, group, seed);
 }
 
 Result<void> begin_to_join(LogStorage& log, GroupId group) {

@@ -3,6 +3,7 @@
 
 #include "raftkit/log_storage.hpp"
 #include "raftkit/snapshot.hpp"
+#include "raftkit/state_machine.hpp"
 
 #include "driver/driver.hpp"
 
@@ -24,8 +25,24 @@ inline constexpr EntryId kBootstrap{Term{1}, Index{1}};
                                      GroupId group,
                                      const MembershipPtr& membership);
 
-/// The same for a member that was added to a group that runs: a log that no leader can continue, so
-/// that it begins with a snapshot, which says who the members are. The leader calls it.
+/// Checks that a new log can begin after `seed.last`, with `seed.membership`.
+/// Errors: invalid_argument · command_too_large: as bootstrap().
+[[nodiscard]] Result<void> check_seed(const SnapshotMeta& seed);
+
+/// Begins the log of a new group whose members all start from the same data. `state_machine` must
+/// hold those data already, as of `seed.last`. If it is in memory, its state is first saved in
+/// `snapshots`. The call can be repeated after a crash.
+/// Errors: as check_seed() · those of the stores · state_machine_failed · not_supported: a state
+/// machine in memory has no capture().
+[[nodiscard]] Result<void> bootstrap_from_seed(LogStorage& log,
+                                               SnapshotStore& snapshots,
+                                               StateMachine& state_machine,
+                                               GroupId group,
+                                               const SnapshotMeta& seed);
+
+/// As bootstrap(), for a member that was added to a group that runs: a log that no leader can
+/// continue, so that it begins with a snapshot, which says who the members are. The leader calls
+/// it.
 [[nodiscard]] Result<void> begin_to_join(LogStorage& log, GroupId group);
 
 /// What to write to `log` so that `self` is the only member of its group: for when most members
