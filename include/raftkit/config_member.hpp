@@ -63,6 +63,13 @@ struct MemberOptions {
   /// Take certificates of members that are for other hosts than theirs.
   bool skip_peer_san_verification = false;
   std::uint64_t self_signed_cert_validity = 1;  ///< years
+  /// Peer URLs of the running cluster that this member was added to. If there are any,
+  /// initial_cluster and initial_cluster_state are not used.
+  std::vector<Url> initial_join = {};
+  /// The backup that a new cluster starts from. It takes precedence over LaunchOptions::seed.
+  std::string initial_backup = {};
+  /// The file to which run_until_signal() writes a backup on SIGUSR1.
+  std::string backup_file = {};
 
   /// Whole heartbeat intervals in an election timeout, at least 5 if validate() agrees.
   [[nodiscard]] std::uint64_t election_timeout_ticks() const {

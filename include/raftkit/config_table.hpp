@@ -38,6 +38,9 @@ struct Option {
   /// With OptionScope::never: --help lists the option as refused instead of ignored. The program
   /// must refuse it in a check of its own.
   bool is_refused = false;
+  /// Another option with the same name takes this one's place, whichever is added first. raftkit's
+  /// newer options have this set, because a program may have used their names already.
+  bool is_replaceable = false;
 };
 
 struct OptionRow {
@@ -56,6 +59,9 @@ struct Program {
   /// The program's page for operators, to which the help of --force-new-cluster refers; empty:
   /// none.
   std::string operations_page = {};
+  /// Whether add_member_options() adds --initial-backup and --backup-file. Set it to false if the
+  /// program has a backup format of its own, or does not call run_until_signal().
+  bool has_backup_options = true;
 };
 
 struct Run;
@@ -68,8 +74,8 @@ class OptionTable {
 
   explicit OptionTable(Program program) : program_(std::move(program)) {}
 
-  /// Names must be new to the table, and none of "help", "h", "version". A mistake here makes every
-  /// parse() fail with its description.
+  /// Names must be new to the table (but see Option::is_replaceable), and none of "help", "h",
+  /// "version". A mistake here makes every parse() fail with its description.
   void add(Option option, std::unique_ptr<OptionValue> value);
   /// Checks run in the order of their addition until one refuses.
   void add_check(Check check) { checks_.push_back(std::move(check)); }

@@ -128,6 +128,31 @@ void add_clustering_group(OptionTable& table, MemberOptions& options) {
             bind(options.pre_vote));
 }
 
+void add_join_and_backups(OptionTable& table, MemberOptions& options) {
+  table.add({.name = "initial-join",
+             .group = "Clustering",
+             .help = "Peer URL of any member of the running cluster to which this member has been "
+                     "added, or several URLs separated by commas. It replaces --initial-cluster "
+                     "and --initial-cluster-state.",
+             .scope = OptionScope::first_start,
+             .is_replaceable = true},
+            bind(options.initial_join));
+  if (!table.program().has_backup_options) return;
+  table.add({.name = "initial-backup",
+             .group = "Clustering",
+             .help = "Backup file from which a new cluster starts. Give the same backup to every "
+                     "member in --initial-cluster.",
+             .scope = OptionScope::first_start,
+             .is_replaceable = true},
+            bind_plain(options.initial_backup));
+  table.add({.name = "backup-file",
+             .group = "Member",
+             .help = "File to which this member writes a backup when it receives SIGUSR1. The "
+                     "previous backup is replaced only when the new one is complete.",
+             .is_replaceable = true},
+            bind_plain(options.backup_file));
+}
+
 void add_logging_group(OptionTable& table, MemberOptions& options) {
   table.add({.name = "logger",
              .group = "Logging",
@@ -234,6 +259,7 @@ void add_member_options(OptionTable& table, MemberOptions& options) {
   add_name_and_places(table, options);
   add_snapshots_and_timing(table, options);
   add_clustering_group(table, options);
+  add_join_and_backups(table, options);
   add_security_group(table, options);
   add_logging_group(table, options);
   add_unsafe_group(table, options);

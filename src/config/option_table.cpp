@@ -19,6 +19,10 @@ bool is_well_formed(std::string_view name) {
 }  // namespace
 
 void OptionTable::add(Option option, std::unique_ptr<OptionValue> value) {
+  if (option.is_replaceable && find(option.name) != nullptr) return;
+  std::erase_if(rows_, [&](const OptionRow& row) {
+    return row.option.is_replaceable && row.option.name == option.name;
+  });
   if (!is_well_formed(option.name) || is_reserved(option.name) || find(option.name) != nullptr) {
     validity_ = Error(Errc::invalid_option,
                       "the option table is wrong: " + quoted(option.name) +

@@ -62,6 +62,11 @@ Result<void> check_path(std::string_view option, const std::string& path) {
                  "directory really has this name");
 }
 
+Result<void> check_backup_paths(const MemberOptions& options) {
+  if (auto checked = check_path("initial-backup", options.initial_backup); !checked) return checked;
+  return check_path("backup-file", options.backup_file);
+}
+
 Result<void> check_peer_tls(const MemberOptions& options) {
   PortTls copy = options.peer_tls;
   Run unused;
@@ -130,6 +135,7 @@ Result<void> validate(const MemberOptions& options) {
   if (auto checked = check_name(options.name); !checked) return checked;
   if (auto checked = check_data_dir(options); !checked) return checked;
   if (auto checked = check_path("wal-dir", options.wal_dir); !checked) return checked;
+  if (auto checked = check_backup_paths(options); !checked) return checked;
   if (auto checked = check_listen_urls("listen-peer-urls", listen, true); !checked) return checked;
   if (auto checked = check_peer_tls(options); !checked) return checked;
   if (auto checked =

@@ -194,7 +194,9 @@ config::Program program() {
                      "Experimental",
                      "Unsafe",
                      "Deprecated"},
-          .operations_page = "runbooks.md"};
+          .operations_page = "runbooks.md",
+          // Its backups are etcd's snapshot files.
+          .has_backup_options = false};
 }
 
 }  // namespace
