@@ -116,6 +116,22 @@ Result<SnapshotFileReader> SnapshotFileReader::open(Disk& disk, const std::strin
   if (!file) return std::move(file).error();
   SnapshotFileReader reader(*std::move(file), path);
   if (auto header = reader.read_header(); !header) return std::move(header).error();
+  const EntryId last = reader.meta_.last;
+  if (file_name(path) != snapshot_file_name(last))
+    return reader.damaged(
+        0, "the file name does not match the content, which is snapshot " + to_string(last));
+  if (auto end = reader.check_end(); !end) return std::move(end).error();
+  return reader;
+}
+
+Result<SnapshotFileReader> SnapshotFileReader::open_backup(Disk& disk, const std::string& path) {
+  auto file = disk.open_readable(path);
+  if (!file) return std::move(file).error();
+  SnapshotFileReader reader(*std::move(file), path);
+  const auto magic = reader.bytes_at(0, kMagic.size());
+  if (magic ? *magic != kMagic : magic.error() == Errc::corrupt_data)
+    return Error(Errc::corrupt_data, path + " is not a raftkit backup file");
+  if (auto header = reader.read_header(); !header) return std::move(header).error();
   if (auto end = reader.check_end(); !end) return std::move(end).error();
   return reader;
 }
@@ -152,9 +168,6 @@ Result<void> SnapshotFileReader::read_header() {
   if (!decoded) return damaged(0, decoded.error().message());
   meta_.membership = std::make_shared<const Membership>(*std::move(decoded));
   offset_ = kFixedHeaderBytes + length + kCrcBytes;
-  if (file_name(path_) != snapshot_file_name(meta_.last))
-    return damaged(
-        0, "the file name does not match the content, which is snapshot " + to_string(meta_.last));
   return {};
 }
 
@@ -164,7 +177,8 @@ Result<void> SnapshotFileReader::check_end() {
   const auto end = bytes_at(place, kEndBytes);
   if (!end) return end.error();
   RecordReader reader(std::string_view(*end).substr(kChunkHeaderBytes));
-  if (*end != encoded_end(header_crc_, reader.take<std::uint64_t>()))
+  content_bytes_ = reader.take<std::uint64_t>();
+  if (*end != encoded_end(header_crc_, content_bytes_))
     return damaged(place, "the file is truncated");
   return {};
 }

@@ -64,8 +64,12 @@ class SnapshotFileReader {
   /// Checks name, header and end; not the content.
   /// Errors: not_found · io_error · corrupt_data, naming the file.
   [[nodiscard]] static Result<SnapshotFileReader> open(Disk& disk, const std::string& path);
+  /// The same for a backup, which may have any name.
+  [[nodiscard]] static Result<SnapshotFileReader> open_backup(Disk& disk, const std::string& path);
 
   [[nodiscard]] const SnapshotMeta& meta() const { return meta_; }
+  /// The length of the content, according to the end of the file.
+  [[nodiscard]] std::uint64_t content_bytes() const { return content_bytes_; }
 
   /// As SnapshotSource::read. Errors: io_error · corrupt_data, naming file and offset.
   [[nodiscard]] Result<std::size_t> read(std::span<std::byte> buffer);
@@ -84,6 +88,7 @@ class SnapshotFileReader {
   std::string path_;
   SnapshotMeta meta_;
   std::uint32_t header_crc_ = 0;
+  std::uint64_t content_bytes_ = 0;
   std::uint64_t offset_ = 0;  // in the file, of the next chunk
   std::uint64_t total_ = 0;   // of the content in chunks read
   std::string chunk_;

@@ -1,0 +1,96 @@
+// Backups: the state of a state machine in one checksummed file, and seeds that are made from it.
+//
+// write_backup(), verify_backup() and open_backup() are in raftkit::wal, and so in
+// raftkit::storage. Everything else needs raftkit::assembly.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "raftkit/disk.hpp"
+#include "raftkit/result.hpp"
+#include "raftkit/seed.hpp"
+#include "raftkit/snapshot.hpp"
+
+namespace raftkit {
+
+class Node;
+
+/// The description of a backup file.
+struct BackupInfo {
+  SnapshotMeta meta;                ///< the last applied entry, and the membership at that time
+  std::uint64_t content_bytes = 0;  ///< the size of the state machine's data
+};
+
+struct BackupProgress {
+  std::uint64_t done_bytes = 0;
+  std::optional<std::uint64_t> total_bytes = {};  ///< not known while a backup is written
+};
+
+struct BackupOptions {
+  storage::Disk* disk = nullptr;  ///< null: the operating system's
+  /// Called after each piece of at most 256 KiB, on the thread that reads or writes the file.
+  std::function<void(const BackupProgress&)> progress = {};
+};
+
+/// Writes all of `source` to PATH.tmp, and renames that file to `path` when it is complete and
+/// durable. If anything fails before that, a file at `path` is unchanged. Blocks, and uses less
+/// than 1 MiB of memory.
+/// Errors: those of `source` · not_found: the directory does not exist · already_locked: another
+/// backup is being written to `path` · out_of_space · io_error.
+[[nodiscard]] Result<BackupInfo> write_backup(SnapshotSource& source,
+                                              const std::string& path,
+                                              const BackupOptions& options = {});
+
+/// Reads the whole file and checks every checksum.
+/// Errors: not_found · io_error · corrupt_data: the file is damaged, truncated or not a backup.
+[[nodiscard]] Result<BackupInfo> verify_backup(const std::string& path,
+                                               const BackupOptions& options = {});
+
+/// Opens the content of a backup. The source returns no byte that it has not checked.
+/// Errors, from here or from the source: as verify_backup().
+[[nodiscard]] Result<std::unique_ptr<SnapshotSource>> open_backup(
+    const std::string& path, const BackupOptions& options = {});
+
+/// Opens data in the format that StateMachine::restore() reads.
+using SourceFactory = std::function<Result<std::unique_ptr<SnapshotSource>>()>;
+
+/// Returns a seed that passes the content of a source to StateMachine::restore(). Its digest is the
+/// SHA-256 of the content, so every initial member needs the same bytes. The log continues after
+/// the source's `meta().last`. If that is left empty, it continues after the default of Seed::last.
+/// The source's membership is not used.
+[[nodiscard]] SeedFactory seed_from_source(SourceFactory open);
+
+/// The same for a backup file, which is verified before the state machine sees any of it. The file
+/// is opened only if the seed is needed.
+[[nodiscard]] SeedFactory seed_from_backup(std::string path, BackupOptions options = {});
+
+/// A backup that async_backup() has started. The destructor cancels it and waits for its thread, so
+/// destroy it before the node and the state machine, and not inside its own handler.
+class BackupTask {
+ public:
+  BackupTask() = default;
+  BackupTask(const BackupTask&) = delete;
+  BackupTask(BackupTask&&) = delete;
+  BackupTask& operator=(const BackupTask&) = delete;
+  BackupTask& operator=(BackupTask&&) = delete;
+  virtual ~BackupTask() = default;
+};
+
+using BackupHandler = std::function<void(Result<BackupInfo>)>;
+
+/// Captures the state that `node` has applied, and writes it with write_backup() on a new thread
+/// while the node continues to serve. A follower may lag: to include every acknowledged write, wait
+/// for a linearizable read first. `done` is called once, on that thread, and must not throw.
+/// Errors: as Node::async_capture() and write_backup() · stopped: the task was destroyed ·
+/// unavailable: the node has not applied any entry yet.
+/// Threads: any.
+[[nodiscard]] std::unique_ptr<BackupTask> async_backup(Node& node,
+                                                       std::string path,
+                                                       BackupOptions options,
+                                                       BackupHandler done);
+
+}  // namespace raftkit
