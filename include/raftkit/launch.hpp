@@ -78,11 +78,19 @@ class Instance {
   [[nodiscard]] const Node& node() const { return *node_; }
   [[nodiscard]] StateMachine& state_machine() { return *state_machine_; }
   [[nodiscard]] const std::string& data_directory() const { return data_directory_; }
+  /// MemberOptions::backup_file.
+  [[nodiscard]] const std::string& backup_file() const { return backup_file_; }
+  /// As StateMachineHome::disk.
+  [[nodiscard]] storage::Disk& disk() { return *disk_; }
+  [[nodiscard]] const std::shared_ptr<LogSink>& log_sink() const { return log_sink_; }
 
  private:
   friend class Launcher;
   std::string data_directory_;
+  std::string backup_file_;
+  std::shared_ptr<LogSink> log_sink_;
   std::unique_ptr<storage::Disk> unsynced_disk_;
+  storage::Disk* disk_ = nullptr;
   std::unique_ptr<storage::FileLock> lock_;
   std::unique_ptr<StateMachine> state_machine_;
   std::unique_ptr<Node> node_;  // uses what stands before it
@@ -100,7 +108,8 @@ class Instance {
 /// Errors, each with a sentence that names the option or the file and the remedy: invalid_option ·
 /// address_unavailable · already_locked · io_error · out_of_space · corrupt_data (damaged or
 /// missing parts) · store_mismatch (this member had another data directory before) · not_supported
-/// · invalid_argument (no state machine) · whatever making the state machine gave.
+/// · invalid_argument (no state machine, or an invalid seed) · cluster_mismatch (the other initial
+/// members started from different data) · whatever making the state machine, or the seed, gave.
 [[nodiscard]] Result<std::unique_ptr<Instance>> launch(boost::asio::any_io_executor executor,
                                                        LaunchOptions options);
 

@@ -16,7 +16,7 @@ namespace raftkit {
 /// The IDs of a new cluster and of its initial members, if they do not come from the --initial
 /// options.
 struct Founding {
-  ClusterId cluster;
+  ClusterId cluster;  ///< The cluster's ID is derived from this ID and the digest of the data.
   NodeId self;
   std::vector<Member> members;  ///< All are voters. Only `id` and `peer_urls` are used.
 };
@@ -27,7 +27,9 @@ struct Founding {
 struct Seed {
   /// Replaces the whole state of the state machine with the data, as StateMachine::restore() does,
   /// and returns a digest of the data that is the same on every member. It is called again if a
-  /// first start was interrupted.
+  /// first start was interrupted. It is called before StateMachine::applied_index(), which must
+  /// then return the index of the SnapshotMeta if the state machine is on disk. A state machine in
+  /// memory must implement capture() and restore().
   std::function<Result<std::string>(StateMachine&, const SnapshotMeta&)> install;
   /// The new cluster's log continues after this entry. The index must be at least 2.
   EntryId last = {Term{1}, Index{2}};

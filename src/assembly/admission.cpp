@@ -44,7 +44,8 @@ Result<RemoteCluster> ask_the_others(const config::InitialCluster& described,
 
 Result<Admission> find_admission(const RemoteCluster& cluster,
                                  const config::ClusterMember& self,
-                                 const std::string& admin_tool) {
+                                 const std::string& admin_tool,
+                                 JoinBy by) {
   const auto& members = cluster.membership.members;
   const auto found = std::find_if(members.begin(), members.end(), [&](const Member& member) {
     return member.peer_urls == self.peer_urls;
@@ -58,11 +59,14 @@ Result<Admission> find_admission(const RemoteCluster& cluster,
   }
   if (alike.size() == 1) return Admission{cluster.cluster, alike.front()};
   const std::string urls = joined(self.peer_urls);
+  const std::string option =
+      by == JoinBy::url ? "--initial-join" : "--initial-cluster-state existing";
+  const std::string list =
+      by == JoinBy::url ? "--initial-advertise-peer-urls" : "--initial-cluster";
   return Error(
       Errc::invalid_option,
-      "--initial-cluster-state existing: cluster " + to_string(cluster.cluster) +
-          " has no member with the peer URLs " + urls + ", which --initial-cluster lists for " +
-          self.name + ". Add it to the cluster first" +
+      option + ": cluster " + to_string(cluster.cluster) + " has no member with the peer URLs " +
+          urls + ", which " + list + " lists for " + self.name + ". Add it to the cluster first" +
           base::admin_command(admin_tool, "member add " + self.name + " --peer-urls=" + urls) +
           " (the members are " + described(cluster.membership) + ")");
 }

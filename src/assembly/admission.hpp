@@ -26,11 +26,15 @@ struct Admission {
                                                    std::chrono::milliseconds timeout,
                                                    const TlsOptions& tls = {});
 
+/// The option from which a joining member learns of the cluster.
+enum class JoinBy { initial_cluster, url };
+
 /// Finds the member of `cluster` that has the peer URLs of `self`. Errors: invalid_option if there
 /// is none.
 [[nodiscard]] Result<Admission> find_admission(const RemoteCluster& cluster,
                                                const config::ClusterMember& self,
-                                               const std::string& admin_tool = {});
+                                               const std::string& admin_tool = {},
+                                               JoinBy by = JoinBy::initial_cluster);
 
 /// Checks that member `id` may start without data, which is so only if `cluster` has never seen it
 /// run. Otherwise it could vote twice in one term. `missing` is the missing file, for the error

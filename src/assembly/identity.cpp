@@ -110,22 +110,15 @@ Result<Identity> read_identity(storage::Disk& disk, const std::string& path) {
   return identity;
 }
 
-Result<void> check_directory(storage::Disk& disk,
-                             const std::string& directory,
-                             LogSink& log,
-                             const std::string& admin_tool) {
+Result<void> check_directory(storage::Disk& disk, const std::string& directory, LogSink& log) {
   const std::string member = directory + "/member";
   if (disk.exists(member + "/identity")) return {};
   const std::string where = "--data-dir " + directory;
   if (is_etcds(disk, member) || is_etcds(disk, directory))
     return Error(Errc::invalid_option,
                  where +
-                     " holds the data of etcd, which cannot be read here and were left as they "
-                     "are. Choose another --data-dir" +
-                     (admin_tool.empty()
-                          ? ""
-                          : "; to migrate the keys, run both side by side and copy them with '" +
-                                admin_tool + " make-mirror'"));
+                     " holds the data of etcd, which this program cannot read. They were left as "
+                     "they are: choose another --data-dir");
   if (disk.exists(directory + "/identity") && disk.exists(directory + "/snapshots"))
     return Error(Errc::invalid_option,
                  where + " is a subdirectory of a data directory: use its parent directory");

@@ -35,8 +35,7 @@ struct Identity {
 /// data of etcd, or is the inside of a data directory.
 [[nodiscard]] Result<void> check_directory(storage::Disk& disk,
                                            const std::string& directory,
-                                           LogSink& log,
-                                           const std::string& admin_tool = {});
+                                           LogSink& log);
 
 /// Whether the data directory of `options` is that of the member they name. Errors: invalid_option:
 /// `identity` is that of another member of `cluster`.

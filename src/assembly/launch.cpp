@@ -3,16 +3,19 @@
 #include <algorithm>
 #include <chrono>
 
+#include "raftkit/backup.hpp"
 #include "raftkit/storage.hpp"
 #include "raftkit/stream.hpp"
 #include "raftkit/tcp_transport.hpp"
 
-#include "assembly/admission.hpp"
 #include "assembly/advertised_urls.hpp"
+#include "assembly/first_start.hpp"
 #include "assembly/identity.hpp"
 #include "assembly/listen_probe.hpp"
 #include "assembly/log_kinds.hpp"
 #include "assembly/log_place.hpp"
+#include "assembly/progress_log.hpp"
+#include "assembly/seeding.hpp"
 #include "base/no_throw.hpp"
 #include "driver/recovery.hpp"
 
@@ -22,8 +25,6 @@ namespace {
 
 using assembly::Identity;
 
-constexpr std::chrono::milliseconds kProbeTimeout{1000};
-constexpr std::chrono::seconds kJoinTimeout{10};  // as etcd
 constexpr std::size_t kMessageOverhead = std::size_t{1} << 20;
 
 const std::string kReplace =
@@ -35,13 +36,10 @@ Error in_context(const std::string& where, const Error& error) {
   return {error.code(), where + ": " + error.message()};
 }
 
-MembershipPtr initial_membership(const config::InitialCluster& cluster) {
-  Membership membership;
-  for (const config::ClusterMember& member : cluster.members) {
-    membership.voters.push_back(member.id);
-    membership.members.push_back({member.id, "", member.peer_urls, {}, {}});
-  }
-  return std::make_shared<const Membership>(std::move(membership));
+/// Returns whether the log holds no entry and no vote, so that its member has promised nothing.
+bool is_only_begun(const LoadedLog& loaded) {
+  return loaded.last == loaded.base.index && !loaded.hard_state.voted_for &&
+         loaded.hard_state.term <= loaded.base.term;
 }
 
 }  // namespace
@@ -56,8 +54,7 @@ class Launcher {
         disk_(choose_disk()) {}
 
   Result<std::unique_ptr<Instance>> run() {
-    using Step = Result<void> (Launcher::*)();
-    for (const Step step : {&Launcher::check_options,
+    auto done = take_steps({&Launcher::check_options,
                             &Launcher::check_addresses,
                             &Launcher::check_certificates,
                             &Launcher::take_directory,
@@ -66,13 +63,35 @@ class Launcher {
                             &Launcher::find_identity,
                             &Launcher::open_stores,
                             &Launcher::initialise,
-                            &Launcher::start_node}) {
-      if (auto done = (this->*step)(); !done) return std::move(done).error();
-    }
+                            &Launcher::start_node});
+    if (!done) return std::move(done).error();
+    instance_->backup_file_ = options_.member.backup_file;
+    instance_->log_sink_ = options_.log_sink;
+    instance_->disk_ = &disk_;
     return std::move(instance_);
   }
 
+  Result<void> run_offline() {
+    is_offline_ = true;
+    return take_steps({&Launcher::check_options,
+                       &Launcher::check_new_founder,
+                       &Launcher::take_directory,
+                       &Launcher::find_log,
+                       &Launcher::find_identity,
+                       &Launcher::open_stores,
+                       &Launcher::initialise});
+  }
+
  private:
+  using Step = Result<void> (Launcher::*)();
+
+  Result<void> take_steps(std::initializer_list<Step> steps) {
+    for (const Step step : steps) {
+      if (auto done = (this->*step)(); !done) return done;
+    }
+    return {};
+  }
+
   [[nodiscard]] storage::Disk& choose_disk() {
     storage::Disk& disk = options_.disk != nullptr ? *options_.disk : storage::posix_disk();
     if (!options_.member.unsafe_no_fsync) return disk;
@@ -80,9 +99,10 @@ class Launcher {
     return *instance_->unsynced_disk_;
   }
 
-  [[nodiscard]] std::string path(const char* name) const {
-    return instance_->data_directory_ + "/member/" + name;
+  [[nodiscard]] std::string member_directory() const {
+    return instance_->data_directory_ + "/member";
   }
+  [[nodiscard]] std::string path(const char* name) const { return member_directory() + "/" + name; }
   void log(LogLevel level, std::string_view event, const std::string& text) {
     options_.log_sink->log(level, event, text);
   }
@@ -135,8 +155,8 @@ class Launcher {
   Result<void> take_directory() {
     instance_->data_directory_ = options_.member.data_dir;
     const std::string where = "--data-dir " + instance_->data_directory_;
-    if (auto checked = assembly::check_directory(
-            disk_, instance_->data_directory_, *options_.log_sink, options_.admin_tool);
+    if (auto checked =
+            assembly::check_directory(disk_, instance_->data_directory_, *options_.log_sink);
         !checked)
       return checked;
     if (auto made = disk_.create_directories(instance_->data_directory_ + "/member"); !made) {
@@ -187,8 +207,21 @@ class Launcher {
     return {};
   }
 
+  Result<void> check_new_founder() {
+    if (assembly::is_joining(options_.member)) {
+      return Error(Errc::invalid_option,
+                   "only an initial member of a new cluster can be initialised without starting "
+                   "it: remove --initial-join and --initial-cluster-state existing");
+    }
+    if (!disk_.exists(options_.member.data_dir + "/member/identity")) return {};
+    return Error(Errc::already_exists,
+                 "--data-dir " + options_.member.data_dir +
+                     " holds the data of a member already: choose an empty directory");
+  }
+
   Result<void> find_identity() {
     auto identity = assembly::read_identity(disk_, path("identity"));
+    if (identity && is_offline_) return check_new_founder();  // another process was quicker
     if (identity) {
       identity_ = *identity;
       return check_parts();
@@ -219,16 +252,23 @@ class Launcher {
         "member_restart",
         "restarting a member from its data directory; the --initial options are ignored, except "
         "that a changed --initial-advertise-peer-urls announces a new address to the cluster");
+    log_ignored_seed("this member has data already. To restore, use an empty --data-dir");
     return warn_of_other_cluster();
   }
 
   // Of a member that joined, they say who belonged to the cluster then.
   Result<void> warn_of_other_cluster() {
-    if (options_.member.initial_cluster_state == config::ClusterState::existing) return {};
-    const auto given =
+    if (assembly::is_joining(options_.member)) return {};
+    auto given =
         config::make_initial_cluster(options_.member.initial_cluster,
                                      config::ClusterToken{options_.member.initial_cluster_token});
     if (!given) return {};
+    const bool is_founder = std::any_of(
+        given->members.begin(), given->members.end(), [this](const config::ClusterMember& member) {
+          return member.id == identity_->member;
+        });
+    if (is_founder && assembly::may_differ_only_in_seed(given->id, identity_->cluster))
+      given->id = identity_->cluster;
     if (given->id == identity_->cluster)
       return assembly::check_owner(*identity_, *given, options_.member);
     // A cluster of this member alone is what stands there when none was given.
@@ -242,34 +282,41 @@ class Launcher {
     return {};
   }
 
+  // An operator who gave --initial-backup may believe that it was restored.
+  void log_ignored_seed(const std::string& why) {
+    if (!options_.member.initial_backup.empty()) {
+      log(LogLevel::warn, "seed_ignored", "--initial-backup is ignored, because " + why);
+    } else if (options_.seed) {
+      log(LogLevel::info, "seed_ignored", "the initial data are ignored, because " + why);
+    }
+  }
+
+  [[nodiscard]] SeedFactory seed_factory() const {
+    const std::string& file = options_.member.initial_backup;
+    if (file.empty()) return options_.seed;
+    const BackupOptions reading{&disk_,
+                                assembly::log_progress(options_.log_sink, "reading " + file)};
+    return [from_backup = seed_from_backup(file, reading)]() -> Result<Seed> {
+      auto seed = from_backup();
+      if (!seed) return in_context("--initial-backup", seed.error());
+      return seed;
+    };
+  }
+
   Result<void> plan_first_start() {
-    const auto described = config::validate_bootstrap(options_.member, assembly::addresses_of_host);
-    if (!described) return described.error();
-    const config::ClusterMember& self = *described->find(options_.member.name);
-    const bool joins = options_.member.initial_cluster_state == config::ClusterState::existing;
-    return joins ? plan_to_join(*described, self) : plan_to_begin(*described, self);
+    const bool joins = assembly::is_joining(options_.member);
+    if (joins) log_ignored_seed("this member joins a running cluster, which sends it the data");
+    auto plan = joins ? assembly::plan_to_join(
+                            options_.member, member_directory(), tls_, options_.admin_tool)
+                      : assembly::plan_to_found(options_.member, seed_factory());
+    if (!plan) return std::move(plan).error();
+    first_start_ = *std::move(plan);
+    return joins || first_start_->seed ? Result<void>() : check_founder();
   }
 
-  Result<void> plan_to_begin(const config::InitialCluster& cluster,
-                             const config::ClusterMember& self) {
-    first_start_ = FirstStart{{cluster.id, self.id, assembly::draw_store_id(), {}},
-                              initial_membership(cluster)};
-    const auto known = assembly::ask_the_others(cluster, self, kProbeTimeout, tls_);
-    if (!known || known->cluster != cluster.id) return {};
-    return assembly::check_never_started(*known, self.id, path("identity"), kProbeTimeout, tls_);
-  }
-
-  // The IDs are those that the cluster gave, and so is everything that the log begins with.
-  Result<void> plan_to_join(const config::InitialCluster& described,
-                            const config::ClusterMember& self) {
-    const auto known = assembly::ask_the_others(described, self, kJoinTimeout, tls_);
-    if (!known) return in_context("--initial-cluster-state existing", known.error());
-    const auto admission = assembly::find_admission(*known, self, options_.admin_tool);
-    if (!admission) return admission.error();
-    first_start_ =
-        FirstStart{{admission->cluster, admission->member, assembly::draw_store_id(), {}}, nullptr};
-    return assembly::check_never_started(
-        *known, admission->member, path("identity"), kProbeTimeout, tls_);
+  [[nodiscard]] Result<void> check_founder() const {
+    if (is_offline_) return {};
+    return assembly::check_founder(*first_start_, member_directory(), tls_);
   }
 
   Result<void> open_stores() {
@@ -331,10 +378,11 @@ class Launcher {
     const bool is_untouched = !*loaded || ((*loaded)->last <= driver::kBootstrap.index &&
                                            !(*loaded)->hard_state.voted_for &&
                                            (*loaded)->hard_state.term <= driver::kBootstrap.term);
-    if (!is_untouched) {
+    if (!is_untouched && !was_begun_for_seed(**loaded)) {
       return Error(Errc::corrupt_data,
                    path("identity") + " is missing, but " + path_of(*log_kind_) + " was in use. " +
-                       log_place_->remedy_for_used_log() + kReplace);
+                       log_place_->remedy_for_used_log() + remedy_for_other_seed(**loaded) +
+                       kReplace);
     }
     const MembershipPtr& founders = first_start_->membership;
     if (founders == nullptr && *loaded && (*loaded)->last > Index{0}) {
@@ -344,11 +392,10 @@ class Launcher {
               " was created for a new cluster, but --initial-cluster-state is existing: remove " +
               path("") + " and start again");
     }
+    if (auto installed = install_seed(); !installed) return installed;
     if (auto saved = advertised_urls().save(); !saved)
       return in_context("--data-dir " + instance_->data_directory_, saved.error());
-    auto begun = founders == nullptr ? driver::begin_to_join(*log_store_, {})
-                                     : driver::bootstrap(*log_store_, {}, founders);
-    if (!begun) return begun;
+    if (auto begun = begin_log(); !begun) return begun;
     identity_ = first_start_->identity;
     identity_->kind = instance_->state_machine_->kind();
     if (auto claimed = log_place_->claim(disk_, *identity_); !claimed) return claimed;
@@ -363,6 +410,46 @@ class Launcher {
                             {"member", to_string(identity_->member)},
                             {"name", options_.member.name}});
     return {};
+  }
+
+  // An earlier first start with the same seed was interrupted before it wrote the identity.
+  [[nodiscard]] bool was_begun_for_seed(const LoadedLog& loaded) const {
+    return first_start_->seed && loaded.base == first_start_->seed->last && is_only_begun(loaded);
+  }
+
+  [[nodiscard]] std::string remedy_for_other_seed(const LoadedLog& loaded) const {
+    if (!is_only_begun(loaded)) return {};
+    return "If a first start from a backup or from initial data was interrupted, repeat it with "
+           "the same data, or remove " +
+           path("") + " and that log. ";
+  }
+
+  // The cluster ID depends on the data, so only now can the other members be asked about it.
+  Result<void> install_seed() {
+    if (!first_start_->seed) return {};
+    const Seed& seed = *first_start_->seed;
+    options_.log_sink->log(
+        LogLevel::info,
+        "seed_install",
+        "installing the initial data of a new cluster",
+        {{"term", to_string(seed.last.term)}, {"index", to_string(seed.last.index)}});
+    ClusterId& cluster = first_start_->identity.cluster;
+    const auto derived =
+        assembly::install_seed(seed, *instance_->state_machine_, first_start_->membership, cluster);
+    if (!derived) return in_context("cannot install the initial data", derived.error());
+    cluster = *derived;
+    return check_founder();
+  }
+
+  Result<void> begin_log() {
+    const MembershipPtr& founders = first_start_->membership;
+    if (founders == nullptr) return driver::begin_to_join(*log_store_, {});
+    if (!first_start_->seed) return driver::bootstrap(*log_store_, {}, founders);
+    return driver::bootstrap_from_seed(*log_store_,
+                                       *snapshots_,
+                                       *instance_->state_machine_,
+                                       {},
+                                       {first_start_->seed->last, founders});
   }
 
   // Under a new ID, so that the others, should they come back, do not take it for one of theirs: it
@@ -396,7 +483,10 @@ class Launcher {
   // A restart without the option advertises nothing: its default is no address that was given.
   [[nodiscard]] assembly::AdvertisedUrls advertised_urls() const {
     auto urls = config::texts(options_.member.initial_advertise_peer_urls);
-    if (!first_start_ && urls == std::vector{std::string(config::kDefaultPeerUrl)}) urls.clear();
+    const bool has_founding = first_start_ && first_start_->seed && first_start_->seed->founding;
+    if ((!first_start_ || has_founding) &&
+        urls == std::vector{std::string(config::kDefaultPeerUrl)})
+      urls.clear();
     return {&disk_, path("advertised"), std::move(urls)};
   }
 
@@ -476,12 +566,8 @@ class Launcher {
     return {};
   }
 
-  struct FirstStart {
-    Identity identity;
-    MembershipPtr membership;  // null: the member joins, and learns it from the leader
-  };
-
   boost::asio::any_io_executor executor_;
+  bool is_offline_ = false;  // no port is opened, and no other member is contacted
   LaunchOptions options_;
   TlsOptions tls_;  // of the peer port
   std::unique_ptr<Instance> instance_;
@@ -489,7 +575,7 @@ class Launcher {
   std::optional<assembly::LogPlace> log_place_;
   const assembly::LogKind* log_kind_ = nullptr;
   std::optional<Identity> identity_;
-  std::optional<FirstStart> first_start_;
+  std::optional<assembly::FirstStart> first_start_;
   std::unique_ptr<LogStorage> log_store_;
   std::unique_ptr<SnapshotStore> snapshots_;
 };
@@ -497,6 +583,10 @@ class Launcher {
 Result<std::unique_ptr<Instance>> launch(boost::asio::any_io_executor executor,
                                          LaunchOptions options) {
   return Launcher(std::move(executor), std::move(options)).run();
+}
+
+Result<void> initialise(LaunchOptions options) {
+  return Launcher({}, std::move(options)).run_offline();
 }
 
 std::string note_on_host(const config::MemberOptions& options) {

@@ -101,7 +101,8 @@ Error cluster_mismatch(NodeId left, ClusterId lefts, NodeId right, ClusterId rig
           "cluster ID mismatch: member " + to_string(left) + " belongs to cluster " +
               to_string(lefts) + ", member " + to_string(right) + " to cluster " +
               to_string(rights) +
-              "; compare --initial-cluster and --initial-cluster-token of both"};
+              "; compare --initial-cluster and --initial-cluster-token of both, and the backup or "
+              "initial data from which each one started"};
 }
 
 }  // namespace

@@ -56,16 +56,11 @@ TEST_CASE("The data of etcd are recognised, and nothing is added to them", "[ass
         }) == 1);
 }
 
-TEST_CASE("Only a program with a tool like etcdctl offers to copy the keys of etcd", "[assembly]") {
+TEST_CASE("The refusal of the data of etcd says what to do", "[assembly]") {
   const TemporaryDirectory directory;
   make_file(directory / "member/snap/db");
-  Lines log;
 
-  CHECK(refusal_of(directory.path()).ends_with("Choose another --data-dir"));
-  CHECK(check_directory(storage::posix_disk(), directory.path(), log, "etcdctl")
-            .error()
-            .message()
-            .ends_with("copy them with 'etcdctl make-mirror'"));
+  CHECK(refusal_of(directory.path()).ends_with("left as they are: choose another --data-dir"));
 }
 
 TEST_CASE("A member that began among the data of etcd goes on", "[assembly]") {

@@ -1,0 +1,163 @@
+#include "assembly/first_start.hpp"
+
+#include <algorithm>
+#include <chrono>
+
+#include "raftkit/tcp_transport.hpp"
+
+#include "assembly/admission.hpp"
+#include "assembly/listen_probe.hpp"
+#include "assembly/seeding.hpp"
+#include "base/no_throw.hpp"
+#include "driver/recovery.hpp"
+
+namespace raftkit::assembly {
+
+namespace {
+
+constexpr std::chrono::milliseconds kProbeTimeout{1000};
+constexpr std::chrono::seconds kJoinTimeout{10};  // as etcd
+
+Result<Founding> founding_of(const config::MemberOptions& options) {
+  const auto cluster = config::validate_bootstrap(options, addresses_of_host);
+  if (!cluster) return cluster.error();
+  Founding founding{cluster->id, cluster->find(options.name)->id, {}};
+  for (const config::ClusterMember& member : cluster->members)
+    founding.members.push_back({.id = member.id, .peer_urls = member.peer_urls});
+  return founding;
+}
+
+Result<FirstStart> plan_of(const Founding& founding) {
+  const auto invalid = [](const std::string& what) {
+    return Error(Errc::invalid_argument, "Seed::founding is invalid: " + what);
+  };
+  if (founding.cluster == ClusterId{}) return invalid("the cluster ID is 0");
+  std::vector<Member> sorted = founding.members;
+  std::sort(sorted.begin(), sorted.end(), [](const Member& left, const Member& right) {
+    return left.id < right.id;
+  });
+  Membership membership;
+  for (Member& member : sorted) {
+    if (member.id == NodeId{} || membership.contains(member.id))
+      return invalid("the member ID " + to_string(member.id) + " is 0 or is listed twice");
+    if (member.peer_urls.empty())
+      return invalid("member " + to_string(member.id) + " has no peer URL");
+    std::sort(member.peer_urls.begin(), member.peer_urls.end());
+    membership.voters.push_back(member.id);
+    membership.members.push_back({.id = member.id, .peer_urls = std::move(member.peer_urls)});
+  }
+  if (!membership.contains(founding.self))
+    return invalid("this member, " + to_string(founding.self) + ", is not among the members");
+  return FirstStart{{founding.cluster, founding.self, draw_store_id(), {}},
+                    std::make_shared<const Membership>(std::move(membership))};
+}
+
+Result<FirstStart> plan_without_seed(const config::MemberOptions& options) {
+  const auto founding = founding_of(options);
+  if (!founding) return founding.error();
+  return plan_of(*founding);
+}
+
+Error different_data(const Identity& self, ClusterId theirs, const std::string& member_directory) {
+  return {Errc::cluster_mismatch,
+          "the running members started from different data than this one: they belong to cluster " +
+              to_string(theirs) + ", and this member would belong to cluster " +
+              to_string(self.cluster) +
+              ". Give every initial member the same backup or initial data, and stop all members "
+              "of an earlier cluster first. Remove " +
+              member_directory +
+              " before you start this member with other data or with none. If this member has "
+              "lost its data directory, remove it from the cluster and add it again"};
+}
+
+struct JoinRequest {
+  config::ClusterMember self;
+  RemoteCluster cluster;
+};
+
+Result<JoinRequest> ask_by_url(const config::MemberOptions& options, const TlsOptions& tls) {
+  auto known = fetch_members(
+      config::texts(options.initial_join), kJoinTimeout, kClientUrlsAttribute, {}, tls);
+  if (!known) {
+    return Error(
+        known.error().code(),
+        "--initial-join must be the peer URL of a running member: " + known.error().message());
+  }
+  auto urls = config::texts(options.initial_advertise_peer_urls);
+  std::sort(urls.begin(), urls.end());
+  return JoinRequest{{options.name, std::move(urls), {}}, *std::move(known)};
+}
+
+Result<JoinRequest> ask_initial_cluster(const config::MemberOptions& options,
+                                        const TlsOptions& tls) {
+  const auto described = config::validate_bootstrap(options, addresses_of_host);
+  if (!described) return described.error();
+  const config::ClusterMember& self = *described->find(options.name);
+  auto known = ask_the_others(*described, self, kJoinTimeout, tls);
+  if (!known) {
+    return Error(known.error().code(),
+                 "--initial-cluster-state existing: " + known.error().message());
+  }
+  return JoinRequest{self, *std::move(known)};
+}
+
+}  // namespace
+
+bool is_joining(const config::MemberOptions& options) {
+  return options.initial_cluster_state == config::ClusterState::existing ||
+         !options.initial_join.empty();
+}
+
+Result<FirstStart> plan_to_found(const config::MemberOptions& options,
+                                 const SeedFactory& make_seed) {
+  if (!make_seed) return plan_without_seed(options);
+  auto seed = base::no_throw(Errc::state_machine_failed, make_seed);
+  if (!seed) return std::move(seed).error();
+  if (!seed->install) return Error(Errc::invalid_argument, "Seed::install is not set");
+  const std::optional<Founding>& founding = seed->founding;
+  auto plan = founding ? plan_of(*founding) : plan_without_seed(options);
+  if (!plan) return plan;
+  if (auto valid = driver::check_seed({seed->last, plan->membership}); !valid) return valid.error();
+  plan->seed = *std::move(seed);
+  return plan;
+}
+
+Result<void> check_founder(const FirstStart& plan,
+                           const std::string& member_directory,
+                           const TlsOptions& tls) {
+  const Identity& self = plan.identity;
+  std::optional<ClusterId> of_other_data;
+  for (const Member& other : plan.membership->members) {
+    if (other.id == self.member) continue;
+    const auto known = fetch_members(other.peer_urls, kProbeTimeout, kClientUrlsAttribute, {}, tls);
+    if (!known) continue;
+    if (known->cluster == self.cluster) {
+      return check_never_started(
+          *known, self.member, member_directory + "/identity", kProbeTimeout, tls);
+    }
+    // The next member may still have the same data as this one.
+    if (may_differ_only_in_seed(known->cluster, self.cluster) &&
+        known->membership.contains(self.member))
+      of_other_data = known->cluster;
+  }
+  if (of_other_data) return different_data(self, *of_other_data, member_directory);
+  return {};
+}
+
+Result<FirstStart> plan_to_join(const config::MemberOptions& options,
+                                const std::string& member_directory,
+                                const TlsOptions& tls,
+                                const std::string& admin_tool) {
+  const bool is_by_url = !options.initial_join.empty();
+  const auto asked = is_by_url ? ask_by_url(options, tls) : ask_initial_cluster(options, tls);
+  if (!asked) return asked.error();
+  const auto admission = find_admission(
+      asked->cluster, asked->self, admin_tool, is_by_url ? JoinBy::url : JoinBy::initial_cluster);
+  if (!admission) return admission.error();
+  const auto is_new = check_never_started(
+      asked->cluster, admission->member, member_directory + "/identity", kProbeTimeout, tls);
+  if (!is_new) return is_new.error();
+  return FirstStart{{admission->cluster, admission->member, draw_store_id(), {}}, nullptr};
+}
+
+}  // namespace raftkit::assembly

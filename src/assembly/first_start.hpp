@@ -1,0 +1,47 @@
+// The plan for a member's first start: its IDs, the initial membership, and the seed.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "raftkit/config_member.hpp"
+#include "raftkit/membership.hpp"
+#include "raftkit/result.hpp"
+#include "raftkit/seed.hpp"
+#include "raftkit/tls_options.hpp"
+
+#include "assembly/identity.hpp"
+
+namespace raftkit::assembly {
+
+struct FirstStart {
+  /// With a seed, the cluster ID is final only after the seed has been installed.
+  Identity identity;
+  MembershipPtr membership;  ///< null: the member joins, and learns it from the leader
+  std::optional<Seed> seed = {};
+};
+
+/// Returns whether the options describe a member that was added to a running cluster.
+[[nodiscard]] bool is_joining(const config::MemberOptions& options);
+
+/// Plans the start of an initial member. `make_seed` may be empty. Contacts no other member.
+/// Errors: as config::validate_bootstrap() · those of `make_seed` · invalid_argument: the seed is
+/// invalid.
+[[nodiscard]] Result<FirstStart> plan_to_found(const config::MemberOptions& options,
+                                               const SeedFactory& make_seed);
+
+/// Asks the other initial members whether this one may start. It may if none of them answers.
+/// `member_directory` is DATA-DIR/member. Errors: store_mismatch: as check_never_started() ·
+/// cluster_mismatch: those that answer started from different data.
+[[nodiscard]] Result<void> check_founder(const FirstStart& plan,
+                                         const std::string& member_directory,
+                                         const TlsOptions& tls);
+
+/// Plans the start of a member that was added, with the IDs that the running cluster gave it.
+/// Errors: invalid_option · peer_unreachable · store_mismatch: as check_never_started().
+[[nodiscard]] Result<FirstStart> plan_to_join(const config::MemberOptions& options,
+                                              const std::string& member_directory,
+                                              const TlsOptions& tls,
+                                              const std::string& admin_tool);
+
+}  // namespace raftkit::assembly

@@ -1,0 +1,56 @@
+#include "assembly/seeding.hpp"
+
+#include <cstdint>
+#include <string>
+
+#include "base/no_throw.hpp"
+#include "config/digest.hpp"
+
+namespace raftkit::assembly {
+
+namespace {
+
+/// A derived cluster ID keeps these bits, so that a member can relate it to the --initial options
+/// without knowing the digest.
+constexpr std::uint64_t kUnseededBits = 0xffff;
+
+// Every release must compute the same ID, or its members could not found a cluster together.
+Result<ClusterId> derive_cluster_id(ClusterId unseeded, EntryId last, const std::string& digest) {
+  const auto hash = config::digest_prefix(config::big_endian(unseeded.value) +
+                                          config::big_endian(last.term.value) +
+                                          config::big_endian(last.index.value) + digest);
+  if (!hash) return hash.error();
+  return ClusterId{(*hash & ~kUnseededBits) | (unseeded.value & kUnseededBits)};
+}
+
+Result<void> check_installed(StateMachine& state_machine, Index expected) {
+  if (state_machine.kind() != StateMachineKind::on_disk) return {};
+  const auto applied = state_machine.applied_index();
+  if (!applied) return applied.error();
+  if (*applied == expected) return {};
+  return Error(Errc::state_machine_failed,
+               "after Seed::install the state machine is at index " + to_string(*applied) +
+                   ", but it must store the index of the SnapshotMeta, which is " +
+                   to_string(expected));
+}
+
+}  // namespace
+
+Result<ClusterId> install_seed(const Seed& seed,
+                               StateMachine& state_machine,
+                               const MembershipPtr& founders,
+                               ClusterId unseeded) {
+  return base::no_throw(Errc::state_machine_failed, [&]() -> Result<ClusterId> {
+    const auto digest = seed.install(state_machine, {seed.last, founders});
+    if (!digest) return digest.error();
+    if (auto at_index = check_installed(state_machine, seed.last.index); !at_index)
+      return at_index.error();
+    return derive_cluster_id(unseeded, seed.last, *digest);
+  });
+}
+
+bool may_differ_only_in_seed(ClusterId left, ClusterId right) {
+  return (left.value & kUnseededBits) == (right.value & kUnseededBits);
+}
+
+}  // namespace raftkit::assembly

@@ -1,0 +1,71 @@
+// Seeds that pass a snapshot source or a backup file to StateMachine::restore().
+#include <vector>
+
+#include "raftkit/backup.hpp"
+
+#include "base/no_throw.hpp"
+#include "config/sha256.hpp"
+
+namespace raftkit {
+
+namespace {
+
+constexpr std::size_t kSeedPieceBytes = std::size_t{256} << 10;
+
+Result<std::string> restore_and_hash(SnapshotSource& source,
+                                     StateMachine& state_machine,
+                                     const SnapshotMeta& meta) {
+  const auto sink = base::not_null(
+      Errc::state_machine_failed, "StateMachine::restore", state_machine.restore(meta));
+  if (!sink) return sink.error();
+  config::Sha256 hash;
+  std::vector<std::byte> buffer(kSeedPieceBytes);
+  while (true) {
+    const auto count = source.read(buffer);
+    if (!count) return count.error();
+    if (*count == 0) break;
+    const auto piece = std::span(buffer).first(*count);
+    hash.add(piece);
+    if (auto written = (*sink)->write(piece); !written) return written.error();
+  }
+  if (auto committed = (*sink)->commit(); !committed) return committed.error();
+  return hash.finish();
+}
+
+Result<std::unique_ptr<SnapshotSource>> open_for_seed(const SourceFactory& open) {
+  return base::not_null(Errc::invalid_argument, "the SourceFactory", open());
+}
+
+}  // namespace
+
+SeedFactory seed_from_source(SourceFactory open) {
+  return [open = std::move(open)]() -> Result<Seed> {
+    auto opened = open_for_seed(open);
+    if (!opened) return std::move(opened).error();
+    Seed seed;
+    const EntryId last = (*opened)->meta().last;
+    if (last != EntryId{}) seed.last = last;
+    // A source can be read only once, so a second installation opens another one.
+    const auto unread = std::make_shared<std::unique_ptr<SnapshotSource>>(*std::move(opened));
+    seed.install = [open, unread](StateMachine& state_machine,
+                                  const SnapshotMeta& meta) -> Result<std::string> {
+      if (const auto first = std::move(*unread))
+        return restore_and_hash(*first, state_machine, meta);
+      const auto again = open_for_seed(open);
+      if (!again) return again.error();
+      return restore_and_hash(**again, state_machine, meta);
+    };
+    return seed;
+  };
+}
+
+SeedFactory seed_from_backup(std::string path, BackupOptions options) {
+  return seed_from_source(
+      [path = std::move(path),
+       options = std::move(options)]() -> Result<std::unique_ptr<SnapshotSource>> {
+        if (const auto verified = verify_backup(path, options); !verified) return verified.error();
+        return open_backup(path, options);
+      });
+}
+
+}  // namespace raftkit
