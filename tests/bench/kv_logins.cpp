@@ -147,8 +147,9 @@ Outcomes send_logins(const LoginOptions& options) {
   return outcomes;
 }
 
-void print_outcomes(Outcomes outcomes) {
-  for (auto& [name, result] : outcomes.by_name) {
+void print_outcomes(const Outcomes& outcomes) {
+  for (const auto& [name, unsorted] : outcomes.by_name) {
+    auto result = unsorted;
     std::sort(result.microseconds.begin(), result.microseconds.end());
     std::cout << name << '\t' << result.operations << '\t' << result.quantile(0.5) << '\t'
               << result.quantile(1) << '\n';
