@@ -19,8 +19,6 @@ using raftkit::Result;
 namespace {
 
 constexpr int kFilterBitsPerKey = 10;
-// 8 GiB. A read of another table first reads its index and filter. The disk bounds the descriptors.
-constexpr int kOpenTables = 4096;
 
 }  // namespace
 
@@ -39,7 +37,7 @@ Result<std::shared_ptr<Database>> Database::open(raftkit::storage::Disk& disk,
   settings.filter_policy = database->filter_.get();
   settings.block_cache = database->cache_.get();
   settings.write_buffer_size = options.write_buffer_bytes;
-  settings.max_open_files = kOpenTables;
+  settings.max_open_files = options.open_tables;
   settings.env = database->env_.get();
   leveldb::DB* opened = nullptr;
   const leveldb::Status status = leveldb::DB::Open(settings, directory, &opened);

@@ -28,6 +28,9 @@ struct DatabaseOptions {
   std::size_t write_buffer_bytes = std::size_t{16} << 20;
   StagedDb::Limits stages = {};
   ValueOptions values = {};
+  /// How many tables keep their index and filter in memory. The default covers 8 GiB. The disk
+  /// bounds the descriptors.
+  int open_tables = 4096;
 };
 
 /// Thread-safe.

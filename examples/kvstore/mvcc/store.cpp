@@ -22,6 +22,15 @@ constexpr std::size_t kReplacementBatchBytes = std::size_t{1} << 20;
 constexpr const char* kCurrentFile = "current";
 const std::string kDatabasePrefix = "db-";
 
+/// An import writes in key order and reads nothing back, so it needs no caches.
+DatabaseOptions options_for_import(DatabaseOptions options) {
+  constexpr std::size_t write_buffer_bytes = std::size_t{4} << 20;
+  options.cache_bytes = 0;
+  options.write_buffer_bytes = std::min(options.write_buffer_bytes, write_buffer_bytes);
+  options.open_tables = 0;  // LevelDB raises this to its minimum of 64.
+  return options;
+}
+
 Result<auth::PolicyPtr> read_policy(Database& database) {
   auto policy = std::make_shared<auth::Policy>();
   const std::unique_ptr<leveldb::Iterator> records(database.db().NewIterator({}));
@@ -365,13 +374,25 @@ Store::Sizes Store::sizes() const {
   return sizes;
 }
 
-Result<std::unique_ptr<Store::Replacement>> Store::replace() {
+Result<std::unique_ptr<Store::Replacement>> Store::replace(Origin origin) {
   const std::uint64_t number = std::stoull(name_.substr(kDatabasePrefix.size())) + 1;
   const std::string name = kDatabasePrefix + std::to_string(number);
   if (auto removed = disk_.remove_tree(path(name)); !removed) return removed.error();
-  auto database = Database::open(disk_, path(name), options_.database);
-  if (!database) return std::move(database).error();
-  return std::unique_ptr<Replacement>(new Replacement(*this, name, *std::move(database)));
+  const bool is_import = origin == Origin::import;
+  auto database = Database::open(
+      disk_, path(name), is_import ? options_for_import(options_.database) : options_.database);
+  if (!database) {
+    (void)disk_.remove_tree(path(name));  // what stays is removed at the next start
+    return std::move(database).error();
+  }
+  std::unique_ptr<Replacement> replacement(new Replacement(*this, name, *std::move(database)));
+  if (!is_import) return replacement;
+  auto key_counts = KeyCounts::load(*replacement->database_, 1, options_.step_bytes);
+  if (!key_counts) return std::move(key_counts).error();
+  replacement->key_counts_ = *std::move(key_counts);
+  // An import begins at the newest level, and adds that record in its place in the key order.
+  replacement->allows_value_files_ = options_.newest_level >= kFirstGuardedLevel;
+  return replacement;
 }
 
 Store::Replacement::Replacement(Store& store, std::string name, std::shared_ptr<Database> database)
@@ -380,6 +401,11 @@ Store::Replacement::Replacement(Store& store, std::string name, std::shared_ptr<
 Store::Replacement::~Replacement() {
   database_.reset();
   if (!is_named_) (void)store_.disk_.remove_tree(store_.path(name_));
+  if (key_counts_) (void)store_.disk_.remove_tree(scratch_directory());
+}
+
+std::string Store::Replacement::scratch_directory() const {
+  return store_.path(name_ + ".scratch");  // remove_leftovers() finds it by its prefix
 }
 
 Result<void> Store::Replacement::add(std::string_view key, std::string_view value) {
@@ -403,6 +429,8 @@ Result<void> Store::Replacement::add_version(std::string_view key, std::string_v
   auto version = decode_version(record);
   if (!version || version->ref.is_set())
     return Error(Errc::corrupt_data, "the snapshot has a damaged record of a version");
+  if (key_counts_ && key.starts_with(kCurrentTable))
+    key_counts_->append(buckets_, version->of(key_of_current(key)));
   ValueLog& values = database_->values();
   if (!allows_value_files_ || version->value.size() < values.options().separate_bytes) {
     batch_.Put(slice(key), slice(record));
@@ -425,11 +453,27 @@ Result<void> Store::Replacement::write(Durability durability) {
   return database_->write(batch_, durability);
 }
 
+/// Stores the key counts, and opens the database again with the options for serving.
+Result<void> Store::Replacement::finish_import() {
+  const auto position = read_position(*database_, store_.options_.newest_level);
+  if (!position) return position.error();
+  key_counts_->replace(std::exchange(buckets_, {}), true);
+  key_counts_->store(position->revision, batch_);
+  key_counts_.emplace();  // frees the memory
+  if (auto written = write(Durability::synced); !written) return written;
+  database_.reset();
+  auto reopened = Database::open(store_.disk_, store_.path(name_), store_.options_.database);
+  if (!reopened) return std::move(reopened).error();
+  database_ = *std::move(reopened);
+  return {};
+}
+
 Result<void> Store::Replacement::commit(std::uint64_t applied) {
   batch_.Put(slice(kAppliedKey), encode_number(applied));
   if (database_->values().has_files())
     batch_.Put(slice(kFormatKey), encode_number(kFormatWithValueFiles));
   if (auto written = write(Durability::synced); !written) return written;
+  if (auto finished = key_counts_ ? finish_import() : Result<void>(); !finished) return finished;
   const auto position = read_position(*database_, store_.options_.newest_level);
   if (!position) return position.error();
   is_named_ = true;

@@ -98,7 +98,15 @@ class Store {
   /// Threads: any. Asks the file system.
   [[nodiscard]] Sizes sizes() const;
 
-  /// A copy of a View::raw(), to take this store's place.
+  /// Where the records of a Replacement come from.
+  enum class Origin : std::uint8_t {
+    snapshot,  ///< They are a copy of a View::raw().
+    /// The present versions are added in key order, and the replacement derives the key counts from
+    /// them. It uses little memory, and is fast only if most records are added in key order.
+    import,
+  };
+
+  /// A new database, to take this store's place.
   class Replacement {
    public:
     /// In any order, and with the values themselves. Large values go to value files at once if
@@ -107,6 +115,10 @@ class Store {
     /// Durable and in place on return. Errors: io_error · out_of_space · corrupt_data (what was
     /// added is no store).
     [[nodiscard]] raftkit::Result<void> commit(std::uint64_t applied);
+    /// A path for temporary files, which does not exist yet. What is left there is removed with
+    /// this object, or at the next start.
+    [[nodiscard]] std::string scratch_directory() const;
+    [[nodiscard]] raftkit::storage::Disk& disk() const { return store_.disk_; }
     ~Replacement();  // removes it unless it was committed
 
    private:
@@ -114,6 +126,7 @@ class Store {
     Replacement(Store& store, std::string name, std::shared_ptr<Database> database);
     [[nodiscard]] raftkit::Result<void> add_version(std::string_view key, std::string_view record);
     [[nodiscard]] raftkit::Result<void> write(Database::Durability durability);
+    [[nodiscard]] raftkit::Result<void> finish_import();
 
     Store& store_;
     std::string name_;
@@ -122,8 +135,11 @@ class Store {
     std::size_t added_bytes_ = 0;  // since the last write
     bool allows_value_files_ = false;
     bool is_named_ = false;  // perhaps: from then on only the next start may remove it
+    std::optional<KeyCounts> key_counts_;  // These two are used only with Origin::import.
+    KeyCounts::Buckets buckets_ = {{"", {}}};
   };
-  [[nodiscard]] raftkit::Result<std::unique_ptr<Replacement>> replace();
+  [[nodiscard]] raftkit::Result<std::unique_ptr<Replacement>> replace(
+      Origin origin = Origin::snapshot);
 
  private:
   explicit Store(StoreOptions options);

@@ -67,10 +67,20 @@ Result<std::unique_ptr<raftkit::SnapshotSink>> KvStateMachine::restore(
     const raftkit::SnapshotMeta& meta) {
   auto replacement = store_->replace();
   if (!replacement) return std::move(replacement).error();
-  return make_sink(meta, *std::move(replacement), [this]() -> Result<void> {
-    const auto observer = lease_observer();
-    return observer == nullptr ? Result<void>() : observer->on_replaced(*view());
-  });
+  return make_sink(meta, *std::move(replacement), [this] { return report_replacement(); });
+}
+
+Result<void> KvStateMachine::import_records(std::uint64_t applied, const Fill& fill) {
+  const auto replacement = store_->replace(mvcc::Store::Origin::import);
+  if (!replacement) return replacement.error();
+  if (auto filled = fill(**replacement); !filled) return filled;
+  if (auto committed = (*replacement)->commit(applied); !committed) return committed;
+  return report_replacement();
+}
+
+Result<void> KvStateMachine::report_replacement() const {
+  const auto observer = lease_observer();
+  return observer == nullptr ? Result<void>() : observer->on_replaced(*view());
 }
 
 }  // namespace kvstore

@@ -59,6 +59,12 @@ class KvStateMachine final : public raftkit::StateMachine {
   /// shows already. In place of the one before, which may be told a last time meanwhile.
   void observe_leases(std::shared_ptr<LeaseObserver> observer);
 
+  using Fill = std::function<raftkit::Result<void>(mvcc::Store::Replacement&)>;
+  /// Replaces the whole state, atomically and durably, with the records that `fill` adds as
+  /// mvcc::Store::Origin::import describes. No node may be applying commands meanwhile. Errors:
+  /// those of `fill` and of mvcc::Store::Replacement.
+  [[nodiscard]] raftkit::Result<void> import_records(std::uint64_t applied, const Fill& fill);
+
   /// Callers that wait for async_compacted() or async_hash() are told `stopped`.
   void stop_waiting() {
     hasher_.stop();
@@ -84,6 +90,7 @@ class KvStateMachine final : public raftkit::StateMachine {
   explicit KvStateMachine(std::unique_ptr<mvcc::Store> store) : store_(std::move(store)) {}
 
   [[nodiscard]] std::shared_ptr<LeaseObserver> lease_observer() const;
+  [[nodiscard]] raftkit::Result<void> report_replacement() const;
 
   std::unique_ptr<mvcc::Store> store_;
   mvcc::Hasher hasher_;  // after store_, whose views it reads
