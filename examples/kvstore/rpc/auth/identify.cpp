@@ -43,9 +43,10 @@ Identification identify(const ServiceContext& context, const Call& call) {
     case Outcome::expired:
       return {with_bad_token("the token has expired")};
     case Outcome::bad_signature: {
-      // Only enabling changes the secret, and it does not advance the auth revision.
-      const std::uint64_t first_unknown =
-          policy->settings.revision() + (policy->is_enabled() ? 1 : 0);
+      // Only enabling and the first login after an import change the secret. Neither advances the
+      // auth revision.
+      const bool has_secret = policy->is_enabled() && !policy->settings.secret().empty();
+      const std::uint64_t first_unknown = policy->settings.revision() + (has_secret ? 1 : 0);
       return {with_bad_token("the token's signature is wrong, or authentication was enabled again "
                              "since the login"),
               claims.revision >= first_unknown};

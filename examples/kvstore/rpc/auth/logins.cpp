@@ -4,12 +4,14 @@
 #include <utility>
 
 #include <boost/asio/dispatch.hpp>
+#include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 
 #include "auth/credentials/mac.hpp"
 #include "auth/credentials/password.hpp"
 #include "auth/credentials/token_format.hpp"
 #include "auth/credentials/tokens.hpp"
+#include "rpc/propose.hpp"
 
 namespace kvstore {
 
@@ -133,6 +135,9 @@ void Logins::conclude(const std::shared_ptr<LoginCall>& call,
 
 void Logins::issue(const std::shared_ptr<LoginCall>& call, auth::PolicyPtr policy) {
   if (!policy->is_enabled()) return call->finish(auth_is_disabled());
+  if (policy->settings.secret().empty() &&
+      context_.tokens->kind() == auth::TokenOptions::Kind::simple)
+    return create_secret(call);
   // Signing with an RSA key takes too long for the main thread.
   context_.readers.async_read(
       Readers::Kind::key,
@@ -149,6 +154,27 @@ void Logins::issue(const std::shared_ptr<LoginCall>& call, auth::PolicyPtr polic
         call->response.set_token(*token);
         call->finish();
       });
+}
+
+/// A cluster that was imported with authentication enabled has no secret until its first login.
+void Logins::create_secret(const std::shared_ptr<LoginCall>& call) {
+  const auto secret = auth::random_bytes(auth::kSecretBytes);
+  if (!secret) return call->finish(to_status(secret.error()));
+  Command command;
+  command.mutable_auth()->set_set_secret(*secret);
+  const auto resume = [weak = weak_from_this(), call](raftkit::error_code failed) {
+    const auto self = weak.lock();
+    if (self == nullptr) return;
+    if (failed) return call->finish(failed_proposal(self->context_.replica, failed));
+    // The login starts again, because the password may have been changed meanwhile.
+    self->enqueue(call);
+  };
+  submit(context_,
+         auth::Caller::server(),
+         command,
+         [call, resume](raftkit::error_code failed, const raftkit::ProposeResult&) {
+           boost::asio::post(call->executor(), [resume, failed] { resume(failed); });
+         });
 }
 
 void Logins::refuse(LoginCall& call, RefusalLog::Kind kind, std::string_view cause) const {

@@ -1,4 +1,5 @@
-// The Authenticate method, which exchanges a password for a token without a log entry.
+// The Authenticate method, which exchanges a password for a token.
+// It needs a log entry only if the cluster has no token secret yet.
 #pragma once
 
 #include <map>
@@ -36,6 +37,7 @@ class Logins : public std::enable_shared_from_this<Logins> {
   void verify(const std::shared_ptr<LoginCall>& call, const LoginQueue::Done& done);
   void conclude(const std::shared_ptr<LoginCall>& call, const std::string& hash, bool matches);
   void issue(const std::shared_ptr<LoginCall>& call, auth::PolicyPtr policy);
+  void create_secret(const std::shared_ptr<LoginCall>& call);
   void refuse(LoginCall& call, RefusalLog::Kind kind, std::string_view cause) const;
   void refuse_as_surplus(LoginCall& call) const;
   [[nodiscard]] bool is_remembered(const LoginCall& call, const std::string& hash) const;
