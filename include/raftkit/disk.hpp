@@ -90,6 +90,12 @@ class Disk {
 
   /// Bytes an unprivileged process may still write; the largest number if that is not known.
   [[nodiscard]] virtual Result<std::uint64_t> free_bytes(const std::string& path) = 0;
+
+  /// Creates `to` as a hard link to the file `from`. The new name is durable after
+  /// sync_directory(). The default returns not_supported, and raftkit then copies the file.
+  [[nodiscard]] virtual Result<void> link(const std::string& /*from*/, const std::string& /*to*/) {
+    return Error(Errc::not_supported, "this disk has no hard links");
+  }
 };
 
 /// The operating system's. Immutable; lives until the end of the program.

@@ -54,6 +54,9 @@ class DiskWrapper : public Disk {
   Result<void> rename(const std::string& from, const std::string& to) override {
     return inner_.rename(from, to);
   }
+  Result<void> link(const std::string& from, const std::string& to) override {
+    return inner_.link(from, to);
+  }
   Result<void> sync_directory(const std::string& path) override {
     return inner_.sync_directory(path);
   }

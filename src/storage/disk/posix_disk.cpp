@@ -152,6 +152,12 @@ class PosixDisk final : public Disk {
       return system_error("get the free disk space of", path, errno);
     return posix::free_bytes(status);
   }
+
+  Result<void> link(const std::string& from, const std::string& to) override {
+    if (::link(from.c_str(), to.c_str()) != 0)
+      return system_error("create the hard link " + to + " to", from, errno);
+    return {};
+  }
 };
 
 }  // namespace

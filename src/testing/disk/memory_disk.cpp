@@ -439,6 +439,18 @@ Result<void> MemoryDisk::rename(const std::string& from, const std::string& to) 
   return {};
 }
 
+Result<void> MemoryDisk::link(const std::string& from, const std::string& to) {
+  const std::lock_guard lock(mutex_);
+  InodePtr inode = find(from);
+  if (inode == nullptr) return missing(from);
+  const auto directory = directories_.find(parent_directory(to));
+  if (directory == directories_.end()) return missing(to);
+  if (find(to) != nullptr) return Error(Errc::already_exists, to + ": exists already");
+  if (!can_change()) return broken(to);
+  directory->second.change({std::string(file_name(to)), std::move(inode), ""});
+  return {};
+}
+
 Result<void> MemoryDisk::sync_directory(const std::string& path) {
   const std::lock_guard lock(mutex_);
   const auto directory = directories_.find(path);

@@ -73,6 +73,7 @@ class MemoryDisk final : public storage::Disk {
   Result<void> sync_directory(const std::string& path) override;
   Result<std::unique_ptr<storage::FileLock>> lock(const std::string& path) override;
   Result<std::uint64_t> free_bytes(const std::string& path) override;
+  Result<void> link(const std::string& from, const std::string& to) override;
 
  private:
   struct Inode;
