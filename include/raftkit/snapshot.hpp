@@ -13,15 +13,31 @@
 namespace raftkit {
 
 /// Content to be read once, front to back. Owner: one thread at a time.
+///
+/// The node never reads a source from StateMachine::capture() on its strand or on the apply worker.
+/// It reads it on the thread that saves snapshots, or on a thread of the transport. It may destroy
+/// the source on any thread and before the end, and has done so when Node::async_stop() completes.
+/// A source from Node::async_capture() belongs to the caller instead.
 class SnapshotSource {
  public:
   virtual ~SnapshotSource() = default;
 
-  /// The state this is: exact, even if a different one was asked for.
+  /// The exact state that the content describes. A source from StateMachine::capture() returns the
+  /// `meta` that capture() was given.
   [[nodiscard]] virtual const SnapshotMeta& meta() const = 0;
 
   /// Fills the front of `buffer`; 0 means the end. May block on the disk.
+  ///
+  /// A slow call, such as a first one that prepares the content, delays neither commands nor
+  /// elections, but Node::async_stop() waits for it. A follower that receives the content over TCP
+  /// waits only TcpTransportOptions::snapshot_idle_timeout (10 s) for each 256 KiB.
   [[nodiscard]] virtual Result<std::size_t> read(std::span<std::byte> buffer) = 0;
+
+  /// A source that needs long for its first byte returns false here, and does that work in
+  /// prepare(). raftkit's transports then call prepare() on the reading thread before they connect,
+  /// so that no timeout applies to it. read() reports its errors, and must also work without it.
+  [[nodiscard]] virtual bool is_prepared() const { return true; }
+  virtual void prepare() {}
 };
 
 /// Content to be written once, front to back; destroyed before commit() it leaves nothing behind.
@@ -37,6 +53,11 @@ class SnapshotSink {
   /// Makes what was written valid and durable, atomically. Nothing may follow. After an error it is
   /// unknown whether it has happened, and another commit() fails, too.
   [[nodiscard]] virtual Result<void> commit() = 0;
+
+  /// Offers the sink a stored snapshot before the first write(). Returns true if the sink has taken
+  /// the whole content without copying it, so that only commit() follows. Otherwise the sink has
+  /// not read from `source`, and the caller writes the content as usual.
+  [[nodiscard]] virtual Result<bool> take_over(SnapshotSource& /*source*/) { return false; }
 };
 
 /// Keeps received snapshots, and those of state machines that live in memory. Thread-safe.

@@ -39,7 +39,8 @@ enum class StateMachineKind : std::uint8_t {
 /// on the node's apply worker, one at a time; not on the node's strand (but see
 /// NodeOptions::apply_on_strand), so it may block without disturbing elections. Throwing, or
 /// returning an error where one is possible, stops the node with state_machine_failed; except for
-/// not_supported, and for capture() on disk and what it gave: that ends the transfer only.
+/// not_supported, and for a capture() and its source that serve Node::async_capture() or, on disk,
+/// a follower: only that call or that transfer fails.
 class StateMachine {
  public:
   virtual ~StateMachine() = default;
@@ -53,7 +54,7 @@ class StateMachine {
 
   [[nodiscard]] virtual StateMachineKind kind() const { return StateMachineKind::in_memory; }
 
-  /// on_disk: the index this state includes; called once, before anything else. 0: empty.
+  /// on_disk: the index this state includes, or 0 if empty. Called only before the node starts.
   [[nodiscard]] virtual Result<Index> applied_index();
 
   /// on_disk: makes everything applied so far durable; completes, on any thread, with an index up
@@ -64,11 +65,31 @@ class StateMachine {
   /// hold a version, copy a map, fork a store. `meta` tells what "now" is; the source returns it
   /// from meta(). The default answers not_supported: the log then is never compacted, and a node
   /// that has lost its place in the log cannot be helped.
+  ///
+  /// `meta.last` is always the present state, never an earlier or a later one: the `last` of the
+  /// latest apply(), or that of the snapshot if a restore() came after it. Before either it is at
+  /// applied_index(), or at index 1 if the state is still empty. A Seed counts as a restore().
+  ///
+  /// Several sources may exist at once, and apply() and restore() may both be called while one is
+  /// being read. The source must still yield the captured state: for example, it keeps its file
+  /// open, so that a restore can rename another file over it. See SnapshotSource for its threads.
   [[nodiscard]] virtual Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta);
 
   /// Replaces the whole state by the content that follows, when the sink commits; on_disk: durably,
   /// and applied_index() is meta.last.index from then on. Until then the old state stays.
+  ///
+  /// The node writes, commits and destroys the sink on the apply worker, and calls no other method
+  /// of the state machine in between. It calls restore() only when the whole snapshot is durable in
+  /// the SnapshotStore, and keeps it there until the sink has committed. A state machine on disk
+  /// therefore needs disk space for its old state, the stored snapshot, and whatever its sink
+  /// writes; the stored snapshot is removed afterwards. For a state machine in memory the store
+  /// holds the previous snapshot until the new one is complete, and then keeps the new one.
   [[nodiscard]] virtual Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& meta);
+
+  /// on_disk: return true if capture() and restore() use storage::FileSnapshots
+  /// (file_snapshot.hpp). launch() then stores a received snapshot once instead of twice. It is
+  /// called like kind().
+  [[nodiscard]] virtual bool has_file_snapshots() const { return false; }
 };
 
 /// A snapshot whose whole content is at hand, for state machines that are small.

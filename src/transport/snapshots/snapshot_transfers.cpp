@@ -59,6 +59,7 @@ void SnapshotTransfers::send(Envelope envelope, std::unique_ptr<SnapshotSource> 
         std::move(done),
         Error(Errc::already_exists, "a snapshot is already being sent to " + to_string(peer)));
   }
+  SnapshotSource* const unprepared = source && !source->is_prepared() ? source.get() : nullptr;
   outgoing_.emplace(peer,
                     std::make_shared<Outgoing>(Outgoing{
                         OutgoingSnapshot(std::move(envelope), std::move(source), next_number_++),
@@ -66,7 +67,28 @@ void SnapshotTransfers::send(Envelope envelope, std::unique_ptr<SnapshotSource> 
                         false,
                         std::nullopt,
                         asio::steady_timer(context_->executor)}));
+  if (unprepared != nullptr) return prepare(peer, *unprepared);
   connect(peer);
+}
+
+void SnapshotTransfers::prepare(NodeId peer, SnapshotSource& source) {
+  const auto outgoing = outgoing_.at(peer);
+  outgoing->is_connected = true;  // stop() must leave the source to the thread
+  WorkerThreads::Work work;
+  work.cancel = [] {};
+  work.run = [this, peer, outgoing, &source] {
+    auto prepared = guarded([&]() -> Result<void> {
+      source.prepare();
+      return {};
+    });
+    return [this, peer, prepared = std::move(prepared)] {
+      outgoing_.at(peer)->is_connected = false;
+      if (is_stopping_) return finish(peer, Errc::stopped);
+      if (!prepared) return finish(peer, prepared);
+      connect(peer);
+    };
+  };
+  if (auto started = workers_->start(std::move(work)); !started) finish(peer, std::move(started));
 }
 
 void SnapshotTransfers::connect(NodeId peer) {

@@ -88,6 +88,8 @@ class SnapshotTransfers {
     asio::steady_timer until;
   };
 
+  /// Prepares the source of the transfer to `peer` on a thread, and then connects.
+  void prepare(NodeId peer, SnapshotSource& source);
   void connect(NodeId peer);
   void on_connected(NodeId peer, Result<SnapshotConnection> connection);
   /// The connection has ended, or there was none.
