@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "raftkit/backup.hpp"
+#include "raftkit/file_snapshot.hpp"
 #include "raftkit/storage.hpp"
 #include "raftkit/stream.hpp"
 #include "raftkit/tcp_transport.hpp"
@@ -335,7 +336,18 @@ class Launcher {
       return Error(Errc::state_machine_failed,
                    "LaunchOptions::state_machine returned a null pointer");
     instance_->state_machine_ = *std::move(state_machine);
-    return check_kind();
+    if (auto checked = check_kind(); !checked) return checked;
+    return maybe_unpack_snapshots();
+  }
+
+  Result<void> maybe_unpack_snapshots() {
+    const StateMachine& machine = *instance_->state_machine_;
+    if (machine.kind() != StateMachineKind::on_disk || !machine.has_file_snapshots()) return {};
+    auto store =
+        storage::open_unpacking_snapshot_store(disk_, path("snapshots"), std::move(snapshots_));
+    if (!store) return with_remedy(store.error());
+    snapshots_ = *std::move(store);
+    return {};
   }
 
   Result<std::unique_ptr<LogStorage>> open_log() {

@@ -53,6 +53,9 @@ Result<void> SnapshotSteps::restore(const SnapshotMeta& snapshot) const {
     auto sink = not_null(
         Errc::state_machine_failed, "StateMachine::restore", state_machine_.restore(snapshot));
     if (!sink) return state_machine_failure(sink.error());
+    const auto taken = copy_step(true, [&] { return (*sink)->take_over(**source); });
+    if (!taken) return taken.error();
+    if (*taken) return copy_step(true, [&] { return (*sink)->commit(); });
     return copy(**source, **sink, Embedders::sink);
   });
 }

@@ -4,6 +4,8 @@ raftkit_layer(wal
           disk/counting_disk.cpp disk/disk.cpp disk/overlay_disk.cpp disk/posix_disk.cpp disk/posix_file.cpp
           disk/file_calls_linux.cpp disk/unsynced_disk.cpp disk/zero_ahead_file.cpp
           snapshots/backup_file.cpp
+          snapshots/archive_format.cpp snapshots/archive_packer.cpp snapshots/archive_unpacker.cpp
+          snapshots/file_snapshots.cpp snapshots/unpacking_store.cpp
           snapshots/file_snapshot_store.cpp snapshots/memory_snapshot_store.cpp snapshots/snapshot_format.cpp
           wal/format.cpp wal/log.cpp wal/recovery.cpp wal/segment.cpp wal/supply.cpp wal/writer.cpp
   PUBLIC raftkit::base

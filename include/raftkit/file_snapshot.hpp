@@ -1,0 +1,92 @@
+// Snapshots of a file or a directory tree, such as a SQLite database or a RocksDB checkpoint.
+//
+// A snapshot holds the names and contents of files and directories, but no owners, permissions or
+// times, so the same content always gives the same bytes. Symbolic links are followed. A snapshot
+// has at most 100,000 files and directories, with relative paths of at most 1,024 bytes. Only the
+// paths are kept in memory. docs/storage-format.md specifies the format.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "raftkit/disk.hpp"
+#include "raftkit/result.hpp"
+#include "raftkit/snapshot.hpp"
+
+namespace raftkit::storage {
+
+/// Makes the sources and sinks for StateMachine::capture() and restore(), and removes their
+/// temporary files. A state machine that uses it should return true from has_file_snapshots().
+///
+/// Owner: one thread at a time. The sources and sinks may outlive this object, but not the disk.
+class FileSnapshots {
+ public:
+  /// A callback of the state machine. An exception counts as state_machine_failed.
+  using Callback = std::function<Result<void>(const std::string& path)>;
+
+  /// Creates `directory` for the temporary files, and removes everything in it. Choose a
+  /// subdirectory of the state machine's directory, so that files can be renamed from it.
+  /// Errors: those of Disk.
+  [[nodiscard]] static Result<FileSnapshots> open(Disk& disk, std::string directory);
+
+  FileSnapshots(FileSnapshots&&) noexcept = default;
+  FileSnapshots& operator=(FileSnapshots&&) noexcept = default;
+  FileSnapshots(const FileSnapshots&) = delete;
+  FileSnapshots& operator=(const FileSnapshots&) = delete;
+  ~FileSnapshots() = default;
+
+  /// Calls `produce` now, which must create a file or a directory at `path`, and returns a source
+  /// that reads it. Use it if `produce` is quick, as a checkpoint made of hard links is.
+  /// Errors: those of `produce` and of Disk. The source also returns invalid_argument if the
+  /// snapshot exceeds a limit.
+  [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta,
+                                                                const Callback& produce);
+
+  /// Like capture(), but the source calls `produce` before its first read, on another thread and
+  /// while commands are applied. `produce` may take long. It must own a view of the state as of
+  /// `meta`, such as a read transaction, and is destroyed as soon as it has returned.
+  [[nodiscard]] std::unique_ptr<SnapshotSource> capture_lazily(const SnapshotMeta& meta,
+                                                               Callback produce);
+
+  /// Returns a sink whose commit() calls `install` with the path of the complete, verified and
+  /// durable file or directory. `install` must replace the state atomically and durably, normally
+  /// by renaming `path`. Whatever it leaves at `path` is removed.
+  ///
+  /// The files may be hard links to the member's received snapshot, which is restored again if the
+  /// process ends before the new state is durable. So do not modify them until then, unless they
+  /// have another applied index than the one to restore, which happens only with a seed.
+  ///
+  /// Errors of the sink: corrupt_data: the stream is damaged, truncated or no file snapshot, or has
+  /// a path that leads outside of `path` · not_supported: a newer version wrote it · those of
+  /// `install` and of Disk.
+  [[nodiscard]] std::unique_ptr<SnapshotSink> restore(Callback install);
+
+ private:
+  FileSnapshots(Disk& disk, std::string directory)
+      : disk_(&disk), directory_(std::move(directory)) {}
+  [[nodiscard]] std::string next_directory();
+
+  Disk* disk_;
+  std::string directory_;
+  std::uint64_t used_directories_ = 0;
+};
+
+/// Returns a source that reads the existing file or directory `path` and leaves it in place, for
+/// example to seed a cluster. Nothing may modify `path` meanwhile. `disk` must outlive the source.
+/// Errors of the source: those of Disk · invalid_argument: the snapshot exceeds a limit.
+[[nodiscard]] std::unique_ptr<SnapshotSource> make_file_snapshot_source(Disk& disk,
+                                                                        SnapshotMeta meta,
+                                                                        std::string path);
+
+/// Returns a store for file snapshots only. It unpacks them into `directory`, so that the sink of
+/// FileSnapshots::restore() can take hard links to the files instead of writing them again. `index`
+/// must be the result of open_file_snapshot_store() for the same directory, and records which files
+/// belong to which snapshot. launch() calls this for a state machine that has_file_snapshots().
+/// Errors: those of Disk.
+[[nodiscard]] Result<std::unique_ptr<SnapshotStore>> open_unpacking_snapshot_store(
+    Disk& disk, std::string directory, std::unique_ptr<SnapshotStore> index);
+
+}  // namespace raftkit::storage
