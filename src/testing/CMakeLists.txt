@@ -18,6 +18,7 @@ raftkit_layer(testing
           simulation/sim_history.cpp simulation/sim_hung_leader.cpp simulation/sim_impostors.cpp simulation/sim_limits.cpp simulation/sim_log.cpp
           simulation/sim_marks.cpp simulation/sim_network.cpp simulation/sim_node.cpp simulation/sim_session_clients.cpp
           simulation/sim_transfer.cpp simulation/sim_transport.cpp simulation/sim_workers.cpp simulation/simulation.cpp
+          simulation/sim_backup.cpp simulation/sim_embedder.cpp simulation/sim_member_files.cpp simulation/sim_states.cpp
   PUBLIC raftkit::driver raftkit::sessions raftkit::transport Threads::Threads
   PRIVATE raftkit::storage raftkit::wire)
 target_include_directories(raftkit_testing PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)

@@ -33,6 +33,8 @@ struct SimScenario {
   std::optional<std::uint64_t> least_term = std::nullopt;
   /// As in SimulationOptions.
   std::optional<std::uint64_t> operations_per_second = std::nullopt;
+  /// The line `restore` sets it. apply_to() turns the option on, but never off.
+  bool back_up_and_restore = false;
 
   /// Puts it into `options`, whose other fields stay.
   void apply_to(SimulationOptions& options) const;

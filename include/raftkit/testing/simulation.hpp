@@ -13,6 +13,8 @@
 #include <vector>
 
 #include "raftkit/bytes.hpp"
+#include "raftkit/disk.hpp"
+#include "raftkit/sessions.hpp"
 #include "raftkit/state_machine.hpp"
 #include "raftkit/types.hpp"
 
@@ -89,6 +91,45 @@ std::ostream& operator<<(std::ostream& out, const SimFaultStep& step);
 /// A random plan of some of the faults: which, how often and for how long follows from the seed.
 [[nodiscard]] SimFaultPlan make_fault_plan(std::uint64_t seed, std::chrono::milliseconds duration);
 
+/// What a simulated member gives to its state machine at each start.
+struct SimMember {
+  NodeId id;
+  /// The member's own disk, which outlives the state machine. Every crash and stop of the member
+  /// is a power cut: writes and names that were not synced may be lost, in part and in any order.
+  /// Writes fail while the state machine's destructor runs.
+  storage::Disk& disk;
+  std::string directory;  ///< An existing directory on `disk` for the state machine's files.
+  bool is_new = false;    ///< This is the member's first start, and the directory is empty.
+  /// The clock to pass to SessionStateMachine or StoredSessions. It runs in simulated time.
+  std::shared_ptr<ClusterClock> clock = {};
+};
+
+/// What a simulated client has learned about one of its commands.
+struct SimAnswer {
+  enum class Outcome : std::uint8_t {
+    applied,
+    refused,  ///< The command was not applied and never will be.
+    unknown,  ///< The command may have been applied, or may be applied later.
+  };
+  std::size_t client = 0;
+  std::uint64_t number = 0;  ///< The argument of SimulationOptions::command.
+  Outcome outcome = Outcome::applied;
+  Index index = {};   ///< Where the command was applied; 0 for the other outcomes.
+  Bytes result = {};  ///< The state machine's result, without the envelope of a session.
+};
+
+/// A linearizable read that a simulated client has completed.
+struct SimRead {
+  std::size_t client = 0;
+  std::uint64_t number = 0;  ///< The argument of SimulationOptions::read.
+  /// The member's applied index. The result must include exactly the commands up to this index.
+  Index index = {};
+  Bytes result = {};
+};
+
+/// The verdict of an embedder's check: a description of what is wrong, or nullopt.
+using SimComplaint = std::optional<std::string>;
+
 struct SimulationOptions {
   /// Of everything that the other options leave open: timings, tuning of the nodes, the workload.
   std::uint64_t seed = 0;
@@ -117,7 +158,8 @@ struct SimulationOptions {
   /// Gets the history of the run at its end, as JSON Lines (docs/testing.md has the format): what
   /// each client asked, when, and what it was told; faults, leaders, and which nodes were up. Of
   /// an embedder's state machine the number of each command is recorded, and the index at which it
-  /// was applied, but neither its bytes nor the answer. Null: none.
+  /// was applied, but neither its bytes nor the answer, and no reads. With `back_up_and_restore` it
+  /// is the first cluster's history, unless the second cluster fails. Null: none.
   std::ostream* history = nullptr;
   /// Gets the same as one HTML page at its end, for looking at it in a browser. Null: none.
   std::ostream* page = nullptr;
@@ -130,6 +172,43 @@ struct SimulationOptions {
   /// after the faults they make up for what is missing.
   /// None: clients pause as the seed says, most often for some tens of milliseconds.
   std::optional<std::uint64_t> operations_per_second = std::nullopt;
+
+  /// An alternative to `state_machine` whose factory also gets a disk and a clock.
+  std::function<std::unique_ptr<StateMachine>(const SimMember&)> member_state_machine = {};
+  /// Makes SimMember::directory a real temporary directory, for a store that opens its own files,
+  /// such as SQLite. A crash leaves the files either as they are, or as they were when the factory,
+  /// async_sync() or a restore last completed. The simulator cannot see a missing fsync there. The
+  /// store must not write from other threads.
+  bool real_files = false;
+
+  /// Each client opens a session, wraps its commands in SessionRequests and retries each one until
+  /// it is answered or the session expires. The state machine must use SessionStateMachine or
+  /// StoredSessions. The simulator checks that no retry is applied again or answered differently.
+  bool sessions = false;
+  /// Called once for each command of a client, when the client has finished with it. The simulator
+  /// also proposes commands of its own, with numbers from 2^40 on, and does not report those.
+  std::function<SimComplaint(const SimAnswer&)> check_answer = {};
+
+  /// Queries a member's state machine, after the member has confirmed a linearizable read. The
+  /// result may depend only on the state and the number. At the end of the run the simulator
+  /// replays the log on a new state machine, which must give the same result at the same index.
+  std::function<Bytes(StateMachine&, std::uint64_t)> read = {};
+  /// Called with the result of each `read`.
+  std::function<SimComplaint(const SimRead&)> check_read = {};
+
+  /// At the end of the run, all members must have the same state as a new state machine that has
+  /// replayed the log. Setting `digest` or `back_up_and_restore` also turns this check on.
+  bool compare_states = false;
+  /// Describes a state, for comparing it with others. The default is the bytes of capture().
+  std::function<std::string(StateMachine&)> digest = {};
+
+  /// Captures one member's state at a random moment. After the run, a second cluster with new
+  /// member IDs starts from that backup, is joined by two members, and runs under the same faults
+  /// and checks. The restored state must equal the state at the backup's index.
+  bool back_up_and_restore = false;
+  /// Called before the second cluster starts, with the backup's index. Commands that the first
+  /// cluster applied after that index are lost. The numbers of commands and reads are not reused.
+  std::function<void(Index)> on_restore = {};
 };
 
 /// Rare situations that a run may get into, e.g. "leader: two at once": what a test that means to
@@ -160,6 +239,9 @@ struct SimulationReport {
   /// run ended with the faults.
   bool has_left_model = false;
   std::uint64_t expired = 0;  ///< sessions that were forgotten while their client used them
+  /// The index of the backup that a second cluster started from. The counts above then cover both
+  /// clusters.
+  std::optional<Index> restored_from = std::nullopt;
 };
 
 /// Runs the cluster: the production driver, core, codec, frames and links on simulated sockets,

@@ -21,6 +21,11 @@ class ClusterOracle {
     chosen_.push_back({bootstrap.last, 0, bootstrap.last.term, bootstrap.membership});
   }
 
+  /// The cluster starts from a backup. A member that joins it may still begin with `bootstrap`.
+  void allow_earlier_start(const SnapshotMeta& bootstrap) {
+    earlier_ = {bootstrap.last, 0, bootstrap.last.term, bootstrap.membership};
+  }
+
   /// Two logs that hold the same id are equal up to it. [thesis §3.5]
   void log_grew(const LogImage& image, Index first);
 
@@ -58,6 +63,10 @@ class ClusterOracle {
   [[nodiscard]] HistoryHash state_at(Index index) const { return chosen(index).hash; }
   /// After the committed entry at `index`.
   [[nodiscard]] const MembershipPtr& members_at(Index index) const { return chosen(index).members; }
+  /// What a snapshot at the committed entry `index` must say about itself.
+  [[nodiscard]] SnapshotMeta meta_at(Index index) const {
+    return {chosen(index).id, chosen(index).members};
+  }
   /// The data directory that `member` has published by then.
   [[nodiscard]] std::optional<StoreId> store_at(Index index, NodeId member) const;
   /// Whether it ever was in effect.
@@ -72,13 +81,14 @@ class ClusterOracle {
     MembershipPtr members;
   };
   [[nodiscard]] const Chosen& chosen(Index index) const {
-    return index < chosen_.front().id.index ? nothing_
-                                            : chosen_.at(index - chosen_.front().id.index);
+    if (index >= chosen_.front().id.index) return chosen_.at(index - chosen_.front().id.index);
+    return index == earlier_.id.index ? earlier_ : nothing_;
   }
 
   std::map<EntryId, HistoryHash> history_;
   /// What a member has that joins with an empty log.
   const Chosen nothing_{{}, 0, {}, std::make_shared<const Membership>()};
+  Chosen earlier_ = nothing_;
   std::vector<Chosen> chosen_;
   std::map<Term, std::pair<NodeId, std::uint64_t>> leaders_;
   std::map<std::pair<NodeId, Term>, NodeId> votes_;

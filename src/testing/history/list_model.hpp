@@ -13,6 +13,7 @@ namespace raftkit::testing {
 struct ListInput {
   std::uint8_t key = 0;
   std::optional<std::uint64_t> number;  ///< appended; none: read
+  bool is_restore = false;              ///< A backup replaces the list with the output.
 };
 using ListOperation = Operation<ListInput, ListValue>;
 
@@ -20,6 +21,7 @@ struct ListModel {
   using State = ListValue;
   static State initial() { return {}; }
   static std::optional<State> step(const State& state, const ListOperation& operation) {
+    if (operation.input.is_restore) return operation.output;
     State after = state;
     if (operation.input.number) after.append(*operation.input.number);
     if (operation.returned && after != operation.output) return std::nullopt;

@@ -66,10 +66,14 @@ class Reader {
       return expect(found->front(), scenario_.expected_faults);
     if (const auto found = match(line, "expect term #"))
       return expect(found->front(), scenario_.least_term);
+    if (line == "restore") {
+      scenario_.back_up_and_restore = true;
+      return {};
+    }
     return refuse("'" + line +
                   "' is not understood; lines look like 'seed 7', 'nodes 3', 'duration 9000 ms', "
                   "'rate 50 per second', 'expect 2 faults', 'expect term 3', 'at 1200 ms: split(3, "
-                  "5) for 800 ms'");
+                  "5) for 800 ms', 'restore'");
   }
 
   Result<SimScenario> finish() {
@@ -182,6 +186,7 @@ void SimScenario::apply_to(SimulationOptions& options) const {
   options.duration = duration;
   options.faults = faults;
   options.operations_per_second = operations_per_second;
+  if (back_up_and_restore) options.back_up_and_restore = true;
 }
 
 std::optional<std::string> SimScenario::unmet(const SimulationReport& report) const {
@@ -199,6 +204,7 @@ std::ostream& operator<<(std::ostream& out, const SimScenario& scenario) {
       << scenario.duration.count() << " ms\n";
   if (scenario.operations_per_second)
     out << "rate " << *scenario.operations_per_second << " per second\n";
+  if (scenario.back_up_and_restore) out << "restore\n";
   if (scenario.expected_faults) out << "expect " << *scenario.expected_faults << " faults\n";
   if (scenario.least_term) out << "expect term " << *scenario.least_term << '\n';
   for (const SimFaultStep& step : scenario.faults)

@@ -29,6 +29,7 @@ class Shrinker {
     best_.nodes = options.nodes;
     best_.duration = options.duration;
     best_.operations_per_second = options.operations_per_second;
+    best_.back_up_and_restore = options.back_up_and_restore;
     best_.faults =
         options.faults ? *options.faults : make_fault_plan(options.seed, options.duration);
   }

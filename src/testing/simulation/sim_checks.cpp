@@ -15,7 +15,8 @@ bool is_pre_vote(const Message& message) {
          (response != nullptr && response->kind == VoteKind::pre_vote);
 }
 
-/// The beginning, readable whatever it holds.
+}  // namespace
+
 std::string quote(const Bytes& bytes) {
   constexpr std::size_t kMost = 80;
   constexpr std::string_view kDigits = "0123456789abcdef";
@@ -31,7 +32,18 @@ std::string quote(const Bytes& bytes) {
   return text + (bytes.size() > kMost ? "\"..." : "\"");
 }
 
-}  // namespace
+void SimChecks::start_from_backup(const Lists& lists) {
+  oracle_.allow_earlier_start({driver::kBootstrap, bootstrap_.membership});
+  for (std::size_t key = 0; key < lists.size(); ++key)
+    versions_.at(key).push_back({bootstrap_.last.index, lists[key]});
+}
+
+Lists SimChecks::lists_at(Index index) const {
+  Lists lists;
+  for (std::size_t key = 0; key < lists.size(); ++key)
+    lists[key] = value_at(static_cast<std::uint8_t>(key), index);
+  return lists;
+}
 
 void SimChecks::added(NodeId node, const SnapshotMeta& beginning) {
   nodes_.emplace(node, Node(beginning));
@@ -339,8 +351,10 @@ void SimChecks::check_result(NodeId node, const Command& command, const Bytes& r
             quote(command.payload));
   }
   if (!is_first) return;
+  if (keeps_commands_) commands_.push_back(command);
   if (workload_ == Workload::lists) check_list(index, command.payload, result);
-  if (workload_ == Workload::lists_in_sessions) check_request(index, command.payload, result);
+  if (workload_ == Workload::lists_in_sessions || workload_ == Workload::embedders_in_sessions)
+    check_request(index, command.payload, result);
 }
 
 void SimChecks::check_request(Index index, const Bytes& payload, const Bytes& result) {
@@ -385,6 +399,7 @@ void SimChecks::check_in_session(Index index,
 }
 
 void SimChecks::check_list(Index index, const Bytes& payload, const Bytes& result) {
+  if (workload_ == Workload::embedders_in_sessions) return;
   const auto list = ListCommand::decode(payload);
   require(list.has_value(), "apply: the command at ", index, " was never proposed");
   const auto [place, is_new] = numbers_.emplace(list->number, index);

@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -19,15 +20,22 @@
 
 namespace raftkit::testing {
 
+/// The first bytes in quotation marks, with unprintable ones escaped.
+[[nodiscard]] std::string quote(const Bytes& bytes);
+
 /// Throws CheckFailed. Owner: the simulation.
 class SimChecks {
  public:
-  enum class Workload : std::uint8_t { lists, lists_in_sessions, embedders };
+  enum class Workload : std::uint8_t { lists, lists_in_sessions, embedders, embedders_in_sessions };
 
   explicit SimChecks(const SnapshotMeta& bootstrap) : bootstrap_(bootstrap), oracle_(bootstrap) {}
 
   /// What will be proposed; before anything is.
   void expect(Workload workload) { workload_ = workload; }
+  /// Makes commands() available. Call it before anything is proposed.
+  void keep_commands() { keeps_commands_ = true; }
+  /// The cluster starts from a backup, in which the built-in lists have these values.
+  void start_from_backup(const Lists& lists);
 
   // What a node does.
 
@@ -74,6 +82,10 @@ class SimChecks {
 
   [[nodiscard]] bool was_applied(std::uint64_t number) const { return numbers_.contains(number); }
   [[nodiscard]] const ClusterOracle& oracle() const { return oracle_; }
+  [[nodiscard]] Index applied_index(NodeId node) const { return nodes_.at(node).applied; }
+  [[nodiscard]] Lists lists_at(Index index) const;
+  /// The commands that any node has applied, in the order of the log.
+  [[nodiscard]] const std::vector<Command>& commands() const { return commands_; }
 
  private:
   struct Node {
@@ -105,6 +117,8 @@ class SimChecks {
 
   SnapshotMeta bootstrap_;
   Workload workload_ = Workload::lists;
+  bool keeps_commands_ = false;
+  std::vector<Command> commands_;
   ClusterOracle oracle_;
   std::map<NodeId, Node> nodes_;
   std::map<Index, std::pair<NodeId, Bytes>> results_;  // of the first node that applied it

@@ -8,7 +8,18 @@
 namespace raftkit::testing {
 
 SimClients::SimClients(const SimWorld& world, Options options, Nodes nodes)
-    : world_(world), options_(std::move(options)), nodes_(std::move(nodes)) {}
+    : world_(world), options_(std::move(options)), nodes_(std::move(nodes)) {
+  const SimBackup* const origin = options_.origin;
+  if (origin == nullptr) return;
+  next_id_ = origin->next_operation;
+  last_position_ = origin->meta.last.index;
+  for (std::size_t key = 0; key < history_.size(); ++key) {
+    ListOperation& restore = history_[key].emplace_back();
+    restore.returned = 0;
+    restore.input.is_restore = true;
+    restore.output = origin->lists[key];
+  }
+}
 
 void SimClients::start() {
   for (std::size_t client = 0; client < options_.clients; ++client)
@@ -39,7 +50,8 @@ void SimClients::begin(std::size_t client) {
   const bool asks_leader = !leaders.empty() && chance(world_.random, options_.leader_percent);
   SimNode& node = *any_of(world_.random, asks_leader ? leaders : nodes);
   const std::uint64_t id = next_id_++;
-  const bool reads = !options_.command && chance(world_.random, options_.read_percent);
+  const bool reads =
+      (!options_.command || options_.read) && chance(world_.random, options_.read_percent);
   Pending& pending = pending_[id];
   pending.client = client;
   pending.node = node.id();
@@ -71,7 +83,7 @@ void SimClients::propose(std::uint64_t id, SimNode& node, std::uint64_t number) 
   node.propose(std::move(payload), [this, id](error_code code, const driver::Proposed& proposed) {
     if (!pending_.contains(id)) return;
     if (code) return failed(id, code);
-    if (options_.command) return succeeded(id, proposed.index, {});
+    if (options_.command) return succeeded(id, proposed.index, {}, proposed.result);
     const auto answer = decode_session_answer(proposed.result);
     const bool is_in_sessions = options_.session_clients > 0;
     const auto value =
@@ -92,6 +104,7 @@ void SimClients::read(std::uint64_t id, SimNode& node) {
                         "read answered across a change of leaders");
     world_.marks.hit_if(node.leads(), "read answered by a leader");
     world_.marks.hit_if(!node.leads(), "read answered by a follower");
+    if (options_.read) options_.read(node, {pending.client, id, applied});
     const auto* lists = lists_of(node.state_machine());
     if (lists == nullptr) return succeeded(id, applied, {});
     const std::uint8_t key = pending.operation.input.key;
@@ -108,7 +121,7 @@ SimClients::Pending SimClients::take(std::uint64_t id) {
   return pending;
 }
 
-void SimClients::succeeded(std::uint64_t id, Index position, const ListValue& value) {
+void SimClients::succeeded(std::uint64_t id, Index position, const ListValue& value, Bytes result) {
   Pending pending = take(id);
   ListOperation& operation = pending.operation;
   operation.returned = static_cast<std::uint64_t>(world_.clock.now().count());
@@ -128,6 +141,16 @@ void SimClients::succeeded(std::uint64_t id, Index position, const ListValue& va
                       "proposal forwarded and answered");
   world_.trace.note("done", pending.node, id, position.value);
   if (!options_.command) history_.at(operation.input.key).push_back(operation);
+  tell(pending, SimAnswer::Outcome::applied, position, std::move(result));
+}
+
+void SimClients::tell(const Pending& pending,
+                      SimAnswer::Outcome outcome,
+                      Index index,
+                      Bytes result) const {
+  const std::optional<std::uint64_t>& number = pending.operation.input.number;
+  if (options_.on_answer && number)
+    options_.on_answer({pending.client, *number, outcome, index, std::move(result)});
 }
 
 void SimClients::failed(std::uint64_t id, error_code code) {
@@ -139,6 +162,7 @@ void SimClients::failed(std::uint64_t id, error_code code) {
   world_.marks.refused(!pending.operation.input.number, code);
   world_.trace.note("refused", pending.node, id, static_cast<std::uint64_t>(code.value()));
   if (pending.operation.input.number) world_.checks.refused(id);
+  tell(pending, SimAnswer::Outcome::refused);
 }
 
 void SimClients::became_unknown(std::uint64_t id) {
@@ -147,6 +171,7 @@ void SimClients::became_unknown(std::uint64_t id) {
   ++counts_.unknown;
   world_.marks.hit_if(pending.operation.input.number.has_value(), "commit unknown to the client");
   world_.trace.note("unknown", pending.node, id);
+  tell(pending, SimAnswer::Outcome::unknown);
   // A read that nobody saw the answer of does not matter.
   if (pending.operation.input.number && !options_.command)
     history_.at(pending.operation.input.key).push_back(pending.operation);
@@ -186,6 +211,7 @@ void SimClients::record_pending() const {
 }
 
 bool SimClients::check_history() const {
+  if (options_.command) return true;  // The model describes only the built-in lists.
   bool is_complete = true;
   for (std::size_t key = 0; key < history_.size(); ++key) {
     auto history = history_[key];

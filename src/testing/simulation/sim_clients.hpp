@@ -9,8 +9,10 @@
 #include <vector>
 
 #include "raftkit/sessions.hpp"
+#include "raftkit/testing/simulation.hpp"
 
 #include "testing/history/list_model.hpp"
+#include "testing/simulation/sim_backup.hpp"
 #include "testing/simulation/sim_history.hpp"
 #include "testing/simulation/sim_node.hpp"
 
@@ -36,8 +38,13 @@ class SimClients {
     /// So many of them have sessions, and propose again until they are answered.
     std::size_t session_clients = 0;
     SessionOptions session = {};
-    /// What is proposed instead of appends to the built-in lists; nothing is read then.
+    /// What is proposed instead of appends to the built-in lists.
     std::function<Bytes(std::uint64_t)> command = {};
+    /// Queries the embedder's state machine. With `command` and without this, nothing is read.
+    std::function<void(SimNode&, SimRead)> read = {};
+    std::function<void(const SimAnswer&)> on_answer = {};
+    /// What the cluster starts from; null if it starts empty.
+    const SimBackup* origin = nullptr;
   };
   struct Counts {
     std::uint64_t appended = 0;
@@ -61,6 +68,7 @@ class SimClients {
 
   [[nodiscard]] const Counts& counts() const { return counts_; }
   [[nodiscard]] std::size_t pending() const { return pending_.size(); }
+  [[nodiscard]] std::uint64_t next_number() const { return next_id_; }
 
   /// The whole history against the model. False: some list was too much for the search.
   bool check_history() const;
@@ -81,6 +89,7 @@ class SimClients {
     std::uint64_t attempts = 0;
     std::uint64_t unanswered = 0;  // attempts
     bool may_be_applied = false;
+    Bytes command;  // The embedder's command, which every attempt repeats.
   };
   /// What a client knows of its session.
   struct Session {
@@ -100,7 +109,11 @@ class SimClients {
   void begin(std::size_t client);
   void propose(std::uint64_t id, SimNode& node, std::uint64_t number);
   void read(std::uint64_t id, SimNode& node);
-  void succeeded(std::uint64_t id, Index position, const ListValue& value);
+  void succeeded(std::uint64_t id, Index position, const ListValue& value, Bytes result = {});
+  void tell(const Pending& pending,
+            SimAnswer::Outcome outcome,
+            Index index = {},
+            Bytes result = {}) const;
   void failed(std::uint64_t id, error_code code);
   void became_unknown(std::uint64_t id);
   Pending take(std::uint64_t id);

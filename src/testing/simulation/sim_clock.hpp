@@ -28,6 +28,8 @@ class SimClock {
   [[nodiscard]] SimTime now() const { return now_; }
   /// How many actions have run.
   [[nodiscard]] std::uint64_t events() const { return events_; }
+  /// Continues the count of an earlier run.
+  void count_from(std::uint64_t events) { events_ = events; }
 
   void after(SimTime delay, SimAction action) {
     std::size_t place = actions_.size();

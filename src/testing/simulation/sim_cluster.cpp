@@ -23,26 +23,39 @@ bool cuts_paths(const SimFaultStep& step) {
 
 }  // namespace
 
-SimCluster::SimCluster(const SimulationOptions& options, const MembershipPtr& bootstrap)
+SimCluster::SimCluster(const SimulationOptions& options,
+                       const MembershipPtr& bootstrap,
+                       const SimBackup* origin)
     : options_(options),
       bootstrap_(bootstrap),
+      origin_(origin),
       random_(options.seed),
       trace_(clock_, options.trace),
       history_(clock_),
       network_(clock_, random_),
-      checks_({driver::kBootstrap, bootstrap}),
-      next_node_(bootstrap->voters.size() + 1),
+      checks_({first_entry(), bootstrap}),
+      next_node_(bootstrap->voters.back().value + 1),
       is_beyond_model_(base::Random(options.seed ^ 0xd15c).below(16) == 0) {
   choose_settings();
   choose_limits();
+  if (options_.command && (options_.read || compares_states(options_))) checks_.keep_commands();
+  if (is_restored()) {
+    checks_.start_from_backup(origin_->lists);
+    clock_.count_from(origin_->events);
+    // The settings are those of the first cluster, but the timings are new.
+    random_ = base::Random(options_.seed ^ 0x5eed);
+  }
   for (const NodeId id : bootstrap_->voters)
     add_node(id);
+  SimClients::Options workload = choose_workload();
+  add_hooks(workload);
   clients_ =
-      std::make_unique<SimClients>(world(), choose_workload(), [this] { return members_up(); });
+      std::make_unique<SimClients>(world(), std::move(workload), [this] { return members_up(); });
 }
 
 SimClients::Options SimCluster::choose_workload() {
-  SimClients::Options workload{.clients = options_.clients, .command = options_.command};
+  SimClients::Options workload{
+      .clients = options_.clients, .command = options_.command, .origin = origin_};
   if (options_.operations_per_second)
     workload.interval = SimTime(seconds(1)) * options_.clients / *options_.operations_per_second;
   workload.most_pause = milliseconds(20U << random_.below(6));
@@ -54,7 +67,7 @@ SimClients::Options SimCluster::choose_workload() {
                            (kMostAtOnce * std::max<std::size_t>(1, options_.clients));
   workload.max_padding_bytes =
       std::min(workload.max_padding_bytes, room - std::min(room, kBytesBesidePadding));
-  if (!settings_.has_sessions) return workload;
+  if (!settings_.has_sessions && !options_.sessions) return workload;
   workload.session_clients = (options_.clients + 1) / 2;
   SessionOptions& session = workload.session;
   session.timeout = milliseconds(1'000 * (random_.below(2) == 0 ? 60 : 1 + random_.below(10)));
@@ -120,9 +133,9 @@ void SimCluster::choose_settings() {
     const SimTime promised = (driver.raft.election_timeout_ticks - 2) * milliseconds(100);
     driver.lease_nanoseconds = static_cast<std::uint64_t>(promised.count()) / 100 * 80;
   }
-  settings_.has_sessions =
-      !settings_.on_disk && options_.state_machine == nullptr && random_.below(4) != 0;
-  if (options_.state_machine != nullptr) checks_.expect(SimChecks::Workload::embedders);
+  settings_.has_sessions = !settings_.on_disk && !options_.command && random_.below(4) != 0;
+  if (options_.command) checks_.expect(SimChecks::Workload::embedders);
+  if (options_.sessions) checks_.expect(SimChecks::Workload::embedders_in_sessions);
   if (settings_.has_sessions) checks_.expect(SimChecks::Workload::lists_in_sessions);
   const std::uint64_t snapshot_count = std::uint64_t{10} << random_.below(7);
   std::uint64_t retained = random_.below(100);
@@ -160,8 +173,12 @@ SimNodeOptions SimCluster::options_of(NodeId id) {
     nodes_.at(removed)->crash(SimNetwork::Farewell::close);
     clients_->node_crashed(removed);
   };
-  if (options_.state_machine) {
-    node.state_machine = [make = options_.state_machine, id] { return make(id); };
+  if (is_restored() && bootstrap_->contains(id))
+    node.seed = {first_entry(), [this](StateMachine& machine) { restore_backup(machine); }};
+  if (options_.command) {
+    const auto local_time = [this, id] { return nodes_.at(id)->own_milliseconds(); };
+    node.files = &files_.try_emplace(id, options_, id, local_time).first->second;
+    node.state_machine = [files = node.files] { return files->start(); };
   } else {
     ListMachine::Disk* disk = settings_.on_disk ? &disks_[id] : nullptr;
     node.state_machine = [this, id, disk] { return make_lists(id, disk); };
@@ -188,6 +205,9 @@ void SimCluster::begin() {
     node->start();
   clients_->start();
   look_after_members();
+  if (awaits_backup()) plan_backup();
+  // One of them begins with an empty log, and the other with the initial membership.
+  if (is_restored()) join_after_restore(2);
 }
 
 void SimCluster::run_until(SimTime end) {
@@ -211,6 +231,8 @@ void SimCluster::prepare_for(const SimFaultPlan& plan) {
   // stay with it. Of two voters either can end its leadership.
   watches_leaders_ = plan.empty() || (are_of_paths && raft.pre_vote && raft.check_quorum &&
                                       bootstrap_->voters.size() > 2);
+  // Members join a restored cluster, and one with a higher priority may take over.
+  if (is_restored()) watches_leaders_ = false;
 }
 
 void SimCluster::check_leaders() {
@@ -341,18 +363,20 @@ void SimCluster::look_after_members() {
 void SimCluster::fill(SimulationReport& report) const {
   const SimClients::Counts& counts = clients_->counts();
   report.events = clock_.events();
-  report.trace_hash = trace_.hash();
-  report.simulated = std::chrono::duration_cast<std::chrono::milliseconds>(clock_.now());
-  report.appended = counts.appended;
-  report.read = counts.read;
-  report.refused = counts.refused;
-  report.unknown = counts.unknown;
-  report.replayed = counts.replayed;
-  report.expired = counts.expired;
-  report.faults = faults_;
-  report.fault_kinds = fault_kinds_.size();
-  report.has_left_model = has_left_model_;
-  report.marks.assign(marks_.counts().begin(), marks_.counts().end());
+  report.trace_hash = report.trace_hash * 31 + trace_.hash();
+  report.simulated += std::chrono::duration_cast<std::chrono::milliseconds>(clock_.now());
+  report.appended += counts.appended;
+  report.read += counts.read;
+  report.refused += counts.refused;
+  report.unknown += counts.unknown;
+  report.replayed += counts.replayed;
+  report.expired += counts.expired;
+  report.faults += faults_;
+  report.fault_kinds = std::max<std::uint64_t>(report.fault_kinds, fault_kinds_.size());
+  report.has_left_model = report.has_left_model || has_left_model_;
+  report.marks.resize(marks_.counts().size());
+  for (std::size_t mark = 0; mark < report.marks.size(); ++mark)
+    report.marks[mark] += marks_.counts()[mark];
   for (const auto& [id, node] : nodes_) {
     if (node->is_up()) report.terms = std::max(report.terms, node->driver().term().value);
   }
@@ -361,7 +385,13 @@ void SimCluster::fill(SimulationReport& report) const {
 History SimCluster::take_history(const SimulationReport& report) {
   clients_->record_pending();
   History history = history_.take();
-  history.model = options_.state_machine ? History::Model::none : History::Model::list;
+  // The format cannot say that lists start from a backup.
+  history.model = options_.command || is_restored() ? History::Model::none : History::Model::list;
+  if (history.model == History::Model::none) {
+    std::erase_if(history.operations, [](const auto& each) { return !each.input.number; });
+    for (HistoryOperation& each : history.operations)
+      each.output.reset();
+  }
   history.seed = options_.seed;
   history.nodes = bootstrap_->voters.size();
   history.reproduce = options_.reproduce;

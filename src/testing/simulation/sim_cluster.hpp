@@ -10,16 +10,22 @@
 #include "raftkit/testing/simulation.hpp"
 
 #include "testing/check.hpp"
+#include "testing/simulation/sim_backup.hpp"
 #include "testing/simulation/sim_clients.hpp"
 #include "testing/simulation/sim_history.hpp"
+#include "testing/simulation/sim_member_files.hpp"
 #include "testing/simulation/sim_node.hpp"
+#include "testing/simulation/sim_states.hpp"
 
 namespace raftkit::testing {
 
 /// Owner: the simulation.
 class SimCluster {
  public:
-  SimCluster(const SimulationOptions& options, const MembershipPtr& bootstrap);
+  /// `origin` is the backup that the cluster starts from, or null. It must outlive the cluster.
+  SimCluster(const SimulationOptions& options,
+             const MembershipPtr& bootstrap,
+             const SimBackup* origin);
 
   /// Runs until `end`, or until so many events have happened.
   void run_until(SimTime end);
@@ -39,6 +45,17 @@ class SimCluster {
   [[nodiscard]] bool knows_its_members();
   /// Then: some voters are dead, mute or deaf for good, and not counted any more.
   void forsake_some();
+  /// Compares the members' states, if the options ask for it. All must be at the same index.
+  void compare_final_states();
+  /// Compares the embedder's reads and states with a replay of the log.
+  void check_replay();
+
+  [[nodiscard]] bool is_restored() const { return origin_ != nullptr; }
+  [[nodiscard]] bool awaits_backup() const {
+    return options_.back_up_and_restore && !is_restored() && !backup_;
+  }
+  /// The backup that this cluster has taken. Call it at the end of the run.
+  [[nodiscard]] std::optional<SimBackup> backup() const;
 
   [[nodiscard]] SimWorld world() {
     return {clock_, random_, network_, directory_, checks_, trace_, marks_, history_};
@@ -56,6 +73,7 @@ class SimCluster {
   [[nodiscard]] std::vector<SimNode*> members();
   /// That all members follow, in its term; null: none.
   [[nodiscard]] SimNode* settled_leader();
+  /// Adds this cluster's counts to `report`.
   void fill(SimulationReport& report) const;
   /// All that clients and bystanders saw. Call it once, at the end.
   [[nodiscard]] History take_history(const SimulationReport& report);
@@ -126,6 +144,20 @@ class SimCluster {
   enum class Part : std::uint8_t { process, disk, room };
   void end_later(SimNode* node, Part part, SimTime lasts, void (*end)(SimNode&));
 
+  // sim_embedder.cpp
+  void add_hooks(SimClients::Options& workload);
+
+  // sim_backup.cpp
+  void plan_backup();
+  void try_backup(base::Random random);
+  /// Also checks the restored state.
+  void restore_backup(StateMachine& machine) const;
+  void join_after_restore(std::uint32_t count);
+  /// The entry that the initial members' logs continue.
+  [[nodiscard]] EntryId first_entry() const {
+    return is_restored() ? origin_->meta.last : driver::kBootstrap;
+  }
+
   // sim_impostors.cpp
   /// Has the ID of a member and a data directory of its own: nobody who matters to the checks.
   struct Impostor {
@@ -157,6 +189,9 @@ class SimCluster {
 
   const SimulationOptions& options_;
   MembershipPtr bootstrap_;
+  const SimBackup* origin_;
+  // Declared before the clock, whose pending actions may hold snapshots of these files.
+  std::map<NodeId, SimMemberFiles> files_;
   base::Random random_;
   SimClock clock_;
   SimTrace trace_;
@@ -165,6 +200,8 @@ class SimCluster {
   SimDirectory directory_;
   SimChecks checks_;
   SimMarks marks_;
+  SimReplay replay_;
+  std::optional<SimBackup> backup_;
   Settings settings_;
   std::map<NodeId, ListMachine::Disk> disks_;
   std::map<NodeId, std::unique_ptr<SimNode>> nodes_;

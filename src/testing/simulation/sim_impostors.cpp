@@ -20,6 +20,8 @@ SimCluster::Impostor& SimCluster::start_impostor(NodeId id, Place place) {
   SimNodeOptions options = options_of(id);
   options.driver.self.store = StoreId{2000 + impostors_.size()};
   options.stores = SimStores::in_memory;
+  options.files = nullptr;
+  options.seed.reset();
   options.is_listening = place == Place::instead;
   options.state_machine = [this] { return std::make_unique<ListMachine>(nullptr, random_.next()); };
   options.is_let_in = [this, id](NodeId by, StoreId store) {

@@ -6,11 +6,13 @@
 #include "driver/recovery.hpp"
 #include "testing/check.hpp"
 #include "testing/simulation/sim_history.hpp"
+#include "testing/simulation/sim_member_files.hpp"
 
 namespace raftkit::testing {
 
 SimNode::SimNode(const SimWorld& world, SimNodeOptions options)
     : world_(world), options_(std::move(options)), log_(options_.stores) {
+  if (options_.seed) return;  // The first start writes the log.
   const bool is_empty = options_.bootstrap == nullptr;
   const auto written =
       is_empty ? driver::begin_to_join(log_, {}) : driver::bootstrap(log_, {}, options_.bootstrap);
@@ -27,6 +29,7 @@ void SimNode::start() {
   options_.driver.kind = life_->machine->kind();
   options_.driver.incarnation = world_.random.next();
   options_.driver.raft.seed = world_.random.next();
+  if (options_.seed) install_seed();
   const auto applied = life_->machine->applied_index();
   require(static_cast<bool>(applied), "a state machine cannot start");
   const bool is_on_disk = options_.driver.kind == StateMachineKind::on_disk;
@@ -73,6 +76,28 @@ void SimNode::start() {
   });
 }
 
+void SimNode::install_seed() {
+  const SnapshotMeta meta{options_.seed->last, options_.bootstrap};
+  options_.seed->install(*life_->machine);
+  options_.seed.reset();
+  state_is_durable();
+  const auto begun = driver::bootstrap_from_seed(log_, log_.snapshots(), *life_->machine, {}, meta);
+  if (!begun) fail("restore: the log cannot begin after the backup: " + begun.error().message());
+  const auto batches = log_.take_durable();
+  world_.checks.added(id(), *batches.front().snapshot);
+}
+
+void SimNode::state_is_durable() {
+  if (options_.files != nullptr) options_.files->made_durable();
+}
+
+std::uint64_t SimNode::cluster_time() const {
+  const auto* sessions = dynamic_cast<const SessionStateMachine*>(life_->machine.get());
+  if (sessions != nullptr && sessions->clock() != nullptr) return sessions->clock()->now();
+  require(options_.files != nullptr, "sessions: node ", id(), " has no session table");
+  return options_.files->cluster_time();
+}
+
 Result<driver::Recovered> SimNode::recover(Index applied) {
   if (auto opened = log_.open(); !opened) return std::move(opened).error();
   return driver::recover(log_, log_.snapshots(), {{}, options_.driver.kind, applied});
@@ -90,7 +115,9 @@ void SimNode::crash(SimNetwork::Farewell farewell) {
   const bool is_held = life_->disk_queue.is_full() && log_.is_full();
   const std::vector<PersistBatch> unfinished =
       is_held ? std::vector<PersistBatch>() : unfinished_writes();
+  if (options_.files != nullptr) options_.files->begin_crash();
   life_.reset();  // what it holds of the stores goes first
+  if (options_.files != nullptr) options_.files->end_crash();
   const std::size_t lost = log_.crash(world_.random, unfinished);
   world_.trace.note("lost", id(), lost);
   world_.marks.hit_if(log_.interrupted_recoveries() > 0, "crash: again while the stores recover");
@@ -194,6 +221,17 @@ void SimNode::transfer_leadership(NodeId target) {
     life_->driver->transfer_leadership(target, [](error_code) {});
     plan_flush();
   });
+}
+
+void SimNode::read_later(std::unique_ptr<SnapshotSource> source,
+                         SimTime delay,
+                         std::function<void(SnapshotSource&)> read) {
+  life_->being_backed_up = std::move(source);
+  life_->process.post(delay,
+                      [this, read = std::move(read), weak = std::weak_ptr(life_->being_backed_up)] {
+                        if (weak.expired()) return;
+                        read(*std::exchange(life_->being_backed_up, nullptr));
+                      });
 }
 
 // --- time

@@ -22,6 +22,7 @@
 namespace raftkit::testing {
 
 class SimHistory;
+class SimMemberFiles;
 
 /// What a node tells its operator, as far as it is checked here.
 class SimMetrics final : public MetricsSink {
@@ -92,6 +93,14 @@ struct SimNodeOptions {
   std::function<void(NodeId)> on_refused = {};
   /// Set with it: whether a node let that data directory in before it had heard of the right one.
   std::function<bool(NodeId, StoreId)> is_let_in = {};
+  /// The files of an embedder's state machine; null for the built-in one.
+  SimMemberFiles* files = nullptr;
+  /// Set for an initial member of a cluster that starts from a backup.
+  struct Seed {
+    EntryId last;
+    std::function<void(StateMachine&)> install;
+  };
+  std::optional<Seed> seed = {};
 };
 
 /// Outlives its process: between crash() and start() only the disk is left. Owner: the simulation.
@@ -146,6 +155,11 @@ class SimNode final : private driver::Ports, private driver::DiskPorts, private 
   void change_membership(const MembershipChange& change, driver::ProposeHandler handler);
   void promote(NodeId learner);
   void transfer_leadership(NodeId target);
+  /// Holds `source`, and passes it to `read` after `delay`, unless the process ends first or this
+  /// function is called again.
+  void read_later(std::unique_ptr<SnapshotSource> source,
+                  SimTime delay,
+                  std::function<void(SnapshotSource&)> read);
   /// As in SimTransport.
   bool announce_too_much(NodeId to, std::uint32_t choice) {
     return life_->transport->announce_too_much(to, choice);
@@ -154,6 +168,9 @@ class SimNode final : private driver::Ports, private driver::DiskPorts, private 
   [[nodiscard]] NodeId id() const { return options_.driver.raft.id; }
   [[nodiscard]] const driver::Driver& driver() const { return *life_->driver; }
   [[nodiscard]] const StateMachine& state_machine() const { return *life_->machine; }
+  [[nodiscard]] StateMachine& state_machine() { return *life_->machine; }
+  /// The time that this node stamps on session requests.
+  [[nodiscard]] std::uint64_t cluster_time() const;
   /// Of this node's own clock.
   [[nodiscard]] std::uint64_t own_milliseconds() const { return now() / 1'000'000; }
   /// That the state after `index` is what the committed commands give.
@@ -177,6 +194,7 @@ class SimNode final : private driver::Ports, private driver::DiskPorts, private 
     SimProcess process;
     std::unique_ptr<StateMachine> machine;
     std::vector<std::shared_ptr<SnapshotSource>> being_saved;
+    std::shared_ptr<SnapshotSource> being_backed_up;
     std::unique_ptr<SimTransport> transport;
     driver::DiskQueue disk_queue;
     std::vector<PersistBatch> failed_writes;  // what became of them, only a restart can tell
@@ -228,6 +246,8 @@ class SimNode final : private driver::Ports, private driver::DiskPorts, private 
   [[nodiscard]] MembershipPtr membership() const override { return driver().membership(); }
 
   [[nodiscard]] Result<driver::Recovered> recover(Index applied);
+  void install_seed();
+  void state_is_durable();
   void tick_later();
   void plan_flush();
   void look();

@@ -8,14 +8,8 @@ namespace raftkit::testing {
 
 namespace {
 
-std::uint64_t stamp_of(const SimNode& node) {
-  const auto* sessions = dynamic_cast<const SessionStateMachine*>(&node.state_machine());
-  require(sessions != nullptr, "sessions: node ", node.id(), " has no session table");
-  return sessions->clock()->now();
-}
-
 Bytes encode(const SimNode& node, const SessionRequest& request) {
-  auto encoded = encode_session_request(request, stamp_of(node));
+  auto encoded = encode_session_request(request, node.cluster_time());
   require(static_cast<bool>(encoded), "sessions: a request cannot be encoded");
   return *std::move(encoded);
 }
@@ -86,8 +80,11 @@ void SimClients::propose_in_session(std::uint64_t id, SimNode& node) {
   const ListCommand command{pending.operation.input.key, id};
   const std::size_t padding =
       world_.random.below(static_cast<std::uint32_t>(options_.max_padding_bytes) + 1);
-  const SessionCommand request{
-      *session.id, sequence, sequence - std::min(behind, sequence - 1), command.encode(padding)};
+  if (options_.command && pending.command.empty()) pending.command = options_.command(id);
+  const SessionCommand request{*session.id,
+                               sequence,
+                               sequence - std::min(behind, sequence - 1),
+                               options_.command ? pending.command : command.encode(padding)};
   ++pending.unanswered;
   world_.trace.note("append in session", node.id(), id, sequence);
   node.propose(encode(node, request),
@@ -138,11 +135,11 @@ void SimClients::command_applied(const Attempt& attempt, Index at, const Session
   if (answer.index < at) ++counts_.replayed;
   const auto pending = pending_.find(attempt.operation);
   if (pending == pending_.end()) return;
-  const auto value = decode_list_value(answer.response);
+  const auto value = options_.command ? ListValue() : decode_list_value(answer.response);
   require(value.has_value(), "sessions: an answer without its result at ", at);
   Session& session = sessions_.at(pending->second.client);
   session.acknowledges_all = false;
-  succeeded(attempt.operation, answer.index, *value);
+  succeeded(attempt.operation, answer.index, *value, answer.response);
   const auto nodes = nodes_();
   if (nodes.empty() || !chance(world_.random, 2)) return;
   session = {};

@@ -199,6 +199,7 @@ void SimNode::finish(driver::ApplyQueue::Restore job) {
   const auto outcome = snapshot_steps().restore(job.snapshot);
   life_->apply_queue.ended(outcome);
   if (outcome) {
+    state_is_durable();
     world_.checks.restored(id(), job.snapshot);
     check_state(job.snapshot.last.index);
   }
@@ -216,6 +217,7 @@ void SimNode::finish(driver::ApplyQueue::Save job) {
     snapshot_steps().sync(
         job.snapshot,
         [this, door = life_->process.door(), snapshot = job.snapshot](const Result<void>& outcome) {
+          if (outcome && door.is_alive()) state_is_durable();
           door.post(SimTime(0), [this, snapshot, outcome] {
             life_->driver->snapshot_saved(snapshot, outcome);
             plan_flush();

@@ -15,9 +15,9 @@ namespace {
 /// The longest randomised election timeout, on the slowest clock.
 constexpr SimTime kLongestElection = 2 * milliseconds(1000) * 100 / 90;
 
-MembershipPtr founders(std::size_t count) {
+MembershipPtr founders(std::uint64_t first, std::size_t count) {
   auto membership = std::make_shared<Membership>();
-  for (std::uint64_t id = 1; id <= count; ++id) {
+  for (std::uint64_t id = first; id < first + count; ++id) {
     membership->voters.emplace_back(id);
     membership->members.push_back({NodeId{id}, {}, {SimTransport::url_of(NodeId{id})}, {}, {}});
   }
@@ -25,12 +25,15 @@ MembershipPtr founders(std::size_t count) {
 }
 
 /// Commands of no client, so that what becomes of them does not matter.
-SpareCommands spare_commands(const SimulationOptions& options) {
-  constexpr std::uint64_t kNotOfAClient = std::uint64_t{1} << 40;
-  return [&options, next = kNotOfAClient](const SimNode& node, std::size_t padding) mutable {
+SpareCommands spare_commands(const SimulationOptions& options, const SimCluster& cluster) {
+  const std::uint64_t first = std::uint64_t{cluster.is_restored() ? 2U : 1U} << 40;
+  return [&options, next = first](const SimNode& node, std::size_t padding) mutable {
     const std::uint64_t number = next++;
-    return options.command ? options.command(number)
-                           : as_proposed(node, ListCommand{kSpareList, number}.encode(padding));
+    if (!options.command) return as_proposed(node, ListCommand{kSpareList, number}.encode(padding));
+    if (!options.sessions) return options.command(number);
+    auto plain = encode_plain_command(options.command(number), node.cluster_time());
+    require(plain.has_value(), "sessions: a request cannot be encoded");
+    return *std::move(plain);
   };
 }
 
@@ -77,7 +80,7 @@ void recover(SimCluster& cluster, const SimulationOptions& options) {
   within(cluster, 10 * kLongestElection, "no leader is followed by all members", [&] {
     return cluster.settled_leader() != nullptr;
   });
-  const SpareCommands command = spare_commands(options);
+  const SpareCommands command = spare_commands(options, cluster);
   make_progress(cluster, command);
   if (hangs_leader_once_more(options)) {
     check_hung_leader(cluster, command, options.seed / 2);
@@ -90,6 +93,7 @@ void recover(SimCluster& cluster, const SimulationOptions& options) {
   within(cluster, seconds(120), "too few requests are answered", [&] {
     return cluster.clients().counts().appended + cluster.clients().counts().read >= wanted;
   });
+  within(cluster, seconds(16), "no backup is taken", [&] { return !cluster.awaits_backup(); });
   cluster.clients().stop();
   within(cluster, seconds(16), "a request is not answered", [&] {
     return cluster.clients().pending() == 0;
@@ -103,6 +107,7 @@ void recover(SimCluster& cluster, const SimulationOptions& options) {
   });
   for (const SimNode* node : cluster.members())
     node->check_state(node->driver().applied_index());
+  cluster.compare_final_states();
   cluster.check_idle();
   check_limits(cluster, command);
 }
@@ -125,26 +130,33 @@ void write_down(const SimulationOptions& options,
   if (options.page != nullptr) write_page(*options.page, history, check_history(history));
 }
 
-}  // namespace
-
-SimulationReport simulate(const SimulationOptions& options) {
-  SimulationReport report;
-  if (options.nodes < 1 || options.nodes > 9) {
-    report.failure = "options: nodes must be from 1 to 9, not " + std::to_string(options.nodes);
-    return report;
-  }
-  if ((options.state_machine == nullptr) != (options.command == nullptr)) {
-    report.failure = "options: state_machine and command must be set together";
-    return report;
-  }
+/// What is wrong with the options, if anything.
+std::optional<std::string> find_mistake(const SimulationOptions& options) {
+  if (options.nodes < 1 || options.nodes > 9)
+    return "nodes must be from 1 to 9, not " + std::to_string(options.nodes);
+  if (options.state_machine && options.member_state_machine)
+    return "set only one of state_machine and member_state_machine";
+  if (options.member_state_machine && !options.command)
+    return "member_state_machine and command must be set together";
+  if (!options.member_state_machine && !options.state_machine != !options.command)
+    return "state_machine and command must be set together";
   const std::uint64_t rate = options.operations_per_second.value_or(1);
-  if (rate < 1 || rate > 1'000'000) {
-    report.failure =
-        "options: operations_per_second must be from 1 to 1,000,000, not " + std::to_string(rate);
-    return report;
-  }
-  SimCluster cluster(options, founders(options.nodes));
+  if (rate < 1 || rate > 1'000'000)
+    return "operations_per_second must be from 1 to 1,000,000, not " + std::to_string(rate);
+  if (!options.command && (options.sessions || options.check_answer || options.read))
+    return "sessions, check_answer and read need a state machine and command";
+  if (options.real_files && !options.member_state_machine)
+    return "real_files needs member_state_machine";
+  if (options.check_read && !options.read) return "check_read needs read";
+  if (options.on_restore && !options.back_up_and_restore)
+    return "on_restore needs back_up_and_restore";
+  return std::nullopt;
+}
+
+/// Runs one cluster from its start to its last check, and adds the outcome to `report`.
+void run_cluster(SimCluster& cluster, const SimulationOptions& options, SimulationReport& report) {
   try {
+    if (cluster.is_restored() && options.on_restore) options.on_restore(*report.restored_from);
     const auto plan =
         options.faults ? *options.faults : make_fault_plan(options.seed, options.duration);
     cluster.prepare_for(plan);
@@ -156,13 +168,46 @@ SimulationReport simulate(const SimulationOptions& options) {
     cluster.run_until(options.duration);
     if (!options.faults) add_faults(cluster);
     if (!cluster.is_cut_short() && !cluster.has_left_model()) recover(cluster, options);
-    report.is_history_complete = cluster.clients().check_history();
+    if (!cluster.clients().check_history()) report.is_history_complete = false;
+    cluster.check_replay();
   } catch (const CheckFailed& failure) {
     report.failure = failure.what();
   } catch (const std::exception& thrown) {
     report.failure = std::string("state machine: exception: ") + thrown.what();
   }
   cluster.fill(report);
+}
+
+/// Runs a second cluster from `backup`. Writes its history if it fails.
+void run_restored(const SimBackup& backup,
+                  const SimulationOptions& options,
+                  SimulationReport& report) {
+  // The IDs are new, so that a factory that keeps files by ID starts with none.
+  constexpr std::uint64_t kFirstId = 101;
+  SimCluster cluster(options, founders(kFirstId, options.nodes), &backup);
+  report.restored_from = backup.meta.last.index;
+  run_cluster(cluster, options, report);
+  if (!report.failure) return;
+  *report.failure +=
+      "\n  in the cluster that was restored from the backup at " + to_string(backup.meta.last);
+  write_down(options, cluster, report);
+}
+
+}  // namespace
+
+SimulationReport simulate(const SimulationOptions& options) {
+  SimulationReport report;
+  if (const auto mistake = find_mistake(options)) {
+    report.failure = "options: " + *mistake;
+    return report;
+  }
+  SimCluster cluster(options, founders(1, options.nodes), nullptr);
+  run_cluster(cluster, options, report);
+  const std::optional<SimBackup> backup = cluster.backup();
+  if (backup && !report.failure && !cluster.is_cut_short()) {
+    run_restored(*backup, options, report);
+    if (report.failure) return report;
+  }
   write_down(options, cluster, report);
   return report;
 }
