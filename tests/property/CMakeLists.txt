@@ -17,6 +17,13 @@ raftkit_test_code(property_plans)
 add_test(NAME property/plans COMMAND property_plans)
 set_tests_properties(property/plans PROPERTIES LABELS property TIMEOUT 600)
 
+# The hooks for an embedder's test, against bugs that are planted in a small state machine.
+add_executable(property_hooks simulation_hooks_test.cpp)
+target_link_libraries(property_hooks PRIVATE raftkit_test_main raftkit::testing raftkit::storage raftkit_warnings)
+raftkit_test_code(property_hooks)
+add_test(NAME property/hooks COMMAND property_hooks)
+set_tests_properties(property/hooks PROPERTIES LABELS property TIMEOUT 600)
+
 set(simulation_seeds 300)
 # Ten times as slow, so a part of it.
 if(RAFTKIT_SANITIZE)
@@ -35,6 +42,10 @@ target_link_libraries(raftkit-sim PRIVATE raftkit::testing raftkit_warnings)
 add_test(NAME property/simulation COMMAND raftkit-sim --fresh --seeds ${simulation_seeds} --jobs 2)
 set_tests_properties(property/simulation PROPERTIES LABELS property TIMEOUT 600)
 
+# The same with a backup, and a second cluster that starts from it.
+add_test(NAME property/simulated_restores COMMAND raftkit-sim --fresh --seeds 60 --seconds 30 --restore --jobs 2)
+set_tests_properties(property/simulated_restores PROPERTIES LABELS property TIMEOUT 600)
+
 # Plans that once showed something, or that say what a fault must do.
 add_test(NAME property/pinned_plans COMMAND raftkit-sim --plan ${CMAKE_CURRENT_SOURCE_DIR}/scenarios)
 set_tests_properties(property/pinned_plans PROPERTIES LABELS property TIMEOUT 300)
@@ -49,7 +60,7 @@ add_test(NAME property/simulation_files
 set_tests_properties(property/simulation_files PROPERTIES LABELS property TIMEOUT 300)
 
 raftkit_busy_tests(property/cores property/plans property/simulation property/quiet_hour property/pinned_plans
-                   property/simulation_files)
+                   property/simulation_files property/simulated_restores property/hooks)
 
 # Simulators with a core that is wrong on purpose: they show that a run like the one above fails when raftkit is broken.
 # A sanitizer would find nothing else there.

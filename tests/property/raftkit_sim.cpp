@@ -87,6 +87,11 @@
 // `failed_sync` fails one sync, after which the disk works, without the bytes that it should have
 // made durable: a store that tries again and believes the second sync has lost them.
 //
+// Backup and restore. With --restore a member's state is captured at a random moment and read while
+// the member goes on. A second cluster, with IDs from 101, then starts behind the backup's term and
+// index, is joined by two members at once, and runs under the same plan: sim_backup.cpp. The backup
+// file, the cluster's ID and a crash during the first start are not simulated.
+//
 // --shrink leaves out steps as long as what is left still violates the same property (ddmin), then
 // nodes; it moves faults together and makes them shorter. What goes shifts the choices that come
 // later, so it tries a few seeds for each plan: some hundred to some thousand runs, a minute or
@@ -121,9 +126,9 @@ namespace {
 
 constexpr const char* kUsage =
     R"(usage: raftkit-sim --seed S [--nodes N] [--seconds T] [--rate R] [--verbose]
-                   [--until-event E] [--history FILE] [--html FILE]
+                   [--until-event E] [--history FILE] [--html FILE] [--restore]
        raftkit-sim --seeds N [--first S | --fresh] [--jobs J] [--nodes N] [--seconds T]
-                   [--rate R]
+                   [--rate R] [--restore]
        raftkit-sim --plan FILE-OR-DIRECTORY [--verbose] [--until-event E] [--history FILE] [--html FILE]
        raftkit-sim --seed S | --plan FILE --shrink FILE
        raftkit-sim --check FILE [--html FILE]
@@ -140,6 +145,8 @@ everything. A run follows from its seed.
   --seconds T      simulated seconds of faults (default: 60)
   --rate R         operations that all clients together begin in a simulated second (default: as the
                    seed says)
+  --restore        takes a backup during the run, and then runs a second cluster that starts from it;
+                   in a plan, the line `restore` does the same
   --verbose        a line per event: its number, time, node and what happened
   --until-event E  ends the run there; the events are those that --verbose counts
   --marks          prints how often each rare situation happened
@@ -169,6 +176,7 @@ struct Arguments {
   std::optional<std::uint64_t> until_event;
   bool verbose = false;
   bool marks = false;
+  bool restore = false;
   std::string history;
   std::string check;
   std::string html;
@@ -200,7 +208,7 @@ void refuse_what_would_be_ignored(const std::vector<std::string>& given) {
   static const std::vector<Pair> kPairs = {
       {"--seed", {"--first", "--fresh", "--jobs"}},
       {"--seeds", {"--history", "--html", "--shrink"}},
-      {"--plan", {"--first", "--fresh", "--jobs", "--nodes", "--seconds", "--rate"}},
+      {"--plan", {"--first", "--fresh", "--jobs", "--nodes", "--seconds", "--rate", "--restore"}},
       {"--check",
        {"--first",
         "--fresh",
@@ -208,6 +216,7 @@ void refuse_what_would_be_ignored(const std::vector<std::string>& given) {
         "--nodes",
         "--seconds",
         "--rate",
+        "--restore",
         "--verbose",
         "--until-event",
         "--marks",
@@ -253,6 +262,8 @@ Arguments parse(const std::vector<std::string>& words) {
       arguments.verbose = true;
     } else if (option == "--marks") {
       arguments.marks = true;
+    } else if (option == "--restore") {
+      arguments.restore = true;
     } else if (option == "--seed") {
       arguments.seed = value();
     } else if (option == "--seeds") {
@@ -298,6 +309,7 @@ testing::SimulationOptions options_for(const Arguments& arguments, std::uint64_t
   options.operations_per_second = arguments.rate;
   // A log that grows keeps those who are cut off from being elected: that hides what else does.
   if (!arguments.rate && testing::cuts_paths_in_turn(seed)) options.operations_per_second = 1;
+  options.back_up_and_restore = arguments.restore;
   options.until_event = arguments.until_event;
   options.trace = arguments.verbose ? &std::cout : nullptr;
   return options;
@@ -331,6 +343,7 @@ std::string command_for(const Arguments& arguments, std::uint64_t seed) {
   if (arguments.nodes > 0) command += " --nodes " + std::to_string(arguments.nodes);
   if (arguments.seconds != 60) command += " --seconds " + std::to_string(arguments.seconds);
   if (arguments.rate) command += " --rate " + std::to_string(*arguments.rate);
+  if (arguments.restore) command += " --restore";
   if (arguments.until_event) command += " --until-event " + std::to_string(*arguments.until_event);
   return command;
 }
@@ -407,6 +420,8 @@ int run_one(const Arguments& arguments) {
             << report.unknown << " unknown"
             << (report.is_history_complete ? "" : " (history not searched to the end)")
             << "\ntrace " << std::hex << report.trace_hash << std::dec << '\n';
+  if (report.restored_from)
+    std::cout << "restored from a backup at index " << report.restored_from->value << '\n';
   if (arguments.marks) {
     Marks marks;
     marks.add(report.marks);
@@ -491,6 +506,7 @@ class Summary {
     events_ += report.events;
     faults_ += report.faults;
     operations_ += report.appended + report.read;
+    if (report.restored_from) ++restored_;
     if (report.has_left_model) {
       ++beyond_model_;
     } else if (!report.failure) {
@@ -529,6 +545,7 @@ class Summary {
               << " histories not searched to the end\n"
               << faults_ << " faults" << at_least(fewest_kinds_, " kinds") << "; not counting "
               << beyond_model_ << " runs with more damage than a cluster can take\n";
+    if (arguments_.restore) std::cout << restored_ << " clusters restored from a backup\n";
     if (arguments_.marks) marks_.print_table();
     marks_.print_summary();
     std::cout << "traces " << std::hex << traces_ << std::dec << '\n';
@@ -569,6 +586,7 @@ class Summary {
   std::uint64_t operations_ = 0;
   NumberAndSeed fewest_operations_ = kNoRun;
   NumberAndSeed fewest_kinds_ = kNoRun;
+  std::uint64_t restored_ = 0;
   std::uint64_t beyond_model_ = 0;
   std::uint64_t unknown_ = 0;
   std::uint64_t incomplete_ = 0;
