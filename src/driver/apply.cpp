@@ -34,7 +34,10 @@ void Driver::dispatch(std::vector<Entry>& entries) {
 }
 
 void Driver::maybe_save_snapshot() {
-  if (!snapshotter_.should_begin(dispatched_.last.index)) return;
+  if (snapshotter_.should_begin(dispatched_.last.index)) save_snapshot();
+}
+
+void Driver::save_snapshot() {
   snapshotter_.begun(dispatched_.last.index);
   snapshot_files_.saving(dispatched_.last);
   ports_.save_snapshot(dispatched_);
@@ -50,6 +53,7 @@ void Driver::applied(ApplyBatch batch, const Result<void>& outcome) {
   node_.applied(batch.last.index);
   proposals_.on_applied(batch);
   reads_.on_applied(applied_);
+  applied_waits_.on_applied(applied_);
 }
 
 void Driver::restored(const SnapshotMeta& snapshot, const Result<void>& outcome) {
@@ -60,6 +64,7 @@ void Driver::restored(const SnapshotMeta& snapshot, const Result<void>& outcome)
   applied_ = std::max(applied_, snapshot.last.index);
   metrics_.set(GaugeMetric::applied_index, applied_.value);
   reads_.on_applied(applied_);
+  applied_waits_.on_applied(applied_);
   node_.snapshot_available(snapshot);
 }
 
@@ -68,6 +73,7 @@ void Driver::snapshot_saved(const SnapshotMeta& snapshot, const Result<void>& ou
   if (!outcome) {
     snapshot_files_.failed();
     snapshotter_.failed();
+    answer_snapshot_requests(snapshot.last.index, outcome.error().code());
     // Without snapshots the log only grows: that may be the embedder's choice, or there may be no
     // room for the file now. The state itself is another matter.
     if (outcome.error() == Errc::state_machine_failed) fail(outcome.error());

@@ -79,6 +79,13 @@ void Driver::propose(Bytes command, ProposeHandler handler) {
   proposals_.add({EntryType::normal, std::move(command)}, std::move(handler));
 }
 
+void Driver::propose_in_term(Term term, Bytes command, ProposeHandler handler) {
+  if (const auto refused = refusal()) return proposals_.refuse(std::move(handler), *refused);
+  if (soft_state().role != Role::leader || node_.term() != term)
+    return proposals_.refuse(std::move(handler), Errc::not_leader);
+  proposals_.add({EntryType::normal, std::move(command)}, std::move(handler), term);
+}
+
 void Driver::read_index(ReadHandler handler) {
   if (!life_.takes_requests()) {
     reads_.refuse(std::move(handler), Errc::stopped);
@@ -105,6 +112,7 @@ void Driver::end_stop() {
   for (Transfer& transfer : std::exchange(transfers_, {}))
     transfer.handler(Errc::stopped);
   fail_member_requests();
+  fail_state_requests();
   report_requests();
   life_.settle();
 }
@@ -137,6 +145,7 @@ void Driver::tick() {
   settle_transfers();
   tick_resignations();
   tick_promotions();
+  applied_waits_.tick(now_);
 }
 
 void Driver::alarm() {
@@ -327,6 +336,7 @@ void Driver::flush() {
     fail({Errc::invariant_violated, node_.violation()});
   }
   send_due();
+  settle_snapshot_requests();
   drop_unneeded_files();
   report_requests();
 }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "raftkit/transport.hpp"
 
 #include "base/unique_function.hpp"
+#include "driver/applied_waits.hpp"
 #include "driver/contacts.hpp"
 #include "driver/failover.hpp"
 #include "driver/lease.hpp"
@@ -60,6 +62,7 @@ struct Recovered {
 };
 
 using TransferHandler = base::UniqueFunction<void(error_code)>;
+using SnapshotHandler = base::UniqueFunction<void(error_code, Index)>;
 
 /// Owns the core, decides when its effects may happen, and answers all callers. Pure like the core:
 /// no clock, no thread, no I/O; the same object runs under Asio and in a simulation.
@@ -81,7 +84,16 @@ class Driver {
   // calls.
 
   void propose(Bytes command, ProposeHandler handler);
+  /// Appends the command as the leader of `term`, or never. Errors: those of propose() ·
+  /// not_leader.
+  void propose_in_term(Term term, Bytes command, ProposeHandler handler);
   void read_index(ReadHandler handler);
+  /// Answered with the applied index once it has reached `index`. Errors: timed_out · overloaded ·
+  /// stopped.
+  void wait_applied(Index index, std::uint64_t timeout_ticks, AppliedWaits::Handler handler);
+  /// Answered with the index of a snapshot that includes state_to_capture(), once the log on disk
+  /// starts from that snapshot. Errors: those of state_to_capture() and of saving · overloaded.
+  void request_snapshot(SnapshotHandler handler);
   /// Answered when the change is applied here, with an empty result. Errors: those of propose() ·
   /// invalid_argument (it cannot be carried out on what this node knows of the membership) ·
   /// command_too_large (snapshots could not hold the result) ·
@@ -136,6 +148,9 @@ class Driver {
   [[nodiscard]] const MembershipPtr& membership() const { return dispatched_.membership; }
   /// What the state machine holds; behind status().applied while a snapshot is being restored.
   [[nodiscard]] Index applied_index() const { return applied_; }
+  /// Returns the state that the state machine will have after the jobs that the ports have been
+  /// given so far. Errors: stopped · not_caught_up (a joining member has no state yet).
+  [[nodiscard]] Result<SnapshotMeta> state_to_capture() const;
   /// This start's publication of the member has been applied.
   [[nodiscard]] bool is_published() const { return publication_ == Publication::done; }
   [[nodiscard]] bool is_log_full() const { return log_room_.is_full(); }
@@ -177,6 +192,11 @@ class Driver {
     ProposeHandler handler;
     Index goal;
     std::uint64_t began = 0;  // in ticks
+  };
+  /// A caller that waits for a snapshot at `goal` or later.
+  struct SnapshotWaiter {
+    Index goal;
+    SnapshotHandler handler;
   };
   /// What was seen or reported last, to notice what is new.
   struct Seen {
@@ -248,9 +268,16 @@ class Driver {
   void propose_promotion(NodeId learner, ProposeHandler handler);
   void fail_member_requests();
 
+  // state_requests.cpp
+  void settle_snapshot_requests();
+  /// Answers the requests that a snapshot at `up_to` satisfies, or would have satisfied.
+  void answer_snapshot_requests(Index up_to, error_code code);
+  void fail_state_requests();
+
   // apply.cpp
   void dispatch(std::vector<Entry>& entries);
   void maybe_save_snapshot();
+  void save_snapshot();
   void cut_log();
   void follow_transfers(Index snapshot);
   void drop_unneeded_files();
@@ -292,6 +319,8 @@ class Driver {
   std::optional<Departure> departure_;
   std::vector<Resignation> resignations_;
   std::vector<Promotion> promotions_;
+  AppliedWaits applied_waits_{options_.max_pending_reads};
+  std::deque<SnapshotWaiter> snapshot_waiters_;  // in ascending order of their goals
 };
 
 }  // namespace raftkit::driver

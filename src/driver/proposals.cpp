@@ -21,7 +21,7 @@ std::size_t size_of(const Proposal& proposal) {
 
 }  // namespace
 
-void Proposals::add(Proposal proposal, ProposeHandler handler) {
+void Proposals::add(Proposal proposal, ProposeHandler handler, std::optional<Term> only_in) {
   const std::size_t bytes = proposal.payload.size() + kMemoryBytes;
   if (pending_ > 0 && pending_bytes_ + bytes > limits_.pending_bytes) {
     refuse(std::move(handler), Errc::overloaded);
@@ -30,12 +30,27 @@ void Proposals::add(Proposal proposal, ProposeHandler handler) {
   ++pending_;
   pending_bytes_ += bytes;
   queue_.push_back(
-      {std::move(proposal), {std::move(handler), bytes, now_ + limits_.timeout_ticks}});
+      {std::move(proposal), {std::move(handler), bytes, now_ + limits_.timeout_ticks}, only_in});
+  if (!oldest_only_in_) oldest_only_in_ = only_in;
 }
 
 void Proposals::refuse(ProposeHandler handler, error_code code) {
   ++failed_;
   handler(code, {});
+}
+
+/// A leader queues proposals while it transfers leadership or has too much uncommitted. Without
+/// this it would forward them to its successor, or append them when it is elected again.
+void Proposals::refuse_other_terms(const RawNode& node) {
+  if (!oldest_only_in_) return;
+  std::optional<Term> leads_in;
+  if (node.soft_state().role == Role::leader) leads_in = node.term();
+  if (oldest_only_in_ == leads_in) return;
+  oldest_only_in_ = leads_in;
+  for (Queued& queued : queue_) {
+    if (queued.only_in && queued.only_in != leads_in) answer(queued.waiter, Errc::not_leader);
+  }
+  std::erase_if(queue_, [](const Queued& queued) { return !queued.waiter.handler; });
 }
 
 std::vector<Proposals::Queued> Proposals::take_batch() {
@@ -83,6 +98,7 @@ void Proposals::answer(Waiter& waiter, error_code code, Proposed proposed) {
 }
 
 void Proposals::submit(RawNode& node, const std::set<NodeId>& connected) {
+  refuse_other_terms(node);
   const auto [leader, role] = node.soft_state();
   if (!leader) return;
   const bool is_forwarding = role != Role::leader;

@@ -43,8 +43,10 @@ class Proposals {
 
   explicit Proposals(Limits limits) : limits_(limits) {}
 
-  /// Takes a proposal. Answers with `overloaded` at once if too many wait.
-  void add(Proposal proposal, ProposeHandler handler);
+  /// Takes a proposal. Answers with `overloaded` at once if too many wait. With `only_in`, the
+  /// term in which this node leads now, the proposal is appended here in that term or answered with
+  /// `not_leader`.
+  void add(Proposal proposal, ProposeHandler handler, std::optional<Term> only_in = {});
   /// Answers one that is not even taken.
   void refuse(ProposeHandler handler, error_code code);
 
@@ -94,6 +96,7 @@ class Proposals {
   struct Queued {
     Proposal proposal;
     Waiter waiter;
+    std::optional<Term> only_in;
   };
   struct Forwarded {
     NodeId leader;
@@ -107,6 +110,7 @@ class Proposals {
     Waiter waiter;
   };
 
+  void refuse_other_terms(const RawNode& node);
   std::vector<Queued> take_batch();
   void put_back(std::vector<Queued> batch);
   void place(EntryId first, std::vector<Queued> batch);
@@ -119,6 +123,7 @@ class Proposals {
   std::size_t failed_ = 0;
   std::size_t pending_bytes_ = 0;
   std::deque<Queued> queue_;
+  std::optional<Term> oldest_only_in_;  // at most the least `only_in` in the queue, if it has any
   std::map<std::uint64_t, Forwarded> forwarded_;  // by sequence
   std::size_t forwarded_bytes_ = 0;
   std::map<NodeId, ForwardTag> last_taken_;  // of those that others forwarded to this node

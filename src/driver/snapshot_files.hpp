@@ -47,6 +47,9 @@ class SnapshotFiles {
   void compacting(EntryId file) { compacting_.push_back(file); }
   void compacted();
 
+  /// Returns the snapshot that the log on disk starts from.
+  [[nodiscard]] EntryId in_log() const { return in_log_; }
+
   /// Returns the snapshots to remove now. `dispatched` is the last index that was passed to the
   /// state machine.
   [[nodiscard]] std::vector<EntryId> take_unneeded(Index dispatched);

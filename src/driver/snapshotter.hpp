@@ -45,6 +45,9 @@ class Snapshotter {
 
   /// Whether it is time for one; then it counts as begun until saved() or failed().
   [[nodiscard]] bool should_begin(Index dispatched) const;
+  /// Whether a requested snapshot that reaches `goal` is needed and can begin now, even if the last
+  /// attempt at the same index has failed.
+  [[nodiscard]] bool can_begin(Index goal) const { return !is_saving_ && goal > last_snapshot_; }
   void begun(Index snapshot);
   /// The next one is due at once, if anything was dispatched since the last one.
   void want() { is_wanted_ = true; }
