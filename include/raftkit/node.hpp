@@ -92,14 +92,15 @@ struct NodeOptions {
   std::size_t max_uncommitted_bytes = RaftOptions{}.max_uncommitted_bytes;  ///< then proposals wait
   /// Memory for proposals that wait for their answer: each takes some 400 bytes beside the command.
   std::size_t max_pending_bytes = std::size_t{256} << 20;
-  std::size_t max_pending_reads = 100'000;
+  std::size_t max_pending_reads = 100'000;  ///< and as many calls of Node::async_wait_applied()
   std::size_t log_window_bytes = RaftOptions{}.log_window_bytes;  ///< recent entries kept in memory
 
   std::optional<std::uint64_t> seed;  ///< of election jitter, nothing else; drawn if absent
 
   /// Answers what Node::async_request() asks here; empty: not_supported. Called on the executor
   /// that the node was given, outside its strand, one call at a time and in the order of arrival;
-  /// not any more when async_stop() has completed.
+  /// not any more when async_stop() has completed. If other threads run that executor already, the
+  /// first call may come before Node::create() or launch() has returned.
   RequestAnswer answer = {};
   /// Of one such request, and of one reply; at most 512 MiB, and what the transport carries.
   std::size_t max_request_bytes = 1'572'864;
@@ -235,6 +236,21 @@ class Node {
         std::move(command));
   }
 
+  /// Like async_propose(), but this node appends `command` as the leader of `term`, or not at all.
+  /// Use it for a command that the leader derived from what it knew in that term. The command is
+  /// never forwarded. Once it is appended, a later leader may still commit it, ahead of all entries
+  /// of later terms. Errors: those of async_propose() · not_leader: this node is not the leader of
+  /// `term`, or lost the leadership while the command was queued; it was not appended.
+  template <class CompletionToken>
+  auto async_propose_in_term(Term term, Bytes command, CompletionToken&& token) {
+    return boost::asio::async_initiate<CompletionToken, void(error_code, ProposeResult)>(
+        [this, term](auto handler, Bytes bytes) {
+          propose_in_term(term, std::move(bytes), {std::move(handler), executor()});
+        },
+        token,
+        std::move(command));
+  }
+
   /// Completes with void(error_code, Index) once the state machine reflects everything that was
   /// committed anywhere when this was called: what is read from it afterwards is linearizable.
   /// Errors: no_leader, timed_out, overloaded, stopped.
@@ -267,6 +283,58 @@ class Node {
         },
         token,
         std::move(read));
+  }
+
+  /// Waits until this node's state machine has applied `index`, and completes with
+  /// void(error_code, Index): the applied index, which may be greater. It contacts no other member.
+  /// `timeout` is rounded up to heartbeat intervals; with 0 the call does not wait. Errors:
+  /// timed_out · overloaded (NodeOptions::max_pending_reads) · invalid_argument (a negative
+  /// timeout) · stopped.
+  template <class CompletionToken>
+  auto async_wait_applied(Index index, std::chrono::milliseconds timeout, CompletionToken&& token) {
+    return boost::asio::async_initiate<CompletionToken, void(error_code, Index)>(
+        [this, index, timeout](auto handler) {
+          wait_applied(index, timeout, {std::move(handler), executor()});
+        },
+        token);
+  }
+
+  /// Calls StateMachine::capture() between two batches, and completes with
+  /// void(error_code, std::unique_ptr<SnapshotSource>). The source holds at least what this node
+  /// had applied at the time of the call, and its meta() names the exact entry and membership. The
+  /// call needs no leader and no quorum, so the state may be stale: call async_read_index() first
+  /// if it must include every acknowledged command.
+  ///
+  /// Read the source on a thread that may block, while the node goes on. The source may outlive the
+  /// Node, but not the state machine. Neither an error of this call nor one of the source stops the
+  /// node. Errors: the code that capture() returned, such as not_supported · state_machine_failed
+  /// (capture() threw, or the state machine had failed) · not_caught_up (this member is joining
+  /// and has no state yet) · overloaded (16 calls wait for the state machine) · stopped.
+  template <class CompletionToken>
+  auto async_capture(CompletionToken&& token) {
+    using Signature = void(error_code, std::unique_ptr<SnapshotSource>);
+    return boost::asio::async_initiate<CompletionToken, Signature>(
+        [this](auto handler) {
+          capture({std::move(handler), executor()});
+        },
+        token);
+  }
+
+  /// Takes a snapshot of at least what this node has applied, or syncs a state machine on disk, and
+  /// compacts the log up to NodeOptions::retained_entries and retained_bytes before it. Completes
+  /// with void(error_code, Index): the index of the snapshot, which is durable. If the newest
+  /// snapshot, this node's own or the leader's, is recent enough, then that is the result. The
+  /// call needs no leader and has no timeout. Errors: not_supported (by capture() or async_sync())
+  /// · out_of_space, io_error (of the snapshot store; the node goes on) · state_machine_failed (the
+  /// node stops, as for any snapshot of its own) · not_caught_up (this member is joining and has no
+  /// state yet) · overloaded (1,000 calls wait) · stopped.
+  template <class CompletionToken>
+  auto async_snapshot(CompletionToken&& token) {
+    return boost::asio::async_initiate<CompletionToken, void(error_code, Index)>(
+        [this](auto handler) {
+          snapshot({std::move(handler), executor()});
+        },
+        token);
   }
 
   /// Hands leadership to `target`, or to the voter whose log is furthest; completes with
@@ -398,6 +466,14 @@ class Node {
   void change_one(MemberOperation operation, NodeId member, detail::Completion<error_code> done);
   void request(NodeId to, Bytes request, detail::Completion<error_code, Bytes> done);
   void stop(detail::Completion<error_code> done);
+  void propose_in_term(Term term,
+                       Bytes command,
+                       detail::Completion<error_code, ProposeResult> done);
+  void wait_applied(Index index,
+                    std::chrono::milliseconds timeout,
+                    detail::Completion<error_code, Index> done);
+  void capture(detail::Completion<error_code, std::unique_ptr<SnapshotSource>> done);
+  void snapshot(detail::Completion<error_code, Index> done);
 
   std::shared_ptr<Impl> impl_;
 };

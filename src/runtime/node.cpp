@@ -74,6 +74,12 @@ void Node::propose(Bytes command, detail::Completion<error_code, ProposeResult> 
   impl_->propose(std::move(command), std::move(done));
 }
 
+void Node::propose_in_term(Term term,
+                           Bytes command,
+                           detail::Completion<error_code, ProposeResult> done) {
+  impl_->propose(std::move(command), std::move(done), term);
+}
+
 void Node::read_index(detail::Completion<error_code, Index> done) {
   impl_->read_index(std::move(done));
 }
@@ -393,15 +399,18 @@ void Node::Impl::flush() {
 
 // --- requests
 
-void Node::Impl::propose(Bytes command, detail::Completion<error_code, ProposeResult> done) {
+void Node::Impl::propose(Bytes command,
+                         detail::Completion<error_code, ProposeResult> done,
+                         std::optional<Term> only_in) {
   if (command.empty()) return done(Errc::invalid_argument, {});
   if (command.size() > options_.max_command_bytes) return done(Errc::command_too_large, {});
-  in_strand([command = std::move(command), done = std::move(done)](Impl& self) mutable {
-    self.driver_->propose(
-        std::move(command),
-        [done = std::move(done)](error_code code, driver::Proposed proposed) mutable {
-          done(code, {proposed.index, std::move(proposed.result)});
-        });
+  in_strand([command = std::move(command), done = std::move(done), only_in](Impl& self) mutable {
+    driver::ProposeHandler handler = [done = std::move(done)](error_code code,
+                                                              driver::Proposed proposed) mutable {
+      done(code, {proposed.index, std::move(proposed.result)});
+    };
+    if (!only_in) return self.driver_->propose(std::move(command), std::move(handler));
+    self.driver_->propose_in_term(*only_in, std::move(command), std::move(handler));
   });
 }
 

@@ -38,7 +38,14 @@ class Node::Impl final : public driver::Ports,
   Result<void> start();
 
   // Any thread.
-  void propose(Bytes command, detail::Completion<error_code, ProposeResult> done);
+  void propose(Bytes command,
+               detail::Completion<error_code, ProposeResult> done,
+               std::optional<Term> only_in = {});
+  void wait_applied(Index index,
+                    std::chrono::milliseconds timeout,
+                    detail::Completion<error_code, Index> done);
+  void capture(detail::Completion<error_code, std::unique_ptr<SnapshotSource>> done);
+  void snapshot(detail::Completion<error_code, Index> done);
   void read_index(detail::Completion<error_code, Index> done);
   void transfer_leadership(std::optional<NodeId> target, detail::Completion<error_code> done);
   void read_state(std::function<void()> read, std::function<void(error_code)> done);
@@ -96,6 +103,8 @@ class Node::Impl final : public driver::Ports,
   runtime::DiskWorker::Reports disk_reports();
   runtime::ApplyWorker::Reports apply_reports();
   void captured(Envelope request, Result<std::unique_ptr<SnapshotSource>> source);
+  /// Runs on the apply worker.
+  Result<std::unique_ptr<SnapshotSource>> capture_now(const SnapshotMeta& meta);
   void arm_tick();
   void on_tick();
   void lead_alone();
@@ -136,6 +145,7 @@ class Node::Impl final : public driver::Ports,
   boost::asio::steady_timer alarm_timer_;
   bool is_flush_scheduled_ = false;
   bool notify_due_ = false;
+  std::size_t pending_captures_ = 0;  // calls of async_capture() that the apply worker has not run
 
   enum class Life : std::uint8_t { running, stopping, stopped };
   Life life_ = Life::running;

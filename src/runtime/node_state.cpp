@@ -1,0 +1,113 @@
+// The calls of Node that concern only its own applied state: waiting, capturing and snapshots.
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <utility>
+
+#include "raftkit/node.hpp"
+
+#include "base/no_throw.hpp"
+#include "runtime/node_impl.hpp"
+
+namespace raftkit {
+
+namespace {
+
+constexpr std::size_t kMostPendingCaptures = 16;
+
+using CaptureCompletion = detail::Completion<error_code, std::unique_ptr<SnapshotSource>>;
+
+/// Answers a caller of async_capture() exactly once, with `stopped` if the node is destroyed before
+/// the job has run. Owner: one thread at a time.
+class PendingCapture {
+ public:
+  explicit PendingCapture(CaptureCompletion done) : done_(std::move(done)) {}
+  PendingCapture(const PendingCapture&) = delete;
+  PendingCapture& operator=(const PendingCapture&) = delete;
+  PendingCapture(PendingCapture&&) = delete;
+  PendingCapture& operator=(PendingCapture&&) = delete;
+  ~PendingCapture() { done_(Errc::stopped, nullptr); }
+
+  void answer(Result<std::unique_ptr<SnapshotSource>> source) {
+    if (!source) return done_(source.error().code(), nullptr);
+    done_({}, *std::move(source));
+  }
+
+ private:
+  CaptureCompletion done_;
+};
+
+}  // namespace
+
+void Node::wait_applied(Index index,
+                        std::chrono::milliseconds timeout,
+                        detail::Completion<error_code, Index> done) {
+  impl_->wait_applied(index, timeout, std::move(done));
+}
+
+void Node::capture(CaptureCompletion done) {
+  impl_->capture(std::move(done));
+}
+
+void Node::snapshot(detail::Completion<error_code, Index> done) {
+  impl_->snapshot(std::move(done));
+}
+
+void Node::Impl::wait_applied(Index index,
+                              std::chrono::milliseconds timeout,
+                              detail::Completion<error_code, Index> done) {
+  if (timeout.count() < 0) return done(Errc::invalid_argument, {});
+  const auto interval = options_.heartbeat_interval;
+  const auto ticks =
+      static_cast<std::uint64_t>(timeout / interval) + ((timeout % interval).count() > 0 ? 1U : 0U);
+  in_strand([index, ticks, done = std::move(done)](Impl& self) mutable {
+    self.driver_->wait_applied(
+        index, ticks, [&self, done = std::move(done)](error_code code, Index applied) mutable {
+          // The caller may look at status() before the next flush has published it.
+          if (self.status().applied < applied) self.publish_status();
+          done(code, applied);
+        });
+  });
+}
+
+void Node::Impl::snapshot(detail::Completion<error_code, Index> done) {
+  in_strand([done = std::move(done)](Impl& self) mutable {
+    self.driver_->request_snapshot(
+        [&self, done = std::move(done)](error_code code, Index index) mutable {
+          if (!code) self.publish_status();  // so that the caller sees the compacted log
+          done(code, index);
+        });
+  });
+}
+
+void Node::Impl::capture(CaptureCompletion done) {
+  in_strand([pending = std::make_shared<PendingCapture>(std::move(done))](Impl& self) {
+    const auto meta = self.driver_->state_to_capture();
+    if (!meta) return pending->answer(meta.error());
+    if (self.pending_captures_ >= kMostPendingCaptures) return pending->answer(Errc::overloaded);
+    ++self.pending_captures_;
+    self.apply_.look([&self, pending, at = *meta](const Result<void>& state) {
+      auto source = state ? self.capture_now(at) : Error(Errc::state_machine_failed);
+      self.in_strand([](Impl& node) { --node.pending_captures_; });
+      pending->answer(std::move(source));
+    });
+  });
+}
+
+Result<std::unique_ptr<SnapshotSource>> Node::Impl::capture_now(const SnapshotMeta& meta) {
+  auto source = base::no_throw(Errc::state_machine_failed, [&] {
+    return base::not_null(
+        Errc::state_machine_failed, "StateMachine::capture", state_machine_.capture(meta));
+  });
+  // The caller gets only the error code.
+  if (!source) {
+    log_sink_->log(LogLevel::warn,
+                   "capture_failed",
+                   "the state machine could not capture its state",
+                   {{"index", to_string(meta.last.index)}, {"error", source.error().message()}});
+  }
+  return source;
+}
+
+}  // namespace raftkit
