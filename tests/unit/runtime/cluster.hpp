@@ -186,10 +186,12 @@ class Cluster {
     auto log = std::make_unique<KeptLog>(member.log, [&member]() -> Result<void> {
       return member.before_log ? member.before_log() : Result<void>();
     });
+    auto snapshots = storage::make_memory_snapshot_store();
+    member.snapshots = snapshots.get();
     auto node = Node::create(context_.get_executor(),
                              options,
                              {.log = std::move(log),
-                              .snapshots = storage::make_memory_snapshot_store(),
+                              .snapshots = std::move(snapshots),
                               .transport =
                                   [this](boost::asio::any_io_executor strand) {
                                     return network.make_transport(std::move(strand));
@@ -209,6 +211,9 @@ class Cluster {
       start(id);
   }
 
+  /// Gives the node a state machine that outlives the cluster. Call it before start().
+  void use(std::uint64_t id, StateMachine& machine) { members_.at(id)->state_machine = &machine; }
+
   /// Puts sessions in front of every machine; before any node starts.
   void add_sessions() {
     for (auto& [id, member] : members_) {
@@ -225,6 +230,7 @@ class Cluster {
   boost::asio::any_io_executor executor() { return context_.get_executor(); }
   Node& node(std::uint64_t id) { return *members_.at(id)->node; }
   Machine& machine(std::uint64_t id) { return members_.at(id)->machine; }
+  SnapshotStore& snapshots(std::uint64_t id) { return *members_.at(id)->snapshots; }
   Counts& counts(std::uint64_t id) { return *members_.at(id)->counts; }
   const Lines& lines(std::uint64_t id) { return *members_.at(id)->lines; }
   /// Called before each access to the log; its error becomes the log's. Set before start().
@@ -316,6 +322,7 @@ class Cluster {
   struct Member {
     std::shared_ptr<LogStorage> log = storage::make_memory_log_storage();
     std::function<Result<void>()> before_log;
+    SnapshotStore* snapshots = nullptr;  // owned by the node
     Machine machine;
     std::shared_ptr<ClusterClock> clock;
     std::unique_ptr<StateMachine> with_sessions;
