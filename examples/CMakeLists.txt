@@ -1,9 +1,10 @@
 # Each example uses raftkit as any embedder would: through raftkit/*.hpp and raftkit::raftkit (raw_node: raftkit::core,
-# simulated: raftkit::testing), nothing else.
+# simulated: raftkit::testing, sqlite: also single components), nothing else.
 add_subdirectory(raw_node)
 add_subdirectory(simulated)
 add_subdirectory(counter)
 add_subdirectory(jobs)
+add_subdirectory(sqlite)
 add_subdirectory(kvstore)
 
 raftkit_use_precompiled(raftkit_precompiled kvstore kvstore_proto kvstore_mvcc kvstore_state_machine
