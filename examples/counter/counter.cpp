@@ -58,7 +58,8 @@ std::vector<config::MemberOptions> three_members() {
 
 int main(int argc, char** argv) {
   config::MemberOptions parsed;
-  config::OptionTable table({.name = "counter", .version_text = "counter 1\n"});
+  config::OptionTable table(
+      {.name = "counter", .version_text = "counter 1\n", .has_backup_options = false});
   config::add_member_options(table, parsed);
   const auto outcome =
       config::parse(table, config::arguments_of(argc, argv), config::process_environment());

@@ -86,11 +86,12 @@ using BackupHandler = std::function<void(Result<BackupInfo>)>;
 /// while the node continues to serve. A follower may lag: to include every acknowledged write, wait
 /// for a linearizable read first. `done` is called once, on that thread, and must not throw.
 /// Errors: as Node::async_capture() and write_backup() · stopped: the task was destroyed ·
-/// unavailable: the node has not applied any entry yet.
+/// unavailable: the node has not applied any entry yet · overloaded: no thread could be
+/// started, in which case `done` is called inside this function and the result is null.
 /// Threads: any.
 [[nodiscard]] std::unique_ptr<BackupTask> async_backup(Node& node,
                                                        std::string path,
                                                        BackupOptions options,
-                                                       BackupHandler done);
+                                                       const BackupHandler& done);
 
 }  // namespace raftkit

@@ -69,6 +69,8 @@ struct ProgramStart {
 /// Runs `io` on this thread until SIGINT or SIGTERM arrives or the member fails. Then stops the
 /// member and `io`. Other threads may run `io` too. Returns the exit status: 0 after a signal,
 /// kRemovedExitStatus if the member was removed, or 1 after any other failure, which is logged.
+///
+/// If --backup-file is set, SIGUSR1 starts a backup to that file, and its result is logged.
 [[nodiscard]] int run_until_signal(boost::asio::io_context& io, Instance& member);
 
 }  // namespace raftkit

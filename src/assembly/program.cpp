@@ -3,12 +3,15 @@
 #include <atomic>
 #include <csignal>
 #include <cstdio>
+#include <optional>
 
 #include <boost/asio/post.hpp>
 #include <boost/asio/signal_set.hpp>
 #include <boost/asio/strand.hpp>
 
 #include "raftkit/logging.hpp"
+
+#include "assembly/signal_backups.hpp"
 
 namespace raftkit {
 
@@ -37,6 +40,8 @@ ProgramStart start_program(const config::OptionTable& table,
       config::parse(table, config::arguments_of(argc, argv), config::process_environment());
   if (const auto* stop = std::get_if<config::Stop>(&outcome)) return {nullptr, print(*stop)};
   ignore_signals_of_failed_writes();
+  // A request for a backup must not kill a member that is still starting.
+  if (!member.backup_file.empty()) (void)std::signal(SIGUSR1, SIG_IGN);
   auto log = logging::make_log_sink({member.log_level, member.log_outputs, member.logger});
   if (!log) return {nullptr, print(config::refusal(table.program(), log.error()))};
   const auto& run = std::get<config::Run>(outcome);
@@ -74,6 +79,8 @@ int run_until_signal(boost::asio::io_context& io, Instance& member) {
   signals.async_wait([stop](error_code cancelled, int) {
     if (!cancelled) stop();
   });
+  std::optional<assembly::SignalBackups> backups;
+  if (!member.backup_file().empty()) backups.emplace(io.get_executor(), member);
   io.run();
   return ending->exit_status;
 }
