@@ -3,6 +3,7 @@
 #include <array>
 #include <charconv>
 #include <chrono>
+#include <filesystem>
 #include <getopt.h>
 #include <iostream>
 #include <string>
@@ -20,11 +21,14 @@ using namespace raftkit;  // NOLINT(google-build-using-namespace): this is a pro
 constexpr std::string_view kUsage =
     R"(usage: raftkit-inspect [--wal-dir DIR] [--verify] [--records] [--entries FIRST[-LAST]] [--json] DIRECTORY
        raftkit-inspect [--wal-dir DIR] --repair-tail DIRECTORY
+       raftkit-inspect [--json] BACKUP
 
 Shows the contents of a stopped member's data directory and checks it for damage. The report covers
 the log (segments, term, vote and entries) and the snapshots. Only --repair-tail writes to disk.
 
   DIRECTORY        The member's --data-dir, a copy of it, or just a log or snapshot directory.
+  BACKUP           A backup file of a raftkit program, which is described and verified in full.
+                   This program does not read etcd's snapshot files.
   --wal-dir DIR    The member's --wal-dir, if it runs with that option.
   --verify         Also read and verify the content of snapshots. The log is always verified in
                    full. The state machine's own files are never checked.
@@ -36,8 +40,8 @@ the log (segments, term, vote and entries) and the snapshots. Only --repair-tail
   --help           Print this help.
   --version        Print the version.
 
-Exit status: 0 if no damage was found, 1 if the directory is damaged, 2 if the command line is
-invalid or the directory cannot be inspected.
+Exit status: 0 if no damage was found, 1 if the directory is damaged or the file is not an intact
+backup, 2 if the command line is invalid or the directory or file cannot be inspected.
 )";
 
 struct Arguments {
@@ -116,7 +120,7 @@ Arguments parse(int argc, char** argv) {
         std::exit(2);  // NOLINT(concurrency-mt-unsafe): before any thread
     }
   }
-  if (argc - optind != 1) refuse("give exactly one directory");
+  if (argc - optind != 1) refuse("give exactly one directory or backup file");
   std::string& directory = arguments.inspect.directory = argv[optind];
   while (directory.size() > 1 && directory.back() == '/')
     directory.pop_back();
@@ -180,6 +184,34 @@ int repair(const inspect::InspectOptions& options) {
   return 0;
 }
 
+bool is_written() {
+  if (std::cout.flush()) return true;
+  std::cerr << "raftkit-inspect: the report could not be written\n";
+  return false;
+}
+
+int describe_backup(const Arguments& arguments, ProgressLine& line) {
+  const inspect::InspectOptions& options = arguments.inspect;
+  const std::string& file = options.directory;
+  if (arguments.repairs_tail || options.lists_records || options.entries ||
+      !options.wal_dir.empty())
+    refuse(file + " is a file: --repair-tail, --records, --entries and --wal-dir need a directory");
+  const auto show = [&](const BackupProgress& progress) {
+    if (options.progress)
+      options.progress(file, progress.done_bytes, progress.total_bytes.value_or(0));
+  };
+  const auto backup = verify_backup(file, {.progress = show});
+  line.clear();
+  if (!backup) return fail(backup.error());
+  if (arguments.json) {
+    inspect::print_json(std::cout, file, *backup);
+  } else {
+    inspect::print_text(std::cout, file, *backup);
+  }
+  std::cout << '\n';
+  return is_written() ? 0 : 2;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -189,6 +221,9 @@ int main(int argc, char** argv) {
     arguments.inspect.progress = [&](std::string_view what,
                                      std::uint64_t done,
                                      std::uint64_t total) { line.show(what, done, total); };
+  if (std::error_code unknown;
+      std::filesystem::is_regular_file(arguments.inspect.directory, unknown))
+    return describe_backup(arguments, line);
   if (arguments.repairs_tail) return repair(arguments.inspect);
   const auto report = inspect::inspect(storage::posix_disk(), arguments.inspect);
   line.clear();
@@ -208,9 +243,6 @@ int main(int argc, char** argv) {
       std::cout << kReplace;
     }
   }
-  if (!std::cout.flush()) {
-    std::cerr << "raftkit-inspect: the report could not be written\n";
-    return 2;
-  }
+  if (!is_written()) return 2;
   return report->damages.empty() ? 0 : 1;
 }

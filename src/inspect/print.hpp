@@ -2,7 +2,10 @@
 #pragma once
 
 #include <iosfwd>
+#include <string>
 #include <string_view>
+
+#include "raftkit/backup.hpp"
 
 #include "inspect/inspection.hpp"
 
@@ -13,6 +16,10 @@ void print_text(std::ostream& out, const Report& report);
 /// One object in one line. Numbers of terms, indexes, bytes and offsets are JSON numbers; IDs are
 /// strings in hexadecimal, as etcd's tools print them. Names do not change; new ones may come.
 void print_json(std::ostream& out, const Report& report);
+
+/// The same for the backup at `file`, which has been verified.
+void print_text(std::ostream& out, const std::string& file, const BackupInfo& backup);
+void print_json(std::ostream& out, const std::string& file, const BackupInfo& backup);
 
 /// As both spell it; "unknown" for what a newer release may have written.
 [[nodiscard]] std::string_view name_of(RecordReport::Kind kind);

@@ -185,4 +185,11 @@ void print_json(std::ostream& out, const Report& report) {
   });
 }
 
+void print_json(std::ostream& out, const std::string& file, const BackupInfo& backup) {
+  Json object(out, '{');
+  object.text("file", file);
+  print(object.key("snapshot"), backup.meta);
+  object.number("content_bytes", backup.content_bytes);
+}
+
 }  // namespace raftkit::inspect

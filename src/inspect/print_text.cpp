@@ -201,4 +201,10 @@ void print_text(std::ostream& out, const Report& report) {
     out << "  DAMAGE: " << damage << '\n';
 }
 
+void print_text(std::ostream& out, const std::string& file, const BackupInfo& backup) {
+  out << file << "\n  backup at " << to_text(backup.meta.last)
+      << "\n  content: " << in_units(backup.content_bytes)
+      << "\n  members at that time: " << to_text(*backup.meta.membership) << "\nno damage found";
+}
+
 }  // namespace raftkit::inspect
