@@ -43,6 +43,16 @@ raftkit_test_ports(port)
 raftkit_cluster_test(jobs TIMEOUT 120
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/jobs.py --program $<TARGET_FILE:jobs> --port ${port}
           --directory ${CMAKE_CURRENT_BINARY_DIR}/jobs.data)
+raftkit_test_ports(port)
+raftkit_cluster_test(jobs_backup TIMEOUT 120
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/jobs_backup.py --program $<TARGET_FILE:jobs>
+          --inspect $<TARGET_FILE:raftkit-inspect> --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/jobs_backup.data)
+if(TARGET replicated_sql)
+  raftkit_test_ports(port)
+  raftkit_cluster_test(sqlite_service TIMEOUT 180
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/sqlite_service.py --program $<TARGET_FILE:replicated_sql>
+            --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/sqlite_service.data)
+endif()
 
 # judged_by(<name> <timeout in seconds> ARGUMENT...): NAME.py, whose programs use etcd's own clients. With --server etcd they
 # judge etcd itself, and hold.

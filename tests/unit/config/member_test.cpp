@@ -81,7 +81,7 @@ TEST_CASE("The table has every option of a member, and marks those of the first 
         "initial-election-tick-advance listen-peer-urls "
         "initial-advertise-peer-urls "
         "initial-cluster initial-cluster-state "
-        "initial-cluster-token pre-vote "
+        "initial-cluster-token pre-vote initial-join initial-backup backup-file "
         "peer-cert-file peer-key-file peer-client-cert-file peer-client-key-file "
         "peer-trusted-ca-file peer-crl-file peer-client-cert-auth peer-cert-allowed-cn "
         "peer-cert-allowed-hostname peer-auto-tls experimental-peer-skip-client-san-verification "

@@ -1,0 +1,259 @@
+// Launched members on memory disks, whose state machines have client sessions.
+#pragma once
+
+#include <iomanip>
+#include <sstream>
+#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+
+#include <boost/asio/ip/tcp.hpp>
+
+#include "raftkit/backup.hpp"
+#include "raftkit/launch.hpp"
+#include "raftkit/stored_sessions.hpp"
+
+#include "testing/disk/memory_disk.hpp"
+#include "unit/runtime/cluster.hpp"
+
+namespace raftkit::backup_test {
+
+using Commands = std::vector<std::string>;
+
+/// Stores its commands, its sessions and its applied index in one file.
+class StoredMachine final : public StateMachine {
+ public:
+  StoredMachine(storage::Disk& disk, std::string path, test::Machine& commands)
+      : disk_(disk), path_(std::move(path)), commands_(commands) {}
+
+  Result<void> open() {
+    if (!disk_.exists(path_)) return {};
+    const auto text = storage::read_file(disk_, path_, std::size_t{1} << 20);
+    if (!text) return text.error();
+    return load(Index{std::stoull(*text)}, text->substr(text->find('\n') + 1));
+  }
+
+  void apply(std::span<const Command> commands, EntryId last, std::span<Bytes> results) override {
+    const auto changed = sessions_.apply(commands, results, [this](const Command& command) {
+      Bytes result;
+      commands_.apply({&command, 1}, command.id, {&result, 1});
+      return result;
+    });
+    for (const auto& [key, value] : changed) {
+      records_.erase(key);
+      if (value) records_.emplace(key, *value);
+    }
+    applied_ = last.index;
+    if (!save()) throw std::runtime_error("the state could not be saved");
+  }
+  [[nodiscard]] StateMachineKind kind() const override { return StateMachineKind::on_disk; }
+  Result<Index> applied_index() override { return applied_; }
+  void async_sync(std::function<void(Result<Index>)> done) override { done(applied_); }
+  Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override {
+    return make_snapshot_source(meta, Bytes::copy_of(content()));
+  }
+  Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& meta) override {
+    return make_snapshot_sink([this, meta](const std::string& text) {
+      const auto loaded = load(meta.last.index, text);
+      return loaded ? save() : loaded;
+    });
+  }
+
+ private:
+  [[nodiscard]] std::string content() const {
+    std::string lines;
+    for (const std::string& command : commands_.applied())
+      lines += command + "\n";
+    std::ostringstream out;
+    out << std::quoted(lines);
+    for (const auto& [key, value] : records_)
+      out << std::quoted(key) << std::quoted(value);
+    return out.str();
+  }
+
+  Result<void> save() {
+    const std::string text = to_string(applied_) + "\n" + content();
+    return storage::write_file_atomically(disk_, path_, std::as_bytes(std::span(text)));
+  }
+
+  Result<void> load(Index applied, const std::string& text) {
+    std::istringstream in(text);
+    std::string lines;
+    in >> std::quoted(lines);
+    const auto sink = commands_.restore({}).value();
+    if (auto written = sink->write(std::as_bytes(std::span(lines))); !written) return written;
+    if (auto committed = sink->commit(); !committed) return committed;
+    records_.clear();
+    for (std::string key, value; in >> std::quoted(key) >> std::quoted(value);)
+      records_[key] = value;
+    applied_ = applied;
+    auto next = records_.begin();
+    return sessions_.load(applied, [&]() -> std::optional<std::pair<std::string, std::string>> {
+      if (next == records_.end()) return std::nullopt;
+      return *next++;
+    });
+  }
+
+  storage::Disk& disk_;
+  std::string path_;
+  test::Machine& commands_;
+  StoredSessions sessions_{nullptr};
+  std::map<std::string, std::string> records_;
+  Index applied_;
+};
+
+/// Keeps the level of each event. Thread-safe.
+class Events final : public LogSink {
+ public:
+  [[nodiscard]] bool enabled(LogLevel /*level*/) const override { return true; }
+  void write(const LogRecord& record) override {
+    const std::lock_guard lock(mutex_);
+    levels_[std::string(record.event)] = record.level;
+  }
+  [[nodiscard]] std::optional<LogLevel> level_of(const std::string& event) const {
+    const std::lock_guard lock(mutex_);
+    const auto found = levels_.find(event);
+    return found == levels_.end() ? std::nullopt : std::optional(found->second);
+  }
+
+ private:
+  mutable std::mutex mutex_;  // guards levels_
+  std::map<std::string, LogLevel> levels_;
+};
+
+/// Returns URLs with ports that were free a moment ago.
+inline std::vector<std::string> free_urls(std::size_t count) {
+  boost::asio::io_context context;
+  std::vector<boost::asio::ip::tcp::acceptor> acceptors;
+  std::vector<std::string> urls;
+  for (std::size_t i = 0; i < count; ++i) {
+    acceptors.emplace_back(
+        context, boost::asio::ip::tcp::endpoint(boost::asio::ip::make_address("127.0.0.1"), 0));
+    urls.push_back("http://127.0.0.1:" + std::to_string(acceptors.back().local_endpoint().port()));
+  }
+  return urls;
+}
+
+/// Some founders, and room for one more member. All run on one thread.
+class Members {
+ public:
+  Members(std::size_t founders, StateMachineKind kind)
+      : urls(free_urls(founders + 1)), kind_(kind), members_(founders + 1) {}
+  Members(const Members&) = delete;
+  Members(Members&&) = delete;
+  Members& operator=(const Members&) = delete;
+  Members& operator=(Members&&) = delete;
+  ~Members() {
+    context_.stop();
+    thread_.join();
+  }
+
+  /// Returns the options of member `self`, without a seed.
+  LaunchOptions options(std::size_t self) {
+    LaunchOptions options;
+    options.disk = &disk(self);
+    options.log_sink = members_[self].events;
+    config::MemberOptions& member = options.member;
+    member.name = "m" + std::to_string(self);
+    member.data_dir = "/data";
+    member.listen_peer_urls = config::parse_url_list(urls[self]).value();
+    member.initial_advertise_peer_urls = member.listen_peer_urls;
+    member.initial_cluster.clear();
+    for (std::size_t i = 0; i + 1 < urls.size(); ++i)
+      member.initial_cluster += "m" + std::to_string(i) + "=" + urls[i] + ",";
+    member.heartbeat_interval = config::Milliseconds(20);
+    member.election_timeout = config::Milliseconds(300);
+    options.state_machine = [this, self](const StateMachineHome& home) { return make(self, home); };
+    return options;
+  }
+
+  Result<void> start(std::size_t self, LaunchOptions options) {
+    auto instance = launch(context_.get_executor(), std::move(options));
+    if (!instance) return instance.error();
+    members_[self].instance = *std::move(instance);
+    return {};
+  }
+
+  void stop(std::size_t self) {
+    const auto stopped = std::make_shared<std::promise<void>>();
+    node(self).async_stop([stopped](error_code) { stopped->set_value(); });
+    test::get(stopped->get_future());
+    members_[self].instance.reset();
+  }
+
+  /// Waits for a leader, and returns the commands that a linearizable read on `self` sees.
+  Commands read(std::size_t self) {
+    until_done<Index>([&](auto handler) { node(self).async_read_index(handler); });
+    return members_[self].commands->applied();
+  }
+
+  /// Proposes a request that may be repeated.
+  SessionAnswer propose(std::size_t self, const SessionRequest& request) {
+    const auto proposed = until_done<ProposeResult>([&](auto handler) {
+      node(self).async_propose(encode_session_request(request, 0).value(), handler);
+    });
+    return decode_session_answer(proposed.result).value();
+  }
+
+  /// Adds the member with the last URL.
+  void add_learner() {
+    MembershipChange change;
+    change.steps.push_back({MemberOperation::make_learner, {NodeId{99}, "", {urls.back()}}});
+    until_done<MembershipPtr>(
+        [&](auto handler) { node(0).async_change_membership(change, handler); });
+  }
+
+  Result<BackupInfo> back_up(std::size_t self, storage::Disk& to) {
+    std::promise<Result<BackupInfo>> done;
+    const auto task = async_backup(node(self), "backup", {&to}, [&](Result<BackupInfo> written) {
+      done.set_value(std::move(written));
+    });
+    return test::get(done.get_future());
+  }
+
+  Node& node(std::size_t self) { return members_[self].instance->node(); }
+  testing::MemoryDisk& disk(std::size_t self) { return members_[self].disk; }
+  const Events& events(std::size_t self) { return *members_[self].events; }
+
+  const std::vector<std::string> urls;
+
+ private:
+  struct Member {
+    testing::MemoryDisk disk;
+    std::shared_ptr<Events> events = std::make_shared<Events>();
+    std::unique_ptr<test::Machine> commands;
+    std::unique_ptr<Instance> instance;
+  };
+
+  Result<std::unique_ptr<StateMachine>> make(std::size_t self, const StateMachineHome& home) {
+    auto& commands = members_[self].commands;
+    commands = std::make_unique<test::Machine>();
+    if (kind_ == StateMachineKind::in_memory)
+      return SessionStateMachine::create(*commands, nullptr);
+    if (auto made = home.disk->create_directories(home.directory); !made) return made.error();
+    auto stored = std::make_unique<StoredMachine>(*home.disk, home.directory + "/all", *commands);
+    if (auto opened = stored->open(); !opened) return opened.error();
+    return stored;
+  }
+
+  template <class Value, class Start>
+  static Value until_done(const Start& start) {
+    const auto end = std::chrono::steady_clock::now() + test::kPatience;
+    while (true) {
+      const auto promise = std::make_shared<std::promise<test::Reply<Value>>>();
+      start([promise](error_code code, Value value) {
+        promise->set_value({code, std::move(value)});
+      });
+      const auto reply = test::get(promise->get_future());
+      if (!reply.code) return reply.value;
+      if (std::chrono::steady_clock::now() > end) FAIL(reply.code.message());
+    }
+  }
+
+  StateMachineKind kind_;
+  boost::asio::io_context context_;
+  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> guard_{
+      context_.get_executor()};
+  std::vector<Member> members_;
+  std::thread thread_{[this] { context_.run(); }};
+};
+
+}  // namespace raftkit::backup_test
