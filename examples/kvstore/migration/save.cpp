@@ -1,0 +1,180 @@
+#include "migration/save.hpp"
+
+#include <filesystem>
+#include <stdexcept>
+
+#include "raftkit/storage.hpp"
+
+#include "backup/export.hpp"
+#include "migration/progress_timer.hpp"
+#include "migration/scratch_overlay.hpp"
+#include "migration/staging.hpp"
+#include "state_machine/kv_state_machine.hpp"
+
+namespace kvstore::migration {
+
+using raftkit::Errc;
+using raftkit::Error;
+using raftkit::Index;
+using raftkit::LogLevel;
+using raftkit::LogStorage;
+using raftkit::Result;
+using raftkit::storage::Disk;
+
+namespace {
+
+constexpr std::size_t kReplayBatchBytes = std::size_t{4} << 20;
+
+Result<std::unique_ptr<raftkit::storage::FileLock>> lock_member(const SaveOptions& options) {
+  const std::string member = options.data_dir + "/member";
+  const std::string where = "--data-dir " + options.data_dir;
+  if (options.disk->exists(member + "/identity")) {
+    auto lock = options.disk->lock(member + "/lock");
+    if (lock || !(lock.error() == Errc::already_locked)) return lock;
+    return Error(Errc::already_locked,
+                 where +
+                     " is in use by a running member: use 'etcdctl snapshot save', or stop the "
+                     "member first");
+  }
+  if (options.disk->exists(member + "/snap/db")) {
+    return Error(Errc::invalid_option,
+                 where + " holds the data of etcd: start etcd, and use 'etcdctl snapshot save'");
+  }
+  return Error(Errc::not_found,
+               where + " is not a data directory, or this user cannot read it: " + member +
+                   "/identity was not found");
+}
+
+Result<std::unique_ptr<LogStorage>> open_member_log(Disk& disk, const SaveOptions& options) {
+  const std::string member = options.data_dir + "/member";
+  const std::string home = options.wal_dir.empty() ? member : options.wal_dir;
+  if (are_same_store(disk, home + "/identity", member + "/identity")) {
+    if (disk.exists(home + "/wal")) {
+      return raftkit::storage::open_wal_log_storage(
+          disk, {.directory = home + "/wal", .log_sink = options.log});
+    }
+    if (disk.exists(home + "/log"))
+      return raftkit::storage::open_leveldb_log_storage(disk, {.directory = home + "/log"});
+  }
+  return Error(Errc::invalid_option,
+               "the log of --data-dir " + options.data_dir + " is not in " + home +
+                   ": use the same --wal-dir as the member does");
+}
+
+Result<void> apply_entries(KvStateMachine& machine, const std::vector<raftkit::Entry>& entries) {
+  std::vector<raftkit::Command> commands;
+  for (const raftkit::Entry& entry : entries) {
+    if (entry.type == raftkit::EntryType::normal && !entry.payload.empty())
+      commands.push_back({entry.id, entry.payload});
+  }
+  std::vector<raftkit::Bytes> results(commands.size());
+  try {
+    machine.apply(commands, entries.back().id, results);
+  } catch (const std::runtime_error& error) {
+    return Error(Errc::state_machine_failed, error.what());
+  }
+  return {};
+}
+
+/// Returns the first entry that the store lacks.
+Result<Index> first_to_replay(const raftkit::LoadedLog& log, Index applied) {
+  if (log.last == Index{0}) {
+    return Error(
+        Errc::not_found,
+        "this member has not received any data from its cluster: save from another member");
+  }
+  // The log of a cluster that began without data starts after an empty snapshot at index 1.
+  if (applied > log.last || log.base.index > std::max(applied, Index{1})) {
+    return Error(Errc::corrupt_data,
+                 "the store has applied index " + to_string(applied) +
+                     ", but the log continues from " + to_string(log.base.index) + " to " +
+                     to_string(log.last) +
+                     ": start the member, stop it with SIGTERM, and try again");
+  }
+  return std::max(applied, log.base.index) + 1;
+}
+
+/// The store is not synced for each write, and neither is the commit index. Any entry of the log
+/// may therefore have been acknowledged.
+Result<void> replay_log(KvStateMachine& machine, Disk& overlay, const SaveOptions& options) {
+  const auto log = open_member_log(overlay, options);
+  if (!log) return log.error();
+  const auto loaded = (*log)->load({});
+  if (!loaded) return loaded.error();
+  const raftkit::LoadedLog held = loaded->value_or(raftkit::LoadedLog{});
+  const auto first = first_to_replay(held, Index{machine.view()->position().applied});
+  if (!first) return first.error();
+  ProgressTimer timer;
+  for (Index next = *first; next <= held.last;) {
+    if (next == *first || timer.take_turn()) {
+      options.log->log(LogLevel::info,
+                       "save_replay",
+                       "applying the rest of the log to a temporary copy of the store",
+                       {{"index", to_string(next)},
+                        {"known_commit_index", to_string(held.hard_state.commit)},
+                        {"last_index", to_string(held.last)}});
+    }
+    const auto entries = (*log)->read({{}, next, held.last, kReplayBatchBytes});
+    if (!entries) return entries.error();
+    if (auto applied = apply_entries(machine, *entries); !applied) return applied;
+    next = entries->back().id.index + 1;
+  }
+  return {};
+}
+
+Result<std::int64_t> write_part(const SaveOptions& options,
+                                const std::string& part,
+                                const std::string& scratch) {
+  Disk& disk = *options.disk;
+  if (auto removed = disk.remove_tree(scratch); !removed) return removed.error();
+  const auto file = disk.open_writable(part, Disk::Open::truncate);
+  if (!file) return file.error();
+  if (auto made = disk.create_directories(scratch + "/overlay"); !made) return made.error();
+  // Opening a store or a log writes to it. Files that root created would lock the member out.
+  const auto overlay = make_scratch_overlay(disk, scratch + "/overlay");
+  mvcc::StoreOptions store;
+  store.directory = options.data_dir + "/member/state";
+  store.disk = overlay.get();
+  store.must_exist = true;
+  store.log = options.log;
+  const auto machine = KvStateMachine::open(store);
+  if (!machine) return machine.error();
+  if (auto replayed = replay_log(**machine, *overlay, options); !replayed) return replayed.error();
+
+  backup::ExportOptions exporting;
+  exporting.scratch_directory = scratch + "/export";
+  exporting.disk = &disk;
+  exporting.log = options.log;
+  const auto append = [&](std::string_view piece, std::uint64_t /*remaining*/) {
+    return (*file)->append(std::as_bytes(std::span(piece)));
+  };
+  if (auto done = backup::export_etcd_file((*machine)->view(), exporting, append); !done)
+    return done.error();
+  if (auto synced = (*file)->sync(); !synced) return synced.error();
+  return (*machine)->revision();
+}
+
+}  // namespace
+
+Result<std::int64_t> save_snapshot(const SaveOptions& options) {
+  Disk& disk = *options.disk;
+  if (disk.list(options.path))
+    return Error(Errc::invalid_option, options.path + " is a directory: give the name of a file");
+  const auto lock = lock_member(options);
+  if (!lock) return lock.error();
+  const std::string part = options.path + ".part";
+  const std::string scratch = part + ".tmp";
+  auto revision = write_part(options, part, scratch);
+  (void)disk.remove_tree(scratch);  // the next save tries again
+  const auto renamed = revision ? disk.rename(part, options.path) : Result<void>(revision.error());
+  if (!renamed) {
+    (void)disk.remove_file(part);
+    return renamed.error();
+  }
+  const std::string parent = std::filesystem::path(options.path).parent_path().string();
+  if (auto synced = disk.sync_directory(parent.empty() ? "." : parent); !synced)
+    return synced.error();
+  return revision;
+}
+
+}  // namespace kvstore::migration
