@@ -62,6 +62,9 @@ struct Method {
   bool waits = false;
   /// Whether a stream stays open while the cluster has no leader to confirm its permissions.
   bool outlasts_outages = false;
+  /// Whether a stream's messages wait for a read round even while authentication is disabled, but
+  /// are served from this member's own state if there is no quorum.
+  bool prefers_quorum = false;
   Rule rule = Rule::root;  ///< Set by Methods::add().
 };
 

@@ -63,6 +63,7 @@ GuardedStream::GuardedStream(const ServiceContext& context, Call& call, Rule rul
 std::unique_ptr<StreamHandler> GuardedStream::open(std::shared_ptr<GuardedStream> stream,
                                                    const Method& method) {
   stream->outlasts_outages_ = method.outlasts_outages;
+  stream->prefers_quorum_ = method.prefers_quorum;
   stream->handler_ = method.open(stream->call_);
   if (stream->handler_ == nullptr) return nullptr;
   return std::make_unique<Handler>(std::move(stream));
@@ -72,13 +73,21 @@ void GuardedStream::on_policy_change() {
   if (handler_ != nullptr && !is_tentative_) handler_->on_policy_change();
 }
 
+bool GuardedStream::needs_round() const {
+  if (is_tentative_) return true;
+  if (is_in_process_) return false;
+  // The client would only wait for the round to time out.
+  if (prefers_quorum_ &&
+      context_.leader_absence->has_lasted(context_.election_timeout, LeaderAbsence::Clock::now()))
+    return false;
+  if (!context_.state_machine.policy()->is_enabled()) return prefers_quorum_;
+  // Without an identity that a later entry could make valid, the verdict needs no round.
+  return call_.caller().kind != auth::Caller::Kind::bad_token;
+}
+
 void GuardedStream::receive(std::string_view message) {
   if (is_refused_) return;
-  // Without an identity that a later entry could make valid, the verdict needs no round.
-  const bool is_hopeless = call_.caller().kind == auth::Caller::Kind::bad_token;
-  const bool needs_round = is_tentative_ || (!is_in_process_ && !is_hopeless &&
-                                             context_.state_machine.policy()->is_enabled());
-  if (waiting_.empty() && !needs_round) return deliver(message);
+  if (waiting_.empty() && !needs_round()) return deliver(message);
   waiting_.emplace_back(message);
   waiting_bytes_ += sizeof(std::string) + message.size();
   if (waiting_.size() == 1) start_round();
@@ -112,7 +121,8 @@ void GuardedStream::on_round(raftkit::error_code failed, std::size_t messages) {
   if (handler_ == nullptr) return;
   // Go clients give up all watchers of a stream that ends with "no leader".
   if (failed && outlasts_outages_ && failed != raftkit::Errc::stopped) return repeat_round();
-  if (failed) return refuse(to_status(raftkit::Error(failed)));
+  const bool may_go_on = prefers_quorum_ && !is_tentative_ && failed != raftkit::Errc::stopped;
+  if (failed && !may_go_on) return refuse(to_status(raftkit::Error(failed)));
   if (std::exchange(is_tentative_, false)) call_.set_caller(identify(context_, call_).caller);
   for (; messages > 0; --messages) {
     const std::string message = std::move(waiting_.front());

@@ -35,6 +35,7 @@ class GuardedStream : public std::enable_shared_from_this<GuardedStream> {
 
   void receive(std::string_view message);
   void receive_end();
+  [[nodiscard]] bool needs_round() const;
   void start_round();
   void repeat_round();
   void on_round(raftkit::error_code failed, std::size_t messages);
@@ -45,6 +46,7 @@ class GuardedStream : public std::enable_shared_from_this<GuardedStream> {
   Call& call_;  // Valid while handler_ is set.
   const Rule rule_;
   bool outlasts_outages_ = false;  // See Method.
+  bool prefers_quorum_ = false;    // See Method.
   /// Lock and Election open streams for their caller just after a linearizable read.
   const bool is_in_process_;
   bool is_tentative_ = false;  // See Identification.
