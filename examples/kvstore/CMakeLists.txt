@@ -49,6 +49,8 @@ kvstore_layer(state_machine
           state_machine/result.cpp state_machine/snapshot_stream.cpp state_machine/space.cpp state_machine/transaction.cpp
           state_machine/validate.cpp
   LIBRARIES kvstore_mvcc kvstore_proto)
+add_subdirectory(backup)
+add_subdirectory(migration)
 kvstore_layer(grpc
   SOURCES grpc/connection.cpp grpc/connections.cpp grpc/exchange.cpp grpc/http2_call.cpp grpc/message_reader.cpp
           grpc/plain_request.cpp grpc/request_budget.cpp grpc/request_head.cpp grpc/send_queue.cpp grpc/session.cpp
@@ -77,14 +79,16 @@ kvstore_layer(server
           metrics/process_metrics.cpp metrics/raft_metrics.cpp metrics/slow_operation_log.cpp
           maintenance/auto_compaction.cpp maintenance/compaction_plan.cpp maintenance/corruption_check.cpp
           maintenance/feature_level.cpp maintenance/hash_exchange.cpp maintenance/hash_kv.cpp maintenance/hash_page.cpp
-          maintenance/maintenance_service.cpp maintenance/quarantine.cpp
+          maintenance/maintenance_service.cpp maintenance/quarantine.cpp maintenance/snapshot_service.cpp
+          maintenance/snapshot_transfer.cpp
           process/descriptors.cpp process/process_exit.cpp process/protobuf_log.cpp process/socket_file.cpp
           process/descriptor_limited_disk.cpp process/private_directory.cpp
           server/auth_options.cpp server/client_address.cpp
           server/connection_limiter.cpp server/client_listener.cpp server/client_options.cpp server/http.cpp server/http1_reply.cpp
           server/http2_site.cpp server/http_routes.cpp server/monitoring.cpp server/options.cpp server/other_names.cpp
           server/peer_version.cpp server/server.cpp server/server_main.cpp server/services.cpp server/unused_options.cpp
-  LIBRARIES kvstore_credentials kvstore_lease kvstore_watch kvstore_grpc)
+          server/data_directory.cpp commands/snapshot_command.cpp
+  LIBRARIES kvstore_credentials kvstore_export kvstore_lease kvstore_migration kvstore_watch kvstore_grpc)
 set_target_properties(kvstore_server PROPERTIES UNITY_BUILD_BATCH_SIZE 22)  # each takes about a minute
 if(TARGET absl::log_initialize)  # process/protobuf_log.cpp
   target_link_libraries(kvstore_server PRIVATE absl::log_entry absl::log_globals absl::log_initialize absl::log_sink_registry)

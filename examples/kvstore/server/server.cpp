@@ -258,7 +258,8 @@ class Server {
     context.auth_warnings = auth_warnings(options_);
     context.quota = make_quota(options_);
     context.election_timeout = election_timeout();
-    services_ = std::make_unique<Services>(io_, std::move(context), lessor_);
+    SnapshotScratch scratch = {instance_->data_directory() + "/member/backup.tmp", disk_.get()};
+    services_ = std::make_unique<Services>(io_, std::move(context), lessor_, std::move(scratch));
     services_->methods().set_connection_rules(options_.connections);
     monitoring_ = std::make_unique<Monitoring>(io_, metrics_, *services_);
     log_slow_calls(services_->methods(), options_.warning_request_duration, log_);

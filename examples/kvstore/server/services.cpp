@@ -48,7 +48,8 @@ watch::HubOptions hub_options(const ServiceContext& context) {
 
 Services::Services(boost::asio::io_context& io,
                    ServiceContext context,
-                   std::shared_ptr<lease::Lessor> lessor)
+                   std::shared_ptr<lease::Lessor> lessor,
+                   SnapshotScratch scratch)
     : context_(std::move(context)),
       hub_(context_.state_machine, hub_options(context_)),
       required_leader_(context_),
@@ -67,6 +68,7 @@ Services::Services(boost::asio::io_context& io,
            .election_timeout = context_.election_timeout,
            .remove_checkpoint = std::bind_front(&LeaseCheckpointer::remove, &checkpointer_)}),
       lease_expiry_(io, context_, lessor_),
+      snapshots_(context_, std::move(scratch)),
       timer_(io) {
   methods_.set_max_message_bytes(context_.max_request_bytes + kMessageOverhead);
   add_kv_methods(methods_, context_);
@@ -74,6 +76,7 @@ Services::Services(boost::asio::io_context& io,
   add_lease_methods(methods_, context_, lease_keeper_);
   add_cluster_methods(methods_, context_);
   add_maintenance_methods(methods_, context_);
+  snapshots_.add_to(methods_);
   add_lock_methods(methods_, context_);
   add_election_methods(methods_, context_);
   add_auth_methods(methods_, context_, io.get_executor());
@@ -103,6 +106,7 @@ void Services::tick() {
     required_leader_.tick(now);
     quarantine_.tick();
     access_guard_.tick();
+    snapshots_.tick(now);
     level_raiser_.check();
     quota_check_.tick();
     tick();
@@ -133,6 +137,7 @@ void Services::stop() {
   timer_.cancel();
   checkpointer_.stop();
   lease_expiry_.stop();
+  snapshots_.stop();
 }
 
 }  // namespace kvstore

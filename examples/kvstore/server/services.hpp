@@ -7,6 +7,7 @@
 #include "maintenance/feature_level.hpp"
 #include "maintenance/hash_exchange.hpp"
 #include "maintenance/quarantine.hpp"
+#include "maintenance/snapshot_service.hpp"
 #include "rpc/auth/access_guard.hpp"
 #include "rpc/leases/lease_checkpointer.hpp"
 #include "rpc/leases/lease_expiry.hpp"
@@ -26,7 +27,8 @@ class Services {
   /// last run of `io`.
   Services(boost::asio::io_context& io,
            ServiceContext context,
-           std::shared_ptr<lease::Lessor> lessor);
+           std::shared_ptr<lease::Lessor> lessor,
+           SnapshotScratch scratch);
 
   [[nodiscard]] const ServiceContext& context() const { return context_; }
   [[nodiscard]] const Methods& methods() const { return methods_; }
@@ -59,6 +61,7 @@ class Services {
   LeaseCheckpointer checkpointer_;
   LeaseKeeper lease_keeper_;
   LeaseExpiry lease_expiry_;
+  SnapshotService snapshots_;
   Methods methods_;
   boost::asio::steady_timer timer_;
   bool is_stopped_ = false;
