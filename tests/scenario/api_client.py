@@ -13,7 +13,6 @@ PROTOCOLS = ("gRPC", "JSON")
 
 # Tests name a method without its service.
 METHODS = {method.partition("/")[2]: method for method in declared_methods()} | {
-    "Snapshot": "etcdserverpb.Maintenance/Snapshot",
     "HealthCheck": "grpc.health.v1.Health/Check", "HealthWatch": "grpc.health.v1.Health/Watch"}
 PATHS = {
     "Range": "kv/range", "Put": "kv/put", "DeleteRange": "kv/deleterange", "Txn": "kv/txn", "Compact": "kv/compaction",

@@ -8,10 +8,9 @@ import itertools
 import sys
 
 from api_client import (DENIED, INVALID_ARGUMENT, INVALID_TOKEN, METHODS, NO_IDENTITY, NOT_FOUND, OK, OUT_OF_RANGE, PATHS,
-                        UNIMPLEMENTED, error, expect_equal, prefix)
+                        error, expect_equal, prefix)
 from auth_cluster import permission, run_with_auth
 from auth_rules import Needs, prepare_rules
-from cases import Failed
 from protos import declared_methods
 from traffic import encoded
 
@@ -76,8 +75,6 @@ def every_method_obeys_its_rule(auth):
 def only_probes_and_metrics_need_no_identity(auth):
     auth.start()
     for client in auth.clients() + auth.clients(BAD_TOKEN):
-        if client.verdict("Snapshot").code not in (UNIMPLEMENTED, INVALID_TOKEN.code if client.token else NO_IDENTITY.code):
-            raise Failed(f"Snapshot {client} is not refused")
         if client.protocol == "gRPC":
             for method in ("HealthCheck", "HealthWatch"):
                 expect_equal(method, client.must(method)["status"], "SERVING")

@@ -122,6 +122,7 @@ def _cluster_rules(auth: AuthCluster) -> list[Rule]:
         Rule("Defragment", Needs.ROOT),
         Rule("Hash", Needs.ROOT),
         Rule("HashKV", Needs.ROOT),
+        Rule("Snapshot", Needs.ROOT),
         Rule("Downgrade", Needs.ROOT, {"action": 0, "version": "3.4"}, FAILED_PRECONDITION),  # VALIDATE
         Rule("Downgrade", Needs.ROOT, {"action": 1, "version": "3.4"}, FAILED_PRECONDITION),  # ENABLE
         Rule("Downgrade", Needs.ROOT, {"action": 2}, FAILED_PRECONDITION),  # CANCEL

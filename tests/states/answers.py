@@ -17,7 +17,9 @@ NO_CONNECTION = "no connection"
 BROKEN = re.compile(r"connection error|connection closed|transport is closing|error reading from server")
 # Fields of which only the presence counts; protobuf leaves out a field that is 0.
 PRESENT = {"create_revision", "mod_revision", "rev", "hash", "dbSize", "dbSizeInUse", "raftIndex", "raftTerm",
-           "raftAppliedIndex", "remaining_bytes", "blob", "hash_revision", "compact_revision"}
+           "raftAppliedIndex", "blob", "hash_revision", "compact_revision"}
+# Whether more follows the first piece of a snapshot depends on the size of the file.
+OMITTED = {"header", "remaining_bytes"}
 BYTES = {"key", "range_end", "value", "name"}
 GAUGES = ("etcd_server_has_leader", "etcd_server_is_learner")
 
@@ -57,7 +59,7 @@ def page(path: str, body: str) -> str:
 def content(message: Message, client: Client) -> str:
     """The fields in the order of their names, without what differs by chance."""
     header = message.get("header", {})
-    fields = [field(name, value, client) for name, value in sorted(message.items()) if name != "header"]
+    fields = [field(name, value, client) for name, value in sorted(message.items()) if name not in OMITTED]
     if header.get("member_id", client.bed.ids[client.member]) != client.bed.ids[client.member]:
         fields.append("from another member")
     return " ".join(fields)
