@@ -53,10 +53,10 @@ def holds(options, ports, number, case):
     return not verdict.startswith("FAILED")
 
 
-def run(cases, description, directory, *needed):
+def run(cases, description, directory, *needed, parents=()):
     """Runs the cases that the command line selects, prints each result, and returns the exit status. `needed` names the
-    options for programs other than the server."""
-    parser = argparse.ArgumentParser(description=description.splitlines()[0])
+    options for programs other than the server. `parents` are parsers with further options."""
+    parser = argparse.ArgumentParser(description=description.splitlines()[0], parents=parents)
     parser.add_argument("--kvstore", required=True, help="the program")
     parser.set_defaults(inspect="")
     for name in needed:
