@@ -5,3 +5,10 @@ raftkit_cluster_test(kubernetes TIMEOUT 900
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/judge.py --server $<TARGET_FILE:kvstore> --port ${port}
           --directory ${CMAKE_CURRENT_BINARY_DIR}/data
   CONFIGURATIONS long)
+
+# The data of kube-apiserver moves from etcd to kvstore and back.
+raftkit_test_ports(port)
+raftkit_cluster_test(kubernetes_move TIMEOUT 600
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/move.py --kvstore $<TARGET_FILE:kvstore> --port ${port}
+          --directory ${CMAKE_CURRENT_BINARY_DIR}/move.data
+  CONFIGURATIONS long)
