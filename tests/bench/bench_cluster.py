@@ -80,11 +80,9 @@ class Cluster:
             peer, client = self._scheme + self._peers[member], self._scheme + self._clients[member]
             with open(self._directory / f"m{member}.log", "a") as log:
                 self._processes[member] = subprocess.Popen([
-                    self._program, f"--name=m{member}", f"--data-dir={self._directory}/m{member}",
-                    f"--initial-advertise-peer-urls={peer}", f"--listen-peer-urls={peer}",
+                    self._program, *self.identity_flags(member), f"--listen-peer-urls={peer}",
                     f"--listen-client-urls={client}", f"--advertise-client-urls={client}",
                     f"--listen-metrics-urls=http://{self._pages[member]}", f"--quota-backend-bytes={self._quota}",
-                    "--initial-cluster=" + ",".join(f"m{each}={self._scheme}{self._peers[each]}" for each in self.members),
                     *self._auth_flags,
                     *(["--auto-tls", "--peer-auto-tls"] if self.is_encrypted else [])], stdout=log, stderr=log)
         for member in members:
@@ -93,6 +91,22 @@ class Cluster:
                     sys.exit(f"member {member} does not get ready:\n" + (self._directory / f"m{member}.log").read_text()[-2000:])
                 time.sleep(0.01)
         return time.monotonic() - begin
+
+    def pids(self):
+        """Returns the process IDs of the members that run."""
+        return [process.pid for process in list(self._processes.values()) if process.returncode is None]
+
+    def identity_flags(self, member):
+        """Returns the flags that a member's start and the restore of its data directory have in common."""
+        return [f"--name=m{member}", f"--data-dir={self._directory}/m{member}",
+                f"--initial-advertise-peer-urls={self._scheme}{self._peers[member]}",
+                "--initial-cluster=" + ",".join(f"m{each}={self._scheme}{self._peers[each]}" for each in self.members)]
+
+    def wipe(self):
+        """Kills the members and removes their data."""
+        self.kill()
+        for member in self.members:
+            shutil.rmtree(self._directory / f"m{member}")
 
     def kill(self):
         for process in self._processes.values():
