@@ -14,9 +14,9 @@ import subprocess
 import sys
 
 import pages
-from cases import Failed, expect, run, title
+from cases import Failed, Skipped, expect, run, title
 from members import STEP_SECONDS, environment, wait_until
-from steps import REMOVED, ended, must, status
+from steps import REMOVED, ended, must, refusal, status
 
 PREFIX = "runbook: "
 BLOCKS = {name: text for page in ("runbooks", "tls", "auth", "backup")
@@ -26,25 +26,31 @@ BLOCKS = {name: text for page in ("runbooks", "tls", "auth", "backup")
 class Operator:
     """Types commands into a shell, and looks after the members that they start. Begins with three of them."""
 
-    def __init__(self, cluster):
+    def __init__(self, cluster, starter="start_member"):
         self.cluster = cluster
         cluster.names.clear()
         cluster.processes.clear()
-        self.shell = {**environment(), "BASH_FUNC_kvstore%%": f'() {{ exec "{cluster.program}" "$@"; }}'}
-        self.type(self.filled(BLOCKS["before all runbooks"]))
-        self.follow("bootstrap")
+        self.shell = {**environment(), "BASH_FUNC_kvstore%%": f'() {{ exec "{cluster.program}" "$@"; }}',
+                      "BASH_FUNC_etcd%%": '() { exec etcd "$@"; }'}
+        for definitions in ("before all runbooks", "before runbooks with backups", "before runbooks with etcd"):
+            self.type(self.filled(BLOCKS[definitions]))
+        self.carry_out(BLOCKS[PREFIX + "bootstrap"].replace("start_member", starter))
 
     def filled(self, text):
         """With the addresses and directories of this test."""
         for shown, here in (("10.0.0.", "127.0.0."), (":2379", f":{self.cluster.port}"),
                             (":2380", f":{self.cluster.port + 1}"), ("/var/lib/kvstore", self.cluster.directory),
-                            ("/etc/kvstore", f"{self.cluster.directory}/keys"), ("/var/backups", self.cluster.directory)):
+                            ("/etc/kvstore", f"{self.cluster.directory}/keys"), ("/var/backups", self.cluster.directory),
+                            ("/var/lib/etcd", f"{self.cluster.directory}/etcd")):
             text = text.replace(shown, here)
         return text
 
     def follow(self, runbook):
-        for command in pages.commands(self.filled(BLOCKS[PREFIX + runbook])):
-            if command.startswith("start_member "):
+        self.carry_out(BLOCKS[PREFIX + runbook])
+
+    def carry_out(self, block):
+        for command in pages.commands(self.filled(block)):
+            if command.startswith(("start_member ", "start_etcd ")):
                 self.start(command)
             else:
                 self.wait_until_ready()
@@ -85,7 +91,7 @@ class Operator:
                 raise Failed(f"{self.cluster.names[member]} does not start")
 
     def is_ready(self, member):
-        return " I | ready: " in self.cluster.log(member)
+        return any(line in self.cluster.log(member) for line in (" I | ready: ", "ready to serve client requests"))
 
     def lose(self, name):
         """For good, though not all of its files are gone."""
@@ -260,42 +266,102 @@ def fill(operator):
     must(["put", "leased", "x", "--lease", must(["lease", "grant", "600"], client).split()[1]], client)
 
 
-def export_and_import_the_keys(cluster):
+def contents(operator):
+    """Returns the keys, their oldest history and the leases."""
+    return operator.keys(), operator.keys("--rev=2"), must(["lease", "list"], operator.client(1))
+
+
+def expect_contents(operator, wanted):
+    if contents(operator) != wanted:
+        raise Failed("the keys, their history or the leases differ from those that were saved")
+
+
+def operator_of_etcd(cluster):
+    """Returns the operator of three etcd members with some keys."""
+    if shutil.which("etcd") is None:
+        raise Skipped("etcd is not installed (Debian package etcd-server)")
+    operator = Operator(cluster, "start_etcd")
+    fill(operator)
+    return operator
+
+
+def nightly_backup(cluster):
     operator = Operator(cluster)
     fill(operator)
-    wanted = [(each["key"], each.get("value")) for each in operator.keys() if "lease" not in each]
-    operator.follow("export the keys")
+    expired = pathlib.Path(cluster.directory, "kvstore-2000-01-01.db")
+    expired.touch()
+    os.utime(expired, (0, 0))
+    operator.follow("nightly backup")
+    if [str(path) for path in expired.parent.glob("kvstore-*")] != [operator.shell["backup"]]:
+        raise Failed("the new backup is not the only one")
+
+
+def expect_restore(operator, wanted):
+    """Loses all members and restores the backup. The revision must be beyond those that clients have seen."""
+    operator.put("after the backup")
+    seen = status(operator.client(1))["header"]["revision"]
     operator.lose_all()
-    operator.follow("bootstrap")
-    operator.follow("import the keys")
-    if [(each["key"], each.get("value")) for each in operator.keys()] != wanted:
-        raise Failed("the imported keys differ from the exported keys without a lease")
+    operator.follow("restore after losing everything")
+    if operator.keys() != wanted:
+        raise Failed("the restored keys differ from those at the time of the backup")
+    expect(must(["lease", "list"], operator.client(1)), "found 1 leases")
+    expect(refusal(["get", "before", f"--rev={seen}"], operator.client(1)), "has been compacted")
+    operator.expect_members(1, etcd0=1, etcd1=2, etcd2=3)
 
 
-def copy_and_restore_a_data_directory(cluster):
+def restore_after_losing_everything(cluster):
     operator = Operator(cluster)
     fill(operator)
-    wanted = operator.keys(), operator.keys("--rev=2")
+    operator.follow("nightly backup")
+    expect_restore(operator, operator.keys())
+    operator.follow("add a member")
+    operator.expect_members(4, etcd0=1, etcd1=2, etcd2=3, etcd3=4)
+
+
+def export_from_a_stopped_member(cluster):
+    operator = Operator(cluster)
+    fill(operator)
     must(["get", "leased"], operator.client(3))  # a linearizable read waits until etcd2 has applied all writes
     cluster.terminate(2)
-    operator.follow("copy a data directory")
-    operator.put("after the backup", host=3)
-    operator.lose_all()
-    operator.follow("restore a data directory")
-    if (operator.keys(), operator.keys("--rev=2")) != wanted:
-        raise Failed("the restored keys or their history differ from those at the time of the backup")
-    expect(must(["lease", "list"], operator.client(1)), "found 1 leases")
-    operator.follow("add a member")
-    operator.expect_members(4, etcd2=1, etcd3=4)
+    operator.follow("export from a stopped member")
+    operator.carry_out("start_member etcd2 10.0.0.3")
+    expect_restore(operator, operator.keys())
+
+
+def move_from_etcd(cluster):
+    """The data then moves back."""
+    operator = operator_of_etcd(cluster)
+    for runbook in ("move from etcd", "move back to etcd"):
+        operator.put(f"before the {runbook}")
+        wanted = contents(operator)
+        operator.follow("save the last snapshot")
+        cluster.stop()
+        shutil.rmtree(operator.filled("/var/lib/etcd"), ignore_errors=True)
+        operator.follow(runbook)
+        operator.expect_members(1, etcd0=1, etcd1=2, etcd2=3)
+        expect_contents(operator, wanted)
+
+
+def adopt_a_stopped_etcd_member(cluster):
+    operator = operator_of_etcd(cluster)
+    wanted = contents(operator)
+    cluster.stop()
+    operator.follow("adopt a stopped etcd member")
+    operator.expect_members(1, etcd0=1)
+    expect_contents(operator, wanted)
+    operator.put("after the adoption")
+    cluster.stop()
+    operator.carry_out(BLOCKS[PREFIX + "undo an adoption"] + "start_etcd etcd1 10.0.0.2")  # etcd needs its old quorum
+    expect_contents(operator, wanted)
 
 
 CASES = [bootstrap, add_a_member, promote_a_learner, remove_a_member, replace_a_lost_member, move_the_leader,
          give_a_member_a_new_address, encrypt_a_running_cluster, rotate_a_certificate,
-         give_a_member_with_a_certificate_a_new_address, recover_from_a_loss_of_quorum, export_and_import_the_keys,
-         copy_and_restore_a_data_directory, roles_for_a_service_registry, reset_a_lost_root_password]
+         give_a_member_with_a_certificate_a_new_address, recover_from_a_loss_of_quorum, nightly_backup,
+         restore_after_losing_everything, export_from_a_stopped_member, move_from_etcd, adopt_a_stopped_etcd_member,
+         roles_for_a_service_registry, reset_a_lost_root_password]
 # A case follows the runbook of its own name. These runbooks share a case with their counterpart.
-PAIRED = ["export the keys", "import the keys", "copy a data directory", "restore a data directory",
-          "enable authentication", "log in with curl"]
+PAIRED = ["save the last snapshot", "move back to etcd", "undo an adoption", "enable authentication", "log in with curl"]
 
 
 if __name__ == "__main__":
