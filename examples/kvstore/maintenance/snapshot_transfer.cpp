@@ -8,7 +8,7 @@ namespace kvstore {
 namespace {
 
 constexpr std::size_t kMaxUnreadSnapshotBytes = std::size_t{512} << 10;
-constexpr const char* kSnapshotClientGone = "the client has ended the call";
+constexpr const char* kSnapshotClientGone = "the client has gone, or the server is stopping";
 
 }  // namespace
 
