@@ -184,7 +184,7 @@ class StoreImporter {
   }
 
   /// Alarms name the members of the old cluster, and describe the state of their disks.
-  Result<void> drop_alarms() {
+  [[nodiscard]] Result<void> drop_alarms() const {
     std::int64_t alarms = 0;
     auto read = file_.reader.for_each("alarm", [&](const bolt::Record&) {
       ++alarms;
@@ -250,7 +250,7 @@ class StoreImporter {
     return added;
   }
 
-  Result<void> add_level() {
+  [[nodiscard]] Result<void> add_level() const {
     mvcc::View::Position position;
     position.feature_level.level = number_of(kNewestLevel);
     auto added = target_.store().add(mvcc::kLevelKey, mvcc::encode(position.feature_level));

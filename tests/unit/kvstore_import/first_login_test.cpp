@@ -14,11 +14,11 @@ namespace {
 class ImportedServer : public LoneServer {
  public:
   ImportedServer() {
-    static const std::string kHash = auth::hash_password("secret", auth::kMinBcryptCost).value();
+    static const std::string hash = auth::hash_password("secret", auth::kMinBcryptCost).value();
     context().bcrypt_cost = auth::kMinBcryptCost;
     EtcdFile file;
     file.enable_auth(8);
-    file.add_user("root", kHash, {"root"});
+    file.add_user("root", hash, {"root"});
     must(import_into(machine, file.snapshot()));
   }
 
