@@ -55,6 +55,7 @@ class OutgoingSnapshot {
   [[nodiscard]] Result<std::span<const std::byte>> next();
   /// Lets the source go; nothing else follows.
   void close() { source_.reset(); }
+  [[nodiscard]] bool is_open() const { return source_ != nullptr; }
 
  private:
   static constexpr std::size_t kKeptBytes = std::size_t{16} << 20;

@@ -161,6 +161,17 @@ void SnapshotTransfers::connect_later(NodeId peer, const OutgoingPtr& outgoing) 
 }
 
 void SnapshotTransfers::finish(NodeId peer, Result<void> result) {
+  // Closing a source may delete a copy of a whole database, which must not delay heartbeats.
+  if (const OutgoingPtr outgoing = outgoing_.at(peer); outgoing->snapshot.is_open()) {
+    outgoing->is_connected = true;  // stop() must leave the source to the thread
+    WorkerThreads::Work work;
+    work.cancel = [] {};
+    work.run = [this, peer, outgoing, result] {
+      outgoing->snapshot.close();
+      return [this, peer, result] { finish(peer, result); };
+    };
+    if (workers_->start(std::move(work))) return;
+  }
   const auto node = outgoing_.extract(peer);
   node.mapped()->snapshot.close();
   // Whichever of the connections that stop() closes is noticed first, it was stop() that ended
