@@ -1,9 +1,13 @@
 // The thread that writes a backup of a running node.
-#include <condition_variable>
-#include <mutex>
-#include <optional>
+#include <atomic>
+#include <chrono>
+#include <future>
 #include <system_error>
 #include <thread>
+#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+
+#include <boost/asio/use_future.hpp>
+#include <boost/system/system_error.hpp>
 
 #include "raftkit/backup.hpp"
 #include "raftkit/node.hpp"
@@ -21,81 +25,73 @@ Error backup_cancelled() {
   return {Errc::stopped, "the backup was cancelled"};
 }
 
-/// Passes the captured state from the node to the backup's thread. Thread-safe.
-class CaptureSlot {
+/// The captured state on its way from the node to the backup's thread. A future is set without the
+/// node's executor. A posted handler could hold the source until after the state machine is gone.
+class PendingSource {
  public:
-  void put(Captured captured) {
-    const std::lock_guard lock(mutex_);
-    if (!is_cancelled_) captured_.emplace(std::move(captured));
-    changed_.notify_all();
-  }
+  explicit PendingSource(Node& node) : source_(node.async_capture(boost::asio::use_future)) {}
 
-  void cancel() {
-    const std::lock_guard lock(mutex_);
-    is_cancelled_ = true;
-    changed_.notify_all();
-  }
+  /// Threads: any.
+  void cancel() { is_cancelled_ = true; }
+  [[nodiscard]] bool is_cancelled() const { return is_cancelled_; }
 
-  /// Waits for put() or cancel(). The node never answers if nobody runs its executor.
+  /// Waits for the node or for cancel(). The node never answers if nobody runs its executor.
   Captured take() {
-    std::unique_lock lock(mutex_);
-    changed_.wait(lock, [this] { return captured_ || is_cancelled_; });
-    if (!captured_) return backup_cancelled();
-    return *std::move(captured_);
-  }
-
-  [[nodiscard]] bool is_cancelled() const {
-    const std::lock_guard lock(mutex_);
-    return is_cancelled_;
+    constexpr std::chrono::milliseconds poll_interval{10};
+    while (source_.wait_for(poll_interval) != std::future_status::ready) {
+      if (is_cancelled()) return backup_cancelled();
+    }
+    try {
+      return source_.get();
+    } catch (const boost::system::system_error& failed) {
+      return Error(failed.code(),
+                   "the member's state could not be captured: " + failed.code().message());
+    }
   }
 
  private:
-  mutable std::mutex mutex_;  // guards what follows
-  std::condition_variable changed_;
-  std::optional<Captured> captured_;
-  bool is_cancelled_ = false;
+  std::future<std::unique_ptr<SnapshotSource>> source_;
+  std::atomic<bool> is_cancelled_ = false;
 };
 
 class CancellableSource final : public SnapshotSource {
  public:
-  CancellableSource(SnapshotSource& inner, const CaptureSlot& slot) : inner_(inner), slot_(slot) {}
+  CancellableSource(SnapshotSource& inner, const PendingSource& pending)
+      : inner_(inner), pending_(pending) {}
 
   [[nodiscard]] const SnapshotMeta& meta() const override { return inner_.meta(); }
   [[nodiscard]] Result<std::size_t> read(std::span<std::byte> buffer) override {
-    if (slot_.is_cancelled()) return backup_cancelled();
+    if (pending_.is_cancelled()) return backup_cancelled();
     return inner_.read(buffer);
   }
 
  private:
   SnapshotSource& inner_;
-  const CaptureSlot& slot_;
+  const PendingSource& pending_;
 };
 
-Result<BackupInfo> write_captured(CaptureSlot& slot,
+Result<BackupInfo> write_captured(PendingSource& pending,
                                   const std::string& path,
                                   const BackupOptions& options) {
-  const Captured captured = slot.take();
+  const Captured captured = pending.take();
   if (!captured) return captured.error();
   // No cluster could start from such a backup, so it must not replace a useful one.
   if ((*captured)->meta().last.index <= driver::kBootstrap.index) {
     return Error(Errc::unavailable,
                  "this member has not applied any entry yet: try again when it has a leader");
   }
-  CancellableSource source(**captured, slot);
+  CancellableSource source(**captured, pending);
   return write_backup(source, path, options);
 }
 
 class BackupThread final : public BackupTask {
  public:
-  BackupThread(Node& node, std::string path, BackupOptions options, BackupHandler done) {
-    node.async_capture([slot = slot_](error_code failed, std::unique_ptr<SnapshotSource> source) {
-      if (!failed) return slot->put(std::move(source));
-      slot->put(Error(failed, "the member's state could not be captured: " + failed.message()));
-    });
+  BackupThread(Node& node, std::string path, BackupOptions options, BackupHandler done)
+      : pending_(node) {
     thread_ = std::thread(
         [this, path = std::move(path), options = std::move(options), done = std::move(done)] {
           done(base::no_throw(Errc::state_machine_failed,
-                              [&] { return write_captured(*slot_, path, options); }));
+                              [&] { return write_captured(pending_, path, options); }));
         });
   }
   BackupThread(const BackupThread&) = delete;
@@ -104,12 +100,12 @@ class BackupThread final : public BackupTask {
   BackupThread& operator=(BackupThread&&) = delete;
   ~BackupThread()
       override {  // the thread reads from the state machine, which may be destroyed next
-    slot_->cancel();
+    pending_.cancel();
     thread_.join();
   }
 
  private:
-  std::shared_ptr<CaptureSlot> slot_ = std::make_shared<CaptureSlot>();
+  PendingSource pending_;
   std::thread thread_;
 };
 

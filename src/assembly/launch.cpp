@@ -437,8 +437,26 @@ class Launcher {
   }
 
   // The cluster ID depends on the data, so only now can the other members be asked about it.
+  // An interrupted first start may have left its seed in the state machine. With an identity, the
+  // directory could then neither start nor be seeded again.
+  Result<void> check_unseeded() const {
+    StateMachine& machine = *instance_->state_machine_;
+    if (machine.kind() != StateMachineKind::on_disk) return {};
+    const auto applied =
+        base::no_throw(Errc::state_machine_failed, [&] { return machine.applied_index(); });
+    if (!applied) return applied.error();
+    if (*applied <= driver::kBootstrap.index) return {};
+    return Error(Errc::corrupt_data,
+                 "the state machine in " + path("state") + " has applied index " +
+                     to_string(*applied) +
+                     ", but this member has no log. If a first start with initial data was "
+                     "interrupted, repeat it with the same data. Otherwise start a new cluster "
+                     "from a backup, or remove " +
+                     path(""));
+  }
+
   Result<void> install_seed() {
-    if (!first_start_->seed) return {};
+    if (!first_start_->seed) return check_unseeded();
     const Seed& seed = *first_start_->seed;
     options_.log_sink->log(
         LogLevel::info,

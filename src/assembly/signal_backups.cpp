@@ -59,6 +59,8 @@ class SignalBackups::State : public std::enable_shared_from_this<State> {
     // Nobody else uses these now. The signal is caught until the backup's thread has ended.
     task_.reset();
     signals_.reset();
+    // Asio has restored the default action, with which a late signal would kill the process.
+    (void)std::signal(SIGUSR1, SIG_IGN);
   }
 
  private:

@@ -256,6 +256,26 @@ TEST_CASE("A seed whose installation fails leaves no member, and can be repeated
   CHECK(members.read(0) == Commands{"old"});
 }
 
+TEST_CASE("A start without the seed after an interrupted one is refused, and changes nothing",
+          "[backup]") {
+  Backup backup(StateMachineKind::on_disk, "old");
+  Members members(1, StateMachineKind::on_disk);
+  const auto fail_after_install = [](Seed& seed) {
+    seed.install = [install = seed.install](StateMachine& machine,
+                                            const SnapshotMeta& meta) -> Result<std::string> {
+      (void)install(machine, meta);
+      return Errc::out_of_space;
+    };
+  };
+  REQUIRE_FALSE(
+      members.start(0, with_changed_seed(backup.seed(members.options(0)), fail_after_install)));
+
+  CHECK_THAT(outcome(members.start(0, members.options(0))),
+             Contains("repeat it with the same data"));
+  start_from(backup, members, {0});
+  CHECK(members.read(0) == Commands{"old"});
+}
+
 TEST_CASE("A damaged --initial-backup is refused before a log is created", "[backup]") {
   Members members(1, StateMachineKind::in_memory);
   const std::string text = "no backup, though it is long enough to be one";
