@@ -176,10 +176,17 @@ def a_database_behind_a_snapshot_of_the_wal_is_refused(cluster):
     expect_refusal(cluster, ["--force-new-cluster"], "the WAL records a snapshot at index")
 
 
+def a_wal_behind_a_symbolic_link_is_refused(cluster):
+    must(cluster, "snapshot", "restore", snapshot_of_etcd(cluster), f"--data-dir={cluster.data(0)}")
+    shutil.move(f"{cluster.data(0)}/member/wal", f"{cluster.directory}/other-disk")
+    os.symlink(os.path.abspath(f"{cluster.directory}/other-disk"), f"{cluster.data(0)}/member/wal")
+    expect_refusal(cluster, [], "member/wal is a symbolic link")
+
+
 def signal_once_staged(cluster, process, number):
-    while not os.path.exists(f"{cluster.data(0)}/member.new/member/state"):
+    while not os.path.exists(f"{cluster.data(0)}/kvstore-staging.tmp/member/state"):
         if process.poll() is not None or os.path.exists(f"{cluster.data(0)}/member/identity"):
-            raise Failed("the process did not build the member in member.new")
+            raise Failed("the process did not build the member in kvstore-staging.tmp")
         os.sched_yield()
     process.send_signal(number)
     return process.wait(STEP_SECONDS)
@@ -263,7 +270,7 @@ def the_subcommands_explain_their_command_lines(cluster):
     same(os.listdir(cluster.directory), [])
 
 
-CASES = [a_restored_directory_runs_under_a_new_name_with_the_ids_of_its_wal,
+CASES = [a_restored_directory_runs_under_a_new_name_with_the_ids_of_its_wal, a_wal_behind_a_symbolic_link_is_refused,
          an_adopted_directory_keeps_the_files_to_which_etcd_can_go_back,
          a_used_directory_is_refused_unless_it_is_proven_complete, a_database_behind_a_snapshot_of_the_wal_is_refused,
          a_conversion_survives_signals_and_extends_the_start_timeout,

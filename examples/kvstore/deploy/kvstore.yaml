@@ -125,6 +125,11 @@
 # could win.
 #pre-vote: true
 
+# Peer URL of any member of the running cluster to which this member has been added, or several URLs
+# separated by commas. It replaces --initial-cluster and --initial-cluster-state. Applies only at
+# the first start.
+#initial-join: ""
+
 # Comma-separated URLs at which clients reach this member. The member publishes them to the cluster
 # at each start, and clients find them in the member list.
 #advertise-client-urls: "http://localhost:2379"

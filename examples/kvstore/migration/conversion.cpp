@@ -143,11 +143,13 @@ class Conversion {
           "etcd's database may lack acknowledged writes: " + *found.doubt + ". " + kLetEtcdMend);
     }
     // A rename would move the link, and put the new data on another disk than the old.
-    if (std::error_code ignored; std::filesystem::is_symlink(member_, ignored)) {
+    for (const std::string& directory : {member_, member_ + "/snap", member_ + "/wal"}) {
+      if (std::error_code ignored; !std::filesystem::is_symlink(directory, ignored)) continue;
       return Error(Errc::invalid_option,
-                   member_ +
-                       " is a symbolic link, so it cannot be converted: make it a directory, "
-                       "and link --data-dir itself instead");
+                   directory +
+                       " is a symbolic link, so it cannot be converted: remove the link, and name "
+                       "its target with --data-dir or --wal-dir instead, or move the files into a "
+                       "real directory");
     }
     return {};
   }

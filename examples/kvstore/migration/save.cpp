@@ -9,6 +9,7 @@
 #include "migration/progress_timer.hpp"
 #include "migration/scratch_overlay.hpp"
 #include "migration/staging.hpp"
+#include "proto/rpc.pb.h"
 #include "state_machine/kv_state_machine.hpp"
 
 namespace kvstore::migration {
@@ -122,6 +123,23 @@ Result<void> replay_log(KvStateMachine& machine, Disk& overlay, const SaveOption
   return {};
 }
 
+/// A snapshot has no alarms, so its restore would not warn of the corrupt data.
+Result<void> check_not_corrupt(const KvStateMachine& machine, const SaveOptions& options) {
+  const auto identity =
+      raftkit::storage::read_file(*options.disk, options.data_dir + "/member/identity", 4096);
+  if (!identity) return identity.error();
+  for (const mvcc::Alarm& alarm : machine.alarms()) {
+    const std::string member = raftkit::to_hex(alarm.member);
+    if (alarm.kind != etcdserverpb::CORRUPT ||
+        identity->find("\nmember=" + member + "\n") == std::string::npos)
+      continue;
+    return Error(Errc::corrupt_data,
+                 "the CORRUPT alarm is raised for member " + member +
+                     ", so its data differ from the cluster's: save from another member");
+  }
+  return {};
+}
+
 Result<std::int64_t> write_part(const SaveOptions& options,
                                 const std::string& part,
                                 const std::string& scratch) {
@@ -140,6 +158,7 @@ Result<std::int64_t> write_part(const SaveOptions& options,
   const auto machine = KvStateMachine::open(store);
   if (!machine) return machine.error();
   if (auto replayed = replay_log(**machine, *overlay, options); !replayed) return replayed.error();
+  if (auto sound = check_not_corrupt(**machine, options); !sound) return sound.error();
 
   backup::ExportOptions exporting;
   exporting.scratch_directory = scratch + "/export";

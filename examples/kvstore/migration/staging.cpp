@@ -136,7 +136,7 @@ Result<void> Staging::discard() {
 
 Result<void> Staging::clear() {
   if (!outer_wal_dir_.empty()) {
-    if (auto removed = remove(outer_wal_dir_, "log.new"); !removed) return removed;
+    if (auto removed = remove(outer_wal_dir_, "kvstore-log.tmp"); !removed) return removed;
     const bool is_ours =
         are_same_store(*disk_, outer_wal_dir_ + "/identity", staged() + "/identity");
     for (auto part = kLogParts.rbegin(); is_ours && part != kLogParts.rend(); ++part) {
@@ -163,7 +163,7 @@ Result<void> Staging::place_log() {
     if (!disk_->exists(from)) continue;
     if (auto moved = move(from, outer_wal_dir_ + "/" + part); !moved) return moved;
   }
-  return remove(outer_wal_dir_, "log.new");
+  return remove(outer_wal_dir_, "kvstore-log.tmp");
 }
 
 Result<void> Staging::remove_restored_files() {

@@ -1,4 +1,5 @@
-// The directory DATA-DIR/member.new, in which a member is built before it replaces `member`.
+// The directory DATA-DIR/kvstore-staging.tmp, in which a member is built before it replaces
+// `member`.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +17,8 @@
 
 namespace kvstore::migration {
 
-inline constexpr const char* kStagingName = "member.new";
+/// Its content is deleted without asking, so it has a name that no operator would choose.
+inline constexpr const char* kStagingName = "kvstore-staging.tmp";
 
 /// What becomes of etcd's files when the new member takes their place.
 enum class EtcdFiles : std::uint8_t {
@@ -32,11 +34,12 @@ enum class EtcdFiles : std::uint8_t {
 
 /// A process that is killed at any step leaves a state from which the next one can continue:
 ///
-/// 1. build() creates member.new/member. etcd's files are untouched, and the result is discarded
+/// 1. build() creates kvstore-staging.tmp/member. etcd's files are untouched, and the result is
+/// discarded
 ///    after a kill, because etcd may have run since.
 /// 2. commit() moves etcd's `member` into the new one, with one rename. The result is kept from now
 ///    on.
-/// 3. finish() renames the new member to `member`, and removes member.new last.
+/// 3. finish() renames the new member to `member`, and removes kvstore-staging.tmp last.
 ///
 /// Errors of all methods: io_error · out_of_space. Owner: one thread at a time.
 class Staging {
@@ -65,7 +68,7 @@ class Staging {
 
   [[nodiscard]] std::string root() const { return data_dir_ + "/" + kStagingName; }
   [[nodiscard]] std::string staged() const { return root() + "/member"; }
-  [[nodiscard]] std::string staged_log() const { return outer_wal_dir_ + "/log.new"; }
+  [[nodiscard]] std::string staged_log() const { return outer_wal_dir_ + "/kvstore-log.tmp"; }
 
   [[nodiscard]] raftkit::Result<void> clear();
   [[nodiscard]] raftkit::Result<void> check_wal_dir() const;

@@ -33,20 +33,19 @@ struct Host {
   }
 
   /// As a member leaves it that is killed before its store and its commit index are written.
-  void append_put_to_log() {
+  void append_to_log(const raftkit::Bytes& command) {
     const std::string home = member.wal_dir.empty() ? "/data/member" : member.wal_dir;
     const auto log =
         raftkit::storage::open_leveldb_log_storage(disk, {.directory = home + "/log"}).value();
     const raftkit::Index last = log->load({}).value()->last;
     raftkit::PersistBatch batch;
-    batch.append.push_back(
-        {{raftkit::Term{1}, last + 1}, raftkit::EntryType::normal, encoded_put("late")});
+    batch.append.push_back({{raftkit::Term{1}, last + 1}, raftkit::EntryType::normal, command});
     log->write({&batch, 1}).value();
   }
 
   void check_restore_can_be_repeated() {
     // The server must not take the remains for an empty directory.
-    if (disk.exists("/data/member.new"))
+    if (disk.exists("/data/kvstore-staging.tmp"))
       REQUIRE_FALSE(migration::maybe_convert(disk, member, raftkit::null_log_sink()));
     REQUIRE(restore());
   }
@@ -90,7 +89,7 @@ TEST_CASE("A restore of a damaged file creates nothing", "[migration]") {
 TEST_CASE("A save includes writes that only the log holds, and changes no data", "[migration]") {
   Host host(GENERATE(as<std::string>(), "", "/wal"));
   REQUIRE(host.restore());
-  host.append_put_to_log();
+  host.append_to_log(encoded_put("late"));
   const auto before = host.disk.tree("/data");
 
   REQUIRE(host.save());
@@ -101,6 +100,27 @@ TEST_CASE("A save includes writes that only the log holds, and changes no data",
   host.member.data_dir = "/copy";
   host.member.wal_dir.clear();
   CHECK(host.restore().value().revision == kSampleRevision + 1);
+}
+
+TEST_CASE("A save refuses a member that the CORRUPT alarm names, and no other", "[migration]") {
+  Host host;
+  REQUIRE(host.restore());
+  const std::string identity =
+      raftkit::storage::read_file(host.disk, "/data/member/identity", 4096).value();
+  const std::uint64_t self =
+      std::stoull(identity.substr(identity.find("\nmember=") + 8), nullptr, 16);
+  const auto raise_for = [&](std::uint64_t member) {
+    Command command;
+    command.mutable_alarm()->set_action(etcdserverpb::AlarmRequest::ACTIVATE);
+    command.mutable_alarm()->set_alarm(etcdserverpb::CORRUPT);
+    command.mutable_alarm()->set_memberid(member);
+    host.append_to_log(raftkit::Bytes::copy_of(command.SerializeAsString()));
+  };
+
+  raise_for(self + 1);
+  CHECK(host.save());
+  raise_for(self);
+  CHECK_THAT(host.save().error().message(), Catch::Contains("save from another member"));
 }
 
 TEST_CASE("A save refuses a running member, and a member without its log", "[migration]") {

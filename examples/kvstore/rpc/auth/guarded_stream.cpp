@@ -123,6 +123,13 @@ void GuardedStream::on_round(raftkit::error_code failed, std::size_t messages) {
   if (failed && outlasts_outages_ && failed != raftkit::Errc::stopped) return repeat_round();
   const bool may_go_on = prefers_quorum_ && !is_tentative_ && failed != raftkit::Errc::stopped;
   if (failed && !may_go_on) return refuse(to_status(raftkit::Error(failed)));
+  if (failed) {
+    context_.log->log(raftkit::LogLevel::warn,
+                      "quorum_unconfirmed",
+                      "no quorum has confirmed that this member is up to date, so its response may "
+                      "lack the cluster's latest writes",
+                      {{"method", std::string(call_.path())}, {"error", failed.message()}});
+  }
   if (std::exchange(is_tentative_, false)) call_.set_caller(identify(context_, call_).caller);
   for (; messages > 0; --messages) {
     const std::string message = std::move(waiting_.front());
