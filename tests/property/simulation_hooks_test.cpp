@@ -258,12 +258,12 @@ std::string check_counts(SimulationOptions options) {
 }  // namespace
 
 TEST_CASE("A correct state machine passes every check under random faults") {
-  CHECK(first_failure(with_every_check(in_memory(Bug::none)), 16) == std::string());
-  CHECK(first_failure(with_every_check(in_sessions()), 16) == std::string());
-  CHECK(first_failure(with_every_check(on_disk(Bug::none)), 16) == std::string());
+  CHECK_THAT(first_failure(with_every_check(in_memory(Bug::none)), 16), Catch::Equals(""));
+  CHECK_THAT(first_failure(with_every_check(in_sessions()), 16), Catch::Equals(""));
+  CHECK_THAT(first_failure(with_every_check(on_disk(Bug::none)), 16), Catch::Equals(""));
   SimulationOptions real = with_every_check(on_disk(Bug::none));
   real.real_files = true;
-  CHECK(first_failure(real) == std::string());
+  CHECK_THAT(first_failure(real), Catch::Equals(""));
 }
 
 TEST_CASE("Comparing the final states finds a non-deterministic apply that no result shows") {

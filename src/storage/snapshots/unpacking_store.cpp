@@ -11,6 +11,7 @@
 
 #include "raftkit/file_snapshot.hpp"
 
+#include "base/no_throw.hpp"
 #include "storage/encoding.hpp"
 #include "storage/snapshots/archive_source.hpp"
 #include "storage/snapshots/archive_unpacker.hpp"
@@ -155,7 +156,8 @@ class UnpackedTrees : public std::enable_shared_from_this<UnpackedTrees> {
       const std::lock_guard lock(mutex_);
       pinned_.erase(pinned_.find(number));
     }
-    (void)remove_unused();  // A later call removes what this one leaves.
+    // This runs in a destructor. A later call removes what this one leaves.
+    (void)base::no_throw(Errc::io_error, [this] { return remove_unused(); });
   }
 
   [[nodiscard]] Result<std::set<std::string>> referenced() const {

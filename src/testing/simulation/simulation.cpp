@@ -183,8 +183,8 @@ void run_restored(const SimBackup& backup,
                   const SimulationOptions& options,
                   SimulationReport& report) {
   // The IDs are new, so that a factory that keeps files by ID starts with none.
-  constexpr std::uint64_t kFirstId = 101;
-  SimCluster cluster(options, founders(kFirstId, options.nodes), &backup);
+  constexpr std::uint64_t first_id = 101;
+  SimCluster cluster(options, founders(first_id, options.nodes), &backup);
   report.restored_from = backup.meta.last.index;
   run_cluster(cluster, options, report);
   if (!report.failure) return;

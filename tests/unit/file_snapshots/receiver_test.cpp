@@ -216,7 +216,7 @@ TEST_CASE("After a power cut at any step, a member has its old or its new state,
     disk.lose_power(changes, survivors);
 
     const std::string complaint = recover(disk, tree, steps);
-    REQUIRE(complaint == std::string());
+    REQUIRE_THAT(complaint, Catch::Equals(""));
   }
 }
 

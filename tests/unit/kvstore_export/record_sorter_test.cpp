@@ -52,8 +52,8 @@ TEST_CASE("The sorter gives the same order in memory, after one merge and after 
     REQUIRE(sort_all(sorter, records));
 
     std::sort(records.begin(), records.end());
-    CHECK((sorted_by(sorter).value() == records));
-    CHECK((sorted_by(sorter).value() == records));
+    const std::pair twice(sorted_by(sorter).value(), sorted_by(sorter).value());
+    CHECK((twice == std::pair(records, records)));
     CHECK(disk.files().size() == (records.size() > 1 && memory < 10'000'000 ? 1 : 0));
   }
   CHECK_FALSE(disk.exists("scratch"));

@@ -144,8 +144,8 @@ TEST_CASE("Only root gets a snapshot, by token or certificate, with or without a
     return call->file.empty() ? status.text : "a snapshot";
   };
 
-  CHECK(text_for(server.token, "") == "a snapshot");
-  CHECK(text_for("", "root") == "a snapshot");
+  const std::vector<std::string> for_root = {text_for(server.token, ""), text_for("", "root")};
+  CHECK(for_root == std::vector<std::string>(2, "a snapshot"));
   CHECK(text_for(ann, "") == kDenied.text);
   CHECK(text_for("", "ann") == kDenied.text);
   CHECK(text_for("", "") == kNoIdentity.text);

@@ -93,7 +93,7 @@ TEST_CASE("A conversion that is interrupted at any disk operation is resumed", "
     if (!is_done) {
       (void)host.convert_until(changes % 16, Survivors::any);  // the recovery is interrupted too
       const auto resumed = host.convert();
-      REQUIRE((resumed ? "" : resumed.error().message()) == "");
+      REQUIRE_THAT(resumed ? "" : resumed.error().message(), Catch::Equals(""));
     }
     host.check_converted();
     if (is_done) break;

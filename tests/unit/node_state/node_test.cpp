@@ -178,7 +178,8 @@ TEST_CASE("At most 16 captures wait for the state machine", "[node]") {
   CHECK(get(capture(node)).code == Errc::overloaded);
   probe.applying.open();
 
-  CHECK(*drain(*value_of(std::move(last_taken))) == "a\n");
+  const auto last_taken_result = value_of(std::move(last_taken));
+  CHECK(*drain(*last_taken_result) == "a\n");
   CHECK_FALSE(get(capture(node)).code);
 }
 
@@ -265,8 +266,10 @@ TEST_CASE("A stopping node finishes the captures that it has taken and refuses c
   probe.applying.open();
   get(std::move(stopped));
 
-  CHECK(*drain(*value_of(std::move(captured))) == "a\n");
-  CHECK(get(std::move(waiting)).code == Errc::stopped);
+  const auto captured_result = value_of(std::move(captured));
+  CHECK(*drain(*captured_result) == "a\n");
+  const auto waiting_result = get(std::move(waiting));
+  CHECK(waiting_result.code == Errc::stopped);
   CHECK(codes_of_all_calls(node) == Codes(4, Errc::stopped));
 }
 
@@ -289,9 +292,12 @@ TEST_CASE("A state machine that has failed is not captured, and all calls are an
   is_broken = true;
   probe.applying.open();
 
-  CHECK(get(std::move(captured)).code == Errc::state_machine_failed);
-  CHECK(get(std::move(saved)).code == Errc::stopped);
-  CHECK(get(std::move(waiting)).code == Errc::stopped);
+  const auto captured_result = get(std::move(captured));
+  CHECK(captured_result.code == Errc::state_machine_failed);
+  const auto saved_result = get(std::move(saved));
+  CHECK(saved_result.code == Errc::stopped);
+  const auto waiting_result = get(std::move(waiting));
+  CHECK(waiting_result.code == Errc::stopped);
   CHECK(codes_of_all_calls(node) == Codes(4, Errc::stopped));
 }
 
@@ -308,8 +314,10 @@ TEST_CASE("Calls during a restore see the restored state", "[node]") {
   CHECK(get(propose_in(node, node.status().term)).code == Errc::not_leader);
   group.third.committing.open();
 
-  CHECK(*drain(*value_of(std::move(captured))) == "a\nb\n");
-  CHECK(value_of(std::move(saved)) >= group.last);
+  const auto captured_result = value_of(std::move(captured));
+  CHECK(*drain(*captured_result) == "a\nb\n");
+  const auto saved_result = value_of(std::move(saved));
+  CHECK(saved_result >= group.last);
   CHECK_FALSE(group.third.was_asked_for_another_state);
 }
 
@@ -326,7 +334,8 @@ TEST_CASE("A slow source of the node's own snapshot does not delay commands", "[
   const Index later = commit(cluster, 1, "a");
   probe.reading.open();
 
-  CHECK(value_of(std::move(saved)) < later);
+  const auto saved_result = value_of(std::move(saved));
+  CHECK(saved_result < later);
   CHECK(probe.reading_threads() != probe.state_threads());
   CHECK_FALSE(probe.was_asked_for_another_state);
 }
