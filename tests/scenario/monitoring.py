@@ -15,7 +15,8 @@ from steps import http_status
 
 PAGE = "docs/monitoring.md"
 FILES_WITH_METRICS = [PAGE, "examples/kvstore/deploy/alerts.yml", "examples/kvstore/deploy/grafana.json"]
-METRIC = re.compile(r"\b(?:etcd|grpc_server|kvstore|os|process)_[a-z0-9_]+")
+# The log events of a conversion of etcd's directory only look like metrics.
+METRIC = re.compile(r"\b(?!etcd_directory_|etcd_files_kept)(?:etcd|grpc_server|kvstore|os|process)_[a-z0-9_]+")
 
 
 def text_of(path):
