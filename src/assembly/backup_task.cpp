@@ -7,7 +7,6 @@
 #include <utility>  // Boost 1.74 needs it before Asio on g++ 12
 
 #include <boost/asio/use_future.hpp>
-#include <boost/system/system_error.hpp>
 
 #include "raftkit/backup.hpp"
 #include "raftkit/node.hpp"
