@@ -250,7 +250,7 @@ constexpr std::array kDifferences = {
     Known{"etcd checks only the first key of a watch that has no upper bound.",
           Treatment::refused,
           &watches_beyond_its_rights},
-    Known{"etcd lets anybody compact the history.", Treatment::refused, &compacts_without_root},
+    Known{"etcd lets any client compact the history.", Treatment::refused, &compacts_without_root},
     Known{"etcd lets an anonymous client grant, renew, inspect and list leases, and revoke a lease "
           "that has no keys.",
           Treatment::refused,
@@ -267,10 +267,10 @@ constexpr std::array kDifferences = {
     Known{"etcd tells an anonymous client the member's status and the alarms.",
           Treatment::refused,
           &inspects_without_identity},
-    Known{"etcd lists the members in full to anybody, even if the token is invalid.",
+    Known{"etcd lists the members in full to any client, even if the token is invalid.",
           Treatment::refused,
           &lists_members_with_an_ended_token},
-    Known{"etcd lets anybody raise and clear alarms and move the leadership.",
+    Known{"etcd lets any client raise and clear alarms and move the leadership.",
           Treatment::refused,
           &maintains_without_root},
     Known{
