@@ -25,12 +25,14 @@ endif()
 # Without this g++ inlines none of them.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition>)
 
+string(LENGTH "${RAFTKIT_SANITIZE}" is_sanitized)  # its commas would split a generator expression
 add_library(raftkit_warnings INTERFACE)
 target_compile_options(raftkit_warnings INTERFACE
   -Wall -Wextra -Wpedantic
   $<$<CXX_COMPILER_ID:GNU>:-Wshadow>  # clang means the files of a batch, too, which do not see each other otherwise
   -Wconversion -Wsign-conversion -Wold-style-cast -Wnon-virtual-dtor -Woverloaded-virtual -Wextra-semi
-  $<$<NOT:$<BOOL:$<TARGET_PROPERTY:RAFTKIT_USES_ASIO>>>:-Wnull-dereference>
+  # With a sanitizer, g++ 12 takes the node that std::map::extract returns for null.
+  $<$<NOT:$<OR:$<BOOL:$<TARGET_PROPERTY:RAFTKIT_USES_ASIO>>,$<BOOL:${is_sanitized}>>>:-Wnull-dereference>
   $<$<CXX_COMPILER_ID:GNU>:-Wduplicated-cond -Wlogical-op -Wuseless-cast>
   $<$<AND:$<CXX_COMPILER_ID:GNU>,$<CONFIG:Release>>:-Wno-restrict>  # with -O3, g++ 12 warns of std::string's own
   $<$<BOOL:${RAFTKIT_WARNINGS_AS_ERRORS}>:-Werror>)
