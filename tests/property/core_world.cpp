@@ -271,13 +271,17 @@ void CoreWorld::round() {
     work(node);
 }
 
-void CoreWorld::carry_messages() {
+void CoreWorld::check_traffic() const {
   constexpr std::size_t kLimit = 20'000;
   if (network_.size() > kLimit) {
     fail("an avalanche of messages, the newest a " +
          std::string(message_name(network_.back().message)) + " from " +
          to_string(network_.back().from) + " to " + to_string(network_.back().to));
   }
+}
+
+void CoreWorld::carry_messages() {
+  check_traffic();
   for (std::size_t left = network_.size(); left > 0; --left) {
     // Reordering is that any of them may be next.
     const std::size_t place = random_.below(static_cast<std::uint32_t>(network_.size()));
@@ -537,6 +541,7 @@ void CoreWorld::calm_tick() {
   int exchanges = 0;
   for (bool is_busy = true; is_busy;) {
     is_busy = !network_.empty();
+    check_traffic();
     if (++exchanges > kLimit) {
       fail("livelock: messages without end, at last " +
            (network_.empty() ? std::string("none")

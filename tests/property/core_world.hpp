@@ -124,6 +124,7 @@ class CoreWorld {
 
   void round();
   void calm_tick();
+  void check_traffic() const;
   void carry_messages();
   void deliver(Envelope envelope);
   void lose(const Envelope& envelope);

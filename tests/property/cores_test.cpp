@@ -50,12 +50,22 @@ rc::Gen<FaultPlan> plans(std::size_t nodes, StorageMode mode, bool changes_membe
 [[maybe_unused]] const int kCasesByDefault = setenv("RC_PARAMS", "max_success=800", 0);
 
 bool survives(std::size_t nodes, StorageMode mode, bool changes_members = false) {
-  return rc::check([=] {
+  // Shrinking a long plan to the end can take longer than ctest waits, which would hide the
+  // failure.
+  int shrinks_left = 5'000;
+  bool has_failed = false;
+  return rc::check([&] {
     const FaultPlan plan = *plans(nodes, mode, changes_members);
-    CoreWorld world(plan);
-    for (const FaultStep& step : plan.steps)
-      world.take(step);
-    world.recover();
+    if (has_failed && --shrinks_left < 0) return;
+    try {
+      CoreWorld world(plan);
+      for (const FaultStep& step : plan.steps)
+        world.take(step);
+      world.recover();
+    } catch (...) {
+      has_failed = true;
+      throw;
+    }
   });
 }
 
