@@ -20,6 +20,7 @@ struct ClusterMember {
   std::string name;
   std::vector<std::string> peer_urls;  ///< ascending, repetitions kept
   NodeId id;
+  bool is_witness = false;
 
   friend bool operator==(const ClusterMember&, const ClusterMember&) = default;
 };

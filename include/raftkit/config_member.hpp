@@ -70,6 +70,11 @@ struct MemberOptions {
   std::string initial_backup = {};
   /// The file to which run_until_signal() writes a backup on SIGUSR1.
   std::string backup_file = {};
+  /// This member is a witness. It must be the same at every start. launch() then does not call
+  /// LaunchOptions::state_machine, and Instance::state_machine() is witness_state_machine().
+  bool witness = false;
+  /// The names of the witnesses in initial_cluster. All initial members need the same.
+  std::vector<std::string> initial_witnesses = {};
 
   /// Whole heartbeat intervals in an election timeout, at least 5 if validate() agrees.
   [[nodiscard]] std::uint64_t election_timeout_ticks() const {
@@ -81,6 +86,10 @@ struct MemberOptions {
 /// parse() that gives a Run therefore leaves options that may be used. `options` must outlive the
 /// table and stay in place.
 void add_member_options(OptionTable& table, MemberOptions& options);
+
+/// Adds --witness and --initial-witnesses. They are not among the options above, because the
+/// program must be prepared to run without its state machine.
+void add_witness_options(OptionTable& table, MemberOptions& options);
 
 /// Fills in what follows from other options, as etcd does, and says so: the data directory and the
 /// initial cluster from the name, the counts around snapshots if they are 0.

@@ -16,6 +16,8 @@ enum class EntryType : std::uint8_t {
   membership = 1,  ///< an encoded MembershipChange
   member_update =
       2,  ///< an encoded Member: what a member publishes about itself; changes no quorum
+  /// What a witness gets in place of a normal entry: its term and index, without the command.
+  hollow = 3,
 };
 
 /// One place in the log. Immutable once it has an EntryId; copies share the payload.

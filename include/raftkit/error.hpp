@@ -29,6 +29,9 @@ enum class Errc {
   not_supported = 12,     ///< this implementation of an interface does not offer it
   session_expired = 13,   ///< the client's session is over; nothing was done, open a new one
   not_caught_up = 14,     ///< the learner lags or does not answer; nothing was done, retry later
+  /// The member is a witness, which has no state and never leads: use a data member. As the failure
+  /// of a node: it was started as a data member, but the group knows it as a witness.
+  is_witness = 15,
 
   // Why a node cannot start or go on.
   storage_failed = 20,  ///< a write or sync failed: what is durable is unknown, the node is done

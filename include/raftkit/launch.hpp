@@ -47,7 +47,7 @@ using LogFactory = std::function<Result<std::unique_ptr<LogStorage>>(storage::Di
 
 struct LaunchOptions {
   config::MemberOptions member;       ///< completed and validated by launch()
-  StateMachineFactory state_machine;  ///< must be set
+  StateMachineFactory state_machine;  ///< must be set, except for a witness
 
   /// What all members shall know about this one, e.g. where clients reach it
   /// (kClientUrlsAttribute).
@@ -76,7 +76,9 @@ class Instance {
  public:
   [[nodiscard]] Node& node() { return *node_; }
   [[nodiscard]] const Node& node() const { return *node_; }
-  [[nodiscard]] StateMachine& state_machine() { return *state_machine_; }
+  [[nodiscard]] StateMachine& state_machine() {
+    return state_machine_ != nullptr ? *state_machine_ : witness_state_machine();
+  }
   [[nodiscard]] const std::string& data_directory() const { return data_directory_; }
   /// MemberOptions::backup_file.
   [[nodiscard]] const std::string& backup_file() const { return backup_file_; }
@@ -92,8 +94,8 @@ class Instance {
   std::unique_ptr<storage::Disk> unsynced_disk_;
   storage::Disk* disk_ = nullptr;
   std::unique_ptr<storage::FileLock> lock_;
-  std::unique_ptr<StateMachine> state_machine_;
-  std::unique_ptr<Node> node_;  // uses what stands before it
+  std::unique_ptr<StateMachine> state_machine_;  // null for a witness
+  std::unique_ptr<Node> node_;                   // uses what stands before it
   Subscription until_move_is_recorded_;
 };
 
@@ -103,7 +105,7 @@ class Instance {
 ///
 /// Layout: DATA-DIR/member/{advertised, identity, lock, snapshots/, state/} and the log, which is
 /// wal/, in LevelDB log/, or own-log/. With --wal-dir the log lies there, beside a copy of the
-/// identity.
+/// identity. A witness has no state/.
 ///
 /// Errors, each with a sentence that names the option or the file and the remedy: invalid_option ·
 /// address_unavailable · already_locked · io_error · out_of_space · corrupt_data (damaged or

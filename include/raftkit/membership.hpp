@@ -25,6 +25,14 @@ struct Member {
   std::vector<std::string> peer_urls = {};  ///< where the other members reach it; ascending
   StoreId store = {};                       ///< its data directory; 0 while unknown
   std::map<std::string, std::string> attributes = {};  ///< the embedder's
+  /// The ID of the Host on which the member runs; 0 if that is the member's own ID. It is set when
+  /// the member is added, and never changes.
+  NodeId host = {};
+  /// A witness votes, but stores no commands, has no state machine and never leads. It is set in a
+  /// founding membership or by MemberOperation::make_witness, and is never cleared.
+  bool is_witness = false;
+
+  [[nodiscard]] NodeId host_id() const { return host == NodeId{0} ? id : host; }
 
   friend bool operator==(const Member&, const Member&) = default;
 };
@@ -46,6 +54,9 @@ struct Membership {
   /// In either half.
   [[nodiscard]] bool is_voter(NodeId node) const;
   [[nodiscard]] bool is_learner(NodeId node) const;
+  /// A witness is also a voter.
+  [[nodiscard]] bool is_witness(NodeId node) const;
+  [[nodiscard]] bool has_witness() const;
   /// Voter or learner.
   [[nodiscard]] bool contains(NodeId node) const;
   /// The description of a member, or nullptr.

@@ -82,6 +82,7 @@ struct AppendResponse {
 struct HeartbeatRequest {
   Index commit;                  ///< never beyond what this follower is known to hold
   std::uint64_t read_round = 0;  ///< 0: no read waits
+  bool to_witness = false;       ///< the leader treats the receiver as a witness
   friend bool operator==(const HeartbeatRequest&, const HeartbeatRequest&) = default;
 };
 
@@ -176,6 +177,10 @@ struct Envelope {
   NodeId to;
   Term term;  ///< the sender's, unless the message says otherwise
   Message message;
+  /// Between two Hosts, `from` and `to` name the hosts, and these name the members if their IDs are
+  /// different (Member::host). Otherwise 0. Only a GroupTransport has to carry them.
+  NodeId from_member;
+  NodeId to_member;
 
   friend bool operator==(const Envelope&, const Envelope&) = default;
 };

@@ -34,6 +34,19 @@ enum class GaugeMetric : std::uint8_t {
   commit_index,
   applied_index,
   proposals_pending,  ///< of any kind, waiting here for their result
+  relies_on_witness,  ///< 0 or 1; see NodeStatus
+};
+
+/// Values of a Host as a whole; HostStatus describes them. A single Node reports none.
+enum class HostGaugeMetric : std::uint8_t {
+  groups,
+  leaders,
+  leaderless,
+  awake,
+  waiting,
+  held_bytes,
+  log_bytes,
+  holding_log,  ///< the number of such groups
 };
 
 /// Durations in seconds.
@@ -84,6 +97,10 @@ class MetricsSink {
                                                                    NodeId /*peer*/) {
     return nullptr;
   }
+
+  /// Called by a Host when the value has changed. A sink that wraps another one must forward this
+  /// call.
+  virtual void set_host_gauge(HostGaugeMetric /*gauge*/, std::uint64_t /*value*/) {}
 };
 
 // All that there are.
@@ -108,6 +125,17 @@ inline constexpr std::array kGaugeMetrics = {
     GaugeMetric::commit_index,
     GaugeMetric::applied_index,
     GaugeMetric::proposals_pending,
+    GaugeMetric::relies_on_witness,
+};
+inline constexpr std::array kHostGaugeMetrics = {
+    HostGaugeMetric::groups,
+    HostGaugeMetric::leaders,
+    HostGaugeMetric::leaderless,
+    HostGaugeMetric::awake,
+    HostGaugeMetric::waiting,
+    HostGaugeMetric::held_bytes,
+    HostGaugeMetric::log_bytes,
+    HostGaugeMetric::holding_log,
 };
 inline constexpr std::array kHistogramMetrics = {
     HistogramMetric::log_write,
@@ -118,6 +146,7 @@ inline constexpr std::array kHistogramMetrics = {
 /// "leader_changes", and so on: the names above.
 [[nodiscard]] std::string_view to_string(CounterMetric counter);
 [[nodiscard]] std::string_view to_string(GaugeMetric gauge);
+[[nodiscard]] std::string_view to_string(HostGaugeMetric gauge);
 [[nodiscard]] std::string_view to_string(HistogramMetric histogram);
 
 }  // namespace raftkit

@@ -34,6 +34,10 @@
 
 namespace raftkit {
 
+namespace runtime {
+class Engine;
+}
+
 /// Answers a request that is not in the log. `from` may be this node itself. `reply` is called at
 /// most once, on any thread, as late as it likes: the caller waits for one election timeout. After
 /// the node's end it does nothing.
@@ -46,6 +50,11 @@ struct NodeOptions {
   /// Who this is. `id` and `store` are required; name and attributes are published to all members
   /// at each start, peer_urls are what the others were told at bootstrap. The descriptions of all
   /// members together must fit into kMaxMembershipBytes: a member that adds too much fails.
+  ///
+  /// With `is_witness` this node is a witness, and must be one at every start. It does not use
+  /// NodeParts::state_machine, and answers proposals, reads, captures, transfers and membership
+  /// changes with Errc::is_witness. If it was added as a learner, it asks the leader to make it a
+  /// witness.
   Member self;
   /// Who belongs to a new cluster. Written when the log is empty; later starts ignore it. Null: the
   /// log must have been written before, unless this member joins.
@@ -180,6 +189,11 @@ struct NodeStatus {
   /// On the leader, all other members, ascending by ID; empty on other nodes. Subscribers are not
   /// called when only this changes.
   SmallVector<FollowerProgress, 6> followers = {};
+  GroupId group = {};  ///< 0 unless the node runs on a Host
+  /// On the leader: the data members that keep up are no quorum, so it commits with a witness's
+  /// acknowledgement. With two sites, new writes are then stored in one site only. It stays true
+  /// until a quorum of data members has caught up.
+  bool relies_on_witness = false;
 };
 
 /// A subscription ends with this object. Thread-safe to destroy; a call that has begun may still be
@@ -339,8 +353,8 @@ class Node {
 
   /// Hands leadership to `target`, or to the voter whose log is furthest; completes with
   /// void(error_code) when the new leader is known here. Errors: not_leader · peer_not_found (no
-  /// voter) · transfer_aborted (nobody can take over, somebody else did, or one election timeout
-  /// passed) · stopped.
+  /// voter) · is_witness (the target is one) · transfer_aborted (nobody can take over, somebody
+  /// else did, or one election timeout passed) · stopped.
   template <class CompletionToken>
   auto async_transfer_leadership(std::optional<NodeId> target, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(
@@ -384,6 +398,47 @@ class Node {
         },
         token,
         std::move(peer_urls));
+  }
+
+  /// The same in a group on a Host: adds a member that will run on the host with `host.id`, at
+  /// `host.peer_urls`. Then start it there, with Host::async_start_group(). Errors, too:
+  /// already_exists (that host has a member of the group) · not_supported (this node, or another
+  /// member, does not run on a Host).
+  template <class CompletionToken>
+  auto async_add_learner(const Member& host, CompletionToken&& token) {
+    return boost::asio::async_initiate<CompletionToken, void(error_code, NodeId)>(
+        [this](auto handler, const Member& place) {
+          add_learner_on(place, {std::move(handler), executor()});
+        },
+        token,
+        host);
+  }
+
+  /// Adds a witness that will be reached at `peer_urls`, with commas between several. It counts as
+  /// a voter at once. Completes with void(error_code, NodeId). Then start it as for
+  /// async_add_learner(), with Member::is_witness set in NodeOptions::self. Errors, too:
+  /// invalid_argument (the witnesses would be a majority) · for a group's first witness:
+  /// peer_unreachable (a member is not connected) and not_supported (a member runs a version before
+  /// 0.3.0).
+  template <class CompletionToken>
+  auto async_add_witness(std::string peer_urls, CompletionToken&& token) {
+    return boost::asio::async_initiate<CompletionToken, void(error_code, NodeId)>(
+        [this](auto handler, const std::string& urls) {
+          add_witness(urls, {std::move(handler), executor()});
+        },
+        token,
+        std::move(peer_urls));
+  }
+
+  /// The same in a group on a Host, with the arguments and errors of async_add_learner().
+  template <class CompletionToken>
+  auto async_add_witness(const Member& host, CompletionToken&& token) {
+    return boost::asio::async_initiate<CompletionToken, void(error_code, NodeId)>(
+        [this](auto handler, const Member& place) {
+          add_witness_on(place, {std::move(handler), executor()});
+        },
+        token,
+        host);
   }
 
   /// Makes a voter of a learner once it has caught up; completes with void(error_code). Waits up to
@@ -444,14 +499,16 @@ class Node {
   [[nodiscard]] NodeStatus status() const;
 
   /// Calls `observer` on `on` with the status: once at the beginning, and after every change of
-  /// role, term, leader, membership, log_full, stalled, publication or failure; in order and one
-  /// call at a time, also if several threads run `on`. For work that only the leader may do: act
-  /// only while the latest status says leader, and fence with its term.
+  /// role, term, leader, membership, log_full, stalled, relies_on_witness, publication or failure;
+  /// in order and one call at a time, also if several threads run `on`. For work that only the
+  /// leader may do: act only while the latest status says leader, and fence with its term.
   Subscription subscribe(boost::asio::any_io_executor on,
                          std::function<void(const NodeStatus&)> observer);
 
  private:
   friend class Session;  // may be there when the node is gone
+  friend class Host;
+  friend class runtime::Engine;
   class Impl;
   explicit Node(std::shared_ptr<Impl> impl);
 
@@ -463,6 +520,9 @@ class Node {
                          detail::Completion<error_code, MembershipPtr> done);
   void read_state(std::function<void()> read, std::function<void(error_code)> done);
   void add_learner(const std::string& peer_urls, detail::Completion<error_code, NodeId> done);
+  void add_learner_on(const Member& host, detail::Completion<error_code, NodeId> done);
+  void add_witness(const std::string& peer_urls, detail::Completion<error_code, NodeId> done);
+  void add_witness_on(const Member& host, detail::Completion<error_code, NodeId> done);
   void change_one(MemberOperation operation, NodeId member, detail::Completion<error_code> done);
   void request(NodeId to, Bytes request, detail::Completion<error_code, Bytes> done);
   void stop(detail::Completion<error_code> done);

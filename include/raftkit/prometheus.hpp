@@ -57,10 +57,11 @@ struct RaftMetricNames {
   std::map<HistogramMetric, MetricName> histograms = {};
   std::map<HistogramMetric, std::vector<double>> bounds = {};  ///< overrides the default buckets
   PeerMetricNames peers = {};
+  std::map<HostGaugeMetric, MetricName> host_gauges = {};  ///< exported only once a Host reports
 };
 
 /// Returns names for all metrics: PREFIX_raft_leader_changes_total, PREFIX_raft_log_write_seconds,
-/// PREFIX_raft_network_peer_sent_bytes_total, and so on.
+/// PREFIX_raft_network_peer_sent_bytes_total, PREFIX_raft_host_groups, and so on.
 [[nodiscard]] RaftMetricNames raft_metric_names(const std::string& prefix);
 
 /// Returns `count` exponential bucket bounds: `first`, 2 * `first`, 4 * `first`, and so on.
@@ -73,7 +74,7 @@ class Metrics {
   /// A callback that text() calls each time it collects the metrics.
   using Read = std::function<double()>;
 
-  /// Creates a sink for LaunchOptions::metrics or NodeParts::metrics.
+  /// Creates a sink for the `metrics` of LaunchOptions, NodeParts, HostLaunchOptions or HostParts.
   [[nodiscard]] std::shared_ptr<MetricsSink> make_sink(const RaftMetricNames& names);
   [[nodiscard]] std::shared_ptr<MetricsSink> make_sink(const std::string& prefix) {
     return make_sink(raft_metric_names(prefix));

@@ -91,6 +91,10 @@ struct RaftOptions {
   /// With step_down_on_removal: a leader takes no proposals after the entry that removes or demotes
   /// it, and tells a remaining voter to take over as it steps down. raftkit::Node turns this on.
   bool hand_over_on_removal = false;
+  /// This node is a witness (Member::is_witness). Its log has hollow entries, which need not be
+  /// applied. It must be the same at every start. A snapshot for a witness must be sent without its
+  /// content.
+  bool is_witness = false;
 
   /// Errors: invalid_option, naming the field and the value.
   [[nodiscard]] Result<void> validate() const;

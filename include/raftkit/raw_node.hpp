@@ -34,8 +34,8 @@ struct ProposeOutcome {
 /// with `invariant_violated`. Owner: one thread at a time.
 class RawNode {
  public:
-  /// Errors: invalid_option; corrupt_data if `initial` contradicts itself (e.g. applied beyond the
-  /// log).
+  /// Errors: invalid_option, also if `is_witness` does not fit the log; corrupt_data if `initial`
+  /// contradicts itself (e.g. applied beyond the log).
   static Result<RawNode> create(const RaftOptions& options, InitialState initial);
 
   RawNode(RawNode&&) noexcept;
@@ -49,9 +49,9 @@ class RawNode {
   /// (`send_after`). Errors: peer_not_found (the sender is no member, and only members may say
   /// that: ignored) · those of propose() for a ProposeRequest · no_leader for a ReadIndexRequest ·
   /// not_supported for ProposeResponse, which is not the core's · malformed (it contradicts itself:
-  /// ignored) · and two after which this node must stop, which only members can cause: corrupt_data
-  /// (the leader knows entries to be durable here that are not) and invariant_violated (two leaders
-  /// in one term).
+  /// ignored) · and three after which this node must stop, which only members can cause:
+  /// corrupt_data (the leader knows entries to be durable here that are not), is_witness (the
+  /// leader treats this data member as a witness) and invariant_violated (two leaders in one term).
   Result<void> step(Envelope&& envelope);
 
   /// Appends on a leader, passes on to the leader on a follower (with `tag`, which the leader's
@@ -100,6 +100,9 @@ class RawNode {
 
   /// The last messages to `peer` may be lost.
   void report_unreachable(NodeId peer);
+  /// As report_unreachable(), because the connection broke. A leader with a witness does not wait
+  /// for `peer` until it hears from it again.
+  void report_disconnected(NodeId peer);
 
   /// How the transfer of a snapshot to `peer` ended, as far as the sender can tell.
   void report_snapshot(NodeId peer, SnapshotOutcome outcome);
@@ -127,6 +130,13 @@ class RawNode {
   /// Answers a FetchRequest: the entries are gone (compacted); the follower gets a snapshot.
   void fetch_failed(FetchId id);
 
+  /// Drops the entries that are only cached, and frees spare buffers. Call it when the node will be
+  /// idle for long, or when memory is short. A follower that needs those entries causes a
+  /// FetchRequest.
+  void release_memory();
+  /// Returns the memory that the entries take, as RaftOptions::log_window_bytes counts it.
+  [[nodiscard]] std::size_t held_bytes() const;
+
   [[nodiscard]] bool has_ready() const;
   /// Moves what is to be done into `ready`, whose old content is dropped and whose memory is
   /// reused.
@@ -136,6 +146,8 @@ class RawNode {
   /// The part of status() that costs nothing to ask for.
   [[nodiscard]] SoftState soft_state() const;
   [[nodiscard]] Term term() const;
+  /// RaftStatus::relies_on_witness, without the cost of a whole status.
+  [[nodiscard]] bool relies_on_witness() const;
   /// Empty unless poisoned: which invariant, and the values.
   [[nodiscard]] const std::string& violation() const;
 

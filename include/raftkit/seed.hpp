@@ -18,7 +18,8 @@ namespace raftkit {
 struct Founding {
   ClusterId cluster;  ///< The cluster's ID is derived from this ID and the digest of the data.
   NodeId self;
-  std::vector<Member> members;  ///< All are voters. Only `id` and `peer_urls` are used.
+  /// All are voters, and none may be a witness. Only `id` and `peer_urls` are used.
+  std::vector<Member> members;
 };
 
 /// Every initial member of the cluster must be given a seed with the same data. The cluster's ID

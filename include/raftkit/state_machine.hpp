@@ -92,6 +92,10 @@ class StateMachine {
   [[nodiscard]] virtual bool has_file_snapshots() const { return false; }
 };
 
+/// Returns the empty state machine that every witness runs. Pass it wherever a witness has to name
+/// one. It lives as long as the process, and any number of nodes can share it.
+[[nodiscard]] StateMachine& witness_state_machine();
+
 /// A snapshot whose whole content is at hand, for state machines that are small.
 [[nodiscard]] std::unique_ptr<SnapshotSource> make_snapshot_source(SnapshotMeta meta,
                                                                    Bytes content);

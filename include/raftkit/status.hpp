@@ -32,6 +32,7 @@ struct ProgressStatus {
   std::size_t inflight_messages = 0;
   bool inflight_full = false;
   bool fetching = false;  ///< the leader is reading this member's next entries from disk
+  bool witness = false;
 };
 
 struct RaftStatus {
@@ -48,6 +49,9 @@ struct RaftStatus {
   MembershipPtr membership;
   std::optional<NodeId> transfer_target;  ///< on a leader that hands over
   std::vector<ProgressStatus> progress;   ///< on leaders; ascending by node
+  bool relies_on_witness = false;         ///< as in NodeStatus
+  /// This node is a witness, but no leader treats it as one yet. It answers no leader until then.
+  bool awaits_conversion = false;
 };
 
 }  // namespace raftkit

@@ -33,6 +33,9 @@ struct Introduction {
   /// Only of a caller: how far its knowledge of the members goes, and where it is reached.
   Index knows_up_to = {};
   std::vector<std::string> peer_urls = {};
+  bool is_host = false;  ///< the connection carries groups; see GroupTransport
+  /// The node runs a version before 0.3.0, which does not know witnesses.
+  bool predates_witnesses = false;
 
   friend bool operator==(const Introduction&, const Introduction&) = default;
 };
@@ -89,9 +92,9 @@ class TransportHandler {
   virtual void on_peer(PeerReport report) = 0;
 
   /// A node introduces itself: one that calls us, or the one that answers our call. Called before
-  /// any message of that peer. Errors: store_mismatch, peer_not_found; they refuse the connection,
-  /// which is reported as rejected where it was refused and where the call came from. What a caller
-  /// says of itself is not verified.
+  /// any message of that peer. Errors: store_mismatch, peer_not_found, protocol_mismatch; they
+  /// refuse the connection, which is reported as rejected where it was refused and where the call
+  /// came from. What a caller says of itself is not verified.
   [[nodiscard]] virtual Result<void> admit(const Introduction& peer) = 0;
 
   /// How far our own knowledge of the members goes: Introduction::knows_up_to of our calls. May be

@@ -66,8 +66,8 @@ struct StoreId : detail::StrongInt<StoreId> {
   using StrongInt::StrongInt;
 };
 
-/// One of several Raft groups that share a process, a log store and connections. Always 0 today; it
-/// is part of every record and frame, so that sharing can come without a new format.
+/// One of the Raft groups that share a Host, its log and its connections. The application chooses
+/// it. A Node that runs without a Host is in group 0.
 struct GroupId : detail::StrongInt<GroupId> {
   using StrongInt::StrongInt;
 };

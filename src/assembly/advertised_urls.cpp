@@ -40,8 +40,14 @@ Result<void> save_if_recorded(UnsavedUrls& unsaved, const NodeStatus& status) {
 }  // namespace
 
 bool AdvertisedUrls::are_new() const {
-  const auto saved = read_file(*disk, path, kMaxAdvertisedBytes);
-  return !saved || *saved != advertised_text(urls);
+  const auto text = read_file(*disk, path, kMaxAdvertisedBytes);
+  return !text || *text != advertised_text(urls);
+}
+
+std::vector<std::string> AdvertisedUrls::saved() const {
+  const auto text = read_file(*disk, path, kMaxAdvertisedBytes);
+  if (!text || text->size() < 2) return {};
+  return transport::split(text->substr(0, text->size() - 1));
 }
 
 Result<void> AdvertisedUrls::save() const {

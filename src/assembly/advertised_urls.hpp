@@ -23,6 +23,8 @@ struct AdvertisedUrls {
 
   /// Returns whether the file's content differs from `urls`.
   [[nodiscard]] bool are_new() const;
+  /// Returns the URLs in the file; none if it is missing or unreadable.
+  [[nodiscard]] std::vector<std::string> saved() const;
   /// Writes `urls` to the file; durable on return.
   [[nodiscard]] Result<void> save() const;
   /// Calls save() on `executor` once the node's membership contains one of `urls` or is updated.

@@ -43,6 +43,10 @@ class PendingSource {
     try {
       return source_.get();
     } catch (const boost::system::system_error& failed) {
+      if (failed.code() == Errc::is_witness) {
+        return Error(Errc::is_witness,
+                     "this member is a witness, which stores no data: back up a data member");
+      }
       return Error(failed.code(),
                    "the member's state could not be captured: " + failed.code().message());
     }

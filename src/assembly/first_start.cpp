@@ -8,7 +8,9 @@
 #include "assembly/admission.hpp"
 #include "assembly/listen_probe.hpp"
 #include "assembly/seeding.hpp"
+#include "assembly/witness.hpp"
 #include "base/no_throw.hpp"
+#include "base/text/text.hpp"
 #include "driver/recovery.hpp"
 
 namespace raftkit::assembly {
@@ -23,7 +25,8 @@ Result<Founding> founding_of(const config::MemberOptions& options) {
   if (!cluster) return cluster.error();
   Founding founding{cluster->id, cluster->find(options.name)->id, {}};
   for (const config::ClusterMember& member : cluster->members)
-    founding.members.push_back({.id = member.id, .peer_urls = member.peer_urls});
+    founding.members.push_back(
+        {.id = member.id, .peer_urls = member.peer_urls, .is_witness = member.is_witness});
   return founding;
 }
 
@@ -44,7 +47,9 @@ Result<FirstStart> plan_of(const Founding& founding) {
       return invalid("member " + to_string(member.id) + " has no peer URL");
     std::sort(member.peer_urls.begin(), member.peer_urls.end());
     membership.voters.push_back(member.id);
-    membership.members.push_back({.id = member.id, .peer_urls = std::move(member.peer_urls)});
+    membership.members.push_back({.id = member.id,
+                                  .peer_urls = std::move(member.peer_urls),
+                                  .is_witness = member.is_witness});
   }
   if (!membership.contains(founding.self))
     return invalid("this member, " + to_string(founding.self) + ", is not among the members");
@@ -68,6 +73,45 @@ Error different_data(const Identity& self, ClusterId theirs, const std::string& 
               member_directory +
               " before you start this member with other data or with none. If this member has "
               "lost its data directory, remove it from the cluster and add it again"};
+}
+
+/// Returns the peer URLs of the witnesses of `members` that are among the `founders`.
+std::string founding_witnesses(const Membership& members, const Membership& founders) {
+  std::vector<std::string> urls;
+  for (const Member& founder : founders.members) {
+    if (members.is_witness(founder.id)) urls.push_back(founder.peer_urls.front());
+  }
+  return urls.empty() ? "none" : config::join(urls);
+}
+
+Error different_founding(const FirstStart& plan,
+                         const RemoteCluster& theirs,
+                         const std::string& member_directory) {
+  const std::string own = founding_witnesses(*plan.membership, *plan.membership);
+  const std::string running = founding_witnesses(theirs.membership, *plan.membership);
+  if (own == running && !plan.membership->has_witness())
+    return different_data(plan.identity, theirs.cluster, member_directory);
+  return {Errc::cluster_mismatch,
+          "the running members started with other --initial-witnesses than this one: they belong "
+          "to cluster " +
+              to_string(theirs.cluster) + " (witnesses: " + running +
+              "), and this member would belong to cluster " + to_string(plan.identity.cluster) +
+              " (witnesses: " + own +
+              "). Give every initial member the same --initial-witnesses. A member that has "
+              "started with a wrong list needs an empty --data-dir. If this member has lost its "
+              "data directory, remove it from the cluster and add it again"};
+}
+
+// The seed is not called, because a witness must never get the data.
+Result<void> check_seed_without_witnesses(const config::MemberOptions& options) {
+  if (!options.witness && options.initial_witnesses.empty()) return {};
+  const auto plan = plan_without_seed(options);
+  if (!plan) return plan.error();
+  if (!plan->membership->has_witness()) return {};
+  return Error(Errc::invalid_option,
+               "--initial-witnesses=" + config::quoted(config::join(options.initial_witnesses)) +
+                   " cannot be used for a cluster that starts from existing data: start it with "
+                   "its data members only, and add the witness afterwards");
 }
 
 struct JoinRequest {
@@ -111,6 +155,7 @@ bool is_joining(const config::MemberOptions& options) {
 Result<FirstStart> plan_to_found(const config::MemberOptions& options,
                                  const SeedFactory& make_seed) {
   if (!make_seed) return plan_without_seed(options);
+  if (auto checked = check_seed_without_witnesses(options); !checked) return checked.error();
   auto seed = base::no_throw(Errc::state_machine_failed, make_seed);
   if (!seed) return std::move(seed).error();
   if (!seed->install) return Error(Errc::invalid_argument, "Seed::install is not set");
@@ -126,7 +171,7 @@ Result<void> check_founder(const FirstStart& plan,
                            const std::string& member_directory,
                            const TlsOptions& tls) {
   const Identity& self = plan.identity;
-  std::optional<ClusterId> of_other_data;
+  std::optional<RemoteCluster> founded_otherwise;
   for (const Member& other : plan.membership->members) {
     if (other.id == self.member) continue;
     const auto known = fetch_members(other.peer_urls, kProbeTimeout, kClientUrlsAttribute, {}, tls);
@@ -138,9 +183,9 @@ Result<void> check_founder(const FirstStart& plan,
     // The next member may still have the same data as this one.
     if (may_differ_only_in_seed(known->cluster, self.cluster) &&
         known->membership.contains(self.member))
-      of_other_data = known->cluster;
+      founded_otherwise = *known;
   }
-  if (of_other_data) return different_data(self, *of_other_data, member_directory);
+  if (founded_otherwise) return different_founding(plan, *founded_otherwise, member_directory);
   return {};
 }
 
@@ -157,7 +202,26 @@ Result<FirstStart> plan_to_join(const config::MemberOptions& options,
   const auto is_new = check_never_started(
       asked->cluster, admission->member, member_directory + "/identity", kProbeTimeout, tls);
   if (!is_new) return is_new.error();
+  const auto fits = check_added_role(asked->cluster.membership, admission->member, options);
+  if (!fits) return fits.error();
   return FirstStart{{admission->cluster, admission->member, draw_store_id(), {}}, nullptr};
+}
+
+Result<Identity> plan_host(const config::MemberOptions& options, const TlsOptions& tls) {
+  if (!is_joining(options)) {
+    auto plan = plan_without_seed(options);
+    if (!plan) return std::move(plan).error();
+    plan->identity.is_host = true;
+    plan->identity.founders = plan->membership->members;
+    return std::move(plan->identity);
+  }
+  const auto asked =
+      options.initial_join.empty() ? ask_initial_cluster(options, tls) : ask_by_url(options, tls);
+  if (!asked) return asked.error();
+  return Identity{.cluster = asked->cluster.cluster,
+                  .member = draw_host_id(),
+                  .store = draw_store_id(),
+                  .is_host = true};
 }
 
 }  // namespace raftkit::assembly

@@ -26,13 +26,13 @@ struct FirstStart {
 
 /// Plans the start of an initial member. `make_seed` may be empty. Contacts no other member.
 /// Errors: as config::validate_bootstrap() · those of `make_seed` · invalid_argument: the seed is
-/// invalid.
+/// invalid · invalid_option: there are both a seed and witnesses.
 [[nodiscard]] Result<FirstStart> plan_to_found(const config::MemberOptions& options,
                                                const SeedFactory& make_seed);
 
 /// Asks the other initial members whether this one may start. It may if none of them answers.
 /// `member_directory` is DATA-DIR/member. Errors: store_mismatch: as check_never_started() ·
-/// cluster_mismatch: those that answer started from different data.
+/// cluster_mismatch: those that answer started from different data or with other witnesses.
 [[nodiscard]] Result<void> check_founder(const FirstStart& plan,
                                          const std::string& member_directory,
                                          const TlsOptions& tls);
@@ -43,5 +43,12 @@ struct FirstStart {
                                               const std::string& member_directory,
                                               const TlsOptions& tls,
                                               const std::string& admin_tool);
+
+/// Returns the identity for the first start of a host. A founder gets the IDs of plan_to_found().
+/// A host that joins asks a running one for the cluster's ID. It draws its own ID, which therefore
+/// differs from that of an earlier host at the same address. Errors: invalid_option ·
+/// peer_unreachable.
+[[nodiscard]] Result<Identity> plan_host(const config::MemberOptions& options,
+                                         const TlsOptions& tls);
 
 }  // namespace raftkit::assembly

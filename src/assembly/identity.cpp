@@ -6,6 +6,7 @@
 #include <random>
 #include <string_view>
 
+#include "transport/url.hpp"
 #include "wire/crc32c.hpp"
 
 namespace raftkit::assembly {
@@ -13,17 +14,32 @@ namespace raftkit::assembly {
 namespace {
 
 constexpr std::string_view kFirstLine = "raftkit member identity, format 1";
-constexpr std::size_t kMaxBytes = 4096;
+constexpr std::string_view kFirstLineOfHost = "raftkit host identity, format 2";
+constexpr std::string_view kFirstLineOfWitness = "raftkit witness identity, format 3";
+constexpr std::size_t kMaxBytes = kMaxMembershipBytes;
 
 std::string checksum(std::string_view text) {
   return to_hex(wire::crc32c(std::as_bytes(std::span(text))));
 }
 
+std::string founder_lines(const std::vector<Member>& founders) {
+  std::string lines;
+  for (const Member& founder : founders)
+    lines +=
+        "founder=" + to_hex(founder.id.value) + " " + transport::joined(founder.peer_urls) + "\n";
+  return lines;
+}
+
 std::string body(const Identity& identity) {
-  return std::string(kFirstLine) + "\ncluster=" + to_hex(identity.cluster.value) +
-         "\nmember=" + to_hex(identity.member.value) + "\nstore=" + to_hex(identity.store.value) +
-         "\nstate_machine=" +
-         (identity.kind == StateMachineKind::on_disk ? "on_disk" : "in_memory") + "\n";
+  const std::string ids = "\ncluster=" + to_hex(identity.cluster.value) +
+                          "\nmember=" + to_hex(identity.member.value) +
+                          "\nstore=" + to_hex(identity.store.value) + "\n";
+  if (identity.is_host)
+    return std::string(kFirstLineOfHost) + ids + founder_lines(identity.founders);
+  if (identity.is_witness) return std::string(kFirstLineOfWitness) + ids;
+  return std::string(kFirstLine) + ids +
+         "state_machine=" + (identity.kind == StateMachineKind::on_disk ? "on_disk" : "in_memory") +
+         "\n";
 }
 
 /// The value of "key=value" at the front of `text`, which is then shorter by that line.
@@ -38,6 +54,18 @@ std::uint64_t from_hex(std::string_view digits) {
   std::uint64_t value = 0;
   const auto parsed = std::from_chars(digits.data(), digits.data() + digits.size(), value, 16);
   return parsed.ec == std::errc() && parsed.ptr == digits.data() + digits.size() ? value : 0;
+}
+
+std::vector<Member> take_founders(std::string_view& text) {
+  std::vector<Member> founders;
+  while (text.starts_with("founder=")) {
+    const std::string_view value = take_value(text, "founder");
+    const std::size_t space = value.find(' ');
+    if (space == std::string_view::npos) break;
+    founders.push_back({.id = NodeId{from_hex(value.substr(0, space))},
+                        .peer_urls = transport::split(value.substr(space + 1))});
+  }
+  return founders;
 }
 
 constexpr std::array<std::string_view, 9> kOurs = {"advertised",
@@ -103,6 +131,9 @@ Result<Identity> read_identity(storage::Disk& disk, const std::string& path) {
   identity.cluster = ClusterId{from_hex(take_value(text, "cluster"))};
   identity.member = NodeId{from_hex(take_value(text, "member"))};
   identity.store = StoreId{from_hex(take_value(text, "store"))};
+  identity.is_host = content->starts_with(kFirstLineOfHost);
+  identity.is_witness = content->starts_with(kFirstLineOfWitness);
+  identity.founders = take_founders(text);
   const std::string_view kind = take_value(text, "state_machine");
   identity.kind = kind == "on_disk" ? StateMachineKind::on_disk : StateMachineKind::in_memory;
   const bool is_intact = *content == body(identity) + "checksum=" + checksum(body(identity)) + "\n";
@@ -153,6 +184,10 @@ StoreId draw_store_id() {
 
 ClusterId draw_cluster_id() {
   return ClusterId{draw()};
+}
+
+NodeId draw_host_id() {
+  return NodeId{draw()};
 }
 
 }  // namespace raftkit::assembly

@@ -2,10 +2,12 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "raftkit/config_member.hpp"
 #include "raftkit/disk.hpp"
 #include "raftkit/log_sink.hpp"
+#include "raftkit/membership.hpp"
 #include "raftkit/result.hpp"
 #include "raftkit/state_machine.hpp"
 #include "raftkit/types.hpp"
@@ -13,12 +15,15 @@
 namespace raftkit::assembly {
 
 /// Written when a member has been initialised completely, and again only if it leaves its cluster
-/// for a new one.
+/// for a new one or becomes a host.
 struct Identity {
   ClusterId cluster;
   NodeId member;
   StoreId store;
-  StateMachineKind kind = StateMachineKind::in_memory;
+  StateMachineKind kind = StateMachineKind::in_memory;  ///< not stored for a host
+  bool is_host = false;                                 ///< If so, `member` is the host's ID.
+  std::vector<Member> founders = {};  ///< the IDs and peer URLs of a host's initial cluster
+  bool is_witness = false;            ///< never for a host
 
   friend bool operator==(const Identity&, const Identity&) = default;
 };
@@ -47,5 +52,7 @@ struct Identity {
 [[nodiscard]] StoreId draw_store_id();
 /// Of a cluster that does not begin with --initial-cluster.
 [[nodiscard]] ClusterId draw_cluster_id();
+/// Of a host that is added to a running cluster.
+[[nodiscard]] NodeId draw_host_id();
 
 }  // namespace raftkit::assembly

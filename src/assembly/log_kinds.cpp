@@ -15,13 +15,15 @@ Opened open_wal(storage::Disk& disk, const LogSettings& settings) {
   storage::WalLogOptions options;
   options.directory = settings.directory;
   options.log_sink = settings.log_sink;
+  options.segment_bytes = settings.segment_bytes;
   options.max_spare_segments =
       settings.max_wals == 0 ? std::numeric_limits<std::size_t>::max() : settings.max_wals;
   return storage::open_wal_log_storage(disk, options);
 }
 
 Opened open_leveldb(storage::Disk& disk, const LogSettings& settings) {
-  return storage::open_leveldb_log_storage(disk, {.directory = settings.directory});
+  return storage::open_leveldb_log_storage(
+      disk, {.directory = settings.directory, .write_buffer_bytes = settings.write_buffer_bytes});
 }
 
 Opened open_own(storage::Disk& disk, const LogSettings& settings) {

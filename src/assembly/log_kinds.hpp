@@ -2,12 +2,14 @@
 // src/config/member_options.cpp.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <span>
 #include <string>
 
 #include "raftkit/launch.hpp"
+#include "raftkit/storage.hpp"
 
 namespace raftkit::assembly {
 
@@ -17,6 +19,8 @@ struct LogSettings {
   std::shared_ptr<LogSink> log_sink;
   std::uint64_t max_wals = 0;  ///< 0: any number
   const LogFactory& own;       ///< the embedder's; may be empty
+  std::uint64_t segment_bytes = storage::WalLogOptions{}.segment_bytes;
+  std::size_t write_buffer_bytes = storage::LevelDbLogOptions{}.write_buffer_bytes;
 };
 
 struct LogKind {

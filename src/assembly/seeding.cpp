@@ -1,6 +1,5 @@
 #include "assembly/seeding.hpp"
 
-#include <cstdint>
 #include <string>
 
 #include "base/no_throw.hpp"
@@ -10,17 +9,12 @@ namespace raftkit::assembly {
 
 namespace {
 
-/// A derived cluster ID keeps these bits, so that a member can relate it to the --initial options
-/// without knowing the digest.
-constexpr std::uint64_t kUnseededBits = 0xffff;
-
 // Every release must compute the same ID, or its members could not found a cluster together.
 Result<ClusterId> derive_cluster_id(ClusterId unseeded, EntryId last, const std::string& digest) {
-  const auto hash = config::digest_prefix(config::big_endian(unseeded.value) +
-                                          config::big_endian(last.term.value) +
-                                          config::big_endian(last.index.value) + digest);
-  if (!hash) return hash.error();
-  return ClusterId{(*hash & ~kUnseededBits) | (unseeded.value & kUnseededBits)};
+  return config::derived_cluster_id(unseeded,
+                                    config::big_endian(unseeded.value) +
+                                        config::big_endian(last.term.value) +
+                                        config::big_endian(last.index.value) + digest);
 }
 
 Result<void> check_installed(StateMachine& state_machine, Index expected) {
@@ -50,7 +44,7 @@ Result<ClusterId> install_seed(const Seed& seed,
 }
 
 bool may_differ_only_in_seed(ClusterId left, ClusterId right) {
-  return (left.value & kUnseededBits) == (right.value & kUnseededBits);
+  return (left.value & config::kKeptClusterIdBits) == (right.value & config::kKeptClusterIdBits);
 }
 
 }  // namespace raftkit::assembly

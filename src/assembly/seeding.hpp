@@ -17,7 +17,8 @@ namespace raftkit::assembly {
                                              ClusterId unseeded);
 
 /// Returns true if the IDs are equal, or were derived from the same ID, or one was derived from the
-/// other. It also returns true for 1 in 65,536 unrelated pairs, so compare member IDs as well.
+/// other, by a seed or by --initial-witnesses. It also returns true for 1 in 65,536 unrelated
+/// pairs, so compare member IDs as well.
 [[nodiscard]] bool may_differ_only_in_seed(ClusterId left, ClusterId right);
 
 }  // namespace raftkit::assembly

@@ -25,6 +25,8 @@ std::string encoded(const Member& member) {
     pair.text(2, value);
     writer.always_text(5, pair.bytes());
   }
+  writer.varint(6, member.host.value);
+  writer.varint(7, member.is_witness ? 1 : 0);
   return writer.bytes();
 }
 
@@ -57,6 +59,12 @@ Result<Member> member_from(std::string_view bytes) {
         member.attributes.insert_or_assign(std::move(key), std::move(value));
         break;
       }
+      case 6:
+        member.host = NodeId{reader.number()};
+        break;
+      case 7:
+        member.is_witness = reader.number() != 0;
+        break;
       default:
         break;  // from a newer version
     }
@@ -88,6 +96,16 @@ bool Membership::is_voter(NodeId node) const {
 
 bool Membership::is_learner(NodeId node) const {
   return has(learners, node);
+}
+
+bool Membership::is_witness(NodeId node) const {
+  const Member* member = find(node);
+  return member != nullptr && member->is_witness;
+}
+
+bool Membership::has_witness() const {
+  return std::any_of(
+      members.begin(), members.end(), [](const Member& member) { return member.is_witness; });
 }
 
 bool Membership::contains(NodeId node) const {

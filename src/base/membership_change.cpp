@@ -11,7 +11,7 @@ Result<MemberStep> step_from(std::string_view bytes) {
   base::ProtoReader reader(bytes);
   while (const auto field = reader.next()) {
     if (*field == 1) {
-      if (reader.number() > static_cast<std::uint64_t>(MemberOperation::update))
+      if (reader.number() > static_cast<std::uint64_t>(MemberOperation::make_witness))
         return Error(Errc::malformed, "unknown membership operation, written by a newer version");
       step.operation = static_cast<MemberOperation>(reader.number());
     } else if (*field == 2) {

@@ -62,6 +62,30 @@ std::string_view to_string(GaugeMetric gauge) {
       return "applied_index";
     case GaugeMetric::proposals_pending:
       return "proposals_pending";
+    case GaugeMetric::relies_on_witness:
+      return "relies_on_witness";
+  }
+  return "unknown";
+}
+
+std::string_view to_string(HostGaugeMetric gauge) {
+  switch (gauge) {
+    case HostGaugeMetric::groups:
+      return "groups";
+    case HostGaugeMetric::leaders:
+      return "leaders";
+    case HostGaugeMetric::leaderless:
+      return "leaderless";
+    case HostGaugeMetric::awake:
+      return "awake";
+    case HostGaugeMetric::waiting:
+      return "waiting";
+    case HostGaugeMetric::held_bytes:
+      return "held_bytes";
+    case HostGaugeMetric::log_bytes:
+      return "log_bytes";
+    case HostGaugeMetric::holding_log:
+      return "holding_log";
   }
   return "unknown";
 }

@@ -6,6 +6,7 @@
 #include "raftkit/config_member.hpp"
 
 #include "base/text/text.hpp"
+#include "config/witnesses.hpp"
 
 namespace raftkit::config {
 
@@ -141,7 +142,11 @@ Result<InitialCluster> validate_bootstrap(const MemberOptions& options, const Ho
     if (!checked) return checked.error();
   }
   if (const auto checked = check_distinct(*members); !checked) return checked.error();
-  return make_initial_cluster(*members, ClusterToken{options.initial_cluster_token});
+  auto cluster = make_initial_cluster(*members, ClusterToken{options.initial_cluster_token});
+  if (cluster) cluster = with_witnesses(*cluster, options);
+  if (!cluster) return cluster;
+  if (const auto checked = check_founding_role(*cluster, options); !checked) return checked.error();
+  return cluster;
 }
 
 }  // namespace raftkit::config

@@ -18,6 +18,12 @@ Result<std::uint64_t> digest_prefix(std::string_view bytes) {
   return prefix;
 }
 
+Result<ClusterId> derived_cluster_id(ClusterId plain, std::string_view bytes) {
+  const auto hash = digest_prefix(bytes);
+  if (!hash) return hash.error();
+  return ClusterId{(*hash & ~kKeptClusterIdBits) | (plain.value & kKeptClusterIdBits)};
+}
+
 std::string big_endian(std::uint64_t number) {
   std::string bytes(sizeof number, '\0');
   for (auto byte = bytes.rbegin(); byte != bytes.rend(); ++byte) {

@@ -6,12 +6,20 @@
 #include <string_view>
 
 #include "raftkit/result.hpp"
+#include "raftkit/types.hpp"
 
 namespace raftkit::config {
 
 /// The first eight bytes of the SHA-1 digest, read big-endian. Errors: not_supported: the OpenSSL
 /// library refuses SHA-1.
 [[nodiscard]] Result<std::uint64_t> digest_prefix(std::string_view bytes);
+
+/// A derived cluster ID keeps these bits, so that a member can relate it to --initial-cluster
+/// without knowing what else went into it.
+inline constexpr std::uint64_t kKeptClusterIdBits = 0xffff;
+
+/// Returns the digest of `bytes`, with the kept bits of `plain`. Errors: as digest_prefix().
+[[nodiscard]] Result<ClusterId> derived_cluster_id(ClusterId plain, std::string_view bytes);
 
 /// Eight bytes, the most significant first.
 [[nodiscard]] std::string big_endian(std::uint64_t number);

@@ -5,6 +5,7 @@
 #include "base/text/text.hpp"
 #include "base/utf8.hpp"
 #include "config/limits.hpp"
+#include "config/witnesses.hpp"
 
 namespace raftkit::config {
 
@@ -136,6 +137,7 @@ Result<void> validate(const MemberOptions& options) {
   if (auto checked = check_data_dir(options); !checked) return checked;
   if (auto checked = check_path("wal-dir", options.wal_dir); !checked) return checked;
   if (auto checked = check_backup_paths(options); !checked) return checked;
+  if (auto checked = check_witness_start(options); !checked) return checked;
   if (auto checked = check_listen_urls("listen-peer-urls", listen, true); !checked) return checked;
   if (auto checked = check_peer_tls(options); !checked) return checked;
   if (auto checked =

@@ -1,7 +1,8 @@
 raftkit_layer(core
   COMPONENT core
   SOURCES election.cpp follower.cpp leader.cpp log.cpp membership.cpp membership_changer.cpp progress.cpp
-          raft.cpp raft_options.cpp raw_node.cpp ready.cpp replication.cpp tracker.cpp
+          raft.cpp raft_options.cpp raw_node.cpp ready.cpp reliance.cpp replication.cpp tracker.cpp witness_role.cpp
+          witnesses.cpp
   PUBLIC raftkit::base)
 
 # As one translation unit, and inlined beyond what g++ would do by itself: its functions are small and call each other

@@ -99,12 +99,14 @@ void Raft::on_vote_request(const Envelope& envelope, const VoteRequest& request)
                        granted       ? "log is up to date"
                        : is_own_turn ? "the candidate's priority is lower"
                        : up_to_date  ? "already voted or following a leader"
-                                     : "the candidate's log is behind"});
+                                     : kCandidateIsBehind});
   if (is_own_turn) {
     take_turn(envelope, request);
     return;
   }
   if (!granted) {
+    if (role() == Role::candidate && !is_pre_vote && membership_->has_witness())
+      break_tie(envelope.from, request);
     refuse_vote(envelope.from, request.kind);
     return;
   }

@@ -51,6 +51,7 @@ class EntryWindow {
     ring_.clear();
     bytes_ = 0;
   }
+  void release_memory() { ring_.release_memory(); }
 
  private:
   Ring<Entry> ring_;

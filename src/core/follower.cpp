@@ -26,6 +26,7 @@ bool is_well_formed(const AppendRequest& request, Term leader_term) {
 
 Result<void> Raft::step_from_leader(Envelope& envelope) {
   follow(envelope.from);
+  if (!fits_role(envelope.message)) return on_other_role(envelope.from);
   if (auto* append = std::get_if<AppendRequest>(&envelope.message))
     return on_append(envelope, *append);
   if (const auto* heartbeat = std::get_if<HeartbeatRequest>(&envelope.message)) {

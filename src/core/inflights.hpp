@@ -41,6 +41,7 @@ class Inflights {
     appends_.clear();
     bytes_ = 0;
   }
+  void release_memory() { appends_.release_memory(); }
 
   [[nodiscard]] bool full() const { return count() >= limits_.messages || bytes_ >= limits_.bytes; }
   [[nodiscard]] std::size_t count() const { return appends_.size(); }

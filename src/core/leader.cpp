@@ -10,6 +10,10 @@ void Raft::tick_leader(Leader& self) {
   ++self.heartbeat_elapsed;
   if (timer_.elapsed >= options_.election_timeout_ticks) {
     timer_.elapsed = 0;
+    if (blocks_remaining_voters(self)) {
+      become_follower(ballot_.term, std::nullopt, "no data voter that remains a member answers");
+      return;
+    }
     // Cut off from its quorum, it could neither commit nor know that another leader does. [thesis
     // §6.2]
     if (options_.check_quorum && !self.tracker.take_quorum_active(options_.id)) {
@@ -20,6 +24,7 @@ void Raft::tick_leader(Leader& self) {
     abort_transfer(self, "the target did not take over in time");
     leave_joint_if_due(self);  // refused while the transfer ran
   }
+  if (self.tracker.has_witness()) tick_witnesses(self);
   if (self.heartbeat_elapsed >= options_.heartbeat_interval_ticks) {
     self.heartbeat_elapsed = 0;
     broadcast_heartbeat(self);
@@ -72,7 +77,7 @@ Result<ProposeOutcome> Raft::append_proposals(Leader& self, SmallVector<Proposal
   if (over_limit && self.uncommitted_bytes > 0 && payload_bytes > 0) return Errc::overloaded;
 
   const EntryId first = append_own(self, {proposals.data(), proposals.size()});
-  if (self.pending_membership >= first.index) note_if_leaving(self);
+  if (self.pending_membership >= first.index) note_pending_change(self);
   broadcast_append(self);
   return ProposeOutcome{first};
 }
@@ -121,8 +126,8 @@ void Raft::start_read(Leader& self, ReadIndexQueue::Read read) {
   // A follower that asks in this term says what its answer to a heartbeat would: it had not voted
   // for a later leader when its read began. That holds for this read alone. Of three voters the two
   // are a quorum.
-  const NodeId witness = read.origin_term == ballot_.term ? read.origin : options_.id;
-  const bool is_confirmed = self.tracker.is_quorum(options_.id, witness);
+  const NodeId second = read.origin_term == ballot_.term ? read.origin : options_.id;
+  const bool is_confirmed = self.tracker.is_quorum(options_.id, second);
   const bool has_lease = options_.lease_reads == LeaseReads::by_ticks && !self.has_lost_lease;
   if (has_lease || is_confirmed) {
     answer_read({read, log_.commit()});
@@ -143,6 +148,7 @@ void Raft::answer_read(const ReadIndexQueue::Answer& answer) {
 void Raft::on_transfer(Leader& self, NodeId target) {
   Progress* progress = self.tracker.find(target);
   if (progress == nullptr || progress->is_learner() || self.transfer_target == target) return;
+  if (progress->is_witness()) return;
   abort_transfer(self, "a transfer to another target was requested");
   if (target == options_.id) return;
   // It must be over within one election timeout. [thesis §3.10]

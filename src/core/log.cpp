@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/assert.hpp"
+#include "core/witness_role.hpp"
 
 namespace raftkit::core {
 
@@ -17,6 +18,7 @@ Log::Log(const InitialState& initial, Limits limits)
   if (!initial.entries.empty()) last_ = initial.entries.front().id.index - 1;
   RAFTKIT_ASSERT(runs_.empty() == (last_ == base_.index), "INV-LOG-TERMS-KNOWN", base_, last_);
   RAFTKIT_ASSERT(runs_.empty() || runs_.front().first == first(), "INV-LOG-TERMS-KNOWN", first());
+  commands_after_ = last_;  // the types of older entries are not known
   for (const Entry& entry : initial.entries)
     append(Entry(entry));
   stable_ = handed_out_ = store_last_ = last_;
@@ -65,6 +67,21 @@ std::size_t Log::copy(Index from, std::size_t max_bytes, EntryList& entries) con
   return bytes;
 }
 
+std::size_t Log::copy_hollow(Index from,
+                             Index to,
+                             std::size_t max_bytes,
+                             EntryList& entries) const {
+  std::size_t bytes = 0;
+  for (Index index = from; index <= to; ++index) {
+    Entry entry = index > commands_after_ ? Entry{{term_at(index), index}, EntryType::hollow, {}}
+                                          : hollowed(window_.at(index));
+    if (index > from && bytes + entry.size_bytes() > max_bytes) break;
+    bytes += entry.size_bytes();
+    entries.emplace_back(std::move(entry));
+  }
+  return bytes;
+}
+
 std::size_t Log::bytes_of(Index first, Index last) const {
   std::size_t bytes = 0;
   for (Index index = first; index <= last; ++index)
@@ -79,6 +96,7 @@ void Log::append(Entry&& entry) {
     runs_.push_back({entry.id.index, entry.id.term});
   }
   last_ = entry.id.index;
+  if (entry.type != EntryType::normal) commands_after_ = last_;
   window_.push_back(std::move(entry));
 }
 
@@ -222,9 +240,13 @@ std::size_t Log::applied_to(Index index) {
 /// A slow follower holds nothing back: the leader reads its entries from the disk (FetchRequest).
 void Log::evict() {
   const Index settled = std::min(applied_, stable_);
-  const auto held = [this] { return window_.bytes() + window_.count() * limits_.entry_bytes; };
-  while (held() > limits_.window_bytes && window_.first() <= settled)
+  while (window_bytes() > limits_.window_bytes && window_.first() <= settled)
     window_.evict(window_.first());
+}
+
+void Log::release_memory() {
+  window_.evict(std::min(applied_, stable_));
+  window_.release_memory();
 }
 
 }  // namespace raftkit::core

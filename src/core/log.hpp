@@ -70,6 +70,13 @@ class Log {
   /// Appends to `entries` those from `from` on, up to `max_bytes` but at least one; returns their
   /// bytes.
   std::size_t copy(Index from, std::size_t max_bytes, EntryList& entries) const;
+  /// Returns whether copy_hollow() knows the entries from `from` on. It needs only the terms of
+  /// commands, so a witness that lags costs no reads from the disk.
+  [[nodiscard]] bool can_hollow(Index from) const {
+    return from > commands_after_ || in_memory(from);
+  }
+  /// As copy(), for a witness, and not beyond `to`.
+  std::size_t copy_hollow(Index from, Index to, std::size_t max_bytes, EntryList& entries) const;
   /// Only of what is not applied.
   [[nodiscard]] const Entry& unapplied(Index index) const { return window_.at(index); }
   /// What an entry, or one with this payload, takes in memory.
@@ -78,6 +85,11 @@ class Log {
   }
   /// Of the committed entries that are not applied.
   [[nodiscard]] std::size_t unapplied_bytes() const { return unapplied_bytes_; }
+
+  /// Of all entries in memory.
+  [[nodiscard]] std::size_t window_bytes() const {
+    return window_.bytes() + window_.count() * limits_.entry_bytes;
+  }
 
   // --- growth
 
@@ -116,6 +128,8 @@ class Log {
   void hand_out_committed(std::vector<Entry>& apply);
   /// Returns the bytes of the entries that are newly applied.
   std::size_t applied_to(Index index);
+  /// Drops the entries that are durable and applied.
+  void release_memory();
 
  private:
   [[nodiscard]] Term last_term() const { return runs_.empty() ? base_.term : runs_.back().term; }
@@ -133,6 +147,7 @@ class Log {
   Index last_;
   std::vector<TermRun> runs_;  // terms of (base, last]
   EntryWindow window_;         // the entries of (some index, last]
+  Index commands_after_;       // all later entries are of type normal
 
   Index commit_;
   Index applying_;

@@ -8,6 +8,24 @@
 
 namespace raftkit::core {
 
+namespace {
+
+/// A witness that awaits its conversion acknowledges nothing. A member that has done so runs as a
+/// data member, even if it has not published itself, and commits may rest on its copy.
+Result<void> check_conversions(const Tracker& tracker, const MembershipChange& change) {
+  for (const MemberStep& step : change.steps) {
+    const Progress* member = tracker.find(step.member.id);
+    if (step.operation != MemberOperation::make_witness || member == nullptr) continue;
+    if (member->is_witness() || member->match() == Index{0}) continue;
+    return Error(Errc::invalid_argument,
+                 "member " + to_string(step.member.id) +
+                     " runs as a data member and cannot become a witness: add a new member");
+  }
+  return {};
+}
+
+}  // namespace
+
 /// Whether an entry is committed and not in effect here that decides whose votes count. What is in
 /// effect need not be applied: the state machine may be busy for long.
 bool Raft::awaits_membership() const {
@@ -47,6 +65,9 @@ MembershipPtr Raft::membership_applied(const Entry& entry) {
 
 void Raft::switch_membership(MembershipPtr membership, std::span<const NodeId> renewed) {
   membership_ = std::move(membership);
+  // An earlier leader converted this data member without having heard from it.
+  if (role() != Role::follower && membership_->is_witness(options_.id))
+    become_follower(ballot_.term, std::nullopt, "converted into a witness");
   auto* self = std::get_if<Leader>(&state_);
   if (self == nullptr) {
     // A candidate can learn of its own removal from a refusal, and win by the votes of those who
@@ -56,6 +77,10 @@ void Raft::switch_membership(MembershipPtr membership, std::span<const NodeId> r
     return;
   }
   self->tracker.update(membership_, std::max(log_.last(), Index{1}), renewed);
+  if (!self->tracker.has_witness()) self->reliance = {};
+  if (self->membership_to_come != nullptr &&
+      self->membership_to_come->voters == membership_->voters)
+    self->membership_to_come = nullptr;
   if (self->transfer_target && !membership_->is_voter(*self->transfer_target))
     abort_transfer(*self, "the target is no longer a voter");
   const Progress* own = self->tracker.find(options_.id);
@@ -69,16 +94,20 @@ void Raft::switch_membership(MembershipPtr membership, std::span<const NodeId> r
   follow_new_quorum(*self);
 }
 
-void Raft::note_if_leaving(Leader& self) {
+void Raft::note_pending_change(Leader& self) {
+  const MembershipPtr to_come = membership_to_come();
   self.is_leaving = options_.hand_over_on_removal && options_.step_down_on_removal &&
-                    !membership_to_come()->is_voter(options_.id);
+                    !to_come->is_voter(options_.id);
+  const bool matters = self.tracker.has_witness() && to_come->voters != membership_->voters;
+  self.membership_to_come = matters ? to_come : nullptr;
 }
 
 /// Tells a remaining voter that has the whole log to campaign at once. [thesis §3.10, §4.2.2]
 void Raft::name_successor(Leader& self) {
   const Progress* successor = nullptr;
   for (const Progress& progress : self.tracker.all()) {
-    const bool is_fit = membership_->is_voter(progress.node()) && progress.match() == log_.last();
+    const bool is_fit = membership_->is_voter(progress.node()) && !progress.is_witness() &&
+                        progress.match() == log_.last();
     if (is_fit && (successor == nullptr || progress.state() == ProgressState::replicate))
       successor = &progress;
   }
@@ -127,6 +156,7 @@ Result<void> Raft::settle_changes(Leader& self, SmallVector<Proposal, 1>& propos
         if (options_.check_membership_changes) {
           if (auto changed = change_membership(*membership_, *change); !changed)
             return std::move(changed).error();
+          if (auto fits = check_conversions(self.tracker, *change); !fits) return fits;
         }
         has_change = true;
       }

@@ -4,6 +4,8 @@
 #include <functional>
 #include <iterator>
 
+#include "core/quorum.hpp"
+
 namespace raftkit::core {
 
 namespace {
@@ -35,6 +37,31 @@ Error refused(const char* why) {
   return {Errc::invalid_argument, why};
 }
 
+/// Returns whether every quorum contains a voter that stores the commands.
+bool has_copy_in_every_quorum(const Membership& membership) {
+  const auto fits = [&](const Nodes& half) {
+    const auto witnesses = std::count_if(
+        half.begin(), half.end(), [&](NodeId voter) { return membership.is_witness(voter); });
+    return static_cast<std::size_t>(witnesses) < majority(half.size());
+  };
+  return fits(membership.voters) && fits(membership.voters_outgoing);
+}
+
+constexpr const char* kTooManyWitnesses =
+    "the witnesses must be fewer than a majority of the voters";
+
+/// The log of a witness must not become that of a data member, nor the other way round.
+Result<void> check_role(const Membership& membership, const MemberStep& step) {
+  const Member* known = membership.find(step.member.id);
+  if (known == nullptr) return {};
+  if (known->is_witness && step.operation == MemberOperation::make_learner)
+    return refused("a witness cannot become a learner");
+  if (!known->is_witness && known->store != StoreId{0} &&
+      step.operation == MemberOperation::make_witness)
+    return refused("a member that has run as a data member cannot become a witness");
+  return {};
+}
+
 /// Carries out steps on a copy.
 class Changer {
  public:
@@ -46,9 +73,11 @@ class Changer {
       if (node == NodeId{0}) continue;
       if (step.must_be_member && !now().contains(node))
         return Error(Errc::invalid_argument, "node " + to_string(node) + " is not a member");
+      if (auto fits = check_role(now(), step); !fits) return std::move(fits).error();
       apply(step);
     }
     if (now().voters.empty()) return refused("removed all voters");
+    if (!has_copy_in_every_quorum(now())) return refused(kTooManyWitnesses);
     describe();
     return std::move(changed_);
   }
@@ -61,6 +90,7 @@ class Changer {
     const bool was_member = now().contains(node);
     switch (step.operation) {
       case MemberOperation::make_voter:
+      case MemberOperation::make_witness:
         erase(now().learners, node);
         erase(now().learners_next, node);
         insert(now().voters, node);
@@ -81,6 +111,7 @@ class Changer {
         changed_.renewed.push_back(node);
       set_peer_urls(step.member);
     }
+    if (step.operation == MemberOperation::make_witness) description(step.member).is_witness = true;
   }
 
   void make_learner(NodeId node) {
@@ -96,21 +127,17 @@ class Changer {
     erase(now().learners_next, node);
   }
 
-  /// Of a member that is described or not.
-  void set_peer_urls(const Member& from) {
+  void set_peer_urls(const Member& from) { description(from).peer_urls = from.peer_urls; }
+
+  /// Adds the description if there is none.
+  Member& description(const Member& of) {
     auto& members = now().members;
     const auto place = std::lower_bound(
-        members.begin(), members.end(), from.id, [](const Member& member, NodeId id) {
+        members.begin(), members.end(), of.id, [](const Member& member, NodeId id) {
           return member.id < id;
         });
-    if (place != members.end() && place->id == from.id) {
-      place->peer_urls = from.peer_urls;
-    } else {
-      Member added;
-      added.id = from.id;
-      added.peer_urls = from.peer_urls;
-      members.insert(place, std::move(added));
-    }
+    if (place != members.end() && place->id == of.id) return *place;
+    return *members.insert(place, Member{.id = of.id, .host = of.host});
   }
 
   /// Descriptions of those who have gone go, too.
@@ -131,6 +158,9 @@ MembershipPtr after_update(const MembershipPtr& before, const Entry& entry) {
   // Another directory under the same ID has forgotten what this member promised: it must not pass
   // for it.
   if (known->store != StoreId{0} && known->store != update->store) return before;
+  // The node was started with the wrong role. Its directory must not be bound to the ID, because
+  // the operator has to start it again with an empty one.
+  if (known->is_witness != update->is_witness) return before;
   auto after = std::make_shared<Membership>(*before);
   Member& member = after->members[static_cast<std::size_t>(known - before->members.data())];
   member.name = update->name;
@@ -203,6 +233,12 @@ Result<void> check(const Membership& membership) {
     return wrong("auto_leave is set in a membership that is not joint");
   if (membership.is_joint() && membership.voters.empty())
     return wrong("a joint membership has no incoming voters");
+  for (const Member& member : membership.members) {
+    if (member.is_witness &&
+        (!membership.is_voter(member.id) || has(membership.learners_next, member.id)))
+      return wrong("a witness is not a voter");
+  }
+  if (!has_copy_in_every_quorum(membership)) return wrong(kTooManyWitnesses);
   return {};
 }
 
@@ -216,6 +252,7 @@ Result<void> check_growth(const Membership& before, const Membership& after) {
 
 Result<void> check_known(const Entry& entry) {
   if (entry.type == EntryType::normal || entry.type == EntryType::member_update) return {};
+  if (entry.type == EntryType::hollow) return {};
   if (entry.type == EntryType::membership && decode_membership_change(entry.payload)) return {};
   return Error(
       Errc::not_supported,
@@ -234,6 +271,7 @@ Result<MembershipPtr> after_entry(const MembershipPtr& before,
                                   const Entry& entry,
                                   std::vector<NodeId>* renewed) {
   if (auto known = check_known(entry); !known) return std::move(known).error();
+  if (entry.type == EntryType::hollow) return before;
   if (entry.type != EntryType::membership) return after_update(before, entry);
   auto changed = change_membership(*before, *decode_membership_change(entry.payload));
   if (!changed) return before;

@@ -33,7 +33,8 @@ struct ChangedMembership {
                                                           const MembershipChange& change);
 
 /// Whether the lists are ascending and fit together: nobody both decides and does not, demoted
-/// voters are outgoing, and what belongs to a joint phase is there only in one. Errors: malformed.
+/// voters are outgoing, witnesses are a minority of the voters, and what belongs to a joint phase
+/// is there only in one. Errors: malformed.
 [[nodiscard]] Result<void> check(const Membership& membership);
 
 /// Whether snapshots can hold what has become of `before`. One that is too large already may stay

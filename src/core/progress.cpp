@@ -84,7 +84,8 @@ ProgressStatus Progress::status() const {
           .pending_snapshot = pending_snapshot_,
           .inflight_messages = inflights_.count(),
           .inflight_full = inflights_.full(),
-          .fetching = fetch_.has_value()};
+          .fetching = fetch_.has_value(),
+          .witness = witness_};
 }
 
 }  // namespace raftkit::core

@@ -51,6 +51,7 @@ class Progress {
 
   /// The answer to an append up to `index` arrived; its place in the window is free again.
   void free_inflight(Index index) { inflights_.free_to(index); }
+  void release_memory() { inflights_.release_memory(); }
   void pause() { paused_ = true; }
   void resume() { paused_ = false; }
 
@@ -59,6 +60,7 @@ class Progress {
 
   void set_recently_active(bool active) { recently_active_ = active; }
   void set_learner(bool learner) { learner_ = learner; }
+  void set_witness(bool witness) { witness_ = witness; }
 
   /// Entries are being read from disk for this member; until they come nothing is appended.
   void fetch_started(FetchId id) { fetch_ = id; }
@@ -71,6 +73,7 @@ class Progress {
   [[nodiscard]] ProgressState state() const { return state_; }
   [[nodiscard]] Index pending_snapshot() const { return pending_snapshot_; }
   [[nodiscard]] bool is_learner() const { return learner_; }
+  [[nodiscard]] bool is_witness() const { return witness_; }
   [[nodiscard]] bool recently_active() const { return recently_active_; }
   [[nodiscard]] bool is_paused() const { return state_ == ProgressState::snapshot || paused_; }
   [[nodiscard]] bool window_full() const { return inflights_.full(); }
@@ -78,6 +81,9 @@ class Progress {
 
   /// The newest read round that this member confirmed.
   std::uint64_t acked_read_round = 0;
+  /// Ticks since its last answer, up to an election timeout. Only a group with a witness counts
+  /// them.
+  std::uint32_t silent_ticks = 0;
 
  private:
   void enter(ProgressState state);
@@ -91,6 +97,7 @@ class Progress {
   bool paused_ = false;
   bool recently_active_ = false;
   bool learner_ = false;
+  bool witness_ = false;
   std::optional<FetchId> fetch_;
   Inflights inflights_;
 };

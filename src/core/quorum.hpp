@@ -77,4 +77,11 @@ template <class VoteOf>
   return VoteOutcome::pending;
 }
 
+/// Returns whether the voters for which `counts` returns true are a quorum.
+template <class Counts>
+[[nodiscard]] bool is_quorum(const Membership& membership, const Counts& counts) {
+  const auto vote_of = [&](NodeId voter) { return std::optional<bool>(counts(voter)); };
+  return !membership.voters.empty() && quorum_vote(membership, vote_of) == VoteOutcome::won;
+}
+
 }  // namespace raftkit::core

@@ -54,7 +54,8 @@ Raft::Raft(const RaftOptions& options, InitialState initial)
 }
 
 bool Raft::is_promotable() const {
-  return membership_->is_voter(options_.id) && !log_.has_pending_snapshot();
+  const bool is_witness = options_.is_witness || membership_->is_witness(options_.id);
+  return membership_->is_voter(options_.id) && !is_witness && !log_.has_pending_snapshot();
 }
 
 bool Raft::hears_leader() const {
@@ -116,7 +117,8 @@ void Raft::become_leader() {
   }
   // What the predecessors left in the log may hold a change.
   self.pending_membership = log_.last();
-  note_if_leaving(self);
+  note_pending_change(self);
+  expect_first_answers(self);
   role_changed("won the election");
   // Committing an entry of the new term commits all before it. [thesis §3.6.2, §6.4]
   Proposal empty;
@@ -146,6 +148,8 @@ void Raft::tick() {
       self->leader.reset();
       role_changed("no message from the leader within the election timeout");
     }
+  } else if (const auto* self = std::get_if<PreCandidate>(&state_)) {
+    if (membership_->has_witness()) repeat_pre_votes(*self);
   }
 }
 
@@ -338,7 +342,9 @@ RaftStatus Raft::status() const {
                     .applied = log_.applied(),
                     .membership = membership_,
                     .transfer_target = std::nullopt,
-                    .progress = {}};
+                    .progress = {},
+                    .relies_on_witness = relies_on_witness(),
+                    .awaits_conversion = awaits_conversion()};
   if (const auto* self = std::get_if<Leader>(&state_)) {
     status.transfer_target = self->transfer_target;
     status.progress.reserve(self->tracker.all().size());

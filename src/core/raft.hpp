@@ -18,6 +18,7 @@
 #include "core/outbox.hpp"
 #include "core/ring.hpp"
 #include "core/roles.hpp"
+#include "core/witness_role.hpp"
 
 namespace raftkit::core {
 
@@ -37,6 +38,7 @@ class Raft {
   void transfer_leadership(NodeId target);
   void forget_leader();
   void report_unreachable(NodeId peer);
+  void report_disconnected(NodeId peer);
   void report_snapshot(NodeId peer, SnapshotOutcome outcome);
   void persisted(PersistId id);
   MembershipPtr membership_applied(const Entry& entry);
@@ -45,6 +47,8 @@ class Raft {
   void snapshot_available(SnapshotMeta snapshot);
   void fetched(FetchId id, std::vector<Entry> entries);
   void fetch_failed(FetchId id);
+  void release_memory();
+  [[nodiscard]] std::size_t held_bytes() const { return log_.window_bytes(); }
 
   [[nodiscard]] bool has_ready() const {
     return !outbox_.now.empty() || has_write() || log_.has_next_committed() ||
@@ -55,6 +59,10 @@ class Raft {
   [[nodiscard]] RaftStatus status() const;
   [[nodiscard]] SoftState soft_state() const { return {leader(), role()}; }
   [[nodiscard]] Term term() const { return ballot_.term; }
+  [[nodiscard]] bool relies_on_witness() const {
+    const auto* self = std::get_if<Leader>(&state_);
+    return self != nullptr && self->reliance.relies();
+  }
   void set_randomized_election_timeout(std::uint32_t ticks) { timer_.randomized_timeout = ticks; }
 
  private:
@@ -151,7 +159,7 @@ class Raft {
   [[nodiscard]] bool awaits_membership() const;
   [[nodiscard]] MembershipPtr membership_to_come() const;
   void switch_membership(MembershipPtr membership, std::span<const NodeId> renewed);
-  void note_if_leaving(Leader& self);
+  void note_pending_change(Leader& self);
   void name_successor(Leader& self);
   void follow_new_quorum(Leader& self);
   [[nodiscard]] std::optional<std::string_view> unfit_now(const Leader& self,
@@ -185,6 +193,19 @@ class Raft {
   void on_append_rejected(Progress& progress, const AppendResponse& response);
   void on_heartbeat_response(Leader& self, Progress& progress, const HeartbeatResponse& response);
   [[nodiscard]] Progress* find_fetching(FetchId id);
+
+  // witnesses.cpp
+  void tick_witnesses(Leader& self);
+  void expect_first_answers(Leader& self) const;
+  void feed_witnesses(Leader& self);
+  [[nodiscard]] bool blocks_remaining_voters(const Leader& self) const;
+  /// Returns the last entry that the member may get.
+  [[nodiscard]] Index last_for(const Progress& progress) const;
+  void repeat_pre_votes(const PreCandidate& self);
+  void break_tie(NodeId rival, const VoteRequest& request);
+  [[nodiscard]] bool awaits_conversion() const;
+  [[nodiscard]] bool fits_role(const Message& message);
+  Result<void> on_other_role(NodeId leader);
 
   // ready.cpp
   [[nodiscard]] bool has_new_soft_state() const {
@@ -223,6 +244,7 @@ class Raft {
   std::uint64_t confirmed_round_ = 0;
   bool lease_held_ = false;
   bool is_held_back_ = false;
+  bool is_treated_as_witness_ = false;  // by a leader, since the start
   /// Ticks since this node's turn to campaign began; none: not since a leader was there.
   std::optional<std::uint32_t> turn_elapsed_;
   enum class Wanted : std::uint8_t { no, yes, reported };

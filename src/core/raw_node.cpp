@@ -36,6 +36,13 @@ struct RawNode::Impl {
 
 Result<RawNode> RawNode::create(const RaftOptions& options, InitialState initial) {
   if (auto valid = options.validate(); !valid) return std::move(valid).error();
+  const core::WitnessRole role{options.id, options.is_witness};
+  Result<void> fits =
+      initial.membership == nullptr ? Result<void>() : role.check(*initial.membership);
+  for (const Entry& entry : initial.entries) {
+    if (fits) fits = role.check(entry);
+  }
+  if (!fits) return std::move(fits).error();
   try {
     return RawNode(std::make_unique<Impl>(options, std::move(initial)));
   } catch (const base::InvariantViolation& violation) {
@@ -95,6 +102,10 @@ void RawNode::report_unreachable(NodeId peer) {
   impl_->guarded([&] { impl_->raft.report_unreachable(peer); });
 }
 
+void RawNode::report_disconnected(NodeId peer) {
+  impl_->guarded([&] { impl_->raft.report_disconnected(peer); });
+}
+
 void RawNode::report_snapshot(NodeId peer, SnapshotOutcome outcome) {
   impl_->guarded([&] { impl_->raft.report_snapshot(peer, outcome); });
 }
@@ -127,6 +138,14 @@ void RawNode::fetch_failed(FetchId id) {
   impl_->guarded([&] { impl_->raft.fetch_failed(id); });
 }
 
+void RawNode::release_memory() {
+  impl_->guarded([&] { impl_->raft.release_memory(); });
+}
+
+std::size_t RawNode::held_bytes() const {
+  return impl_->raft.held_bytes();
+}
+
 bool RawNode::has_ready() const {
   return impl_->violation.empty() && impl_->raft.has_ready();
 }
@@ -149,6 +168,10 @@ SoftState RawNode::soft_state() const {
 
 Term RawNode::term() const {
   return impl_->raft.term();
+}
+
+bool RawNode::relies_on_witness() const {
+  return impl_->raft.relies_on_witness();
 }
 
 const std::string& RawNode::violation() const {

@@ -2,10 +2,12 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
+#include <utility>
 #include <vector>
 
 #include "raftkit/types.hpp"
+
+#include "core/ring.hpp"
 
 namespace raftkit::core {
 
@@ -35,7 +37,7 @@ class ReadIndexQueue {
   [[nodiscard]] std::vector<Read> take_postponed() { return std::exchange(postponed_, {}); }
 
   /// Opens a round for this read. The caller sends heartbeats that carry newest_round().
-  void add(Read read, Index commit) { waiting_.push_back({++newest_round_, {read, commit}}); }
+  void add(Read read, Index commit) { waiting_.emplace_back() = {++newest_round_, {read, commit}}; }
 
   /// For the next heartbeats. 0 while nobody waits, so that ordinary ones ask for nothing.
   [[nodiscard]] std::uint64_t next_heartbeat_round() {
@@ -56,6 +58,8 @@ class ReadIndexQueue {
     }
   }
 
+  void release_memory() { waiting_.release_memory(); }
+
  private:
   struct Waiting {
     std::uint64_t round = 0;
@@ -64,7 +68,7 @@ class ReadIndexQueue {
 
   bool asks_always_;
   std::uint64_t newest_round_ = 0;
-  std::deque<Waiting> waiting_;
+  Ring<Waiting> waiting_;
   std::vector<Read> postponed_;
 };
 

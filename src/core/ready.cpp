@@ -58,6 +58,23 @@ void Raft::fill_batch(PersistBatch& batch) {
   flying.snapshot = batch.snapshot ? batch.snapshot->last.index : Index{0};
 }
 
+void Raft::release_memory() {
+  log_.release_memory();
+  in_flight_.release_memory();
+  outbox_.now.shrink_to_fit();
+  outbox_.after_write.shrink_to_fit();
+  reads_.shrink_to_fit();
+  fetch_.shrink_to_fit();
+  events_.shrink_to_fit();
+  spare_append_.shrink_to_fit();
+  spare_send_after_.shrink_to_fit();
+  if (auto* self = std::get_if<Leader>(&state_)) {
+    self->reads.release_memory();
+    for (Progress& progress : self->tracker.all())
+      progress.release_memory();
+  }
+}
+
 void Raft::take_ready(Ready& ready) {
   ready.soft_state.reset();
   if (has_new_soft_state()) ready.soft_state = reported_.soft = soft_state();

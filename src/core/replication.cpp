@@ -11,34 +11,40 @@ void Raft::broadcast_heartbeat(Leader& self) {
     if (progress.node() == options_.id) continue;
     // Not beyond what the member is known to hold: a heartbeat does not check that the logs agree.
     const Index commit = std::min(progress.match(), log_.commit());
-    send(progress.node(), HeartbeatRequest{commit, round});
+    send(progress.node(), HeartbeatRequest{commit, round, progress.is_witness()});
     progress.sent_commit(commit);
   }
 }
 
 void Raft::broadcast_append(Leader& self) {
   for (Progress& progress : self.tracker.all()) {
-    if (progress.node() != options_.id) send_append(progress, IfEmpty::send);
+    if (progress.node() != options_.id && !progress.is_witness())
+      send_append(progress, IfEmpty::send);
   }
 }
 
 bool Raft::send_append(Progress& progress, IfEmpty if_empty) {
   if (progress.is_paused() || progress.fetch()) return false;
   const Index next = progress.next();
-  if (next > log_.last() && if_empty == IfEmpty::skip) return false;
+  const Index last = last_for(progress);
+  if (next > last && if_empty == IfEmpty::skip) return false;
   if (!log_.knows_term_at(next - 1)) return send_snapshot(progress);
   const bool window_full = progress.state() == ProgressState::replicate && progress.window_full();
-  const bool has_entries = next <= log_.last() && !window_full;
+  const bool has_entries = next <= last && !window_full;
   if (!has_entries && if_empty == IfEmpty::skip) return false;
-  if (has_entries && !log_.in_memory(next)) {
+  if (has_entries && !(progress.is_witness() ? log_.can_hollow(next) : log_.in_memory(next))) {
     const FetchId id{next_fetch_++};
     progress.fetch_started(id);
-    fetch_.push_back({id, progress.node(), next, log_.last(), options_.max_append_bytes});
+    fetch_.push_back({id, progress.node(), next, last, options_.max_append_bytes});
     return false;
   }
   AppendRequest& request = start_append(progress.node(), next);
-  const std::size_t bytes =
-      has_entries ? log_.copy(next, options_.max_append_bytes, request.entries) : 0;
+  std::size_t bytes = 0;
+  if (has_entries) {
+    bytes = progress.is_witness()
+                ? log_.copy_hollow(next, last, options_.max_append_bytes, request.entries)
+                : log_.copy(next, options_.max_append_bytes, request.entries);
+  }
   note_sent(progress, request, bytes);
   return true;
 }
@@ -62,8 +68,9 @@ bool Raft::send_snapshot(Progress& progress) {
   // To a silent member it would only block the link for when it returns.
   if (!progress.recently_active() || snapshot_.membership == nullptr) return false;
   if (snapshot_.last.index < log_.first() - 1) return false;  // none that the log continues
-  if (!snapshot_.membership->contains(progress.node())) {
-    // From before it was added: it would refuse it, and ask again.
+  if (!snapshot_.membership->contains(progress.node()) ||
+      snapshot_.membership->is_witness(progress.node()) != progress.is_witness()) {
+    // From before it was added or converted: it would refuse it, and ask again.
     if (snapshot_wanted_ == Wanted::no) snapshot_wanted_ = Wanted::yes;
     return false;
   }
@@ -79,6 +86,7 @@ Result<void> Raft::on_append_response(Leader& self,
   if (response.index > log_.last())
     return Errc::malformed;  // nobody can agree with what is not here
   progress.set_recently_active(true);
+  progress.silent_ticks = 0;
   if (response.rejection) {
     on_append_rejected(progress, response);
   } else {
@@ -125,6 +133,7 @@ void Raft::on_append_accepted(Leader& self, Progress& progress, Index index) {
   } else if (!is_self && progress.can_bump_commit(log_.commit())) {
     send_append(progress, IfEmpty::send);
   }
+  if (self.reliance.is_leaning()) feed_witnesses(self);
   if (is_self) return;
   while (send_append(progress, IfEmpty::skip)) {
   }
@@ -137,8 +146,9 @@ void Raft::on_heartbeat_response(Leader& self,
                                  Progress& progress,
                                  const HeartbeatResponse& response) {
   progress.set_recently_active(true);
+  progress.silent_ticks = 0;
   progress.resume();
-  if (progress.match() < log_.last() || progress.state() == ProgressState::probe) {
+  if (progress.match() < last_for(progress) || progress.state() == ProgressState::probe) {
     send_append(progress, IfEmpty::send);
   }
   const std::uint64_t newest = self.reads.newest_round();
@@ -182,6 +192,12 @@ void Raft::fetched(FetchId id, std::vector<Entry> entries) {
   Progress* progress = find_fetching(id);
   if (progress == nullptr) return;
   progress->fetch_ended();
+  if (progress->is_witness()) {
+    // The member may have been converted since the read began.
+    std::erase_if(entries,
+                  [&](const Entry& entry) { return entry.id.index > last_for(*progress); });
+    std::transform(entries.begin(), entries.end(), entries.begin(), hollowed);
+  }
   const bool window_full = progress->state() == ProgressState::replicate && progress->window_full();
   const bool is_wanted = !progress->is_paused() && !window_full &&
                          log_.knows_term_at(progress->next() - 1) && !entries.empty() &&

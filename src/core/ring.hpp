@@ -37,6 +37,10 @@ class Ring {
     while (!empty())
       pop_back();
   }
+  /// Frees the memory of an empty queue.
+  void release_memory() {
+    if (empty()) *this = Ring();
+  }
 
  private:
   static void drop(T& element) {

@@ -9,6 +9,7 @@
 #include "raftkit/types.hpp"
 
 #include "core/read_index.hpp"
+#include "core/reliance.hpp"
 #include "core/tracker.hpp"
 #include "core/vote_tally.hpp"
 
@@ -50,6 +51,10 @@ struct Leader {
   /// The log holds a change that takes this leader's vote. It appends nothing more, so that a voter
   /// has the whole log, and can take over, when that change is committed.
   bool is_leaving = false;
+  Reliance reliance;
+  /// In a group with a witness, the membership after a change of the voters that is in the log but
+  /// not in effect. Otherwise null.
+  MembershipPtr membership_to_come;
 };
 
 /// A follower has no tracker to misuse.

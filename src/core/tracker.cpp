@@ -19,6 +19,7 @@ Tracker::Tracker(MembershipPtr membership, Index next, Inflights::Limits limits)
   for (const NodeId node : membership_->all()) {
     all_.emplace_back(Progress::Start{node, next, membership_->is_learner(node), limits_});
   }
+  mark_witnesses();
 }
 
 void Tracker::update(MembershipPtr membership, Index next, std::span<const NodeId> renewed) {
@@ -30,6 +31,8 @@ void Tracker::update(MembershipPtr membership, Index next, std::span<const NodeI
   for (const NodeId node : membership_->all()) {
     if (Progress* known = find(node)) {
       known->set_learner(membership_->is_learner(node));
+      // A converted member was silent until now, so it is treated like the newcomers below.
+      if (!known->is_witness() && membership_->is_witness(node)) known->set_recently_active(true);
       continue;
     }
     const auto place = std::lower_bound(all_.begin(), all_.end(), node, before);
@@ -38,6 +41,13 @@ void Tracker::update(MembershipPtr membership, Index next, std::span<const NodeI
     // Otherwise a leader whose quorum just grew would step down at the next check.
     added->set_recently_active(true);
   }
+  mark_witnesses();
+}
+
+void Tracker::mark_witnesses() {
+  has_witness_ = membership_->has_witness();
+  for (Progress& progress : all_)
+    progress.set_witness(has_witness_ && membership_->is_witness(progress.node()));
 }
 
 const Progress& Tracker::at(NodeId node) const {
@@ -71,6 +81,36 @@ bool Tracker::take_quorum_active(NodeId self) {
     if (progress.node() != self) progress.set_recently_active(false);
   }
   return outcome == VoteOutcome::won;
+}
+
+Index Tracker::quorum_match_with(std::uint64_t of_witnesses) const {
+  return Index{reached_by_quorum(*membership_, [&](NodeId node) {
+    const Progress& voter = at(node);
+    return voter.is_witness() ? of_witnesses : voter.match().value;
+  })};
+}
+
+Index Tracker::data_quorum_match() const {
+  return quorum_match_with(0);
+}
+
+Index Tracker::match_if_witnesses_follow() const {
+  return quorum_match_with(kNoLimit);
+}
+
+Index Tracker::best_data_match(const Membership& membership) const {
+  Index best;
+  for (const Progress& progress : all_) {
+    if (membership.is_voter(progress.node()) && !membership.is_witness(progress.node()))
+      best = std::max(best, progress.match());
+  }
+  return best;
+}
+
+bool Tracker::hears_data_quorum(NodeId self, std::uint32_t ticks) const {
+  return core::is_quorum(*membership_, [&](NodeId node) {
+    return node == self || (!at(node).is_witness() && at(node).silent_ticks < ticks);
+  });
 }
 
 }  // namespace raftkit::core

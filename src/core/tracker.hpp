@@ -45,12 +45,25 @@ class Tracker {
   /// `self`.
   bool take_quorum_active(NodeId self);
 
+  [[nodiscard]] bool has_witness() const { return has_witness_; }
+  /// Returns quorum_match() as if the witnesses held nothing.
+  [[nodiscard]] Index data_quorum_match() const;
+  /// Returns quorum_match() as if the witnesses held everything.
+  [[nodiscard]] Index match_if_witnesses_follow() const;
+  /// Returns the highest index that is durable on a data voter of `membership`.
+  [[nodiscard]] Index best_data_match(const Membership& membership) const;
+  /// Returns whether `self` and the data voters that have answered within `ticks` are a quorum.
+  [[nodiscard]] bool hears_data_quorum(NodeId self, std::uint32_t ticks) const;
+
  private:
   [[nodiscard]] const Progress& at(NodeId node) const;
+  void mark_witnesses();
+  [[nodiscard]] Index quorum_match_with(std::uint64_t of_witnesses) const;
 
   MembershipPtr membership_;
   Inflights::Limits limits_;
   std::vector<Progress> all_;
+  bool has_witness_ = false;
 };
 
 }  // namespace raftkit::core

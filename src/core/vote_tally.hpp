@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <string_view>
 
 #include "raftkit/membership.hpp"
 #include "raftkit/small_vector.hpp"
@@ -11,12 +12,17 @@
 
 namespace raftkit::core {
 
+/// The reason in event::VoteCast for a refusal because of the candidate's log.
+inline constexpr std::string_view kCandidateIsBehind = "the candidate's log is behind";
+
 /// Keeps the first answer of each node; a repeated or changed one does not count. [thesis §3.4]
 class VoteTally {
  public:
   void record(NodeId voter, bool granted) {
     if (!answer_of(voter)) answers_.push_back({voter, granted});
   }
+
+  [[nodiscard]] bool has_answered(NodeId voter) const { return answer_of(voter).has_value(); }
 
   [[nodiscard]] VoteOutcome outcome(const Membership& membership) const {
     return quorum_vote(membership, [&](NodeId voter) { return answer_of(voter); });

@@ -40,6 +40,8 @@ class AppliedWaits {
     });
   }
 
+  [[nodiscard]] bool is_empty() const { return waiters_.empty(); }
+
   void fail_all(Errc code) {
     for (auto& [index, waiter] : std::exchange(waiters_, {}))
       waiter.handler(code, {});

@@ -1,5 +1,6 @@
 // The way to the state machine and back, and what follows from its progress.
 #include <algorithm>
+#include <utility>
 
 #include "driver/driver.hpp"
 
@@ -12,6 +13,7 @@ void Driver::dispatch(std::vector<Entry>& entries) {
   std::size_t bytes = 0;
   for (Entry& entry : entries) {
     bytes += entry.size_bytes();
+    if (entry.type == EntryType::hollow) continue;
     if (entry.type == EntryType::normal) {
       if (!entry.payload.empty()) batch.commands.push_back({entry.id, std::move(entry.payload)});
       continue;
@@ -65,7 +67,7 @@ void Driver::restored(const SnapshotMeta& snapshot, const Result<void>& outcome)
   metrics_.set(GaugeMetric::applied_index, applied_.value);
   reads_.on_applied(applied_);
   applied_waits_.on_applied(applied_);
-  node_.snapshot_available(snapshot);
+  offer_snapshot(snapshot);
 }
 
 void Driver::snapshot_saved(const SnapshotMeta& snapshot, const Result<void>& outcome) {
@@ -81,19 +83,19 @@ void Driver::snapshot_saved(const SnapshotMeta& snapshot, const Result<void>& ou
   }
   snapshotter_.saved(snapshot.last.index);
   if (!snapshot_files_.saved(snapshot)) return;  // overtaken by one from the leader
-  node_.snapshot_available(snapshot);
-  cut_log();
+  offer_snapshot(snapshot);
+  cut_log(snapshot);
 }
 
 /// Behind the newest snapshot.
-void Driver::cut_log() {
-  const SnapshotMeta newest = *snapshot_files_.newest();
+void Driver::cut_log(const SnapshotMeta& newest) {
   const Index snapshot = newest.last.index;
   // A follower that is behind gets another snapshot: room is more urgent.
   if (is_log_full()) snapshotter_.forget_all();
   follow_transfers(snapshot);
   snapshot_files_.compacting(newest.last);
-  ports_.compact(newest, snapshotter_.keep_from(snapshot));
+  const auto tail = std::exchange(next_tail_, Snapshotter::Tail::retained);
+  ports_.compact(newest, snapshotter_.keep_from(snapshot, tail));
 }
 
 void Driver::follow_transfers(Index snapshot) {
@@ -107,7 +109,10 @@ void Driver::follow_transfers(Index snapshot) {
     if (at == matches.end() || at->second >= snapshot) {
       snapshotter_.forget(peer);
     } else {
-      snapshotter_.follow(peer, at->second, contacts_.connected().contains(peer));
+      // A host whose log is over its limit does not wait long for a follower that makes no
+      // progress.
+      const bool is_patient = next_tail_ == Snapshotter::Tail::retained;
+      snapshotter_.follow(peer, at->second, is_patient && contacts_.connected().contains(peer));
     }
   }
 }

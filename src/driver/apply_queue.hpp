@@ -1,7 +1,7 @@
 // The job queue of the state machine.
 #pragma once
 
-#include <deque>
+#include <list>
 #include <optional>
 #include <utility>
 #include <variant>
@@ -50,7 +50,7 @@ class ApplyQueue {
   [[nodiscard]] bool has_restore() const;
 
  private:
-  std::deque<Job> jobs_;
+  std::list<Job> jobs_;
   Result<void> state_;
 };
 

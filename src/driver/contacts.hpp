@@ -1,6 +1,7 @@
 // The connection state of the other members.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
@@ -29,6 +30,12 @@ class Contacts {
   void disconnected(NodeId peer) { connected_.erase(peer); }
   [[nodiscard]] const std::set<NodeId>& connected() const { return connected_; }
 
+  /// Records which version a peer runs.
+  void introduced(const Introduction& peer);
+  [[nodiscard]] bool predates_witnesses(NodeId peer) const {
+    return std::find(older_.begin(), older_.end(), peer) != older_.end();
+  }
+
   /// Returns a connected member whose new peer URLs the membership should record, and those URLs.
   [[nodiscard]] std::optional<std::pair<NodeId, std::vector<std::string>>> next_move(
       const Membership& membership);
@@ -37,6 +44,13 @@ class Contacts {
   /// it has not been added yet.
   void members_are(const Membership& membership) {
     was_member_ = was_member_ || membership.contains(self_);
+  }
+  [[nodiscard]] bool was_member() const { return was_member_; }
+  /// Returns whether a connected member has moved, which next_move() will look into.
+  [[nodiscard]] bool has_move() const {
+    return std::any_of(moved_.begin(), moved_.end(), [this](const auto& move) {
+      return connected_.contains(move.first);
+    });
   }
   /// Records that `peer` refuses this node as unknown. Returns true if a majority of the other
   /// voters do so, which means that they have removed this node.
@@ -53,6 +67,7 @@ class Contacts {
   std::map<NodeId, Move> moved_;
   bool was_member_;
   std::set<NodeId> dismissed_by_;
+  std::vector<NodeId> older_;  // peers that predate witnesses, the latest last
 };
 
 }  // namespace raftkit::driver

@@ -61,6 +61,12 @@ class DiskQueue {
 
   void add(Job job) { jobs_.push_back(std::move(job)); }
 
+  /// Drops the writes of `group` that are held because the disk is full, as a crash would. Call it
+  /// only when begin() has returned false.
+  void drop_held(GroupId group) {
+    std::erase_if(writes_, [group](const PersistBatch& batch) { return batch.group == group; });
+  }
+
   /// Selects the next work. Returns false if there is nothing to do until another job is added.
   [[nodiscard]] bool begin();
   /// Runs the selected work. Jobs that are added meanwhile wait for the next begin().

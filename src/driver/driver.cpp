@@ -15,6 +15,7 @@ Result<std::unique_ptr<Driver>> Driver::create(const DriverOptions& options,
                                                MetricsSink& metrics) {
   RaftOptions raft = options.raft;
   raft.hand_over_on_removal = true;
+  raft.is_witness = options.self.is_witness;
   auto node = RawNode::create(raft, recovered.initial);
   if (!node) return std::move(node).error();
   return std::unique_ptr<Driver>(
@@ -53,7 +54,12 @@ Driver::Driver(const DriverOptions& options,
       promise_(options.raft.election_timeout_ticks,
                recovered.initial.hard_state.term > kBootstrap.term) {
   writes_.note_changes(recovered.initial.entries, recovered.initial.hard_state.commit);
-  node_.snapshot_available(std::move(recovered.snapshot));
+  offer_snapshot(recovered.snapshot);
+}
+
+void Driver::offer_snapshot(const SnapshotMeta& snapshot) {
+  if (snapshot.last.index >= offered_.last.index) offered_ = snapshot;
+  node_.snapshot_available(snapshot);
 }
 
 void Driver::start() {
@@ -68,11 +74,12 @@ void Driver::start() {
 std::optional<Errc> Driver::refusal() const {
   if (!life_.takes_requests()) return Errc::stopped;
   if (is_log_full()) return Errc::out_of_space;
+  if (is_short_of_memory_) return Errc::overloaded;
   return std::nullopt;
 }
 
 void Driver::propose(Bytes command, ProposeHandler handler) {
-  if (const auto refused = refusal()) {
+  if (const auto refused = refusal_of_callers()) {
     proposals_.refuse(std::move(handler), *refused);
     return;
   }
@@ -80,7 +87,8 @@ void Driver::propose(Bytes command, ProposeHandler handler) {
 }
 
 void Driver::propose_in_term(Term term, Bytes command, ProposeHandler handler) {
-  if (const auto refused = refusal()) return proposals_.refuse(std::move(handler), *refused);
+  if (const auto refused = refusal_of_callers())
+    return proposals_.refuse(std::move(handler), *refused);
   if (soft_state().role != Role::leader || node_.term() != term)
     return proposals_.refuse(std::move(handler), Errc::not_leader);
   proposals_.add({EntryType::normal, std::move(command)}, std::move(handler), term);
@@ -91,13 +99,14 @@ void Driver::read_index(ReadHandler handler) {
     reads_.refuse(std::move(handler), Errc::stopped);
     return;
   }
+  if (is_witness()) return reads_.refuse(std::move(handler), Errc::is_witness);
   reads_.add(std::move(handler));
 }
 
-void Driver::begin_stop(base::UniqueFunction<void()> done) {
+void Driver::begin_stop(base::UniqueFunction<void()> done, HandOver hand_over) {
   if (!life_.begin_stop()) return;
   const auto target = soft_state().role == Role::leader ? best_transfer_target() : std::nullopt;
-  if (life_.failure() || !target) {
+  if (life_.failure() || !target || hand_over == HandOver::skip) {
     done();
     return;
   }
@@ -133,6 +142,7 @@ void Driver::tick() {
   if (is_log_full()) tick_without_room();
   watch_stalls();
   follow_departure();
+  if (is_witness()) ask_for_conversion();
   if (now_ % options_.raft.election_timeout_ticks == 0) {
     if (options_.promote_learners) promote_learners();
     record_moves();
@@ -164,7 +174,8 @@ bool Driver::step(Envelope envelope) {
   if (stepped) return true;
   // Anything else is noise: a message from a node that is no member, or one that came too late.
   const Error& error = stepped.error();
-  if (error == Errc::invariant_violated || error == Errc::corrupt_data) fail(error);
+  if (error == Errc::invariant_violated || error == Errc::corrupt_data || error == Errc::is_witness)
+    fail(error);
   return false;
 }
 
@@ -179,6 +190,8 @@ void Driver::receive(Envelope envelope, StoreId store) {
   const bool needs_room = std::holds_alternative<AppendRequest>(envelope.message) ||
                           std::holds_alternative<TimeoutNow>(envelope.message);
   if (needs_room && is_log_full()) return;
+  // Uncommitted entries are no reason: it may take a further entry to commit them.
+  if (needs_room && is_short_of_memory_ && applied_ < dispatched_.last.index) return;
   if (std::holds_alternative<TimeoutNow>(envelope.message) && declines_to_lead()) return;
   if (!promotions_.empty()) note_progress(envelope);
   if (auto* request = std::get_if<ProposeRequest>(&envelope.message)) {
@@ -202,7 +215,8 @@ void Driver::on_forwarded(const Envelope& envelope, ProposeRequest& request) {
   if (!proposals_.is_new(envelope.from, request.tag)) return;
   ProposeResponse response{request.tag, std::nullopt};
   // The sender has checked the URLs, but another change may have come first.
-  const bool is_valid = !takes_used_url(*membership(), request.proposals);
+  const bool is_valid =
+      !takes_used_url(*membership(), request.proposals) && supports_witnesses_of(request.proposals);
   if (soft_state().role == Role::leader && !refusal() && is_valid) {
     // Answered before the entries themselves are sent, so that their sender knows where to expect
     // them.
@@ -234,10 +248,10 @@ void Driver::log_is_full(const Error& error) {
   if (life_.is_over() || !log_room_.ran_out()) return;
   ports_.observe(event::LogFull{error.message()});
   ports_.status_changed();
-  if (!log_room_.take_snapshot(now_)) return;
+  if (options_.is_hosted || !log_room_.take_snapshot(now_)) return;
   snapshotter_.want();
   maybe_save_snapshot();
-  if (!snapshot_files_.is_saving() && snapshot_files_.newest()) cut_log();
+  if (!snapshot_files_.is_saving() && snapshot_files_.newest()) cut_log(*snapshot_files_.newest());
 }
 
 void Driver::log_has_room() {
@@ -294,6 +308,9 @@ void Driver::fail(Error error) {
 
 void Driver::publish() {
   if (publication_ != Publication::due || !soft_state().leader || refusal()) return;
+  // Once it has published itself, a member can no longer be converted.
+  if (is_witness() && status().awaits_conversion) return;
+  if (skips_publication()) return;
   const Entry update{{}, EntryType::member_update, encode(options_.self)};
   const auto after = core::after_entry(membership(), update);
   if (const auto fits = core::check_growth(*membership(), **after); !fits) {
@@ -326,12 +343,10 @@ void Driver::flush() {
     check_lease();
     reads_.submit(node_);
     if (!node_.has_ready()) break;
-    node_.take_ready(ready_);
-    carry_out(ready_);
+    carry_out(take_ready());
   }
   if (!node_.violation().empty()) {
-    node_.take_ready(ready_);
-    for (const Event& event : ready_.events)
+    for (const Event& event : take_ready().events)
       ports_.observe(event);
     fail({Errc::invariant_violated, node_.violation()});
   }
@@ -339,6 +354,7 @@ void Driver::flush() {
   settle_snapshot_requests();
   drop_unneeded_files();
   report_requests();
+  report_reliance();
 }
 
 void Driver::report_requests() {
@@ -349,6 +365,12 @@ void Driver::report_requests() {
   if (proposals_.pending() == seen_.pending_proposals) return;
   seen_.pending_proposals = proposals_.pending();
   metrics_.set(GaugeMetric::proposals_pending, seen_.pending_proposals);
+}
+
+Ready& Driver::take_ready() {
+  if (ready_ == nullptr) ready_ = std::make_unique<Ready>();
+  node_.take_ready(*ready_);
+  return *ready_;
 }
 
 void Driver::carry_out(Ready& ready) {

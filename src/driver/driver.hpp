@@ -3,7 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <deque>
+#include <list>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -34,7 +34,9 @@ namespace raftkit::driver {
 
 struct DriverOptions {
   RaftOptions raft;
-  Member self;  ///< what this member publishes about itself at each start
+  /// What this member publishes about itself at each start. Its `is_witness` overrides that of
+  /// `raft`.
+  Member self;
   StateMachineKind kind = StateMachineKind::in_memory;
   /// Drawn anew at each start, at random: what this process says must not be taken for what an
   /// earlier one has said.
@@ -51,6 +53,9 @@ struct DriverOptions {
   Snapshotter::Limits snapshots;
   std::uint32_t frequent_writes_per_tick = 2;  ///< see Outgoing
   std::uint32_t stall_timeout_ticks = 20;      ///< see StallWatch
+  /// The node is one of many groups on a host. It then publishes itself only if the membership says
+  /// something else, and on a full disk it takes a snapshot only when shrink_log() asks for one.
+  bool is_hosted = false;
 };
 
 /// What the driver wakes up with, made by recover().
@@ -120,7 +125,7 @@ class Driver {
   /// `store`: what the sender introduced itself with; 0: it did not.
   void receive(Envelope envelope, StoreId store = {});
   void on_peer(const PeerReport& report);
-  /// May `peer` join the conversation? Errors: peer_not_found, store_mismatch.
+  /// May `peer` join the conversation? Errors: peer_not_found, store_mismatch, protocol_mismatch.
   [[nodiscard]] Result<void> admit(const Introduction& peer);
   void persisted(PersistId id, const Result<void>& outcome);
   void log_is_full(const Error& error);
@@ -136,9 +141,44 @@ class Driver {
 
   /// No new requests from now on; leadership is handed over if it is held. `done` is called when
   /// that is settled, at the latest after one election timeout.
-  void begin_stop(base::UniqueFunction<void()> done);
+  enum class HandOver : std::uint8_t { if_possible, skip };
+  void begin_stop(base::UniqueFunction<void()> done, HandOver hand_over = HandOver::if_possible);
   /// Answers all callers that still wait. Nothing is sent or written any more.
   void end_stop();
+
+  /// Stops the node with a fatal error.
+  void fail(Error error);
+
+  // --- for a host of many groups
+
+  /// Returns whether no caller, write, snapshot or timer of this node is pending. Such a node needs
+  /// ticks only for heartbeats and elections.
+  [[nodiscard]] bool is_idle() const;
+  [[nodiscard]] bool has_callers() const;
+  /// Returns whether the node had taken part in no term when it started.
+  [[nodiscard]] bool is_new() const { return is_new_; }
+  /// Returns the memory of the pending proposals and of the entries.
+  [[nodiscard]] std::size_t held_bytes() const {
+    return node_.held_bytes() + proposals_.held_bytes();
+  }
+  /// As RawNode::release_memory().
+  void release_memory();
+  /// While this is set, the node refuses proposals with `overloaded`, and takes no more entries
+  /// before it has applied the committed ones.
+  void set_short_of_memory(bool is_short) { is_short_of_memory_ = is_short; }
+  /// Takes a snapshot if there is anything new, and compacts the log without retaining entries.
+  void shrink_log();
+  /// The leader is known to be gone, so the node may vote for another at once. With leases it
+  /// keeps waiting for the election timeout.
+  void abandon_leader() { node_.forget_leader(); }
+  /// Starts a series of early campaigns, as Failover describes. Does nothing with leases.
+  enum class FirstCampaign : std::uint8_t { now, after_jitter };
+  void campaign_early(FirstCampaign first);
+  /// Returns the newest snapshot for followers that are too far behind.
+  [[nodiscard]] const SnapshotMeta& offered_snapshot() const { return offered_; }
+  [[nodiscard]] bool takes_requests() const { return life_.takes_requests(); }
+  [[nodiscard]] bool has_been_member() const { return contacts_.was_member(); }
+  [[nodiscard]] const DriverOptions& options() const { return options_; }
 
   // --- queries
 
@@ -153,6 +193,8 @@ class Driver {
   [[nodiscard]] Result<SnapshotMeta> state_to_capture() const;
   /// This start's publication of the member has been applied.
   [[nodiscard]] bool is_published() const { return publication_ == Publication::done; }
+  [[nodiscard]] bool is_witness() const { return options_.self.is_witness; }
+  [[nodiscard]] bool relies_on_witness() const { return node_.relies_on_witness(); }
   [[nodiscard]] bool is_log_full() const { return log_room_.is_full(); }
   [[nodiscard]] bool is_stalled() const {
     return log_watch_.is_stalled() || state_machine_watch_.is_stalled();
@@ -203,6 +245,7 @@ class Driver {
     Term term;  // as of the last Ready
     std::optional<NodeId> leader;
     std::size_t pending_proposals = 0;
+    bool relies_on_witness = false;
   };
 
   Driver(const DriverOptions& options,
@@ -212,6 +255,7 @@ class Driver {
          MetricsSink& metrics);
 
   // driver.cpp
+  [[nodiscard]] Ready& take_ready();
   void carry_out(Ready& ready);
   void on_soft_state(const SoftState& state);
   void write(PersistBatch batch, std::optional<SnapshotMeta> restore);
@@ -220,7 +264,7 @@ class Driver {
   bool step(Envelope envelope);
   void on_forwarded(const Envelope& envelope, ProposeRequest& request);
   void publish();
-  void fail(Error error);
+  void offer_snapshot(const SnapshotMeta& snapshot);
   /// Why no request is taken that ends in the log, if so.
   [[nodiscard]] std::optional<Errc> refusal() const;
   void report_requests();
@@ -268,6 +312,19 @@ class Driver {
   void propose_promotion(NodeId learner, ProposeHandler handler);
   void fail_member_requests();
 
+  // witnesses.cpp
+  /// As refusal(), for the embedder's requests. A witness still publishes itself.
+  [[nodiscard]] std::optional<Errc> refusal_of_callers() const;
+  void ask_for_conversion();
+  /// Errors: not_supported · peer_unreachable.
+  [[nodiscard]] Result<void> check_witness_support(const MembershipChange& change) const;
+  [[nodiscard]] bool supports_witnesses_of(const SmallVector<Proposal, 1>& proposals) const;
+  void report_reliance();
+
+  // hosted.cpp
+  /// Returns whether the publication is unnecessary, or must wait until that is known.
+  [[nodiscard]] bool skips_publication();
+
   // state_requests.cpp
   void settle_snapshot_requests();
   /// Answers the requests that a snapshot at `up_to` satisfies, or would have satisfied.
@@ -278,7 +335,7 @@ class Driver {
   void dispatch(std::vector<Entry>& entries);
   void maybe_save_snapshot();
   void save_snapshot();
-  void cut_log();
+  void cut_log(const SnapshotMeta& newest);
   void follow_transfers(Index snapshot);
   void drop_unneeded_files();
 
@@ -286,7 +343,7 @@ class Driver {
   RawNode node_;
   Ports& ports_;
   MetricsSink& metrics_;
-  Ready ready_;
+  std::unique_ptr<Ready> ready_;  // kept for its memory, until release_memory()
 
   std::uint64_t now_ = 0;  // in ticks
   Life life_;
@@ -320,7 +377,12 @@ class Driver {
   std::vector<Resignation> resignations_;
   std::vector<Promotion> promotions_;
   AppliedWaits applied_waits_{options_.max_pending_reads};
-  std::deque<SnapshotWaiter> snapshot_waiters_;  // in ascending order of their goals
+  std::list<SnapshotWaiter> snapshot_waiters_;  // in ascending order of their goals
+  SnapshotMeta offered_;
+  Snapshotter::Tail next_tail_ = Snapshotter::Tail::retained;  // of the next compaction
+  std::uint64_t next_conversion_ = 0;                          // in ticks; 0: none was asked for
+  bool is_short_of_memory_ = false;
+  bool is_new_ = seen_.term <= Term{1};
 };
 
 }  // namespace raftkit::driver

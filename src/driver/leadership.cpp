@@ -3,10 +3,26 @@
 #include <algorithm>
 
 #include "core/membership_changer.hpp"
+#include "core/quorum.hpp"
 #include "driver/driver.hpp"
 #include "driver/erase.hpp"
 
 namespace raftkit::driver {
+
+namespace {
+
+/// Returns whether the followers that hold the leader's whole log are a quorum with the connected
+/// witnesses. They cannot commit it, because a witness gets nothing that the leader has not synced.
+bool can_elect_with_witness(const RaftStatus& leader, const std::set<NodeId>& connected) {
+  if (!leader.membership->has_witness()) return false;
+  return core::is_quorum(*leader.membership, [&](NodeId voter) {
+    const auto member = std::ranges::find(leader.progress, voter, &ProgressStatus::node);
+    if (voter == leader.id || member == leader.progress.end()) return false;
+    return member->witness ? connected.contains(voter) : member->match == leader.last;
+  });
+}
+
+}  // namespace
 
 // --- handing over
 
@@ -26,7 +42,7 @@ std::optional<NodeId> Driver::best_transfer_target(const Membership& after) cons
     const bool is_there = progress.recently_active || progress.state == ProgressState::replicate;
     const bool may_lead =
         progress.node != options_.raft.id && is_there && status.membership->is_voter(progress.node);
-    if (!after.is_voter(progress.node)) continue;
+    if (!after.is_voter(progress.node) || progress.witness) continue;
     if (may_lead && (best == nullptr || is_better(progress, *best))) best = &progress;
   }
   return best == nullptr ? std::nullopt : std::optional(best->node);
@@ -34,6 +50,8 @@ std::optional<NodeId> Driver::best_transfer_target(const Membership& after) cons
 
 void Driver::transfer_leadership(std::optional<NodeId> target, TransferHandler handler) {
   if (!life_.takes_requests()) return handler(Errc::stopped);
+  if (is_witness() || (target && membership()->is_witness(*target)))
+    return handler(Errc::is_witness);
   if (soft_state().role != Role::leader) return handler(Errc::not_leader);
   if (target == options_.raft.id) return handler({});
   if (!target) target = best_transfer_target();
@@ -64,14 +82,15 @@ void Driver::tick_without_room() {
   if (log_room_.take_attempt()) ports_.try_held();
   if (soft_state().role != Role::leader || !life_.takes_requests()) return;
   const RaftStatus status = node_.status();
-  if (status.commit < status.last || status.stable == status.last || status.transfer_target) return;
+  if (status.stable == status.last || status.transfer_target) return;
+  if (status.commit < status.last && !can_elect_with_witness(status, contacts_.connected())) return;
   if (const auto target = best_transfer_target()) node_.transfer_leadership(*target);
 }
 
 // --- membership
 
 void Driver::change_membership(const MembershipChange& change, ProposeHandler handler) {
-  if (const auto refused = refusal()) {
+  if (const auto refused = refusal_of_callers()) {
     proposals_.refuse(std::move(handler), *refused);
     return;
   }
@@ -89,6 +108,8 @@ void Driver::change_membership(const MembershipChange& change, ProposeHandler ha
       return;
     }
   }
+  if (const auto supported = check_witness_support(change); !supported)
+    return proposals_.refuse(std::move(handler), supported.error().code());
   proposals_.add({EntryType::membership, encode(change)}, std::move(handler));
 }
 
@@ -116,7 +137,7 @@ void Driver::promote_learners() {
 /// have; only the first makes a difference.
 void Driver::record_moves() {
   const auto move = contacts_.next_move(*membership());
-  if (!move || !soft_state().leader) return;
+  if (!move || !soft_state().leader || is_witness()) return;
   const auto& [node, urls] = *move;
   MembershipChange change;
   change.steps.push_back({MemberOperation::update, {node, "", urls, {}, {}}, false});

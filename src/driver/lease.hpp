@@ -2,7 +2,7 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
+#include <list>
 #include <optional>
 
 namespace raftkit::driver {
@@ -50,7 +50,7 @@ class Lease {
   };
 
   std::uint64_t length_;
-  std::deque<Round> rounds_;  // sent and not confirmed, ascending
+  std::list<Round> rounds_;  // sent and not confirmed, ascending
   std::optional<std::uint64_t> since_;
 };
 

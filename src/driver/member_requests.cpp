@@ -14,7 +14,8 @@ namespace raftkit::driver {
 /// before: the caller may have made the previous change through another node.
 template <class Next>
 void Driver::when_up_to_date(ProposeHandler handler, Next next) {
-  if (const auto refused = refusal()) return proposals_.refuse(std::move(handler), *refused);
+  if (const auto refused = refusal_of_callers())
+    return proposals_.refuse(std::move(handler), *refused);
   reads_.add([this, handler = std::move(handler), next = std::move(next)](error_code code,
                                                                           Index index) mutable {
     if (code == Errc::timed_out) code = Errc::proposal_dropped;
@@ -33,6 +34,8 @@ void Driver::fail_member_requests() {
 // --- changes
 
 void Driver::request_change(MembershipChange change, ProposeHandler handler) {
+  if (const auto refused = refusal_of_callers())
+    return proposals_.refuse(std::move(handler), *refused);
   if (!sets_peer_urls(*membership(), change))
     return hand_over_and_change(std::move(change), std::move(handler));
   when_up_to_date(

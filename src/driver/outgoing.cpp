@@ -66,11 +66,19 @@ void Outgoing::tick() {
   });
 }
 
+bool Outgoing::is_empty() const {
+  return std::all_of(queues_.begin(), queues_.end(), [](const auto& item) {
+    return item.second.envelopes.empty();
+  });
+}
+
+void Outgoing::release_memory() {
+  std::erase_if(queues_, [](const auto& item) { return item.second.envelopes.empty(); });
+}
+
 bool Outgoing::take_alarm_request() {
   if (is_alarm_set_) return false;
-  is_alarm_set_ = std::any_of(queues_.begin(), queues_.end(), [](const auto& item) {
-    return !item.second.envelopes.empty();
-  });
+  is_alarm_set_ = !is_empty();
   return is_alarm_set_;
 }
 

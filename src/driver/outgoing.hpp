@@ -43,6 +43,10 @@ class Outgoing {
   /// Drops the messages queued for `peer`, just as those in flight are lost.
   void on_disconnected(NodeId peer) { queues_.erase(peer); }
 
+  [[nodiscard]] bool is_empty() const;
+  /// Forgets the peers for which nothing is queued.
+  void release_memory();
+
   /// Returns true if messages are queued and no timer is set for them. The caller must then set it.
   [[nodiscard]] bool take_alarm_request();
   void on_alarm();

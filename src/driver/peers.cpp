@@ -16,6 +16,15 @@ Result<void> Driver::admit(const Introduction& peer) {
                      to_hex(membership()->find(peer.node)->store.value) + ", not " +
                      to_hex(peer.store.value));
   }
+  contacts_.introduced(peer);
+  // As a leader it would send commands to the witness, and take it for a copy of the data. It would
+  // also append a witness's request for its conversion, and stop at that entry.
+  if (peer.predates_witnesses && (is_witness() || membership()->has_witness())) {
+    return Error(
+        Errc::protocol_mismatch,
+        "the cluster has a witness, and member " + to_string(peer.node) +
+            " runs a version that does not know witnesses: upgrade it to raftkit 0.3.0 or later");
+  }
   // A caller that knows more of the members than this node may have joined since, or moved. It may
   // be the leader, and only the leader can bring this node up to date: let it in. One that knows
   // less has left. [thesis §4.1]
@@ -46,7 +55,7 @@ void Driver::on_peer(const PeerReport& report) {
       break;
     case PeerState::disconnected:
       contacts_.disconnected(report.peer);
-      node_.report_unreachable(report.peer);
+      node_.report_disconnected(report.peer);
       proposals_.on_disconnected(report.peer);
       writes_.drop_withheld(report.peer);
       outgoing_.on_disconnected(report.peer);

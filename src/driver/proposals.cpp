@@ -83,6 +83,8 @@ void Proposals::place(EntryId first, std::vector<Queued> batch) {
       // gone.
       answer(queued.waiter, Errc::commit_unknown);
     } else if (is_waiting) {
+      queued.waiter.is_placed = true;
+      placed_bytes_ += queued.waiter.bytes;
       placed_.emplace_hint(placed_.end(), index, Placed{first.term, std::move(queued.waiter)});
     }
     ++index;
@@ -93,6 +95,7 @@ void Proposals::answer(Waiter& waiter, error_code code, Proposed proposed) {
   if (!waiter.handler) return;
   --pending_;
   pending_bytes_ -= waiter.bytes;
+  if (waiter.is_placed) placed_bytes_ -= waiter.bytes;
   if (code) ++failed_;
   waiter.handler(code, std::move(proposed));
 }

@@ -3,7 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
+#include <list>
 #include <map>
 #include <optional>
 #include <set>
@@ -81,6 +81,9 @@ class Proposals {
   void fail_all(Errc queued);
 
   [[nodiscard]] std::size_t pending() const { return pending_; }
+  /// Returns the memory of the pending proposals, and of the entries that they have yet to become.
+  /// Without the latter, a burst that was admitted would double its size when it is appended.
+  [[nodiscard]] std::size_t held_bytes() const { return 2 * pending_bytes_ - placed_bytes_; }
   /// Those answered with an error since the last call.
   [[nodiscard]] std::size_t take_failed() { return std::exchange(failed_, 0); }
 
@@ -92,6 +95,7 @@ class Proposals {
     ProposeHandler handler;
     std::size_t bytes = 0;  // that count as pending
     std::uint64_t deadline = 0;
+    bool is_placed = false;
   };
   struct Queued {
     Proposal proposal;
@@ -122,7 +126,8 @@ class Proposals {
   std::size_t pending_ = 0;
   std::size_t failed_ = 0;
   std::size_t pending_bytes_ = 0;
-  std::deque<Queued> queue_;
+  std::size_t placed_bytes_ = 0;  // the part of those that has its place in the log
+  std::list<Queued> queue_;
   std::optional<Term> oldest_only_in_;  // at most the least `only_in` in the queue, if it has any
   std::map<std::uint64_t, Forwarded> forwarded_;  // by sequence
   std::size_t forwarded_bytes_ = 0;

@@ -2,7 +2,7 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
+#include <list>
 #include <map>
 #include <utility>
 #include <vector>
@@ -49,6 +49,7 @@ class Reads {
   void tick(bool has_leader);
   void fail_all(Errc code);
 
+  [[nodiscard]] std::size_t pending() const { return pending_; }
   /// Those answered with an error since the last call.
   [[nodiscard]] std::size_t take_failed() { return std::exchange(failed_, 0); }
 
@@ -71,7 +72,7 @@ class Reads {
   ReadId next_read_;
   std::size_t pending_ = 0;
   std::size_t failed_ = 0;
-  std::deque<Waiter> queue_;
+  std::list<Waiter> queue_;
   std::map<ReadId, Round> rounds_;
   std::multimap<Index, Waiter> waiting_for_apply_;
 };

@@ -175,13 +175,31 @@ Result<NewestMembers> newest_members(LogStorage& log,
   return newest;
 }
 
+/// A data member's log need not hold a command yet. Then only its publication shows the role.
+Result<void> check_published_role(const InitialState& initial, const core::WitnessRole& role) {
+  if (!role.is_witness) return {};
+  MembershipPtr members = initial.membership;
+  for (const Entry& entry : initial.entries) {
+    if (entry.id.index <= initial.applied || entry.type == EntryType::normal) continue;
+    if (auto after = core::after_entry(members, entry)) members = *std::move(after);
+  }
+  return role.check(*members);
+}
+
 Result<void> begin_after(LogStorage& log, GroupId group, const SnapshotMeta& snapshot) {
+  const PersistBatch batch = first_batch(group, snapshot);
+  return log.write({&batch, 1});
+}
+
+}  // namespace
+
+PersistBatch first_batch(GroupId group, const SnapshotMeta& snapshot) {
   PersistBatch batch;
   batch.group = group;
   batch.snapshot = snapshot;
   batch.hard_state = HardState{snapshot.last.term, std::nullopt, snapshot.last.index};
   batch.sync_hard_state = true;
-  return log.write({&batch, 1});
+  return batch;
 }
 
 Result<void> save_seed(StateMachine& state_machine,
@@ -194,8 +212,6 @@ Result<void> save_seed(StateMachine& state_machine,
   return Error(Errc::not_supported,
                "a state machine in memory needs capture() and restore() to start from a seed");
 }
-
-}  // namespace
 
 Result<void> bootstrap(LogStorage& log, GroupId group, const MembershipPtr& membership) {
   if (auto fits = core::check_growth({}, *membership); !fits) return fits;
@@ -213,6 +229,11 @@ Result<void> check_seed(const SnapshotMeta& seed) {
                  "a seed cannot end at term " + to_string(term) + " and index " + to_string(index) +
                      ": the term must be from 1 to 2^62, and the index from 2 to 2^62");
   }
+  if (seed.membership->has_witness()) {
+    return Error(Errc::invalid_argument,
+                 "a cluster that starts from existing data cannot have a witness among its initial "
+                 "members: start it without one, and add the witness afterwards");
+  }
   return core::check_growth({}, *seed.membership);
 }
 
@@ -229,12 +250,7 @@ Result<void> bootstrap_from_seed(LogStorage& log,
 }
 
 Result<void> begin_to_join(LogStorage& log, GroupId group) {
-  PersistBatch batch;
-  batch.group = group;
-  batch.snapshot = SnapshotMeta{{}, std::make_shared<const Membership>()};
-  batch.hard_state = HardState{};
-  batch.sync_hard_state = true;
-  return log.write({&batch, 1});
+  return begin_after(log, group, {{}, std::make_shared<const Membership>()});
 }
 
 Result<Recovered> recover(LogStorage& log,
@@ -244,6 +260,8 @@ Result<Recovered> recover(LogStorage& log,
   if (!loaded) return std::move(loaded).error();
   if (!*loaded) return Error(Errc::not_found, "the log was never written");
   const LoadedLog& found = **loaded;
+  if (auto fits = options.role.check(*found.snapshot.membership); !fits)
+    return std::move(fits).error();
   const auto start = find_start(found, snapshots, options);
   if (!start) return start.error();
 
@@ -259,6 +277,7 @@ Result<Recovered> recover(LogStorage& log,
   // What the state machine already holds still has to be walked over for the membership as of that
   // index.
   const auto activate = [&](const Entry& entry) -> Result<void> {
+    if (auto fits = options.role.check(entry); !fits) return fits;
     if (entry.type == EntryType::normal) return {};
     auto after = core::after_entry(initial.membership, entry);
     if (!after) return std::move(after).error();
@@ -273,10 +292,12 @@ Result<Recovered> recover(LogStorage& log,
       std::min(start->applied + 1, std::max(found.last, found.base.index + 1));
   const auto keep = [&](Entry entry) -> Result<void> {
     if (auto known = core::check_known(entry); !known) return known;
+    if (auto fits = options.role.check(entry); !fits) return fits;
     initial.entries.push_back(std::move(entry));
     return {};
   };
   walked = for_each_entry(log, options.group, first_in_memory, found.last, keep);
+  if (walked) walked = check_published_role(initial, options.role);
   if (!walked) return std::move(walked).error();
   initial.older_terms = older_terms(found.terms, first_in_memory);
 
@@ -301,6 +322,11 @@ Result<std::optional<PersistBatch>> plan_to_survive(LogStorage& log,
   const auto newest = newest_members(log, group, **loaded, self);
   if (!newest) return newest.error();
   const Membership& members = *newest->members;
+  if (self.is_witness || newest->survivor.is_witness) {
+    return Error(Errc::is_witness,
+                 "member " + to_string(survivor) +
+                     " is a witness, which has no data to go on with: choose a data member");
+  }
   if (members.voters.empty()) {
     return Error(Errc::invalid_argument,
                  "member " + to_string(survivor) +
@@ -315,10 +341,14 @@ Result<std::optional<PersistBatch>> plan_to_survive(LogStorage& log,
   if (decree.members().is_joint()) added = decree.add(MembershipChange{});
   if (added && !decree.members().is_voter(survivor)) {
     // The log may have removed it: then this adds it again.
-    const Member again{survivor, {}, newest->survivor.peer_urls, {}, {}};
+    const Member again{survivor, {}, newest->survivor.peer_urls, {}, {}, newest->survivor.host};
     added = decree.add({.steps = {{MemberOperation::make_voter, again, false}}});
   }
-  for (const NodeId member : decree.members().all()) {
+  // The witnesses go first, because they must stay a minority.
+  std::vector<NodeId> others = decree.members().all();
+  std::stable_partition(
+      others.begin(), others.end(), [&](NodeId each) { return members.is_witness(each); });
+  for (const NodeId member : others) {
     if (added && member != survivor) added = decree.add(MemberOperation::remove, member);
   }
   if (!added) return std::move(added).error();

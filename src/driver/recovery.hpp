@@ -5,6 +5,7 @@
 #include "raftkit/snapshot.hpp"
 #include "raftkit/state_machine.hpp"
 
+#include "core/witness_role.hpp"
 #include "driver/driver.hpp"
 
 namespace raftkit::driver {
@@ -13,10 +14,20 @@ struct RecoverOptions {
   GroupId group;
   StateMachineKind kind = StateMachineKind::in_memory;
   Index state_machine_applied;  ///< on_disk: what it says it includes
+  core::WitnessRole role = {};
 };
 
 /// What a new log begins behind.
 inline constexpr EntryId kBootstrap{Term{1}, Index{1}};
+
+/// Returns the first write of a log that begins after `snapshot`.
+[[nodiscard]] PersistBatch first_batch(GroupId group, const SnapshotMeta& snapshot);
+
+/// Saves the state of a state machine in memory as the snapshot `seed`. Errors: as
+/// bootstrap_from_seed().
+[[nodiscard]] Result<void> save_seed(StateMachine& state_machine,
+                                     SnapshotStore& snapshots,
+                                     const SnapshotMeta& seed);
 
 /// Writes the first record of a new log: a snapshot at index 1, term 1 that holds nothing but the
 /// membership, the same on every member, so that all logs begin alike. Errors: those of the log ·
@@ -49,7 +60,8 @@ inline constexpr EntryId kBootstrap{Term{1}, Index{1}};
 /// are gone for good. All that the log holds is committed then, since any of it may have been
 /// acknowledged. A member that the log removes is added again, at the peer URLs of `self` unless
 /// the log still knows its own. Nothing if the committed log leaves it the only one already.
-/// Errors: those of the log · corrupt_data · invalid_argument: it was added and has no data yet.
+/// Errors: those of the log · corrupt_data · invalid_argument: it was added and has no data yet ·
+/// is_witness.
 [[nodiscard]] Result<std::optional<PersistBatch>> plan_to_survive(LogStorage& log,
                                                                   GroupId group,
                                                                   const Member& self);
@@ -59,7 +71,7 @@ inline constexpr EntryId kBootstrap{Term{1}, Index{1}};
 /// installed is due. Stored snapshots that nobody needs any more are removed. Errors: those of the
 /// stores · not_found: the log was never written · not_supported: it was written by a newer version
 /// · corrupt_data: the parts do not fit, e.g. because one of the directories was deleted or
-/// replaced by an older copy.
+/// replaced by an older copy · invalid_option: the log belongs to a member of the other role.
 [[nodiscard]] Result<Recovered> recover(LogStorage& log,
                                         SnapshotStore& snapshots,
                                         const RecoverOptions& options);

@@ -37,7 +37,7 @@ void SnapshotFiles::compacted() {
 }
 
 bool SnapshotFiles::is_needed(const EntryId& file, Index dispatched) const {
-  const auto is_among = [&](const std::deque<EntryId>& files) {
+  const auto is_among = [&](const std::list<EntryId>& files) {
     return std::find(files.begin(), files.end(), file) != files.end();
   };
   // Ahead of the state machine: the core may want it, now or when it is offered again. Behind, it
@@ -45,8 +45,9 @@ bool SnapshotFiles::is_needed(const EntryId& file, Index dispatched) const {
   if (file.index > dispatched || is_among(restoring_)) return true;
   // A state machine on disk holds the content. One in memory starts from the snapshot that the log
   // names; and the log must have named the next one, durably, before that goes.
-  return kind_ == StateMachineKind::in_memory &&
-         (file == in_log_ || file == saving_ || is_among(compacting_));
+  if (kind_ != StateMachineKind::in_memory) return false;
+  // The node may yet save its own snapshot of `dispatched`, which a late removal would delete.
+  return file.index == dispatched || file == in_log_ || file == saving_ || is_among(compacting_);
 }
 
 std::vector<EntryId> SnapshotFiles::take_unneeded(Index dispatched) {

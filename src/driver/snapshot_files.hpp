@@ -1,7 +1,7 @@
 // Retention of the snapshot files in a node's store.
 #pragma once
 
-#include <deque>
+#include <list>
 #include <optional>
 #include <set>
 #include <vector>
@@ -47,6 +47,11 @@ class SnapshotFiles {
   void compacting(EntryId file) { compacting_.push_back(file); }
   void compacted();
 
+  /// Returns whether a snapshot is being saved, restored or recorded in the log.
+  [[nodiscard]] bool is_busy() const {
+    return is_saving() || is_restoring() || !compacting_.empty();
+  }
+
   /// Returns the snapshot that the log on disk starts from.
   [[nodiscard]] EntryId in_log() const { return in_log_; }
 
@@ -63,8 +68,8 @@ class SnapshotFiles {
   Index installed_;  // the leader's newest snapshot, installed or being installed
   std::optional<SnapshotMeta> newest_;  // of this node's own
   std::optional<EntryId> saving_;       // by the state machine's worker
-  std::deque<EntryId> compacting_;      // on their way to become in_log_
-  std::deque<EntryId> restoring_;       // being read by the state machine's worker
+  std::list<EntryId> compacting_;       // on their way to become in_log_
+  std::list<EntryId> restoring_;        // being read by the state machine's worker
 };
 
 }  // namespace raftkit::driver

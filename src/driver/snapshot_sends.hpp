@@ -43,6 +43,13 @@ class SnapshotSends {
     if (at != sends_.end() && at->second.paused_until) at->second.paused_until = 0;
   }
 
+  /// Whether a transfer or a pause is running.
+  [[nodiscard]] bool is_busy() const {
+    return std::any_of(sends_.begin(), sends_.end(), [](const auto& each) {
+      return each.second.is_running || each.second.paused_until;
+    });
+  }
+
   /// Those whose pause is over.
   [[nodiscard]] std::vector<NodeId> take_due(std::uint64_t now) {
     std::vector<NodeId> due;

@@ -95,8 +95,13 @@ void SnapshotSteps::sync(const SnapshotMeta& snapshot,
   if (!thrown) done(thrown);
 }
 
-Result<std::unique_ptr<SnapshotSource>> SnapshotSteps::open(SnapshotMeta& wanted,
+Result<std::unique_ptr<SnapshotSource>> SnapshotSteps::open(NodeId follower,
+                                                            SnapshotMeta& wanted,
                                                             const SnapshotMeta& current) const {
+  if (current.membership->is_witness(follower)) {
+    wanted = current;
+    return make_snapshot_source(current, {});
+  }
   return no_throw(Errc::state_machine_failed, [&] {
     const bool on_disk = kind_ == StateMachineKind::on_disk;
     auto found = not_null(on_disk ? Errc::state_machine_failed : Errc::io_error,

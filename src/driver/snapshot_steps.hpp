@@ -36,7 +36,9 @@ class SnapshotSteps {
 
   /// Opens the snapshot to send to a follower: the stored snapshot `wanted` or, for an on-disk
   /// state machine, the state as of `current`. On return, `wanted` describes the opened snapshot.
-  [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> open(SnapshotMeta& wanted,
+  /// For a `follower` that is a witness, it is `current` without content.
+  [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> open(NodeId follower,
+                                                             SnapshotMeta& wanted,
                                                              const SnapshotMeta& current) const;
 
  private:

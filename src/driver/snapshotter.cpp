@@ -1,6 +1,7 @@
 #include "driver/snapshotter.hpp"
 
 #include <algorithm>
+#include <iterator>
 
 namespace raftkit::driver {
 
@@ -9,7 +10,7 @@ void Snapshotter::on_dispatched(Index index, std::size_t bytes) {
     marks_.push_back({index, bytes_});
   bytes_ += bytes;
   // One mark beyond the retained bytes is enough to know where they begin.
-  while (marks_.size() > 1 && bytes_ - marks_[1].bytes >= limits_.retained_bytes)
+  while (marks_.size() > 1 && bytes_ - std::next(marks_.begin())->bytes >= limits_.retained_bytes)
     marks_.pop_front();
 }
 
@@ -62,7 +63,7 @@ void Snapshotter::follow(NodeId peer, Index match, bool is_connected) {
   if (transfer.idle_cuts >= kMostIdleCuts) forget(peer);
 }
 
-Index Snapshotter::keep_from(Index snapshot) const {
+Index Snapshotter::keep_from(Index snapshot, Tail tail) const {
   const auto before = [](Index index, std::uint64_t count) {
     return Index{index.value - std::min(index.value - 1, count)};
   };
@@ -74,6 +75,7 @@ Index Snapshotter::keep_from(Index snapshot) const {
                              ? marks_.front().index
                              : before(snapshot + 1, kUnknownFactor * limits_.retained_entries);
   Index keep = std::min(before(snapshot + 1, limits_.retained_entries), by_bytes);
+  if (tail == Tail::none) keep = snapshot + 1;
   const Index bound = before(snapshot + 1, limits_.transfer_retained_entries);
   for (const auto& [peer, transfer] : transfers_)
     keep = std::min(keep, std::max(transfer.held + 1, bound));

@@ -3,8 +3,8 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <limits>
+#include <list>
 #include <map>
 #include <optional>
 #include <vector>
@@ -57,8 +57,10 @@ class Snapshotter {
   /// A snapshot from the leader takes the place of an own one.
   void installed(Index snapshot);
 
+  /// Whether entries are retained for slow followers. Transfers hold the log back in either case.
+  enum class Tail : std::uint8_t { retained, none };
   /// The first entry to keep, given a snapshot at `snapshot`.
-  [[nodiscard]] Index keep_from(Index snapshot) const;
+  [[nodiscard]] Index keep_from(Index snapshot, Tail tail = Tail::retained) const;
 
   /// A snapshot goes to `peer`, and at `snapshot` the log has to go on for it.
   void transfer_started(NodeId peer, Index snapshot) { transfers_[peer] = {snapshot}; }
@@ -95,7 +97,7 @@ class Snapshotter {
   bool is_wanted_ = false;
   std::uint64_t bytes_ = 0;  // handed to the state machine since the start
   std::uint64_t bytes_at_attempt_ = 0;
-  std::deque<Mark> marks_;  // about one per MiB, covering the retained bytes
+  std::list<Mark> marks_;  // about one per MiB, covering the retained bytes
   std::map<NodeId, Transfer> transfers_;
 };
 

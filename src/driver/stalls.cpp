@@ -34,9 +34,11 @@ std::vector<NodeId> possible_successors(const RaftStatus& status,
     if (member.node == status.id || !is_responding(member, connected)) continue;
     const bool has_disk = !is_log_late || has_overtaken(member, status);
     // A member that waits for data from the leader's disk has had no chance to prove its own.
-    if (has_disk || member.fetching || member.state == ProgressState::snapshot)
+    // Nor has a witness, which gets no uncommitted entry that the leader has not synced.
+    if (has_disk || member.witness || member.fetching || member.state == ProgressState::snapshot)
       electors.insert(member.node);
-    if (has_disk && status.membership->is_voter(member.node)) fit.push_back(member);
+    if (has_disk && status.membership->is_voter(member.node) && !member.witness)
+      fit.push_back(member);
   }
   const auto outcome = core::quorum_vote(
       *status.membership, [&](NodeId voter) { return std::optional(electors.contains(voter)); });

@@ -15,6 +15,7 @@ Result<SnapshotMeta> Driver::state_to_capture() const {
 
 void Driver::wait_applied(Index index, std::uint64_t timeout_ticks, AppliedWaits::Handler handler) {
   if (!life_.takes_requests()) return handler(Errc::stopped, {});
+  if (is_witness()) return handler(Errc::is_witness, {});
   if (index <= applied_) return handler({}, applied_);
   if (timeout_ticks == 0) return handler(Errc::timed_out, {});
   // The next tick may be due at once, so it does not count.

@@ -2,7 +2,7 @@
 #pragma once
 
 #include <cstddef>
-#include <deque>
+#include <list>
 #include <map>
 #include <optional>
 #include <vector>
@@ -88,8 +88,8 @@ class Writes {
 
   Term durable_term_;
   Term written_term_;  // durable once all writes in flight are
-  std::deque<Write> writes_;
-  std::deque<PersistId> unawaited_;
+  std::list<Write> writes_;
+  std::list<PersistId> unawaited_;
   std::vector<Envelope> withheld_;
   std::map<Index, Entry> uncommitted_changes_;
   std::optional<SyncingChange> syncing_change_;

@@ -1,5 +1,5 @@
 # For the program, and for tests of it.
-add_library(raftkit_inspect STATIC inspection.cpp print_json.cpp print_text.cpp)
+add_library(raftkit_inspect STATIC files.cpp groups.cpp inspection.cpp print_json.cpp print_text.cpp)
 add_library(raftkit::inspect ALIAS raftkit_inspect)
 target_include_directories(raftkit_inspect PUBLIC ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(raftkit_inspect PUBLIC raftkit::assembly

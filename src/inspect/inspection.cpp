@@ -8,8 +8,9 @@
 
 #include "raftkit/storage.hpp"
 
+#include "inspect/files.hpp"
+#include "inspect/groups.hpp"
 #include "storage/disk/overlay_disk.hpp"
-#include "storage/log_shape.hpp"
 #include "storage/snapshots/snapshot_format.hpp"
 #include "storage/wal/recovery.hpp"
 #include "storage/wal/segment.hpp"
@@ -22,7 +23,6 @@ namespace wal = storage::wal;
 
 constexpr std::size_t kWindowBytes = std::size_t{1} << 20;
 constexpr std::size_t kBeginBytes = 48;  // of a payload
-constexpr int kDeepest = 3;              // of directories in directories
 
 /// Where the parts lie; empty: there is none.
 struct Places {
@@ -83,6 +83,21 @@ RecordReport report_of(const wal::Checkpoint& checkpoint) {
           .entries = {log.base.index + 1, log.last}};
 }
 
+RecordReport report_of(RecordReport::Kind kind, const ReplicaId& replica) {
+  return {.kind = kind, .group = replica.group, .member = replica.member};
+}
+
+EntryReport report_of(const Entry& entry) {
+  EntryReport report{entry.id,
+                     entry.type,
+                     entry.payload.size(),
+                     std::string(entry.payload.view().substr(0, kBeginBytes))};
+  if (entry.type != EntryType::membership) return report;
+  if (auto change = decode_membership_change(entry.payload))
+    report.steps = std::move(change->steps);
+  return report;
+}
+
 /// One inspection. Owner: inspect().
 class Inspection {
  public:
@@ -97,10 +112,12 @@ class Inspection {
     for (const Step step : {&Inspection::look_at_member,
                             &Inspection::look_at_wal,
                             &Inspection::look_at_leveldb,
-                            &Inspection::look_at_snapshots}) {
+                            &Inspection::look_at_snapshots,
+                            &Inspection::look_at_groups}) {
       if (auto done = (this->*step)(*places); !done) return std::move(done).error();
     }
-    if (report_.is_member) check_parts(*places);
+    if (report_.is_member && !report_.host) check_parts(*places);
+    if (auto selected = select_group(options_, report_); !selected) return selected.error();
     return std::move(report_);
   }
 
@@ -119,12 +136,31 @@ class Inspection {
     } else if (auto noted = note(identity.error()); !noted) {
       return noted;
     }
+    if (report_.identity && report_.identity->is_host) return begin_host();
     const std::string state = places.member + "/state";
     if (!disk_.exists(state)) return {};
-    const auto counted = count_files(state, kDeepest);
+    const auto counted = count_files(disk_, state);
     if (!counted) return counted.error();
     report_.state = *counted;
     return {};
+  }
+
+  Result<void> begin_host() {
+    report_.host.emplace().group = options_.group;
+    if (!options_.entries || options_.group) return {};
+    return Error(
+        Errc::invalid_argument,
+        options_.directory + " belongs to a host of many groups, so --entries needs --group");
+  }
+
+  Result<void> look_at_groups(const Places& places) {
+    if (!report_.host) return {};
+    if (places.wal.empty()) {
+      damaged(places.member + ": the log, wal/, is missing");
+    } else if (report_.log->segments.empty()) {
+      damaged(places.wal + " is empty");
+    }
+    return inspect_groups(disk_, places.member, options_, report_);
   }
 
   // --- the write-ahead log
@@ -158,6 +194,10 @@ class Inspection {
     }
     for (const auto& [id, group] : found->groups)
       report_.log->groups.push_back({id, group.log, {}});
+    if (!report_.host) return {};
+    for (const auto& [id, group] : found->groups)
+      report_.host->catalog.stored.push_back({id, group.member});
+    report_.host->catalog.erased.assign(found->erased.begin(), found->erased.end());
     return {};
   }
 
@@ -201,6 +241,9 @@ class Inspection {
     records.batch = [&](const PersistBatch& batch) { return add(report_of(batch)); };
     records.compaction = [&](const wal::Compaction& done) { return add(report_of(done)); };
     records.checkpoint = [&](const wal::Checkpoint& state) { return add(report_of(state)); };
+    using Kind = RecordReport::Kind;
+    records.begun = [&](ReplicaId replica) { return add(report_of(Kind::begun, replica)); };
+    records.erased = [&](ReplicaId replica) { return add(report_of(Kind::erased, replica)); };
     switch (frame.header.kind) {
       case wal::FrameKind::batches:
       case wal::FrameKind::checkpoint:
@@ -239,6 +282,7 @@ class Inspection {
     if (!opened) return note(opened.error());
     LogStorage& log = **opened;
     for (GroupReport& group : report_.log->groups) {
+      if (options_.group && options_.group != group.group) continue;
       if (auto loaded = log.load(group.group); !loaded) return note(loaded.error());
       if (group.log.last == group.log.base.index) continue;
       Range range{std::max(group.log.base.index + 1, options_.entries->first),
@@ -247,10 +291,7 @@ class Inspection {
         const auto entries = log.read({group.group, range.first, range.last, kWindowBytes});
         if (!entries) return note(entries.error());
         for (const Entry& entry : *entries)
-          group.entries.push_back({entry.id,
-                                   entry.type,
-                                   entry.payload.size(),
-                                   std::string(entry.payload.view().substr(0, kBeginBytes))});
+          group.entries.push_back(report_of(entry));
         const Index last = entries->back().id.index;
         progress(report_.log->directory,
                  last - group.log.base.index + 1,
@@ -266,47 +307,17 @@ class Inspection {
   // --- snapshots
 
   Result<void> look_at_snapshots(const Places& places) {
-    if (places.snapshots.empty()) return {};
-    const auto names = disk_.list(places.snapshots);
-    if (!names) return names.error();
-    for (const std::string& name : *names) {
-      const std::string path = places.snapshots + "/" + name;
-      const auto bytes = disk_.file_size(path);
-      if (!bytes) return bytes.error();
-      if (!storage::is_snapshot_file_name(name)) {
-        report_.leftovers.push_back({path, *bytes});
-        continue;
-      }
-      SnapshotReport& into = report_.snapshots.emplace_back();
-      into.name = name;
-      into.bytes = *bytes;
-      const auto read = read_snapshot(path, into);
-      if (read) continue;
-      into.damage = read.error().message();
-      // A state machine on disk holds what a snapshot would.
-      const bool is_needed =
-          !report_.identity || report_.identity->kind == StateMachineKind::in_memory;
-      if (!is_needed) continue;
-      if (auto noted = note(read.error()); !noted) return noted;
+    if (places.snapshots.empty() || report_.host) return {};
+    auto found = inspect_snapshots(disk_, places.snapshots, options_);
+    if (!found) return std::move(found).error();
+    report_.snapshots = std::move(found->snapshots);
+    report_.leftovers.insert(
+        report_.leftovers.end(), found->leftovers.begin(), found->leftovers.end());
+    // A state machine on disk holds what a snapshot would.
+    if (report_.identity && report_.identity->kind == StateMachineKind::on_disk) return {};
+    for (const Error& failure : found->failures) {
+      if (auto noted = note(failure); !noted) return noted;
     }
-    return {};
-  }
-
-  Result<void> read_snapshot(const std::string& path, SnapshotReport& into) const {
-    auto reader = storage::SnapshotFileReader::open(disk_, path);
-    if (!reader) return std::move(reader).error();
-    into.meta = reader->meta();
-    if (!options_.is_thorough) return {};
-    std::vector<std::byte> buffer(storage::kSnapshotChunkBytes);
-    std::uint64_t total = 0;
-    while (true) {
-      const auto count = reader->read(buffer);
-      if (!count) return count.error();
-      if (*count == 0) break;
-      total += *count;
-      progress(path, total, into.bytes);
-    }
-    into.content_bytes = total;
     return {};
   }
 
@@ -329,17 +340,8 @@ class Inspection {
       if (!report_.state) damaged(places.member + "/state is missing");
       return;
     }
-    const auto is_usable = [&](const SnapshotReport& snapshot) {
-      if (!snapshot.meta) return false;
-      const EntryId& last = snapshot.meta->last;
-      return last == log->snapshot.last || (last.index >= log->snapshot.last.index &&
-                                            storage::term_at(*log, last.index) == last.term);
-    };
-    const auto& snapshots = report_.snapshots;
-    if (log->snapshot.last.index > Index{1} &&
-        std::none_of(snapshots.begin(), snapshots.end(), is_usable))
-      damaged(places.snapshots + ": the snapshot at index " + to_string(log->snapshot.last.index) +
-              " is missing, but the log starts from it");
+    if (auto gap = find_missing_snapshot(*log, report_.snapshots, places.snapshots); !gap.empty())
+      damaged(std::move(gap));
   }
 
   [[nodiscard]] const LoadedLog* log_of_member() const {
@@ -353,6 +355,9 @@ class Inspection {
 
   /// Not if a first start came no further than to the log: the next one goes on.
   [[nodiscard]] bool was_used() const {
+    if (report_.log && !report_.log->groups.empty() &&
+        report_.log->groups.back().group != GroupId{})
+      return true;
     const LoadedLog* log = log_of_member();
     return log != nullptr &&
            (log->last > Index{1} || log->hard_state.voted_for || log->hard_state.term > Term{1});
@@ -365,32 +370,10 @@ class Inspection {
     report_.log.emplace();
     report_.log->directory = directory;
     report_.log->is_leveldb = is_leveldb;
-    const auto counted = count_files(directory, kDeepest);
+    const auto counted = count_files(disk_, directory);
     if (!counted) return counted.error();
     report_.log->bytes = counted->bytes;
     return {};
-  }
-
-  /// Also in the directories in it, but not for ever: they may lead back.
-  Result<FilesReport> count_files(const std::string& directory, int depth) {
-    const auto names = disk_.list(directory);
-    if (!names) return names.error();
-    FilesReport sum;
-    for (const std::string& name : *names) {
-      const std::string path = directory + "/" + name;
-      FilesReport part{1, 0};
-      if (const auto within =
-              depth > 0 ? count_files(path, depth - 1) : Result<FilesReport>(Errc::not_supported)) {
-        part = *within;
-      } else {
-        const auto bytes = disk_.file_size(path);
-        if (!bytes) return bytes.error();
-        part.bytes = *bytes;
-      }
-      sum.files += part.files;
-      sum.bytes += part.bytes;
-    }
-    return sum;
   }
 
   void damaged(std::string what) {

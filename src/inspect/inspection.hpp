@@ -11,7 +11,9 @@
 
 #include "raftkit/disk.hpp"
 #include "raftkit/log_storage.hpp"
+#include "raftkit/membership_change.hpp"
 #include "raftkit/result.hpp"
+#include "raftkit/shared_log.hpp"
 
 #include "assembly/identity.hpp"
 
@@ -34,11 +36,13 @@ struct InspectOptions {
   std::optional<Range> entries = {};  ///< to be listed
   /// How far it is, now and then.
   std::function<void(std::string_view what, std::uint64_t done, std::uint64_t total)> progress = {};
+  /// The group to report on in detail. Without it, the report on a host is a summary.
+  std::optional<GroupId> group = {};
 };
 
 /// Of a write-ahead log. Numbers as docs/storage-format.md has them.
 struct RecordReport {
-  enum class Kind : std::uint8_t { batch, compaction, checkpoint, seal, mark };
+  enum class Kind : std::uint8_t { batch, compaction, checkpoint, seal, mark, begun, erased };
 
   std::uint64_t offset = 0;  ///< of the frame that holds it
   Kind kind = Kind::mark;
@@ -48,6 +52,7 @@ struct RecordReport {
   std::optional<Index> truncate_from = {};
   std::optional<Index> keep_from = {};
   Range entries{Index{1}, Index{0}};
+  std::optional<NodeId> member = {};  ///< of a replica that is begun or erased
 };
 
 struct SegmentReport {
@@ -66,7 +71,8 @@ struct EntryReport {
   EntryId id;
   EntryType type = EntryType::normal;
   std::uint64_t bytes = 0;
-  std::string begins_with;  ///< the first bytes of the payload
+  std::string begins_with;             ///< the first bytes of the payload
+  std::vector<MemberStep> steps = {};  ///< of a membership change that can be decoded
 };
 
 struct GroupReport {
@@ -102,6 +108,14 @@ struct FilesReport {
   std::uint64_t bytes = 0;
 };
 
+/// The summary of all groups of a host.
+struct HostReport {
+  LogCatalog catalog;
+  FilesReport snapshots;
+  std::uint64_t state_directories = 0;
+  std::optional<GroupId> group;  ///< the one that the rest of the report describes
+};
+
 struct Report {
   std::string directory;
   bool is_member = false;  ///< and not a log or snapshots alone
@@ -112,6 +126,7 @@ struct Report {
   std::optional<FilesReport> state;  ///< what the state machine keeps
   /// Sentences with path and place. A member that has any does not start.
   std::vector<std::string> damages;
+  std::optional<HostReport> host = {};
 
   [[nodiscard]] std::uint64_t torn_bytes() const;
 };
@@ -120,8 +135,8 @@ struct Report {
 /// member's lock meanwhile. Damage is part of the report; what a state machine keeps on disk is not
 /// looked at. Memory: a few MiB, what is to be listed, and in LevelDB, which takes some hundred,
 /// what that would write when it is opened.
-/// Errors: not_found: nothing of raftkit's is there · already_locked: a member is running there ·
-/// io_error.
+/// Errors: not_found: nothing of raftkit's is there, or not the group · already_locked: a member is
+/// running there · invalid_argument: entries of a host are to be listed without a group · io_error.
 [[nodiscard]] Result<Report> inspect(storage::Disk& disk, const InspectOptions& options);
 
 /// Does to a torn end of the write-ahead log what a start of the member does: overwrites it.

@@ -19,21 +19,25 @@ namespace {
 using namespace raftkit;  // NOLINT(google-build-using-namespace): this is a program
 
 constexpr std::string_view kUsage =
-    R"(usage: raftkit-inspect [--wal-dir DIR] [--verify] [--records] [--entries FIRST[-LAST]] [--json] DIRECTORY
+    R"(usage: raftkit-inspect [--wal-dir DIR] [--group ID] [--verify] [--records]
+                       [--entries FIRST[-LAST]] [--json] DIRECTORY
        raftkit-inspect [--wal-dir DIR] --repair-tail DIRECTORY
        raftkit-inspect [--json] BACKUP
 
 Shows the contents of a stopped member's data directory and checks it for damage. The report covers
 the log (segments, term, vote and entries) and the snapshots. Only --repair-tail writes to disk.
+For a host of many groups, the report is a summary, and the checks cover all groups.
 
   DIRECTORY        The member's --data-dir, a copy of it, or just a log or snapshot directory.
   BACKUP           A backup file of a raftkit program, which is described and verified in full.
                    This program does not read etcd's snapshot files.
   --wal-dir DIR    The member's --wal-dir, if it runs with that option.
+  --group ID       Show this group of a host in detail. The ID is decimal.
   --verify         Also read and verify the content of snapshots. The log is always verified in
                    full. The state machine's own files are never checked.
   --records        List the records of the write-ahead log in the order they were written.
   --entries F[-L]  List the entries from index F to L, with the first bytes of each payload.
+                   For a host, this option needs --group.
   --json           Print one JSON object instead of text.
   --repair-tail    Overwrite a torn write at the end of the write-ahead log, as the member does
                    when it starts. Damage to data that was already durable is left untouched.
@@ -72,17 +76,26 @@ inspect::Range to_range(const std::string& text) {
   return range;
 }
 
+GroupId to_group(std::string_view text) {
+  GroupId group;
+  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), group.value);
+  if (parsed.ec != std::errc() || parsed.ptr != text.data() + text.size())
+    refuse("--group " + std::string(text) + ": write the group's ID as a decimal number");
+  return group;
+}
+
 Arguments parse(int argc, char** argv) {
-  enum : int { kVerify = 1, kRecords, kEntries, kJson, kRepair, kWalDir, kVersion, kHelp };
-  const std::array<option, 9> kOptions = {{{"verify", no_argument, nullptr, kVerify},
-                                           {"records", no_argument, nullptr, kRecords},
-                                           {"entries", required_argument, nullptr, kEntries},
-                                           {"json", no_argument, nullptr, kJson},
-                                           {"repair-tail", no_argument, nullptr, kRepair},
-                                           {"wal-dir", required_argument, nullptr, kWalDir},
-                                           {"version", no_argument, nullptr, kVersion},
-                                           {"help", no_argument, nullptr, kHelp},
-                                           {nullptr, 0, nullptr, 0}}};
+  enum : int { kVerify = 1, kRecords, kEntries, kJson, kRepair, kWalDir, kGroup, kVersion, kHelp };
+  const std::array<option, 10> kOptions = {{{"verify", no_argument, nullptr, kVerify},
+                                            {"records", no_argument, nullptr, kRecords},
+                                            {"entries", required_argument, nullptr, kEntries},
+                                            {"json", no_argument, nullptr, kJson},
+                                            {"repair-tail", no_argument, nullptr, kRepair},
+                                            {"wal-dir", required_argument, nullptr, kWalDir},
+                                            {"group", required_argument, nullptr, kGroup},
+                                            {"version", no_argument, nullptr, kVersion},
+                                            {"help", no_argument, nullptr, kHelp},
+                                            {nullptr, 0, nullptr, 0}}};
   Arguments arguments;
   for (int found = 0; found != -1;) {
     // NOLINTNEXTLINE(concurrency-mt-unsafe): before any thread
@@ -106,6 +119,9 @@ Arguments parse(int argc, char** argv) {
       case kWalDir:
         arguments.inspect.wal_dir = optarg;
         break;
+      case kGroup:
+        arguments.inspect.group = to_group(optarg);
+        break;
       case kVersion:
         std::cout << "raftkit-inspect Version: " RAFTKIT_VERSION "\n";
         std::exit(0);  // NOLINT(concurrency-mt-unsafe): before any thread
@@ -128,6 +144,8 @@ Arguments parse(int argc, char** argv) {
   if (arguments.repairs_tail &&
       (inspect.is_thorough || inspect.lists_records || inspect.entries || arguments.json))
     refuse("--repair-tail cannot be combined with --verify, --records, --entries or --json");
+  if (arguments.repairs_tail && inspect.group)
+    refuse("--repair-tail cannot be combined with --group, because all groups share the log");
   return arguments;
 }
 
@@ -168,6 +186,10 @@ constexpr std::string_view kReplace =
     "with "
     "an empty data directory.\n";
 
+constexpr std::string_view kReplaceReplicas =
+    "It cannot be repaired. If the damage is in the files of a group, replace this host's replica "
+    "of that group. If it is in the log, replace the whole host.\n";
+
 int repair(const inspect::InspectOptions& options) {
   const auto repaired = inspect::repair_tail(storage::posix_disk(), options);
   if (!repaired) {
@@ -196,6 +218,7 @@ int describe_backup(const Arguments& arguments, ProgressLine& line) {
   if (arguments.repairs_tail || options.lists_records || options.entries ||
       !options.wal_dir.empty())
     refuse(file + " is a file: --repair-tail, --records, --entries and --wal-dir need a directory");
+  if (options.group) refuse(file + " is a file: --group needs a directory");
   const auto show = [&](const BackupProgress& progress) {
     if (options.progress)
       options.progress(file, progress.done_bytes, progress.total_bytes.value_or(0));
@@ -234,13 +257,14 @@ int main(int argc, char** argv) {
   } else {
     print_text(std::cout, *report);
     if (report->damages.empty()) {
-      std::cout << "no damage found" << (report->state ? " in log and snapshots" : "")
+      const bool has_state = report->state || (report->host && report->host->state_directories > 0);
+      std::cout << "no damage found" << (has_state ? " in log and snapshots" : "")
                 << (report->torn_bytes() > 0
                         ? "; the member overwrites the torn write at its next start"
                         : "")
                 << '\n';
     } else {
-      std::cout << kReplace;
+      std::cout << (report->host ? kReplaceReplicas : kReplace);
     }
   }
   if (!is_written()) return 2;

@@ -4,6 +4,7 @@
 #include <iosfwd>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "raftkit/backup.hpp"
 
@@ -24,5 +25,9 @@ void print_json(std::ostream& out, const std::string& file, const BackupInfo& ba
 /// As both spell it; "unknown" for what a newer release may have written.
 [[nodiscard]] std::string_view name_of(RecordReport::Kind kind);
 [[nodiscard]] std::string_view name_of(EntryType type);
+[[nodiscard]] std::string_view name_of(MemberOperation operation);
+
+/// Returns the IDs of the witnesses, in ascending order.
+[[nodiscard]] std::vector<NodeId> witnesses_of(const Membership& membership);
 
 }  // namespace raftkit::inspect

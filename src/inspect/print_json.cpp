@@ -75,6 +75,8 @@ void print(std::ostream& out, const SnapshotMeta& snapshot) {
   print_nodes(object.key("voters"), snapshot.membership->voters);
   print_nodes(object.key("voters_outgoing"), snapshot.membership->voters_outgoing);
   print_nodes(object.key("learners"), snapshot.membership->learners);
+  if (snapshot.membership->has_witness())
+    print_nodes(object.key("witnesses"), witnesses_of(*snapshot.membership));
 }
 
 void print(std::ostream& out, const RecordReport& record) {
@@ -82,6 +84,7 @@ void print(std::ostream& out, const RecordReport& record) {
   object.number("offset", record.offset);
   object.text("kind", name_of(record.kind));
   object.number("group", record.group.value);
+  if (record.member) object.text("member", to_string(*record.member));
   if (record.hard_state) print(object.key("hard_state"), *record.hard_state);
   if (record.snapshot) print(object.key("snapshot"), *record.snapshot);
   if (record.truncate_from) object.number("truncate_from", record.truncate_from->value);
@@ -109,6 +112,12 @@ void print(std::ostream& out, const SegmentReport& segment) {
   if (!segment.damage.empty()) object.text("damage", segment.damage);
 }
 
+void print_step(std::ostream& out, const MemberStep& step) {
+  Json object(out, '{');
+  object.text("operation", name_of(step.operation));
+  object.text("member", to_string(step.member.id));
+}
+
 void print(std::ostream& out, const GroupReport& group) {
   Json object(out, '{');
   object.number("group", group.group.value);
@@ -128,6 +137,7 @@ void print(std::ostream& out, const GroupReport& group) {
     part.number("term", entry.id.term.value);
     part.text("type", name_of(entry.type));
     part.number("bytes", entry.bytes);
+    if (!entry.steps.empty()) print_array(part.key("steps"), entry.steps, print_step);
   });
 }
 
@@ -153,6 +163,23 @@ void print(std::ostream& out, const SnapshotReport& snapshot) {
   if (!snapshot.damage.empty()) object.text("damage", snapshot.damage);
 }
 
+void print_replicas(std::ostream& out, const std::vector<ReplicaId>& replicas) {
+  print_array(out, replicas, [](std::ostream& to, const ReplicaId& replica) {
+    Json part(to, '{');
+    part.number("group", replica.group.value);
+    if (replica.member != NodeId{}) part.text("member", to_string(replica.member));
+  });
+}
+
+void print(std::ostream& out, const HostReport& host) {
+  Json object(out, '{');
+  print_replicas(object.key("groups"), host.catalog.stored);
+  print_replicas(object.key("erased"), host.catalog.erased);
+  object.number("snapshot_files", host.snapshots.files);
+  object.number("snapshot_bytes", host.snapshots.bytes);
+  object.number("state_directories", host.state_directories);
+}
+
 }  // namespace
 
 void print_json(std::ostream& out, const Report& report) {
@@ -163,9 +190,12 @@ void print_json(std::ostream& out, const Report& report) {
     identity.text("cluster", to_string(report.identity->cluster));
     identity.text("member", to_string(report.identity->member));
     identity.text("store", to_hex(report.identity->store.value));
-    identity.text("state_machine",
-                  report.identity->kind == StateMachineKind::on_disk ? "on_disk" : "in_memory");
+    if (report.identity->is_witness) identity.yes_or_no("witness", true);
+    if (!report.host && !report.identity->is_witness)
+      identity.text("state_machine",
+                    report.identity->kind == StateMachineKind::on_disk ? "on_disk" : "in_memory");
   }
+  if (report.host) print(object.key("host"), *report.host);
   if (report.log) print(object.key("log"), *report.log);
   print_array(object.key("snapshots"), report.snapshots, [](std::ostream& to, const auto& each) {
     print(to, each);

@@ -54,6 +54,7 @@ std::string to_text(const Membership& membership) {
   std::string text = "voters " + to_text(membership.voters);
   if (membership.is_joint()) text += ", outgoing " + to_text(membership.voters_outgoing);
   if (!membership.learners.empty()) text += ", learners " + to_text(membership.learners);
+  if (membership.has_witness()) text += ", witnesses " + to_text(witnesses_of(membership));
   return text;
 }
 
@@ -79,6 +80,7 @@ void print(std::ostream& out, const RecordReport& record) {
   out << "      at " << std::setw(10) << record.offset << "  " << std::left << std::setw(11)
       << name_of(record.kind) << std::right;
   if (record.group.value != 0) out << " group " << record.group.value;
+  if (record.member) out << " member " << to_string(*record.member);
   if (record.hard_state) out << " " << to_text(*record.hard_state) << ";";
   if (record.snapshot) out << " snapshot " << to_text(*record.snapshot) << ";";
   if (record.truncate_from) out << " truncates from " << to_string(*record.truncate_from) << ";";
@@ -124,6 +126,8 @@ void print(std::ostream& out, const GroupReport& group) {
   for (const EntryReport& entry : group.entries) {
     out << "      entry " << to_string(entry.id.index) << "  term " << to_string(entry.id.term)
         << "  " << name_of(entry.type) << "  " << in_units(entry.bytes);
+    for (const MemberStep& step : entry.steps)
+      out << "  " << name_of(step.operation) << ' ' << to_string(step.member.id);
     if (entry.bytes > 0)
       out << "  \"" << printable(entry.begins_with) << '"'
           << (entry.begins_with.size() < entry.bytes ? " ..." : "");
@@ -149,6 +153,50 @@ void print(std::ostream& out, const SnapshotReport& snapshot) {
   out << (snapshot.damage.empty() ? "\n" : ", DAMAGED\n");
 }
 
+/// "0 to 255, 300", with at most kMaxGroupRanges ranges.
+std::string to_text(const std::vector<ReplicaId>& replicas) {
+  constexpr std::size_t kMaxGroupRanges = 20;
+  std::string text;
+  std::size_t ranges = 0;
+  for (auto next = replicas.begin(); next != replicas.end();) {
+    if (++ranges > kMaxGroupRanges) return text + ", and more, which --json lists";
+    const std::uint64_t first = next->group.value;
+    std::uint64_t last = first;
+    for (; next != replicas.end() && next->group.value - last <= 1; ++next)
+      last = next->group.value;
+    text += (text.empty() ? "" : ", ") + std::to_string(first);
+    if (last != first) text += " to " + std::to_string(last);
+  }
+  return text;
+}
+
+void print(std::ostream& out, const HostReport& host) {
+  const auto& [stored, erased] = host.catalog;
+  out << "  groups: " << stored.size() << (stored.empty() ? "" : " (" + to_text(stored) + ")")
+      << "\n  erased replicas: " << erased.size()
+      << (erased.empty() ? "" : " (in groups " + to_text(erased) + ")")
+      << "\n  snapshots of all groups: " << count(host.snapshots.files, "file") << ", "
+      << in_units(host.snapshots.bytes) << '\n';
+  if (host.state_directories > 0)
+    out << "  state machines on disk: " << host.state_directories << " (not inspected)\n";
+  for (const ReplicaId& replica : stored) {
+    if (replica.group == host.group && replica.member != NodeId{})
+      out << "  group " << replica.group.value << " is stored as member "
+          << to_string(replica.member) << '\n';
+  }
+}
+
+void print(std::ostream& out, const assembly::Identity& identity) {
+  out << "  identity: " << (identity.is_host ? "host " : "member ") << to_string(identity.member)
+      << " of cluster " << to_string(identity.cluster) << ", data directory "
+      << to_hex(identity.store.value);
+  if (identity.is_witness) out << ", witness";
+  if (!identity.is_host && !identity.is_witness)
+    out << ", state machine "
+        << (identity.kind == StateMachineKind::on_disk ? "on disk" : "in memory");
+  out << '\n';
+}
+
 }  // namespace
 
 std::string_view name_of(EntryType type) {
@@ -159,8 +207,34 @@ std::string_view name_of(EntryType type) {
       return "membership";
     case EntryType::member_update:
       return "member_update";
+    case EntryType::hollow:
+      return "hollow";
   }
   return "unknown";
+}
+
+std::string_view name_of(MemberOperation operation) {
+  switch (operation) {
+    case MemberOperation::make_voter:
+      return "make_voter";
+    case MemberOperation::make_learner:
+      return "make_learner";
+    case MemberOperation::remove:
+      return "remove";
+    case MemberOperation::update:
+      return "update";
+    case MemberOperation::make_witness:
+      return "make_witness";
+  }
+  return "unknown";
+}
+
+std::vector<NodeId> witnesses_of(const Membership& membership) {
+  std::vector<NodeId> witnesses;
+  for (const Member& member : membership.members) {
+    if (member.is_witness) witnesses.push_back(member.id);
+  }
+  return witnesses;
 }
 
 std::string_view name_of(RecordReport::Kind kind) {
@@ -175,20 +249,22 @@ std::string_view name_of(RecordReport::Kind kind) {
       return "seal";
     case RecordReport::Kind::mark:
       return "mark";
+    case RecordReport::Kind::begun:
+      return "begun";
+    case RecordReport::Kind::erased:
+      return "erased";
   }
   return "unknown";
 }
 
 void print_text(std::ostream& out, const Report& report) {
   out << report.directory << '\n';
-  if (report.identity)
-    out << "  identity: member " << to_string(report.identity->member) << " of cluster "
-        << to_string(report.identity->cluster) << ", data directory "
-        << to_hex(report.identity->store.value) << ", state machine "
-        << (report.identity->kind == StateMachineKind::on_disk ? "on disk" : "in memory") << '\n';
+  if (report.identity) print(out, *report.identity);
   if (report.is_member && !report.identity) out << "  identity: none\n";
+  if (report.host) print(out, *report.host);
   if (report.log) print(out, *report.log);
-  if (report.is_member || !report.snapshots.empty())
+  const bool is_summary = report.host && !report.host->group;
+  if ((report.is_member && !is_summary) || !report.snapshots.empty())
     out << "  snapshots: " << report.snapshots.size() << '\n';
   for (const SnapshotReport& snapshot : report.snapshots)
     print(out, snapshot);

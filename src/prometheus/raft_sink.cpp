@@ -1,5 +1,6 @@
 // What raftkit measures, as figures for Prometheus.
 #include <array>
+#include <mutex>
 
 #include "raftkit/prometheus.hpp"
 
@@ -26,7 +27,7 @@ std::size_t place(Metric metric) {
 class RaftSink final : public MetricsSink {
  public:
   RaftSink(Metrics& metrics, const RaftMetricNames& names)
-      : metrics_(metrics), peer_names_(names.peers) {
+      : metrics_(metrics), peer_names_(names.peers), host_names_(names.host_gauges) {
     for (const auto& [counter, name] : names.counters)
       counters_.at(place(counter)) = &metrics.counter(name);
     for (const auto& [counter, name] : names.counters_as_gauges)
@@ -55,10 +56,21 @@ class RaftSink final : public MetricsSink {
   std::unique_ptr<PeerMetricsSink> open_peer(NodeId self, NodeId peer) override {
     return make_peer_sink(metrics_, peer_names_, self, peer);
   }
+  void set_host_gauge(HostGaugeMetric gauge, std::uint64_t value) override {
+    // A host reports only changes, so the gauges that are still 0 must appear with the first one.
+    std::call_once(host_reported_, [this] {
+      for (const auto& [metric, name] : host_names_)
+        host_gauges_.at(place(metric)) = &metrics_.gauge(name);
+    });
+    if (auto* const shown = host_gauges_.at(place(gauge))) shown->Set(static_cast<double>(value));
+  }
 
  private:
   Metrics& metrics_;
   const PeerMetricNames peer_names_;
+  const std::map<HostGaugeMetric, MetricName> host_names_;
+  std::once_flag host_reported_;
+  Figures<prometheus::Gauge, kHostGaugeMetrics.size()> host_gauges_{};
   Figures<prometheus::Counter, kCounterMetrics.size()> counters_{};
   Figures<prometheus::Gauge, kCounterMetrics.size()> sums_{};
   Figures<prometheus::Gauge, kGaugeMetrics.size()> gauges_{};
@@ -99,17 +111,46 @@ std::string help(CounterMetric counter) {
 std::string help(GaugeMetric gauge) {
   switch (gauge) {
     case GaugeMetric::has_leader:
-      return "1 if this member knows a leader, otherwise 0.";
+      return "1 if this member knows a leader, otherwise 0. On a host, the number of groups that "
+             "know one.";
     case GaugeMetric::is_leader:
-      return "1 if this member is the leader, otherwise 0.";
+      return "1 if this member is the leader, otherwise 0. On a host, the number of groups that it "
+             "leads.";
     case GaugeMetric::term:
-      return "The current Raft term.";
+      return "The current Raft term. On a host, the sum over its groups.";
     case GaugeMetric::commit_index:
-      return "Index of the last log entry that this member knows to be committed.";
+      return "Index of the last log entry that this member knows to be committed. On a host, the "
+             "sum over its groups.";
     case GaugeMetric::applied_index:
-      return "Index of the last log entry that this member has applied.";
+      return "Index of the last log entry that this member has applied. On a host, the sum over "
+             "its groups.";
     case GaugeMetric::proposals_pending:
       return "Proposals submitted to this member that are waiting for their result.";
+    case GaugeMetric::relies_on_witness:
+      return "1 while this member leads and commits with a witness, so that new writes may be in "
+             "one site only. On a host, the number of such groups.";
+  }
+  return {};
+}
+
+std::string help(HostGaugeMetric gauge) {
+  switch (gauge) {
+    case HostGaugeMetric::groups:
+      return "Groups that run on this host.";
+    case HostGaugeMetric::leaders:
+      return "Groups that this host leads.";
+    case HostGaugeMetric::leaderless:
+      return "Groups whose leader this host does not know.";
+    case HostGaugeMetric::awake:
+      return "Groups on this host that are awake. The others use no CPU time.";
+    case HostGaugeMetric::waiting:
+      return "Groups on this host that wait for their turn to wake.";
+    case HostGaugeMetric::held_bytes:
+      return "Memory that holds the proposals and log entries of all groups, in bytes.";
+    case HostGaugeMetric::log_bytes:
+      return "Disk space that the shared log uses, without spare segments, in bytes.";
+    case HostGaugeMetric::holding_log:
+      return "Groups that keep the shared log above its size limit.";
   }
   return {};
 }
@@ -139,6 +180,9 @@ RaftMetricNames raft_metric_names(const std::string& prefix) {
     names.gauges[gauge] = named(gauge, "");
   for (const HistogramMetric histogram : kHistogramMetrics)
     names.histograms[histogram] = named(histogram, "_seconds");
+  for (const HostGaugeMetric gauge : kHostGaugeMetrics)
+    names.host_gauges[gauge] = {prefix + "_raft_host_" + std::string(to_string(gauge)),
+                                help(gauge)};
   names.peers = peer_metric_names(prefix + "_raft");
   return names;
 }

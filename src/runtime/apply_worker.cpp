@@ -3,36 +3,40 @@
 #include <chrono>
 
 #include "base/no_throw.hpp"
+#include "hub/ports.hpp"
 
 namespace raftkit::runtime {
 
-ApplyWorker::ApplyWorker(StateMachine& state_machine,
+ApplyWorker::ApplyWorker(ApplyPool& pool,
+                         StateMachine& state_machine,
                          StateMachineKind kind,
                          SnapshotStore& snapshots,
                          MetricsSink& metrics,
-                         Reports reports,
-                         std::chrono::microseconds spin)
-    : state_machine_(state_machine),
+                         Reports& reports)
+    : pool_(pool),
+      state_machine_(state_machine),
       kind_(kind),
       steps_(state_machine, kind, snapshots),
       metrics_(metrics),
-      reports_(std::move(reports)),
-      saved_(std::make_shared<SavedReport>(reports_.saved)),
-      worker_(
-          "raftkit-apply", [this](std::vector<Job>& jobs) { work(jobs); }, spin) {}
+      reports_(reports),
+      saved_(std::make_shared<SavedReport>(reports)) {}
 
 void ApplyWorker::stop() {
-  worker_.stop();
-  writer_.stop();
+  pool_.close(*this);
   saved_->close();
 }
 
 void ApplyWorker::when_drained(std::function<void()> done) {
-  worker_.add([this, done = std::move(done)]() mutable { writer_.add(std::move(done)); });
+  // The last owner calls `done`, whether the job has run or was dropped.
+  std::shared_ptr<void> call(nullptr, [done = std::move(done)](void*) { done(); });
+  pool_.add(*this, [this, call = std::move(call)]() mutable {
+    pool_.after_writes(*this, [kept = std::move(call)] {});
+  });
+  pool_.wake();
 }
 
-void ApplyWorker::work(std::vector<Job>& jobs) {
-  for (Job& job : jobs) {
+void ApplyWorker::work(std::vector<ApplyPool::Job>& jobs) {
+  for (ApplyPool::Job& job : jobs) {
     if (auto* of_the_state = std::get_if<driver::ApplyQueue::Job>(&job)) {
       queue_.add(std::move(*of_the_state));
     } else {
@@ -59,12 +63,12 @@ void ApplyWorker::run(driver::ApplyBatch& batch) {
   }
   const std::chrono::duration<double> took = std::chrono::steady_clock::now() - begin;
   if (!batch.commands.empty()) metrics_.observe(HistogramMetric::apply, took.count());
-  reports_.applied(std::move(batch), queue_.state());
+  reports_.on_applied(std::move(batch), queue_.state());
 }
 
 void ApplyWorker::run(driver::ApplyQueue::Restore& job) {
   if (queue_.state()) queue_.ended(steps_.restore(job.snapshot));
-  reports_.restored(std::move(job.snapshot), queue_.state());
+  reports_.on_restored(std::move(job.snapshot), queue_.state());
 }
 
 void ApplyWorker::run(driver::ApplyQueue::Save& job) {
@@ -78,19 +82,21 @@ void ApplyWorker::run(driver::ApplyQueue::Save& job) {
   auto source = steps_.capture(job.snapshot);
   if (!source) return (*saved_)(std::move(job.snapshot), source.error());
   // The state is held; writing it down must not keep the next commands waiting.
-  writer_.add([this, meta = std::move(job.snapshot), held = std::shared_ptr(std::move(*source))] {
-    const auto begin = std::chrono::steady_clock::now();
-    auto outcome = steps_.write(*held, meta);
-    const std::chrono::duration<double> took = std::chrono::steady_clock::now() - begin;
-    metrics_.observe(HistogramMetric::snapshot_save, took.count());
-    (*saved_)(meta, std::move(outcome));
-  });
+  pool_.write(*this,
+              [this, meta = std::move(job.snapshot), held = std::shared_ptr(std::move(*source))] {
+                const auto begin = std::chrono::steady_clock::now();
+                auto outcome = steps_.write(*held, meta);
+                const std::chrono::duration<double> took = std::chrono::steady_clock::now() - begin;
+                metrics_.observe(HistogramMetric::snapshot_save, took.count());
+                (*saved_)(meta, std::move(outcome));
+              });
 }
 
 void ApplyWorker::run(driver::ApplyQueue::Capture& job) {
   auto& wanted = std::get<SnapshotRequest>(job.request.message).snapshot;
-  auto source = queue_.state() ? steps_.open(wanted, job.current) : queue_.state().error();
-  reports_.captured(std::move(job.request), std::move(source));
+  auto source = queue_.state() ? steps_.open(hub::receiver_of(job.request), wanted, job.current)
+                               : queue_.state().error();
+  reports_.on_captured(std::move(job.request), std::move(source));
 }
 
 }  // namespace raftkit::runtime

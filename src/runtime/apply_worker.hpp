@@ -1,112 +1,114 @@
-// The state machine's thread.
+// One group's state machine, as the apply threads run it.
 #pragma once
 
-#include <chrono>
 #include <functional>
 #include <memory>
 #include <mutex>
-#include <variant>
 #include <vector>
 
 #include "raftkit/metrics_sink.hpp"
 #include "raftkit/snapshot.hpp"
 #include "raftkit/state_machine.hpp"
 
-#include "base/worker.hpp"
 #include "driver/apply_queue.hpp"
 #include "driver/snapshot_steps.hpp"
+#include "runtime/apply_pool.hpp"
 
 namespace raftkit::runtime {
 
 /// Carries out a driver::ApplyQueue, which says what the state machine gets next, and writes
-/// snapshot files beside it. Thread-safe.
-class ApplyWorker {
+/// snapshot files beside it. Jobs may wait for ApplyPool::wake(). Thread-safe.
+class ApplyWorker final : private ApplyPool::Lane {
  public:
-  struct Reports {  // called on the thread that did the work
-    std::function<void(driver::ApplyBatch, Result<void>)> applied;
-    std::function<void(SnapshotMeta, Result<void>)> restored;
-    std::function<void(SnapshotMeta, Result<void>)> saved;
+  /// Called on the thread that did the work.
+  class Reports {
+   public:
+    Reports() = default;
+    Reports(const Reports&) = delete;
+    Reports(Reports&&) = delete;
+    Reports& operator=(const Reports&) = delete;
+    Reports& operator=(Reports&&) = delete;
+    virtual ~Reports() = default;
+
+    virtual void on_applied(driver::ApplyBatch batch, Result<void> outcome) = 0;
+    virtual void on_restored(SnapshotMeta snapshot, Result<void> outcome) = 0;
+    virtual void on_saved(SnapshotMeta snapshot, Result<void> outcome) = 0;
     /// A source to be sent; the request says which state it is.
-    std::function<void(Envelope, Result<std::unique_ptr<SnapshotSource>>)> captured;
+    virtual void on_captured(Envelope request, Result<std::unique_ptr<SnapshotSource>> source) = 0;
   };
 
-  /// `spin`: see base::Worker.
-  ApplyWorker(StateMachine& state_machine,
+  ApplyWorker(ApplyPool& pool,
+              StateMachine& state_machine,
               StateMachineKind kind,
               SnapshotStore& snapshots,
               MetricsSink& metrics,
-              Reports reports,
-              std::chrono::microseconds spin = {});
+              Reports& reports);
+  ApplyWorker(const ApplyWorker&) = delete;
+  ApplyWorker(ApplyWorker&&) = delete;
+  ApplyWorker& operator=(const ApplyWorker&) = delete;
+  ApplyWorker& operator=(ApplyWorker&&) = delete;
+  ~ApplyWorker() override { stop(); }
 
-  /// Errors: overloaded: there is no thread to be had.
-  [[nodiscard]] const Result<void>& started() const {
-    return worker_.started() ? writer_.started() : worker_.started();
-  }
-
-  void apply(driver::ApplyBatch batch) { worker_.add(std::move(batch)); }
-  /// On the caller's thread, unless the worker has something to do first. No other thread may add
-  /// work for the state machine meanwhile.
-  void apply_here(driver::ApplyBatch batch) {
-    worker_.is_idle() ? run(batch) : apply(std::move(batch));
-  }
+  void apply(driver::ApplyBatch batch) { pool_.add(*this, std::move(batch)); }
+  /// On the caller's thread, unless the worker has something to do first.
+  void apply_here(driver::ApplyBatch batch) { pool_.run_here(*this, std::move(batch)); }
   void restore(SnapshotMeta snapshot) {
-    worker_.add(driver::ApplyQueue::Restore{std::move(snapshot)});
+    pool_.add(*this, driver::ApplyQueue::Restore{std::move(snapshot)});
   }
-  void save(SnapshotMeta snapshot) { worker_.add(driver::ApplyQueue::Save{std::move(snapshot)}); }
+  void save(SnapshotMeta snapshot) {
+    pool_.add(*this, driver::ApplyQueue::Save{std::move(snapshot)});
+  }
   /// For sending: what `request` names from the store or, on disk, the state as of `current`.
   void capture(Envelope request, SnapshotMeta current) {
-    worker_.add(driver::ApplyQueue::Capture{std::move(request), std::move(current)});
+    pool_.add(*this, driver::ApplyQueue::Capture{std::move(request), std::move(current)});
   }
   /// Calls `read` when what was asked for before is done, with whether the state machine is in
   /// order.
   void look(std::function<void(const Result<void>&)> read) {
-    worker_.add([this, read = std::move(read)] { read(queue_.state()); });
+    pool_.add(*this, [this, read = std::move(read)] { read(queue_.state()); });
   }
-  /// Called when everything asked for before is done, snapshot files included.
+  /// Calls `done` when everything asked for before is done, snapshot files included, or has been
+  /// dropped by stop().
   void when_drained(std::function<void()> done);
-  /// Nothing is reported afterwards.
+  /// Waits for what is running, and drops the rest. Nothing is reported afterwards.
   void stop();
 
  private:
-  using Job = std::variant<driver::ApplyQueue::Job, std::function<void()>>;
-
   /// A state machine may complete its sync on any thread, also when the node is gone: then nobody
   /// hears of it. Thread-safe.
   class SavedReport {
    public:
-    explicit SavedReport(std::function<void(SnapshotMeta, Result<void>)> report)
-        : report_(std::move(report)) {}
+    explicit SavedReport(Reports& reports) : reports_(&reports) {}
 
     void operator()(SnapshotMeta snapshot, Result<void> outcome) {
       const std::lock_guard lock(mutex_);
-      if (report_) report_(std::move(snapshot), std::move(outcome));
+      if (reports_ != nullptr) reports_->on_saved(std::move(snapshot), std::move(outcome));
     }
     void close() {
       const std::lock_guard lock(mutex_);
-      report_ = nullptr;
+      reports_ = nullptr;
     }
 
    private:
-    std::mutex mutex_;  // guards report_; held while it posts to the strand
-    std::function<void(SnapshotMeta, Result<void>)> report_;
+    std::mutex mutex_;  // guards reports_; held while it posts to the strand
+    Reports* reports_;
   };
 
-  void work(std::vector<Job>& jobs);
+  void work(std::vector<ApplyPool::Job>& jobs) override;
   void carry_out();
   void run(driver::ApplyBatch& batch);
   void run(driver::ApplyQueue::Restore& job);
   void run(driver::ApplyQueue::Save& job);
   void run(driver::ApplyQueue::Capture& job);
 
+  ApplyPool& pool_;
   StateMachine& state_machine_;
   StateMachineKind kind_;
   driver::SnapshotSteps steps_;
   MetricsSink& metrics_;
-  Reports reports_;
+  Reports& reports_;
   std::shared_ptr<SavedReport> saved_;
-  driver::ApplyQueue queue_;                     // used by the worker, or while that is idle
-  base::FunctionWorker writer_{"raftkit-save"};  // writes snapshot files while apply goes on
-  base::Worker<Job> worker_;                     // last: its thread uses the others
+  driver::ApplyQueue queue_;  // used by the thread that runs the lane
 };
 
 }  // namespace raftkit::runtime

@@ -11,8 +11,10 @@ namespace raftkit::runtime {
 DiskWorker::DiskWorker(LogStorage& log,
                        MetricsSink& metrics,
                        Reports reports,
-                       std::chrono::microseconds spin)
+                       std::chrono::microseconds spin,
+                       SharedLog* shared)
     : log_(log),
+      shared_(shared),
       metrics_(metrics),
       reports_(std::move(reports)),
       worker_(
@@ -35,9 +37,31 @@ void DiskWorker::carry_out() {
     queue_.carry_out(*this);
 }
 
+void DiskWorker::keep_up(hub::Upkeep upkeep) {
+  when_drained([this, upkeep = std::move(upkeep)] {
+    for (const GroupId group : upkeep.release)
+      queue_.drop_held(group);
+    auto report = hub::carry_out(upkeep, shared_);
+    for (const std::size_t count :
+         {upkeep.erase.size(), upkeep.compact.size(), upkeep.move.size(), upkeep.begin.size()}) {
+      if (count > 0) metrics_.add(CounterMetric::log_syncs, 1);
+    }
+    reports_.kept_up(std::move(report));
+  });
+}
+
+Result<void> DiskWorker::write_shared(std::span<const PersistBatch> batches) {
+  auto skipped = shared_->write_groups(batches);
+  if (!skipped) return std::move(skipped).error();
+  skipped_ = *std::move(skipped);
+  return {};
+}
+
 Result<void> DiskWorker::write_log(std::span<const PersistBatch> batches) {
   const auto begin = std::chrono::steady_clock::now();
-  auto outcome = base::no_throw(Errc::storage_failed, [&] { return log_.write(batches); });
+  auto outcome = base::no_throw(Errc::storage_failed, [&] {
+    return shared_ == nullptr ? log_.write(batches) : write_shared(batches);
+  });
   if (!outcome && outcome.error() == Errc::out_of_space) return outcome;
   const auto time = std::chrono::steady_clock::now() - begin;
   reports_.took(time);
@@ -63,10 +87,12 @@ Result<void> DiskWorker::compact_log(const driver::Compaction& compaction) {
 }
 
 void DiskWorker::on_written(std::vector<PersistBatch> batches, const Result<void>& outcome) {
-  std::vector<PersistId> ids;
+  hub::WriteReport report{{}, outcome, std::exchange(skipped_, {})};
+  report.batches.reserve(batches.size());
   for (const PersistBatch& batch : batches)
-    ids.push_back(batch.id);
-  reports_.written(std::move(ids), outcome);
+    report.batches.push_back({batch.group, batch.id});
+  if (shared_ != nullptr && outcome) report.log_bytes = shared_->used_bytes();
+  reports_.written(std::move(report));
 }
 
 }  // namespace raftkit::runtime

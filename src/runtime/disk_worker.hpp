@@ -11,6 +11,8 @@
 
 #include "base/worker.hpp"
 #include "driver/disk_queue.hpp"
+#include "hub/hub.hpp"
+#include "hub/upkeep.hpp"
 
 namespace raftkit::runtime {
 
@@ -20,19 +22,21 @@ class DiskWorker final : private driver::DiskPorts {
  public:
   /// Called on the worker's thread.
   struct Reports {
-    std::function<void(std::vector<PersistId>, Result<void>)> written;
+    std::function<void(hub::WriteReport)> written;
     std::function<void(Index keep_from, Result<void>)> compacted;
     std::function<void(Error)> is_full;  ///< something is held: after every attempt
     std::function<void()> has_room;      ///< nothing is any more
     /// How long writing a group took.
     std::function<void(std::chrono::nanoseconds)> took = [](std::chrono::nanoseconds) {};
+    std::function<void(hub::UpkeepReport)> kept_up = {};
   };
 
-  /// `spin`: see base::Worker.
+  /// `spin`: see base::Worker. `shared` is `log` if several groups write to it, and else null.
   DiskWorker(LogStorage& log,
              MetricsSink& metrics,
              Reports reports,
-             std::chrono::microseconds spin = {});
+             std::chrono::microseconds spin = {},
+             SharedLog* shared = nullptr);
 
   /// Errors: overloaded: there is no thread to be had.
   [[nodiscard]] const Result<void>& started() const { return worker_.started(); }
@@ -46,6 +50,8 @@ class DiskWorker final : private driver::DiskPorts {
   }
   /// Another attempt at what is held, if anything is.
   void try_held() { worker_.add(driver::TryHeld{}); }
+  /// As hub::HostPorts::keep_up().
+  void keep_up(hub::Upkeep upkeep);
   /// Called when everything asked for before is done or held.
   void when_drained(std::function<void()> done) { worker_.add(std::move(done)); }
   void stop() { worker_.stop(); }
@@ -63,14 +69,17 @@ class DiskWorker final : private driver::DiskPorts {
   void on_held(const Error& error) override { reports_.is_full(error); }
   void on_has_room() override { reports_.has_room(); }
 
+  Result<void> write_shared(std::span<const PersistBatch> batches);
   void work(std::vector<Job>& jobs);
   void carry_out();
 
   LogStorage& log_;
+  SharedLog* shared_;
   MetricsSink& metrics_;
   Reports reports_;
-  driver::DiskQueue queue_;   // used by the worker alone
-  base::Worker<Job> worker_;  // last: its thread uses the others
+  driver::DiskQueue queue_;       // used by the worker alone
+  std::vector<GroupId> skipped_;  // by the last write; as above
+  base::Worker<Job> worker_;      // last: its thread uses the others
 };
 
 }  // namespace raftkit::runtime

@@ -13,5 +13,7 @@ namespace raftkit::runtime {
 [[nodiscard]] driver::DriverOptions driver_options(const NodeOptions& given, StateMachineKind kind);
 /// Returns the options for unreplicated requests. Moves `given.answer` into the result.
 [[nodiscard]] RequestOptions take_request_options(NodeOptions& given);
+/// Returns a number from the system's source of randomness.
+[[nodiscard]] std::uint64_t draw_number();
 
 }  // namespace raftkit::runtime

@@ -1,41 +1,72 @@
-// The shell around the driver: threads, timers and sockets, without opinions of its own.
+// One group in an engine: the part of the runtime that each Node has for itself.
 #pragma once
 
+#include <atomic>
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <set>
+#include <utility>
+#include <vector>
 
 #include "raftkit/node.hpp"
-#include "raftkit/slowness_log.hpp"
 
-#include "base/worker.hpp"
 #include "driver/driver.hpp"
-#include "driver/ports.hpp"
+#include "hub/replica.hpp"
 #include "runtime/apply_worker.hpp"
-#include "runtime/asio.hpp"
-#include "runtime/disk_worker.hpp"
-#include "runtime/inbox.hpp"
+#include "runtime/engine.hpp"
+#include "runtime/first_wait.hpp"
+#include "runtime/group_log.hpp"
 #include "runtime/observers.hpp"
+#include "runtime/request_route.hpp"
 #include "runtime/requests.hpp"
-#include "runtime/state_read.hpp"
+#include "runtime/snapshot_gate.hpp"
 
 namespace raftkit {
 
-/// Everything but status() and accept_snapshot() runs in the strand; worker threads only post to
-/// it.
-class Node::Impl final : public driver::Ports,
-                         public TransportHandler,
+namespace runtime {
+
+/// What a group needs beside its engine.
+struct GroupParts {
+  std::unique_ptr<SnapshotStore> snapshots;
+  StateMachine& state_machine;
+  StateMachineKind kind;
+};
+
+/// Returns the state machine that the member `self` runs.
+[[nodiscard]] inline StateMachine& state_machine_of(const Member& self, StateMachine& given) {
+  return self.is_witness ? witness_state_machine() : given;
+}
+
+/// Reads a group's log, and fits its state machine to it. Calls `prepare_log` first, unless the
+/// state machine fails. Blocks. Errors: those of driver::recover() · state_machine_failed.
+[[nodiscard]] Result<driver::Recovered> recover(
+    LogStorage& log,
+    GroupId group,
+    const Member& self,
+    GroupParts& parts,
+    const std::function<Result<void>()>& prepare_log = {});
+
+}  // namespace runtime
+
+/// Owner: the engine's strand, unless a method says otherwise; worker threads only post to it.
+class Node::Impl final : private hub::GroupPorts,
+                         private runtime::ApplyWorker::Reports,
                          public std::enable_shared_from_this<Node::Impl> {
  public:
-  Impl(boost::asio::any_io_executor executor,
-       const NodeOptions& options,
-       NodeParts parts,
-       StateMachineKind kind);
+  /// Adds the group to `engine`. start() must follow. Errors: those of hub::Hub::add().
+  [[nodiscard]] static Result<std::shared_ptr<Impl>> create(
+      const std::shared_ptr<runtime::Engine>& engine,
+      GroupId group,
+      NodeOptions options,
+      runtime::GroupParts parts,
+      driver::Recovered recovered);
 
-  /// Recovers, listens, starts the clock.
-  Result<void> start();
+  Impl(std::shared_ptr<runtime::Engine> engine,
+       GroupId group,
+       NodeOptions& options,
+       runtime::GroupParts parts);
 
   // Any thread.
   void propose(Bytes command,
@@ -51,112 +82,128 @@ class Node::Impl final : public driver::Ports,
   void read_state(std::function<void()> read, std::function<void(error_code)> done);
   void change_membership(const MembershipChange& change,
                          detail::Completion<error_code, MembershipPtr> done);
+  /// Adds a witness or a learner, under a new ID.
+  void add_member(Member member, detail::Completion<error_code, NodeId> done);
   void promote(NodeId learner, detail::Completion<error_code> done);
   void request(NodeId to, Bytes request, detail::Completion<error_code, Bytes> done);
   void stop(detail::Completion<error_code> done);
   [[nodiscard]] NodeStatus status() const;
   Subscription subscribe(boost::asio::any_io_executor on,
                          std::function<void(const NodeStatus&)> observer);
-  [[nodiscard]] const boost::asio::any_io_executor& executor() const { return executor_; }
-  /// Ends everything that has not ended, joins all threads, and lets go of log, snapshots and
-  /// transport, which others may hold locks on or wait for. Not from a worker, nor while anything
-  /// but the aftermath of a completed stop() can run in the strand.
+  [[nodiscard]] const boost::asio::any_io_executor& executor() const { return engine_->executor(); }
+  /// `slot` is held while the snapshot is being received.
+  Result<std::unique_ptr<SnapshotSink>> accept_snapshot(const Envelope& envelope,
+                                                        std::shared_ptr<void> slot);
+  /// Returns whether a SnapshotRequest may be delivered: the node has stored that snapshot since
+  /// its start, or does not need it. A start removes what was stored before it.
+  [[nodiscard]] bool admit_snapshot(EntryId last);
+  /// The Node is destroyed. The state machine is not in use afterwards. Not from a worker.
   void close();
 
- private:
-  using Work = base::UniqueFunction<void(Impl&)>;
+  // node_life.cpp
+  void start();
+  void begin_stop();
+  /// The steps of Engine::close().
+  void end_abruptly();
+  void leave_state_machine();
+  void close_snapshots() { snapshots_.reset(); }
+  void shorten_first_wait(const PeerReport& report);
 
-  // driver::Ports
-  void send(std::span<Envelope> envelopes) override;
-  void membership_changed(const MembershipPtr& membership, std::vector<PeerAddress> peers) override;
-  [[nodiscard]] Result<std::string> normalize_peer_url(const std::string& url) const override;
-  void write(PersistBatch batch) override;
-  void write_later(PersistBatch batch) override { disk_.write_later(std::move(batch)); }
+  // node_requests.cpp. Nodes are named by their host IDs.
+  /// Returns false if the node has stopped.
+  [[nodiscard]] bool on_request(NodeId from, std::uint64_t id, Bytes request);
+  void on_reply(NodeId from, std::uint64_t id, Result<Bytes> reply);
+  void fail_requests(PeerReport report);
+  /// Returns whether requests are still pending.
+  [[nodiscard]] bool tick_requests();
+
+ private:
+  using Work = runtime::Engine::Work;
+  enum class Life : std::uint8_t { running, stopping, stopped };
+
+  /// Most groups never make an unreplicated request, so this is made when it is first needed.
+  struct Exchanges {
+    Exchanges(const runtime::Engine& engine,
+              GroupId group,
+              const hub::Peers& peers,
+              runtime::RequestOptions options)
+        : route(group, peers, engine.request_transport(), engine.group_transport()),
+          requests(engine.strand(), engine.executor(), std::move(options)) {
+      requests.use(route);
+    }
+
+    runtime::RequestRoute route;
+    runtime::Requests requests;
+  };
+
+  // hub::GroupPorts
   void fetch(const FetchRequest& request) override;
-  void compact(const SnapshotMeta& snapshot, Index keep_from) override;
-  void try_held() override { disk_.try_held(); }
   void apply(driver::ApplyBatch batch) override;
   void restore(const SnapshotMeta& snapshot) override;
   void save_snapshot(const SnapshotMeta& snapshot) override;
   void send_snapshot(Envelope request, const SnapshotMeta& current) override;
   void drop_snapshot(EntryId last) override;
-  [[nodiscard]] std::uint64_t now() const override;
-  void set_alarm(std::uint32_t milliseconds) override;
   void observe(const Event& event) override;
   void observe_stall(const driver::StallReport& report) override;
   void status_changed() override { notify_due_ = true; }
+  void flushed() override { publish_status(); }
   void failed(const Error& error) override;
 
-  // TransportHandler
-  void on_message(Envelope envelope, StoreId store) override;
-  void on_peer(PeerReport report) override;
-  Result<void> admit(const Introduction& peer) override;
-  [[nodiscard]] Index knows_up_to() const override { return driver_->knows_up_to(); }
-  Result<std::unique_ptr<SnapshotSink>> accept_snapshot(const Envelope& envelope) override;
-  MembershipPtr membership() const override { return status().membership; }
+  // runtime::ApplyWorker::Reports
+  void on_applied(driver::ApplyBatch batch, Result<void> outcome) override;
+  void on_restored(SnapshotMeta snapshot, Result<void> outcome) override;
+  void on_saved(SnapshotMeta snapshot, Result<void> outcome) override;
+  void on_captured(Envelope request, Result<std::unique_ptr<SnapshotSource>> source) override;
 
-  /// Runs `work` in the strand, then lets the driver act on it together with whatever else has
-  /// come.
-  void in_strand(Work work);
+  /// Runs `work` on the strand. This object lives until then.
+  void in_strand(Work work) { engine_->in_strand({shared_from_this(), std::move(work)}); }
+  /// The same for a caller's request, which wakes the group.
+  void as_request(Work work) {
+    engine_->in_strand({shared_from_this(), std::move(work), replica_.get()});
+  }
+  [[nodiscard]] driver::Driver& driver() { return replica_->input(); }
 
-  Result<driver::Recovered> recover();
-  runtime::DiskWorker::Reports disk_reports();
-  runtime::ApplyWorker::Reports apply_reports();
-  void captured(Envelope request, Result<std::unique_ptr<SnapshotSource>> source);
+  void send_captured(Envelope request, Result<std::unique_ptr<SnapshotSource>> source);
   /// Runs on the apply worker.
   Result<std::unique_ptr<SnapshotSource>> capture_now(const SnapshotMeta& meta);
-  void arm_tick();
-  void on_tick();
-  void lead_alone();
-  void shorten_first_wait(const PeerReport& report);
-  void schedule_flush();
-  void flush();
+  [[nodiscard]] Result<void> check_hosts(const MembershipChange& change) const;
+  [[nodiscard]] Exchanges& exchanges();
   void publish_status();
-  void begin_stop();
   void drain_then_end();
   void end_stop();
+  void leave_hub();
   void drain_workers();
-  void log_peer(const PeerReport& report);
+  void finish_stop();
+  void log_reliance(const NodeStatus& now);
   void log_saved(const SnapshotMeta& snapshot, const Result<void>& outcome);
 
-  NodeOptions options_;
-  boost::asio::any_io_executor executor_;
-  boost::asio::strand<boost::asio::any_io_executor> strand_;
-  runtime::Inbox<Work> inbox_;
-  std::shared_ptr<LogSink> log_sink_;
-  std::shared_ptr<MetricsSink> metrics_;
+  const std::shared_ptr<runtime::Engine> engine_;
+  const GroupId group_;
+  const std::size_t max_command_bytes_;
+  const bool applies_on_strand_;
+  const bool is_witness_;
+  runtime::GroupLog log_;
   StateMachine& state_machine_;
-  StateMachineKind kind_;
-  std::unique_ptr<LogStorage> log_;
   std::unique_ptr<SnapshotStore> snapshots_;
-  std::unique_ptr<Transport> transport_;
-  std::unique_ptr<driver::Driver> driver_;
-  runtime::Requests requests_;
+  const std::shared_ptr<runtime::SnapshotGate> gate_ = std::make_shared<runtime::SnapshotGate>();
+  std::unique_ptr<hub::Replica> replica_;  // set once, by create()
+  runtime::RequestOptions request_options_;
+  std::shared_ptr<char> answer_permit_;  // on a host, close() ends the calls of `answer` with it
+  std::unique_ptr<Exchanges> exchanges_;
+  std::unique_ptr<runtime::FirstWait> first_wait_;  // null unless it is shortened
 
-  runtime::DiskWorker disk_;
-  runtime::ApplyWorker apply_;
-  base::FunctionWorker background_{"raftkit-fetch"};  // reads of older entries, removal of files
-
-  SlownessLog slow_loop_{log_sink_, options_.heartbeat_interval};
-  boost::asio::steady_timer tick_timer_;
-  std::chrono::steady_clock::time_point next_tick_;
-  /// Who has been connected, until the first wait is shortened.
-  std::optional<std::set<NodeId>> first_peers_;
-  boost::asio::steady_timer alarm_timer_;
-  bool is_flush_scheduled_ = false;
   bool notify_due_ = false;
   std::size_t pending_captures_ = 0;  // calls of async_capture() that the apply worker has not run
-
-  enum class Life : std::uint8_t { running, stopping, stopped };
   Life life_ = Life::running;
-  /// While only threads are waited for, nothing else would keep the executor running.
-  std::optional<boost::asio::executor_work_guard<boost::asio::any_io_executor>> ending_;
-  bool is_closed_ = false;  // no thread is in the embedder's code any more, nor will be
+  /// No thread is in the embedder's code any more, nor will be. Atomic for close().
+  std::atomic<bool> is_closed_ = false;
   std::vector<detail::Completion<error_code>> stop_done_;
 
-  mutable std::mutex status_mutex_;  // guards status_: written by the strand, read by anybody
+  mutable std::mutex status_mutex_;  // guards status_: written by the strand, read by any thread
   NodeStatus status_;
   runtime::Observers observers_;
+
+  runtime::ApplyWorker apply_;  // last: its jobs use the others
 };
 
 }  // namespace raftkit

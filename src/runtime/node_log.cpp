@@ -1,4 +1,5 @@
 // What happens, as log lines.
+#include "core/vote_tally.hpp"
 #include "runtime/node_impl.hpp"
 
 namespace raftkit {
@@ -76,72 +77,70 @@ struct LogEvent {
 }  // namespace
 
 void Node::Impl::observe(const Event& event) {
-  std::visit(LogEvent{*log_sink_}, event);
+  const bool is_of_the_log = std::holds_alternative<event::LogFull>(event) ||
+                             std::holds_alternative<event::LogHasRoom>(event);
+  if (is_of_the_log && engine_->is_shared()) return;  // the engine logs it once for all groups
+  const auto* vote = std::get_if<event::VoteCast>(&event);
+  // Nothing else tells the operator why a majority is running and elects no leader.
+  if (is_witness_ && vote != nullptr && vote->pre_vote &&
+      vote->reason == core::kCandidateIsBehind) {
+    log_.log(engine_->is_shared() ? LogLevel::debug : LogLevel::warn,
+             "candidate_behind",
+             "this witness refuses its vote to a data member that lacks log entries; if no leader "
+             "is elected, bring back the data member that was the leader last",
+             {{"candidate", to_string(vote->candidate)}});
+    return;
+  }
+  std::visit(LogEvent{log_}, event);
 }
 
 void Node::Impl::observe_stall(const driver::StallReport& report) {
   using Stage = driver::StallReport::Stage;
   const bool is_log = report.part == driver::StallReport::Part::log;
   const std::string part = is_log ? "the log's disk" : "the state machine";
-  const auto interval = static_cast<std::uint64_t>(options_.heartbeat_interval.count());
+  const auto interval = static_cast<std::uint64_t>(engine_->options().heartbeat_interval.count());
   const std::string waited = std::to_string(report.ticks * interval);
   switch (report.stage) {
     case Stage::began:
-      log_sink_->log(LogLevel::warn,
-                     is_log ? "log_stalled" : "state_machine_stalled",
-                     part + " makes no progress; check the disk of this member",
-                     {{"waited_ms", waited}});
+      log_.log(LogLevel::warn,
+               is_log ? "log_stalled" : "state_machine_stalled",
+               part + " makes no progress; check the disk of this member",
+               {{"waited_ms", waited}});
       break;
     case Stage::handing_over:
-      log_sink_->log(LogLevel::warn,
-                     "leader_gives_way",
-                     "this leader is transferring leadership because " + part + " has stalled",
-                     {{"target", to_string(report.successor)}, {"waited_ms", waited}});
+      log_.log(LogLevel::warn,
+               "leader_gives_way",
+               "this leader is transferring leadership because " + part + " has stalled",
+               {{"target", to_string(report.successor)}, {"waited_ms", waited}});
       break;
     case Stage::ended:
-      log_sink_->log(
+      log_.log(
           LogLevel::info, "stall_ended", part + " makes progress again", {{"waited_ms", waited}});
       break;
   }
 }
 
-void Node::Impl::log_saved(const SnapshotMeta& snapshot, const Result<void>& outcome) {
-  if (outcome || outcome.error() == Errc::not_supported) return;
-  log_sink_->log(LogLevel::warn,
-                 "snapshot_not_saved",
-                 "a snapshot could not be saved; the log grows until the next attempt succeeds",
-                 {{"index", to_string(snapshot.last.index)}, {"error", outcome.error().message()}});
+void Node::Impl::log_reliance(const NodeStatus& now) {
+  // The loss of a site concerns all groups of a host at once, which the metric shows.
+  const bool is_one_of_many = engine_->is_shared();
+  if (now.relies_on_witness) {
+    log_.log(is_one_of_many ? LogLevel::debug : LogLevel::warn,
+             "relies_on_witness",
+             "too few data members keep up, so writes are committed with the witness and may be "
+             "stored in one site only; bring the other data members back");
+  } else if (now.role == Role::leader) {
+    log_.log(is_one_of_many ? LogLevel::debug : LogLevel::info,
+             "data_members_in_step",
+             "a quorum of data members holds all writes again");
+  }
 }
 
-void Node::Impl::log_peer(const PeerReport& report) {
-  const auto peer = to_string(report.peer);
-  switch (report.state) {
-    case PeerState::connecting:
-    case PeerState::refused:
-      log_sink_->log(LogLevel::debug, "peer_connecting", "no connection yet", {{"peer", peer}});
-      break;
-    case PeerState::connected:
-      log_sink_->log(LogLevel::info, "peer_connected", "connected to a peer", {{"peer", peer}});
-      break;
-    case PeerState::disconnected:
-      log_sink_->log(LogLevel::warn,
-                     "peer_disconnected",
-                     "lost the connection to a peer",
-                     {{"peer", peer}, {"error", report.error.message()}});
-      break;
-    case PeerState::dropping:
-      log_sink_->log(LogLevel::warn,
-                     "peer_slow",
-                     "messages to a peer were dropped",
-                     {{"peer", peer}, {"error", report.error.message()}});
-      break;
-    case PeerState::rejected:
-      log_sink_->log(LogLevel::warn,
-                     report.by == PeerReport::By::peer ? "peer_rejected_us" : "peer_rejected",
-                     report.error.message(),
-                     {{"peer", peer}});
-      break;
-  }
+void Node::Impl::log_saved(const SnapshotMeta& snapshot, const Result<void>& outcome) {
+  if (outcome || outcome.error() == Errc::not_supported) return;
+  log_.log(LogLevel::warn,
+           "snapshot_not_saved",
+           "a snapshot could not be saved; the log grows until the next attempt succeeds",
+           {{"index", to_string(snapshot.last.index)}, {"error", outcome.error().message()}});
 }
 
 }  // namespace raftkit

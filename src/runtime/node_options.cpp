@@ -5,6 +5,7 @@
 
 #include "raftkit/node.hpp"
 
+#include "core/membership_changer.hpp"
 #include "runtime/driver_options.hpp"
 
 namespace raftkit {
@@ -34,9 +35,17 @@ Result<void> check_size(const char* field, std::size_t bytes) {
                      ", because it must fit into one message between members");
 }
 
-std::uint64_t draw() {
-  std::random_device device;
-  return (std::uint64_t{device()} << 32) | device();
+Result<void> check_founding_witnesses(const NodeOptions& options) {
+  if (options.bootstrap == nullptr) return {};
+  const Membership& founders = *options.bootstrap;
+  if (!options.join && founders.is_witness(options.self.id) != options.self.is_witness) {
+    return refused("self.is_witness",
+                   options.self.is_witness ? "true" : "false",
+                   "must be the same as for this node in the bootstrap membership");
+  }
+  if (!founders.has_witness()) return {};
+  const auto valid = core::check(founders);
+  return valid ? valid : refused("bootstrap", "with a witness", valid.error().message());
 }
 
 }  // namespace
@@ -60,6 +69,7 @@ Result<void> NodeOptions::validate() const {
                    to_string(self.id),
                    "the bootstrap membership already contains this node; set join to false");
   }
+  if (auto fits = check_founding_witnesses(*this); !fits) return fits;
   if (heartbeat_interval <= milliseconds(0)) {
     return refused("heartbeat_interval", show(heartbeat_interval), "must be positive");
   }
@@ -100,9 +110,14 @@ Result<void> NodeOptions::validate() const {
 
 namespace runtime {
 
+std::uint64_t draw_number() {
+  std::random_device device;
+  return (std::uint64_t{device()} << 32) | device();
+}
+
 RequestOptions take_request_options(NodeOptions& given) {
   return {.self = given.self.id,
-          .first_id = draw() / 2,  // far from the largest number
+          .first_id = draw_number() / 2,  // far from the largest number
           .timeout_ticks =
               static_cast<std::uint32_t>(given.election_timeout / given.heartbeat_interval),
           .max_bytes = given.max_request_bytes,
@@ -121,7 +136,7 @@ driver::DriverOptions driver_options(const NodeOptions& given, StateMachineKind 
                                            : milliseconds(5'000) + 2 * given.election_timeout;
   driver::DriverOptions options;
   options.raft.id = given.self.id;
-  options.raft.seed = given.seed ? *given.seed : draw();
+  options.raft.seed = given.seed ? *given.seed : draw_number();
   options.raft.election_timeout_ticks = ticks(given.election_timeout);
   options.raft.heartbeat_interval_ticks = 1;
   options.raft.pre_vote = given.pre_vote;
@@ -146,7 +161,8 @@ driver::DriverOptions driver_options(const NodeOptions& given, StateMachineKind 
   options.raft.entry_memory_bytes = kEntryMemoryBytes;
   options.self = given.self;
   options.kind = kind;
-  options.incarnation = draw();  // even with a fixed seed: a restarted node is not its predecessor
+  options.incarnation =
+      draw_number();  // even with a fixed seed: a restarted node is not its predecessor
   options.request_timeout_ticks = std::max(1U, ticks(request_timeout));
   options.stall_timeout_ticks =
       ticks(given.stall_timeout > milliseconds(0)

@@ -1,4 +1,4 @@
-// What the driver asks for, and what the transport reports.
+// What the driver of a group asks for, and what its state machine and the transport report.
 #include "base/no_throw.hpp"
 #include "runtime/node_impl.hpp"
 
@@ -6,184 +6,114 @@ namespace raftkit {
 
 using base::no_throw;
 
-// --- driver::Ports
-
-void Node::Impl::send(std::span<Envelope> envelopes) {
-  transport_->send(envelopes);
-}
-
-void Node::Impl::membership_changed(const MembershipPtr& /*membership*/,
-                                    std::vector<PeerAddress> peers) {
-  transport_->set_peers(std::move(peers));
-  notify_due_ = true;
-}
-
-Result<std::string> Node::Impl::normalize_peer_url(const std::string& url) const {
-  return no_throw(Errc::invalid_argument, [&] { return transport_->normalize_peer_url(url); });
-}
-
-void Node::Impl::write(PersistBatch batch) {
-  disk_.write(std::move(batch));
-}
+// --- the log and the snapshot store
 
 void Node::Impl::fetch(const FetchRequest& request) {
-  background_.add([this, request] {
+  engine_->in_background([this, request] {
     auto entries = no_throw(Errc::storage_failed, [&] {
-      return log_->read({{}, request.first, request.last, request.max_bytes});
+      return engine_->log().read({group_, request.first, request.last, request.max_bytes});
     });
-    in_strand([id = request.id, entries = std::move(entries)](Impl& self) mutable {
-      self.driver_->fetched(id, std::move(entries));
+    in_strand([this, id = request.id, entries = std::move(entries)]() mutable {
+      replica_->fetched(id, std::move(entries));
     });
   });
 }
 
-void Node::Impl::compact(const SnapshotMeta& snapshot, Index keep_from) {
-  disk_.compact(snapshot, keep_from);
+void Node::Impl::drop_snapshot(EntryId last) {
+  engine_->in_background([this, last] {
+    const auto removed = no_throw(Errc::io_error, [&] { return snapshots_->remove(last); });
+    if (!removed) {
+      log_.log(LogLevel::warn,
+               "snapshot_remove_failed",
+               "an obsolete snapshot could not be removed",
+               {{"error", removed.error().message()}});
+    }
+  });
 }
 
-runtime::DiskWorker::Reports Node::Impl::disk_reports() {
-  return {
-      .written =
-          [this](std::vector<PersistId> ids, Result<void> outcome) {
-            in_strand([ids = std::move(ids), outcome = std::move(outcome)](Impl& self) {
-              for (const PersistId id : ids)
-                self.driver_->persisted(id, outcome);
-            });
-          },
-      .compacted =
-          [this](Index keep_from, Result<void> outcome) {
-            in_strand([keep_from, outcome = std::move(outcome)](Impl& self) {
-              self.driver_->compacted(keep_from, outcome);
-            });
-          },
-      .is_full =
-          [this](Error error) {
-            in_strand([error = std::move(error)](Impl& self) { self.driver_->log_is_full(error); });
-          },
-      .has_room = [this] { in_strand([](Impl& self) { self.driver_->log_has_room(); }); },
-      .took = [slow = SlownessLog(log_sink_, options_.heartbeat_interval)](
-                  auto time) mutable { slow.report("slow_disk", "writing to the log", time); }};
-}
+// --- the state machine
 
 void Node::Impl::apply(driver::ApplyBatch batch) {
-  options_.apply_on_strand ? apply_.apply_here(std::move(batch)) : apply_.apply(std::move(batch));
+  applies_on_strand_ ? apply_.apply_here(std::move(batch)) : apply_.apply(std::move(batch));
+}
+
+void Node::Impl::on_applied(driver::ApplyBatch batch, Result<void> outcome) {
+  in_strand([this, batch = std::move(batch), outcome = std::move(outcome)]() mutable {
+    driver().applied(std::move(batch), outcome);
+  });
 }
 
 void Node::Impl::restore(const SnapshotMeta& snapshot) {
-  log_sink_->log(LogLevel::info,
-                 "snapshot_restore",
-                 "restoring the state machine from a snapshot",
-                 {{"index", to_string(snapshot.last.index)}});
+  log_.log(LogLevel::info,
+           "snapshot_restore",
+           "restoring the state machine from a snapshot",
+           {{"index", to_string(snapshot.last.index)}});
   apply_.restore(snapshot);
+}
+
+void Node::Impl::on_restored(SnapshotMeta snapshot, Result<void> outcome) {
+  in_strand([this, snapshot = std::move(snapshot), outcome = std::move(outcome)] {
+    driver().restored(snapshot, outcome);
+  });
 }
 
 void Node::Impl::save_snapshot(const SnapshotMeta& snapshot) {
   apply_.save(snapshot);
 }
 
+void Node::Impl::on_saved(SnapshotMeta snapshot, Result<void> outcome) {
+  in_strand([this, snapshot = std::move(snapshot), outcome = std::move(outcome)] {
+    log_saved(snapshot, outcome);
+    driver().snapshot_saved(snapshot, outcome);
+  });
+}
+
+// --- sending a snapshot
+
 void Node::Impl::send_snapshot(Envelope request, const SnapshotMeta& current) {
   apply_.capture(std::move(request), current);
 }
 
-void Node::Impl::captured(Envelope request, Result<std::unique_ptr<SnapshotSource>> source) {
-  if (life_ == Life::stopped) return;
-  const NodeId peer = request.to;
-  if (!source) {
-    log_sink_->log(LogLevel::warn,
-                   "snapshot_unavailable",
-                   "cannot read the snapshot that a follower needs",
-                   {{"peer", to_string(peer)}, {"error", source.error().message()}});
-    driver_->snapshot_sent(peer, source.error());
-    return;
-  }
-  const Index last = std::get<SnapshotRequest>(request.message).snapshot.last.index;
-  log_sink_->log(LogLevel::info,
-                 "snapshot_send",
-                 "sending a snapshot to a follower whose entries were compacted away",
-                 {{"peer", to_string(peer)}, {"index", to_string(last)}});
-  transport_->send_snapshot(std::move(request),
-                            *std::move(source),
-                            [weak = weak_from_this(), peer](Result<void> outcome) {
-                              const auto self = weak.lock();
-                              if (self == nullptr || self->life_ == Life::stopped) return;
-                              self->log_sink_->log(
-                                  outcome ? LogLevel::info : LogLevel::warn,
-                                  "snapshot_sent",
-                                  outcome ? "the follower has received the snapshot"
-                                          : "the snapshot could not be sent to the follower",
-                                  {{"peer", to_string(peer)},
-                                   {"error", outcome ? std::string() : outcome.error().message()}});
-                              self->driver_->snapshot_sent(peer, outcome);
-                              self->schedule_flush();
-                            });
-}
-
-runtime::ApplyWorker::Reports Node::Impl::apply_reports() {
-  return {
-      .applied =
-          [this](driver::ApplyBatch batch, Result<void> outcome) {
-            in_strand([batch = std::move(batch), outcome = std::move(outcome)](Impl& self) mutable {
-              self.driver_->applied(std::move(batch), outcome);
-            });
-          },
-      .restored =
-          [this](SnapshotMeta snapshot, Result<void> outcome) {
-            in_strand([snapshot = std::move(snapshot), outcome = std::move(outcome)](Impl& self) {
-              self.driver_->restored(snapshot, outcome);
-            });
-          },
-      .saved =
-          [this](SnapshotMeta snapshot, Result<void> outcome) {
-            in_strand([snapshot = std::move(snapshot), outcome = std::move(outcome)](Impl& self) {
-              self.log_saved(snapshot, outcome);
-              self.driver_->snapshot_saved(snapshot, outcome);
-            });
-          },
-      .captured =
-          [this](Envelope request, Result<std::unique_ptr<SnapshotSource>> source) {
-            in_strand(
-                [request = std::move(request), source = std::move(source)](Impl& self) mutable {
-                  self.captured(std::move(request), std::move(source));
-                });
-          }};
-}
-
-void Node::Impl::drop_snapshot(EntryId last) {
-  background_.add([this, last] {
-    const auto removed = no_throw(Errc::io_error, [&] { return snapshots_->remove(last); });
-    if (!removed) {
-      log_sink_->log(LogLevel::warn,
-                     "snapshot_remove_failed",
-                     "an obsolete snapshot could not be removed",
-                     {{"error", removed.error().message()}});
-    }
+void Node::Impl::on_captured(Envelope request, Result<std::unique_ptr<SnapshotSource>> source) {
+  auto guarded =
+      no_throw(Errc::state_machine_failed, [&] { return gate_->guard(std::move(source)); });
+  in_strand([this, request = std::move(request), guarded = std::move(guarded)]() mutable {
+    send_captured(std::move(request), std::move(guarded));
   });
 }
 
-// --- TransportHandler
-
-void Node::Impl::on_message(Envelope envelope, StoreId store) {
-  if (life_ == Life::stopped) return;
-  driver_->receive(std::move(envelope), store);
-  schedule_flush();
+void Node::Impl::send_captured(Envelope request, Result<std::unique_ptr<SnapshotSource>> source) {
+  if (life_ == Life::stopped || !engine_->hub().begin_transfer(group_, request.to)) return;
+  const std::string peer = to_string(hub::receiver_of(request));
+  if (!source) {
+    log_.log(LogLevel::warn,
+             "snapshot_unavailable",
+             "cannot read the snapshot that a follower needs",
+             {{"peer", peer}, {"error", source.error().message()}});
+    return engine_->hub().end_transfer(request.to, source.error());
+  }
+  const Index last = std::get<SnapshotRequest>(request.message).snapshot.last.index;
+  log_.log(LogLevel::info,
+           "snapshot_send",
+           "sending a snapshot to a follower whose entries were compacted away",
+           {{"peer", peer}, {"index", to_string(last)}});
+  const auto log_outcome = [weak = weak_from_this(), peer](const Result<void>& outcome) {
+    const auto self = weak.lock();
+    if (self == nullptr || self->life_ == Life::stopped) return;
+    self->log_.log(
+        outcome ? LogLevel::info : LogLevel::warn,
+        "snapshot_sent",
+        outcome ? "the follower has received the snapshot"
+                : "the snapshot could not be sent to the follower",
+        {{"peer", peer}, {"error", outcome ? std::string() : outcome.error().message()}});
+  };
+  engine_->send_snapshot(std::move(request), *std::move(source), log_outcome);
 }
 
-void Node::Impl::on_peer(PeerReport report) {
-  if (life_ == Life::stopped) return;
-  log_peer(report);
-  requests_.on_peer(report);
-  driver_->on_peer(report);
-  shorten_first_wait(report);
-  schedule_flush();
-}
+// --- receiving a snapshot
 
-Result<void> Node::Impl::admit(const Introduction& peer) {
-  auto admitted = driver_->admit(peer);
-  schedule_flush();  // somebody may be there whom nobody has told of yet
-  return admitted;
-}
-
-Result<std::unique_ptr<SnapshotSink>> Node::Impl::accept_snapshot(const Envelope& envelope) {
+Result<std::unique_ptr<SnapshotSink>> Node::Impl::accept_snapshot(const Envelope& envelope,
+                                                                  std::shared_ptr<void> slot) {
   const auto* request = std::get_if<SnapshotRequest>(&envelope.message);
   if (request == nullptr) return Errc::malformed;
   const NodeStatus now = status();
@@ -191,21 +121,29 @@ Result<std::unique_ptr<SnapshotSink>> Node::Impl::accept_snapshot(const Envelope
   if (request->snapshot.last.index <= now.commit) {
     // Nothing can make this node go back to it, so its content need not come; but the leader waits
     // to hear how far this node is.
-    boost::asio::post(strand_,
-                      [self = shared_from_this(), envelope] { self->on_message(envelope, {}); });
+    engine_->deliver(envelope);
     return Error(Errc::invalid_argument, "the log is already ahead of this snapshot");
   }
+  const MembershipPtr& members = request->snapshot.membership;
+  if (is_witness_ && (members == nullptr || !members->is_witness(now.id)))
+    return Error(Errc::is_witness, "a witness takes no snapshot that has content");
   if (now.log_full)
     return Error(Errc::out_of_space, "the snapshot is refused because the log's disk is full");
-  log_sink_->log(
-      LogLevel::info,
-      "snapshot_receive",
-      "receiving a snapshot",
-      {{"from", to_string(envelope.from)}, {"index", to_string(request->snapshot.last.index)}});
-  return no_throw(Errc::io_error, [&] {
+  log_.log(LogLevel::info,
+           "snapshot_receive",
+           "receiving a snapshot",
+           {{"from", to_string(hub::sender_of(envelope))},
+            {"index", to_string(request->snapshot.last.index)}});
+  const auto create = [&] {
     return base::not_null(
         Errc::io_error, "SnapshotStore::create", snapshots_->create(request->snapshot));
-  });
+  };
+  return no_throw(Errc::io_error,
+                  [&] { return gate_->guard(request->snapshot.last, create, std::move(slot)); });
+}
+
+bool Node::Impl::admit_snapshot(EntryId last) {
+  return gate_->take_stored(last) || last.index <= status().commit;
 }
 
 }  // namespace raftkit

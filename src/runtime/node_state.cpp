@@ -58,38 +58,38 @@ void Node::Impl::wait_applied(Index index,
                               std::chrono::milliseconds timeout,
                               detail::Completion<error_code, Index> done) {
   if (timeout.count() < 0) return done(Errc::invalid_argument, {});
-  const auto interval = options_.heartbeat_interval;
+  const auto interval = engine_->options().heartbeat_interval;
   const auto ticks =
       static_cast<std::uint64_t>(timeout / interval) + ((timeout % interval).count() > 0 ? 1U : 0U);
-  in_strand([index, ticks, done = std::move(done)](Impl& self) mutable {
-    self.driver_->wait_applied(
-        index, ticks, [&self, done = std::move(done)](error_code code, Index applied) mutable {
+  as_request([this, index, ticks, done = std::move(done)]() mutable {
+    driver().wait_applied(
+        index, ticks, [this, done = std::move(done)](error_code code, Index applied) mutable {
           // The caller may look at status() before the next flush has published it.
-          if (self.status().applied < applied) self.publish_status();
+          if (status().applied < applied) publish_status();
           done(code, applied);
         });
   });
 }
 
 void Node::Impl::snapshot(detail::Completion<error_code, Index> done) {
-  in_strand([done = std::move(done)](Impl& self) mutable {
-    self.driver_->request_snapshot(
-        [&self, done = std::move(done)](error_code code, Index index) mutable {
-          if (!code) self.publish_status();  // so that the caller sees the compacted log
-          done(code, index);
-        });
+  as_request([this, done = std::move(done)]() mutable {
+    driver().request_snapshot([this, done = std::move(done)](error_code code, Index index) mutable {
+      if (!code) publish_status();  // so that the caller sees the compacted log
+      done(code, index);
+    });
   });
 }
 
 void Node::Impl::capture(CaptureCompletion done) {
-  in_strand([pending = std::make_shared<PendingCapture>(std::move(done))](Impl& self) {
-    const auto meta = self.driver_->state_to_capture();
+  if (is_witness_) return done(Errc::is_witness, nullptr);
+  as_request([this, pending = std::make_shared<PendingCapture>(std::move(done))] {
+    const auto meta = driver().state_to_capture();
     if (!meta) return pending->answer(meta.error());
-    if (self.pending_captures_ >= kMostPendingCaptures) return pending->answer(Errc::overloaded);
-    ++self.pending_captures_;
-    self.apply_.look([&self, pending, at = *meta](const Result<void>& state) {
-      auto source = state ? self.capture_now(at) : Error(Errc::state_machine_failed);
-      self.in_strand([](Impl& node) { --node.pending_captures_; });
+    if (pending_captures_ >= kMostPendingCaptures) return pending->answer(Errc::overloaded);
+    ++pending_captures_;
+    apply_.look([this, pending, at = *meta](const Result<void>& state) {
+      auto source = state ? capture_now(at) : Error(Errc::state_machine_failed);
+      in_strand([this] { --pending_captures_; });
       pending->answer(std::move(source));
     });
   });
@@ -102,10 +102,10 @@ Result<std::unique_ptr<SnapshotSource>> Node::Impl::capture_now(const SnapshotMe
   });
   // The caller gets only the error code.
   if (!source) {
-    log_sink_->log(LogLevel::warn,
-                   "capture_failed",
-                   "the state machine could not capture its state",
-                   {{"index", to_string(meta.last.index)}, {"error", source.error().message()}});
+    log_.log(LogLevel::warn,
+             "capture_failed",
+             "the state machine could not capture its state",
+             {{"index", to_string(meta.last.index)}, {"error", source.error().message()}});
   }
   return source;
 }

@@ -76,6 +76,9 @@ class Observers {
     if (const auto alive = observer.lock()) alive->tell(now);
   }
 
+  /// Adds an observer that is not told anything yet.
+  void add(const std::weak_ptr<Observer>& observer) { observers_.push_back(observer); }
+
   void notify(const NodeStatus& status) {
     std::erase_if(observers_, [](const auto& observer) { return observer.expired(); });
     for (const auto& observer : observers_) {

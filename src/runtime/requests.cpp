@@ -16,11 +16,6 @@ Requests::Requests(const boost::asio::any_io_executor& strand,
                }),
       next_id_(options_.first_id) {}
 
-void Requests::use(Transport& transport) {
-  transport_ = dynamic_cast<RequestTransport*>(&transport);
-  if (transport_ != nullptr) transport_->set_request_handler(*this);
-}
-
 void Requests::ask(NodeId to, Bytes request, Done done) {
   const std::uint64_t id = next_id_++;
   if (const auto sent = send(to, id, std::move(request)); !sent)

@@ -35,13 +35,14 @@ class Requests final : public RequestHandler {
            const boost::asio::any_io_executor& executor,
            RequestOptions options);
 
-  /// Sets the transport. Call it before the transport starts.
-  void use(Transport& transport);
+  /// Sets the transport, whose requests and replies the caller must pass to this object.
+  void use(RequestTransport& transport) { transport_ = &transport; }
 
   /// Implements Node::async_request().
   void ask(NodeId to, Bytes request, Done done);
   /// One heartbeat interval has passed.
   void tick();
+  [[nodiscard]] bool has_pending() const { return !pending_.empty(); }
   /// Handles a report about the connection that carries requests.
   void on_peer(const PeerReport& report);
 

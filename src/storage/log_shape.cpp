@@ -36,8 +36,9 @@ void truncate(LoadedLog& log, Index from) {
 }  // namespace
 
 LoadedLog empty_log() {
+  static const auto no_members = std::make_shared<const Membership>();  // shared by all groups
   LoadedLog log;
-  log.snapshot.membership = std::make_shared<const Membership>();
+  log.snapshot.membership = no_members;
   return log;
 }
 

@@ -27,6 +27,7 @@ inline void put_id(std::string& target, const EntryId& id) {
     case EntryType::normal:
     case EntryType::membership:
     case EntryType::member_update:
+    case EntryType::hollow:
       return true;
   }
   return false;

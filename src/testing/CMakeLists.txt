@@ -30,11 +30,12 @@ raftkit_private_names(simulation/sim_checks.cpp is_pre_vote)
 add_library(raftkit_suites OBJECT
   conformance/log_storage_cases.cpp conformance/log_storage_conformance.cpp
   conformance/log_storage_crash_cases.cpp conformance/log_storage_moment_cases.cpp
+  conformance/shared_log_cases.cpp conformance/shared_log_disk_cases.cpp conformance/shared_log_model.cpp
   conformance/snapshot_store_cases.cpp conformance/snapshot_store_conformance.cpp
   conformance/snapshot_store_crash_cases.cpp conformance/snapshot_store_damage_cases.cpp
   conformance/snapshot_store_fault_cases.cpp conformance/transport_bench.cpp
   conformance/transport_conformance.cpp conformance/transport_connection_cases.cpp
-  conformance/transport_message_cases.cpp conformance/transport_snapshot_cases.cpp)
+  conformance/transport_group_cases.cpp conformance/transport_message_cases.cpp conformance/transport_snapshot_cases.cpp)
 target_include_directories(raftkit_suites PRIVATE ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(raftkit_suites PRIVATE raftkit::storage raftkit::transport raftkit_warnings)
 target_compile_options(raftkit_suites PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og>)

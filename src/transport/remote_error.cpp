@@ -44,6 +44,12 @@ Errc errc_named(std::string_view name, Errc otherwise) {
   return at == kNames.end() ? otherwise : at->second;
 }
 
+Error carries_no_groups(NodeId peer) {
+  return {Errc::not_supported,
+          "the connection with " + to_string(peer) +
+              " carries only group 0 without member IDs; run a Host at both ends"};
+}
+
 std::string sanitized(std::string_view text) {
   constexpr std::size_t kMaxLength = 300;
   while (!text.empty() && (text.back() == '\n' || text.back() == '\r'))

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "raftkit/error.hpp"
+#include "raftkit/types.hpp"
 
 namespace raftkit::transport {
 
@@ -14,6 +15,9 @@ namespace raftkit::transport {
 
 /// The code with this name; `otherwise` for names that are unknown.
 [[nodiscard]] Errc errc_named(std::string_view name, Errc otherwise);
+
+/// Returns the not_supported error for something that needs a connection which carries groups.
+[[nodiscard]] Error carries_no_groups(NodeId peer);
 
 /// Somebody else's words, fit for a log: one line, printable, of reasonable length.
 [[nodiscard]] std::string sanitized(std::string_view text);

@@ -18,6 +18,12 @@ namespace raftkit::wire {
 /// million empty entries are not free.
 [[nodiscard]] std::size_t size_bytes(const Envelope& envelope);
 
+/// Returns whether only a connection that carries groups may carry this message.
+[[nodiscard]] inline bool needs_groups(const Envelope& envelope) {
+  return envelope.group != GroupId{} || envelope.from_member != NodeId{} ||
+         envelope.to_member != NodeId{};
+}
+
 /// How large a head may be. It unfolds to eight times its size while it is parsed, so it must not
 /// be as large as a whole message; four bytes are plenty for an entry that counts for sixteen.
 [[nodiscard]] constexpr std::size_t max_head_bytes(std::size_t max_message_bytes) {
@@ -46,6 +52,7 @@ struct ReceivedMessage {
   /// decoder copies them, all into one piece of memory.
   std::shared_ptr<const void> owner;
   bool is_exchange = false;  ///< for decode_exchange(), and not for Decoder
+  bool is_notices = false;   ///< for decode_notices(), and not for Decoder
 };
 
 /// Turns envelopes into bytes. Owner: one thread at a time.

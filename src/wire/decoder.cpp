@@ -30,7 +30,7 @@ Result<VoteKind> vote_kind(proto::VoteKind kind) {
 }
 
 Result<EntryType> entry_type(std::uint32_t number) {
-  if (number > static_cast<std::uint32_t>(EntryType::member_update))
+  if (number > static_cast<std::uint32_t>(EntryType::hollow))
     return malformed("unknown entry type " + std::to_string(number));
   return static_cast<EntryType>(number);
 }
@@ -81,7 +81,8 @@ class Reader {
         return append_response(head_.append_response());
       case proto::Envelope::kHeartbeatRequest:
         return Message(HeartbeatRequest{Index{head_.heartbeat_request().commit()},
-                                        head_.heartbeat_request().read_round()});
+                                        head_.heartbeat_request().read_round(),
+                                        head_.heartbeat_request().to_witness()});
       case proto::Envelope::kHeartbeatResponse:
         return Message(HeartbeatResponse{head_.heartbeat_response().read_round()});
       case proto::Envelope::kSnapshotRequest:
@@ -227,11 +228,14 @@ Result<Envelope> Decoder::decode(const ReceivedMessage& received) {
     return malformed("the message has no sender or no receiver");
   auto message = Reader(*head, received, max_message_bytes_).message();
   if (!message) return std::move(message).error();
-  return Envelope{received.group,
-                  NodeId{head->from()},
-                  NodeId{head->to()},
-                  Term{head->term()},
-                  *std::move(message)};
+  Envelope envelope{received.group,
+                    NodeId{head->from()},
+                    NodeId{head->to()},
+                    Term{head->term()},
+                    *std::move(message)};
+  envelope.from_member = NodeId{head->from_member()};
+  envelope.to_member = NodeId{head->to_member()};
+  return envelope;
 }
 
 }  // namespace raftkit::wire

@@ -78,6 +78,7 @@ struct Filler {
     auto& message = *out.mutable_heartbeat_request();
     message.set_commit(request.commit.value);
     message.set_read_round(request.read_round);
+    message.set_to_witness(request.to_witness);
   }
   void operator()(HeartbeatResponse& response) const {
     out.mutable_heartbeat_response()->set_read_round(response.read_round);
@@ -169,6 +170,8 @@ Result<void> Encoder::encode(Envelope envelope, EncodedMessage& encoded) {
   out->set_from(envelope.from.value);
   out->set_to(envelope.to.value);
   out->set_term(envelope.term.value);
+  out->set_from_member(envelope.from_member.value);
+  out->set_to_member(envelope.to_member.value);
   std::visit(Filler{*out, encoded}, envelope.message);
   (void)out->AppendToString(&encoded.head);  // fails only beyond 2 GiB
   scratch_->arena.Reset();

@@ -32,7 +32,7 @@ std::size_t size_bytes(const Exchange& exchange) {
 
 void encode(const Exchange& exchange, EncodedMessage& encoded) {
   encoded.clear();
-  encoded.group = {};
+  encoded.group = exchange.group;
   proto::Exchange head;
   head.set_from(exchange.from.value);
   head.set_to(exchange.to.value);
@@ -53,7 +53,7 @@ Result<Exchange> decode_exchange(const ReceivedMessage& received) {
     return Error(Errc::malformed, "the request head is not a valid protocol buffer");
   if (head.from() == 0 || head.to() == 0)
     return Error(Errc::malformed, "the request has no sender or no receiver");
-  Exchange exchange{NodeId{head.from()}, NodeId{head.to()}, head.id(), {}};
+  Exchange exchange{NodeId{head.from()}, NodeId{head.to()}, head.id(), {}, received.group};
   if (head.error() != 0) {
     exchange.content = Exchange::Reply{static_cast<Errc>(head.error())};
     return exchange;

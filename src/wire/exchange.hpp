@@ -27,6 +27,7 @@ struct Exchange {
   NodeId to;
   std::uint64_t id = 0;  ///< the same in a request and its reply
   std::variant<Request, Reply> content;
+  GroupId group = {};
 };
 
 /// Returns the size that queues and limits charge for it, which is at least its encoded size.

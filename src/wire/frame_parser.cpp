@@ -127,7 +127,8 @@ std::optional<ReceivedMessage> FrameParser::finish_direct() {
                          all.first(header_->head_bytes),
                          all.subspan(header_->head_bytes),
                          memory,
-                         header_->kind == FrameKind::exchange};
+                         header_->kind == FrameKind::exchange,
+                         header_->kind == FrameKind::notices};
 }
 
 std::optional<ReceivedMessage> FrameParser::finish_small() {
@@ -137,7 +138,8 @@ std::optional<ReceivedMessage> FrameParser::finish_small() {
                          all.first(header_->head_bytes),
                          all.subspan(header_->head_bytes),
                          nullptr,
-                         header_->kind == FrameKind::exchange};
+                         header_->kind == FrameKind::exchange,
+                         header_->kind == FrameKind::notices};
 }
 
 }  // namespace raftkit::wire

@@ -76,7 +76,7 @@ class FrameParser {
   std::optional<FrameHeader> header_;   ///< of the frame whose body is awaited
   bool direct_ = false;                 ///< that body goes to its assembly, not through buffer_
   std::size_t body_received_ = 0;       ///< if so, how much of it is there
-  std::array<Assembly, 4> assemblies_;  ///< by FrameKind; there is none for pings
+  std::array<Assembly, 5> assemblies_;  ///< by FrameKind; there is none for pings
 };
 
 }  // namespace raftkit::wire

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <string>
 
 #include "wire/crc32c.hpp"
 
@@ -47,7 +48,7 @@ std::span<const std::span<const std::byte>> WriteBatch::buffers() {
 }
 
 FrameWriter::FrameWriter(ConnectionSeed seed, std::size_t max_message_bytes)
-    : seed_(seed), encoder_(max_message_bytes) {}
+    : seed_(seed), max_message_bytes_(max_message_bytes), encoder_(max_message_bytes) {}
 
 bool FrameWriter::is_busy(MessageClass message_class) const {
   return pending_[static_cast<std::size_t>(message_class)].busy;
@@ -59,27 +60,37 @@ Result<void> FrameWriter::begin(Envelope envelope) {
     return Error(Errc::invalid_argument,
                  "the previous message of this class is not completely written");
   if (auto encoded = encoder_.encode(std::move(envelope), slot.message); !encoded) return encoded;
-  slot.busy = true;
-  slot.sent = slot.payload = slot.payload_offset = 0;
+  const bool is_control = slot.message.message_class == MessageClass::control;
+  slot.begin(is_control ? FrameKind::control : FrameKind::bulk);
+  return {};
+}
+
+Result<void> FrameWriter::begin(const Notices& notices) {
+  if (const std::size_t size = size_bytes(notices); size > max_message_bytes_) {
+    return Error(Errc::message_too_large,
+                 "notices of " + std::to_string(size) + " bytes are over the limit of " +
+                     std::to_string(max_message_bytes_) + "; raise max_message_bytes");
+  }
+  Pending& slot = pending(MessageClass::control);
+  wire::encode(notices, slot.message);
+  slot.begin(FrameKind::notices);
   return {};
 }
 
 void FrameWriter::begin(Exchange exchange) {
   wire::encode(exchange, exchange_.message);
-  exchange_.busy = true;
-  exchange_.sent = exchange_.payload = exchange_.payload_offset = 0;
+  exchange_.begin(FrameKind::exchange);
 }
 
 void FrameWriter::write_frame(MessageClass message_class, WriteBatch& batch) {
-  const bool is_control = message_class == MessageClass::control;
-  write_frame(is_control ? FrameKind::control : FrameKind::bulk, pending(message_class), batch);
+  write_frame(pending(message_class), batch);
 }
 
-void FrameWriter::write_frame(FrameKind kind, Pending& slot, WriteBatch& batch) {
+void FrameWriter::write_frame(Pending& slot, WriteBatch& batch) {
   if (!slot.busy) return;
 
   FrameHeader header;
-  header.kind = kind;
+  header.kind = slot.kind;
   header.body_bytes =
       static_cast<std::uint32_t>(std::min(kMaxFrameBodyBytes, slot.message.bytes - slot.sent));
   header.offset = static_cast<std::uint32_t>(slot.sent);

@@ -13,6 +13,7 @@
 #include "wire/codec.hpp"
 #include "wire/exchange.hpp"
 #include "wire/framing.hpp"
+#include "wire/notices.hpp"
 
 namespace raftkit::wire {
 
@@ -68,6 +69,8 @@ class FrameWriter {
   /// Takes a message. Errors: as Encoder::encode, and invalid_argument if one of its class is
   /// unfinished; nothing of the message is sent then.
   [[nodiscard]] Result<void> begin(Envelope envelope);
+  /// Takes notices as the next control message; none may be unfinished. Errors: message_too_large.
+  [[nodiscard]] Result<void> begin(const Notices& notices);
 
   /// Adds the next frame of the unfinished message of this class, if there is one.
   void write_frame(MessageClass message_class, WriteBatch& batch);
@@ -76,15 +79,21 @@ class FrameWriter {
   /// Takes a request or a reply: none may be unfinished, and the caller has seen to its size.
   void begin(Exchange exchange);
   /// Adds its next frame, if there is one.
-  void write_exchange_frame(WriteBatch& batch) {
-    write_frame(FrameKind::exchange, exchange_, batch);
-  }
+  void write_exchange_frame(WriteBatch& batch) { write_frame(exchange_, batch); }
 
   void write_ping(WriteBatch& batch, PingTimes times = {});
 
  private:
   struct Pending {
+    /// Starts on `message`, which has just been encoded.
+    void begin(FrameKind of_frames) {
+      kind = of_frames;
+      busy = true;
+      sent = payload = payload_offset = 0;
+    }
+
     EncodedMessage message;
+    FrameKind kind = FrameKind::control;
     bool busy = false;
     std::size_t sent = 0;            ///< bytes of the message
     std::size_t payload = 0;         ///< the next to send from
@@ -94,10 +103,11 @@ class FrameWriter {
   Pending& pending(MessageClass message_class) {
     return pending_[static_cast<std::size_t>(message_class)];
   }
-  void write_frame(FrameKind kind, Pending& slot, WriteBatch& batch);
+  void write_frame(Pending& slot, WriteBatch& batch);
   std::uint32_t append_body(Pending& pending, std::size_t size, WriteBatch& batch);
 
   ConnectionSeed seed_;
+  std::size_t max_message_bytes_;
   Encoder encoder_;
   std::uint64_t next_sequence_ = 0;
   std::array<Pending, 2> pending_;

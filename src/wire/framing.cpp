@@ -79,7 +79,7 @@ Result<FrameHeader> decode_frame_header(std::span<const std::byte> bytes,
     return Error(Errc::malformed,
                  "unknown frame format version " + std::to_string(std::to_integer<int>(bytes[2])));
   const auto kind = std::to_integer<std::uint8_t>(bytes[3]);
-  if (kind > static_cast<std::uint8_t>(FrameKind::exchange))
+  if (kind > static_cast<std::uint8_t>(FrameKind::notices))
     return Error(Errc::malformed, "unknown frame type " + std::to_string(kind));
 
   FrameHeader header;

@@ -18,6 +18,8 @@
 // not wait behind a large append. A ping is a header without a message: it shows that the sender
 // lives. Requests beside the log, and their replies, have a kind of their own, which raftkit
 // 0.1.0 takes for damage: only peers that speak version 2 of the protocol are sent it.
+// The notices of hosts have a kind, too. They are control messages, so their frames never stand
+// between those of another one. Notices and groups other than 0 need version 3.
 //
 // The header has a checksum of its own, because a length must not be believed, and not even waited
 // for, before it is known to be what was sent. The seed comes from numbers that both sides of a
@@ -39,7 +41,7 @@ inline constexpr std::size_t kFrameHeaderBytes = 44;
 inline constexpr std::size_t kMaxFrameBodyBytes = 65536;
 
 /// On the wire: never reuse a value.
-enum class FrameKind : std::uint8_t { control = 0, bulk = 1, ping = 2, exchange = 3 };
+enum class FrameKind : std::uint8_t { control = 0, bulk = 1, ping = 2, exchange = 3, notices = 4 };
 
 struct FrameHeader {
   FrameKind kind = FrameKind::ping;

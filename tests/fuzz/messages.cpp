@@ -52,8 +52,8 @@ class FrameMaker {
 
   std::string frame() {
     constexpr auto kPing = static_cast<std::uint8_t>(wire::FrameKind::ping);
-    const std::uint8_t kind = input_.byte() % 4;
-    if (kind >= kPing) return encoded(header_of(kind, {}, 0), {});
+    const auto kind = static_cast<std::uint8_t>(input_.byte() % (pending_.size() + 1));
+    if (kind == kPing || kind == pending_.size()) return encoded(header_of(kind, {}, 0), {});
     Pending& message = pending_.at(kind);
     if (message.written == message.bytes.size()) begin(message);
     const std::size_t left = message.bytes.size() - message.written;
@@ -95,7 +95,7 @@ class FrameMaker {
   }
 
   Input& input_;
-  std::array<Pending, 2> pending_;
+  std::array<Pending, 5> pending_;  ///< by wire::FrameKind
   std::uint64_t sequence_ = 0;
 };
 
@@ -114,6 +114,12 @@ void check_encoding(const Envelope& envelope) {
   const auto again = wire::Decoder(kMaxMessageBytes).decode(received);
   require(again.has_value(), message_name(envelope.message), " cannot be decoded again");
   require(*again == envelope, message_name(envelope.message), " decodes to something else");
+}
+
+void check_notices(const wire::ReceivedMessage& received) {
+  const auto notices = wire::decode_notices(received);
+  if (!notices) return;
+  require(notices->body.view() == text_of(received.payloads), "other notices than were received");
 }
 
 /// As much of `bytes` as there is room for; returns how much that is.
@@ -155,6 +161,7 @@ void receive(std::string_view bytes, std::size_t step) {
       if (!*message) break;
       require((*message)->head.size() + (*message)->payloads.size() <= kMaxMessageBytes,
               "a message over the limit");
+      if ((*message)->is_notices) check_notices(**message);
       const auto envelope = decoder.decode(**message);
       if (!envelope) continue;
       require(payload_bytes(envelope->message) == (*message)->payloads.size(),
@@ -169,6 +176,7 @@ std::vector<Message> messages() {
   AppendRequest append{{Term{1}, Index{3}}, Index{2}, {}};
   append.entries.push_back(testing::entry(1, 4, "four"));
   append.entries.push_back(testing::entry(2, 5, ""));
+  append.entries.push_back({{Term{2}, Index{6}}, EntryType::hollow, {}});
   ProposeRequest propose{{1, 2}, {}};
   propose.proposals.push_back({EntryType::normal, Bytes::copy_of("command")});
   propose.proposals.push_back({EntryType::membership, {}});
@@ -176,7 +184,7 @@ std::vector<Message> messages() {
           VoteResponse{VoteKind::pre_vote, true, {Term{1}, Index{3}}, true},
           append,
           AppendResponse{Index{3}, AppendResponse::Rejection{{Term{1}, Index{2}}}},
-          HeartbeatRequest{Index{3}, 5},
+          HeartbeatRequest{Index{3}, 5, true},
           HeartbeatResponse{5},
           SnapshotRequest{testing::snapshot(1, 3)},
           TransferRequest{NodeId{2}},
@@ -202,7 +210,21 @@ std::string sent(const Envelope& envelope) {
   return bytes;
 }
 
-/// The same in two frames; all that is wrong is left out.
+/// Notices, and a message with a group and member IDs.
+std::string sent_by_a_host() {
+  Envelope envelope{GroupId{7}, NodeId{1}, NodeId{2}, Term{9}, TimeoutNow{}};
+  envelope.from_member = NodeId{3};
+  envelope.to_member = NodeId{4};
+  wire::FrameWriter writer(kSeed, kMaxMessageBytes);
+  wire::WriteBatch batch;
+  static_cast<void>(writer.begin(wire::Notices{NodeId{1}, NodeId{2}, Bytes::copy_of("notices")}));
+  writer.write_frame(MessageClass::control, batch);
+  static_cast<void>(writer.begin(envelope));
+  writer.write_frame(MessageClass::control, batch);
+  return std::string(text_of(batch.buffers().front()));
+}
+
+/// `envelope` in two frames; all that is wrong is left out.
 Recipe made(const Envelope& envelope) {
   wire::EncodedMessage encoded;
   static_cast<void>(wire::Encoder(kMaxMessageBytes).encode(envelope, encoded));
@@ -239,6 +261,8 @@ std::vector<std::string> examples() {
                         .rest(std::string(made(envelope))));
   }
   testing::require(found.size() == 2 * kKinds, "not all kinds of messages are there");
+  found.push_back(
+      Recipe().number(100).byte(static_cast<std::uint8_t>(Form::raw)).rest(sent_by_a_host()));
   return found;
 }
 

@@ -178,6 +178,7 @@ MembershipChange change_example() {
   MembershipChange change;
   change.transition = Transition::joint_implicit;
   change.steps = {{MemberOperation::update, member_example(), true},
+                  {MemberOperation::make_witness, {NodeId{2}, {}, {}, {}, {}}},
                   {MemberOperation::remove, {NodeId{1}, {}, {}, {}, {}}}};
   change.context = Bytes::copy_of("context");
   return change;

@@ -19,7 +19,15 @@ namespace {
 namespace wal = storage::wal;
 using testing::Batch;
 using testing::require;
-using Record = std::variant<PersistBatch, wal::Compaction, wal::Checkpoint>;
+struct Replica {
+  ReplicaId id;
+  bool is_erased = false;
+};
+using Record = std::variant<PersistBatch, wal::Compaction, wal::Checkpoint, Replica>;
+
+bool is_same(const Replica& left, const Replica& right) {
+  return left.id == right.id && left.is_erased == right.is_erased;
+}
 
 bool is_same(const PersistBatch& left, const PersistBatch& right) {
   return left.group == right.group && left.hard_state == right.hard_state &&
@@ -51,6 +59,8 @@ void encode(const Record& record, std::string& target) {
     wal::encode_compaction(*compaction, target);
   if (const auto* checkpoint = std::get_if<wal::Checkpoint>(&record))
     wal::encode_checkpoint(*checkpoint, target);
+  if (const auto* replica = std::get_if<Replica>(&record))
+    (replica->is_erased ? wal::encode_erased : wal::encode_begun)(replica->id, target);
 }
 
 struct Payloads {
@@ -68,6 +78,8 @@ Result<std::vector<Record>> decode(std::string_view frame, const Payloads& wante
   records.batch = keep;
   records.compaction = keep;
   records.checkpoint = keep;
+  records.begun = [&](ReplicaId id) { return keep(Replica{id, false}); };
+  records.erased = [&](ReplicaId id) { return keep(Replica{id, true}); };
   records.first_payload = wanted.first;
   records.last_payload = wanted.last;
   if (auto decoded = wal::decode_records(frame, records); !decoded)
@@ -80,7 +92,7 @@ constexpr Payloads kNone{Index{1}, Index{0}};
 
 bool has_membership(const Record& record) {
   const auto* batch = std::get_if<PersistBatch>(&record);
-  return batch == nullptr || batch->snapshot;
+  return batch == nullptr ? !std::holds_alternative<Replica>(record) : batch->snapshot.has_value();
 }
 
 /// What others rely on without looking again.
@@ -120,12 +132,14 @@ wal::Checkpoint checkpoint() {
 }  // namespace
 
 std::vector<std::string> examples() {
-  std::vector<std::string> found(4);
+  std::vector<std::string> found(5);
   wal::encode_batch(Batch().vote(3, 2).append_range(3, 1, 3), found[0]);
   wal::encode_batch(Batch().truncate(3).append(4, 3, "three"), found[1]);
   wal::encode_batch(Batch(GroupId{7}).install(2, 5).commit(4, 2), found[1]);
   wal::encode_compaction({GroupId{}, testing::snapshot(3, 2), Index{2}}, found[2]);
   wal::encode_checkpoint(checkpoint(), found[3]);
+  wal::encode_erased({GroupId{7}, NodeId{1}}, found[4]);
+  wal::encode_begun({GroupId{7}, NodeId{2}}, found[4]);
   return found;
 }
 

@@ -35,6 +35,8 @@ constexpr std::size_t kLargeEntryBytes = 40 << 10;
 /// Of the room in a segment; what is more counts bytes.
 constexpr std::uint64_t kMostSectors = 256;
 constexpr std::uint64_t kMostLookAlikes = 100;
+/// A change with these bits begins or erases a replica.
+constexpr std::uint8_t kOfReplica = 0xc0;
 
 enum class Part : std::uint8_t {
   end = 0,
@@ -170,8 +172,12 @@ class Writer {
       for (std::uint64_t at = 0; at < count; ++at)
         add_change(payload);
     } else if (part == Part::checkpoint) {
-      for (const auto& [group, log] : logs_)
+      for (const auto& [group, log] : logs_) {
         wal::encode_checkpoint({group, log}, payload);
+        if (members_.contains(group)) wal::encode_begun({group, members_.at(group)}, payload);
+      }
+      for (const ReplicaId& replica : erased_)
+        wal::encode_erased(replica, payload);
     } else {
       payload = input_.text();
     }
@@ -182,10 +188,14 @@ class Writer {
 
   void add_change(std::string& payload) {
     const GroupId group{input_.below(2)};
-    LoadedLog& log = logs_.try_emplace(group, storage::empty_log()).first->second;
-    LoadedLog changed = log;
     constexpr unsigned kCompacts = 0x80;
     const unsigned parts = input_.byte();
+    if ((parts & kOfReplica) == kOfReplica) {
+      add_replica({group, NodeId{parts / 2 % 4}}, parts % 2 != 0, payload);
+      return;
+    }
+    LoadedLog& log = logs_.try_emplace(group, storage::empty_log()).first->second;
+    LoadedLog changed = log;
     if ((parts & kCompacts) != 0) {
       const auto snapshot = near_snapshot(log);
       const Index keep_from{input_.near(snapshot.last.index.value)};
@@ -196,6 +206,20 @@ class Writer {
     const PersistBatch batch = near_batch(group, log, parts);
     wal::encode_batch(batch, payload);
     if (storage::apply(changed, batch)) log = std::move(changed);
+  }
+
+  void add_replica(const ReplicaId& replica, bool is_erased, std::string& payload) {
+    if (!is_erased) {
+      wal::encode_begun(replica, payload);
+      logs_.try_emplace(replica.group, storage::empty_log());
+      members_[replica.group] = replica.member;
+      return;
+    }
+    wal::encode_erased(replica, payload);
+    erased_.insert(replica);
+    if (members_.contains(replica.group) && members_.at(replica.group) != replica.member) return;
+    logs_.erase(replica.group);
+    members_.erase(replica.group);
   }
 
   PersistBatch near_batch(GroupId group, const LoadedLog& log, unsigned parts) {
@@ -234,6 +258,8 @@ class Writer {
   std::uint64_t next_ = wal::kFirstSequence;
   std::vector<std::uint64_t> ends_;    // of this segment's header and frames
   std::map<GroupId, LoadedLog> logs_;  // as the changes so far would have them
+  std::map<GroupId, NodeId> members_;
+  storage::Tombstones erased_;
 };
 
 Result<std::unique_ptr<LogStorage>> open(MemoryDisk& disk) {
@@ -521,6 +547,21 @@ std::vector<std::string> examples() {
                       .frame(Part::mark, Recipe().text("").number(kFullSegment))
                       .frame(Part::seal, Recipe().text(""))
                       .next_segment()
+                      .done());
+  const auto replica = [](unsigned member, unsigned erases) {
+    const auto parts = static_cast<std::uint8_t>(kOfReplica + 2 * member + erases);
+    return Recipe().number(0).number(0).byte(parts);
+  };
+  found.push_back(Example(kWholeSegment)
+                      .frame(Part::checkpoint)
+                      .frame(Part::changes, replica(1, 0))
+                      .frame(Part::changes, entries({"one", "two"}))
+                      .frame(Part::changes, replica(1, 1))
+                      .frame(Part::changes, replica(2, 0))
+                      .frame(Part::changes, entries({"again"}))
+                      .frame(Part::seal, Recipe().text(""))
+                      .next_segment()
+                      .frame(Part::checkpoint)
                       .done());
   found.push_back(
       Example(kSealFits).frame(Part::checkpoint).frame(Part::changes, entries({"one"})).done());

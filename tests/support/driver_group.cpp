@@ -7,7 +7,7 @@
 namespace raftkit::test {
 
 DriverGroup::DriverGroup(Options options) {
-  const MembershipPtr membership = voters(options.voters);
+  const MembershipPtr membership = options.founders ? options.founders : voters(options.voters);
   std::vector<NodeId> everybody = membership->voters;
   for (const std::uint64_t id : options.joining)
     everybody.emplace_back(id);
@@ -15,6 +15,7 @@ DriverGroup::DriverGroup(Options options) {
     driver::DriverOptions own;
     own.raft.id = id;
     own.self = {id, "n" + to_string(id), {}, StoreId{100 + id.value}, {}};
+    own.self.is_witness = membership->is_witness(id);
     own.incarnation = id.value;
     own.snapshots = {.snapshot_count = 1'000'000,
                      .snapshot_bytes = 1'000'000'000,

@@ -101,6 +101,7 @@ class DriverGroup {
     bool start = true;
     std::set<std::uint64_t> joining = {};  ///< they know the voters, and nobody knows them
     std::uint64_t term = 1;                ///< in which they were when they were last here
+    MembershipPtr founders = nullptr;      ///< if set, it replaces `voters`
   };
 
   /// All are connected with each other from the start.

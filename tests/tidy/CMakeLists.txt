@@ -10,7 +10,7 @@ add_test(NAME tidy/shell COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_shell.sh ${PR
 if(NOT RAFTKIT_SANITIZE)  # sanitizers bring symbols of their own
   add_test(NAME tidy/symbols COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_symbols.sh $<TARGET_FILE:raftkit_base>
                                      $<TARGET_FILE:raftkit_core> $<TARGET_FILE:raftkit_driver>
-                                     $<TARGET_FILE:raftkit_sessions>)
+                                     $<TARGET_FILE:raftkit_hub> $<TARGET_FILE:raftkit_sessions>)
   set_tests_properties(tidy/symbols PROPERTIES LABELS tidy)
 endif()
 foreach(rule IN ITEMS citations links mutants mutexes platform)

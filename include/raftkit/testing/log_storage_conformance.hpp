@@ -45,7 +45,8 @@ struct LogStorageSuiteOptions {
 
 using LogStorageCase = ConformanceCase;
 
-/// Those that the subject can be tried with.
+/// Those that the subject can be tried with. The cases for raftkit/shared_log.hpp pass without
+/// checking anything, and say so, if the log does not implement SharedLog.
 [[nodiscard]] std::vector<std::string> log_storage_case_names(const LogStorageSubject& subject);
 
 /// Runs one case. An unknown name fails.

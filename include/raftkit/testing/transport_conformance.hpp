@@ -58,7 +58,8 @@ using TransportNetworkFactory = std::function<std::unique_ptr<TransportNetwork>(
 
 [[nodiscard]] std::vector<std::string> transport_case_names();
 
-/// Runs one case. An unknown name fails.
+/// Runs one case. An unknown name fails. If the transport is not a GroupTransport, the cases for
+/// hosts pass with a `what` that begins with "skipped".
 [[nodiscard]] TransportCase run_transport_case(std::string_view name,
                                                const TransportNetworkFactory& factory,
                                                const TransportSuiteOptions& options = {});

@@ -3,6 +3,8 @@
 // The files of a snapshot lie in the tree NUMBER.files. The snapshot exists from the moment at
 // which the index commits a reference to that tree, which happens after the tree is durable. A tree
 // without a reference is removed, so an interruption at any step leaves only unused trees behind.
+#include "storage/snapshots/unpacking_store.hpp"
+
 #include <array>
 #include <mutex>
 #include <optional>
@@ -20,7 +22,6 @@ namespace raftkit::storage {
 
 namespace {
 
-constexpr std::string_view kTreeSuffix = ".files";
 constexpr std::string_view kTreeReferenceMagic = "rkittree";
 constexpr std::uint32_t kTreeReferenceVersion = 1;
 constexpr std::size_t kTreeReferenceBytes = 8 + 4 + 8 + 4;

@@ -13,11 +13,16 @@ namespace raftkit::storage::wal {
 namespace {
 
 constexpr std::string_view kHeaderMagic = "rkwalseg";
-constexpr std::uint32_t kVersion = 1;
 constexpr std::size_t kChecksumEnd = 8;  // magic and checksum, which it does not cover
 
 /// On disk: never reuse a value.
-enum class RecordKind : std::uint8_t { batch = 1, compaction = 2, checkpoint = 3 };
+enum class RecordKind : std::uint8_t {
+  batch = 1,
+  compaction = 2,
+  checkpoint = 3,
+  erased = 4,
+  begun = 5
+};
 
 /// On disk: never reuse a bit.
 constexpr std::uint8_t kHasHardState = 1;
@@ -41,7 +46,7 @@ std::uint32_t crc_of(std::string_view bytes, std::uint32_t seed = 0) {
 
 std::string header_start(const SegmentId& segment) {
   std::string header(kHeaderMagic);
-  put<std::uint32_t>(header, kVersion);
+  put<std::uint32_t>(header, segment.version);
   return header + bytes_of_id(segment);
 }
 
@@ -133,7 +138,6 @@ Result<Compaction> take_compaction(RecordReader& reader, GroupId group) {
 }
 
 Result<Checkpoint> take_checkpoint(RecordReader& reader, GroupId group) {
-  constexpr std::size_t kRunBytes = 16;
   Checkpoint checkpoint{group, {}};
   LoadedLog& log = checkpoint.log;
   const auto flags = reader.take<std::uint8_t>();
@@ -145,7 +149,7 @@ Result<Checkpoint> take_checkpoint(RecordReader& reader, GroupId group) {
   log.base = take_id(reader);
   log.last = Index{reader.take<std::uint64_t>()};
   const auto runs = reader.take<std::uint32_t>();
-  if (runs > reader.rest().size() / kRunBytes)
+  if (runs > reader.rest().size() / kTermRunBytes)
     return corrupt("the term count exceeds the size of the record");
   for (std::uint32_t at = 0; at < runs; ++at) {
     const Index first{reader.take<std::uint64_t>()};
@@ -155,12 +159,40 @@ Result<Checkpoint> take_checkpoint(RecordReader& reader, GroupId group) {
   return checkpoint;
 }
 
+Result<ReplicaId> take_erased(RecordReader& reader, GroupId group) {
+  return ReplicaId{group, NodeId{reader.take<std::uint64_t>()}};
+}
+
+Result<ReplicaId> take_begun(RecordReader& reader, GroupId group) {
+  const NodeId member{reader.take<std::uint64_t>()};
+  if (member == NodeId{0} && !reader.failed()) return corrupt("a replica has the member ID 0");
+  return ReplicaId{group, member};
+}
+
 template <class Record, class Call>
 Result<void> hand_on(const RecordReader& reader, Result<Record> record, const Call& call) {
   if (!record) return std::move(record).error();
   if (reader.failed()) return corrupt("a record is truncated");
   if (!call) return corrupt("a record of this type is not allowed in this frame");
   return call(*std::move(record));
+}
+
+Result<void> take_record(RecordReader& reader, const Records& records) {
+  const auto kind = static_cast<RecordKind>(reader.take<std::uint8_t>());
+  const GroupId group{reader.take<std::uint64_t>()};
+  switch (kind) {
+    case RecordKind::batch:
+      return hand_on(reader, take_batch(reader, group, records), records.batch);
+    case RecordKind::compaction:
+      return hand_on(reader, take_compaction(reader, group), records.compaction);
+    case RecordKind::checkpoint:
+      return hand_on(reader, take_checkpoint(reader, group), records.checkpoint);
+    case RecordKind::erased:
+      return hand_on(reader, take_erased(reader, group), records.erased);
+    case RecordKind::begun:
+      return hand_on(reader, take_begun(reader, group), records.begun);
+  }
+  return corrupt("unknown record type", kNewer);
 }
 
 }  // namespace
@@ -178,17 +210,17 @@ Result<SegmentHeader> decode_header(std::string_view bytes) {
   RecordReader reader(bytes);
   if (reader.take_bytes(kHeaderMagic.size()) != kHeaderMagic)
     return corrupt("the file is not a write-ahead log segment");
-  const auto version = reader.take<std::uint32_t>();
   SegmentId segment;
+  segment.version = reader.take<std::uint32_t>();
   segment.log = {reader.take<std::uint64_t>(), reader.take<std::uint64_t>()};
   segment.sequence = reader.take<std::uint64_t>();
   const auto file_bytes = reader.take<std::uint64_t>();
   const std::size_t checked = bytes.size() - reader.rest().size();
   if (reader.take<std::uint32_t>() != crc_of(bytes.substr(0, checked)))
     return corrupt("header checksum mismatch");
-  if (version != kVersion)
-    return corrupt("the file has format version " + std::to_string(version) +
-                   ", but this release reads version " + std::to_string(kVersion) +
+  if (segment.version < kFirstVersion || segment.version > kReplicaVersion)
+    return corrupt("the file has format version " + std::to_string(segment.version) +
+                   ", but this release reads versions 1 to " + std::to_string(kReplicaVersion) +
                    ": it may have been written by a newer release");
   return SegmentHeader{segment, file_bytes};
 }
@@ -279,26 +311,34 @@ void encode_checkpoint(const Checkpoint& checkpoint, std::string& target) {
   }
 }
 
+void encode_begun(const ReplicaId& replica, std::string& target) {
+  begin_record(target, RecordKind::begun, replica.group);
+  put<std::uint64_t>(target, replica.member.value);
+}
+
+void encode_erased(const ReplicaId& replica, std::string& target) {
+  begin_record(target, RecordKind::erased, replica.group);
+  put<std::uint64_t>(target, replica.member.value);
+}
+
+std::size_t checkpoint_record_bytes(const LoadedLog& log) {
+  std::string record;
+  encode_checkpoint({GroupId{}, log}, record);
+  return record.size();
+}
+
 Result<void> decode_records(std::string_view frame, const Records& records) {
-  RecordReader reader(frame);
-  while (!reader.rest().empty()) {
-    const auto kind = static_cast<RecordKind>(reader.take<std::uint8_t>());
-    const GroupId group{reader.take<std::uint64_t>()};
-    Result<void> done = corrupt("unknown record type", kNewer);
-    switch (kind) {
-      case RecordKind::batch:
-        done = hand_on(reader, take_batch(reader, group, records), records.batch);
-        break;
-      case RecordKind::compaction:
-        done = hand_on(reader, take_compaction(reader, group), records.compaction);
-        break;
-      case RecordKind::checkpoint:
-        done = hand_on(reader, take_checkpoint(reader, group), records.checkpoint);
-        break;
-    }
-    if (!done) return done;
+  while (!frame.empty()) {
+    if (auto done = decode_record(frame, records); !done) return done;
   }
   return {};
+}
+
+Result<void> decode_record(std::string_view& rest, const Records& records) {
+  RecordReader reader(rest);
+  auto done = take_record(reader, records);
+  rest = reader.rest();
+  return done;
 }
 
 }  // namespace raftkit::storage::wal

@@ -24,13 +24,19 @@
 #include <vector>
 
 #include "raftkit/log_storage.hpp"
+#include "raftkit/shared_log.hpp"
 
 namespace raftkit::storage::wal {
 
-/// Which log a segment belongs to, and where it stands there.
+inline constexpr std::uint32_t kFirstVersion = 1;
+/// Adds the records of begun and erased replicas.
+inline constexpr std::uint32_t kReplicaVersion = 2;
+
+/// Which log a segment belongs to, where it stands there, and its format.
 struct SegmentId {
   std::array<std::uint64_t, 2> log{};
   std::uint64_t sequence = 0;
+  std::uint32_t version = kFirstVersion;
 
   friend bool operator==(const SegmentId&, const SegmentId&) = default;
 };
@@ -88,11 +94,7 @@ std::uint32_t finish_frame(std::span<char> frame,
                                      std::string_view header,
                                      std::string_view payload);
 
-struct Compaction {
-  GroupId group;
-  SnapshotMeta snapshot;
-  Index keep_from;
-};
+using Compaction = LogCompaction;
 
 /// A log without its entries.
 struct Checkpoint {
@@ -104,12 +106,20 @@ struct Checkpoint {
 void encode_batch(const PersistBatch& batch, std::string& target);
 void encode_compaction(const Compaction& compaction, std::string& target);
 void encode_checkpoint(const Checkpoint& checkpoint, std::string& target);
+void encode_begun(const ReplicaId& replica, std::string& target);
+void encode_erased(const ReplicaId& replica, std::string& target);
+
+inline constexpr std::size_t kReplicaRecordBytes = 17;  ///< of a begun or an erased replica
+inline constexpr std::size_t kTermRunBytes = 16;        ///< of each term in a checkpoint record
+[[nodiscard]] std::size_t checkpoint_record_bytes(const LoadedLog& log);
 
 /// What to do with what a frame holds; a record that nobody asked for does not belong there.
 struct Records {
   std::function<Result<void>(PersistBatch)> batch;
   std::function<Result<void>(Compaction)> compaction;
   std::function<Result<void>(Checkpoint)> checkpoint;
+  std::function<Result<void>(ReplicaId)> begun;
+  std::function<Result<void>(ReplicaId)> erased;
   /// Entries [first, last] get their payloads, as copies; those of others are left empty.
   Index first_payload{1};
   Index last_payload{0};
@@ -118,5 +128,7 @@ struct Records {
 /// Calls for each record in a frame, in order, until one is refused. Errors: corrupt_data, with a
 /// reason but no place; what was returned by a call.
 [[nodiscard]] Result<void> decode_records(std::string_view frame, const Records& records);
+/// Does the same for the first record only, and removes it from `rest`.
+[[nodiscard]] Result<void> decode_record(std::string_view& rest, const Records& records);
 
 }  // namespace raftkit::storage::wal

@@ -1,16 +1,16 @@
 // Where a group's entries lie in the segments.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "raftkit/types.hpp"
 
 namespace raftkit::storage::wal {
 
-/// Of a frame.
+/// Of a frame or a record.
 struct Place {
   std::uint64_t sequence = 0;
   std::uint64_t offset = 0;
@@ -18,77 +18,60 @@ struct Place {
   friend bool operator==(const Place&, const Place&) = default;
 };
 
-/// Knows a place for some entries only: the others follow it in the same segment. Owner: the log.
+/// The record of a batch as it lies in a segment.
+struct StoredBatch {
+  Place frame;
+  std::uint64_t offset = 0;  ///< of the record in the segment
+  std::string_view record;
+};
+
+/// An index of one group's entries. In a log with several groups it has the position and checksum
+/// of each batch, so that a read fetches nothing of other groups. A group that is alone in its log
+/// needs much less memory: the index has only the start of each *run* of about 64 KiB of frames.
+/// Owner: the log.
 class Places {
  public:
-  /// Entries [first, last], all of them in one frame.
+  /// Entries [first, last], all of them in one batch or in one run.
   struct Piece {
     Index first;
     Index last;
-    Place from;  ///< they lie in this frame or in those behind it
+    Place from;  ///< of the batch's record, or of the run's first frame
+    bool is_run = false;
+    std::uint32_t length = 0;  ///< of the batch's record
+    std::uint32_t crc = 0;     ///< of the batch's record
   };
 
-  /// Entries from `first` on were appended by the frame at `place`.
-  void appended(Index first, const Place& place) {
-    if (!is_continued_ || points_.empty() || points_.back().place.sequence != place.sequence ||
-        place.offset - points_.back().place.offset >= kApartBytes)
-      points_.push_back({first, place});
-    is_continued_ = true;
-  }
+  /// Entries from `first` on were appended by `batch`.
+  void appended(Index first, const StoredBatch& batch, bool is_alone);
   /// Entries from `from` on are gone.
-  void truncated(Index from) {
-    while (!points_.empty() && points_.back().first >= from)
-      points_.pop_back();
-    // What follows replaces entries that still lie behind the last place.
-    is_continued_ = false;
-  }
-  void cleared() {
-    points_.clear();
-    is_continued_ = false;
-  }
+  void truncated(Index from);
+  void cleared() { *this = {}; }
   /// Entries before `first` are gone.
-  void forgot_before(Index first) {
-    const auto holds = point_of(first);
-    if (holds != points_.end()) points_.erase(points_.begin(), holds);
-  }
+  void forgot_before(Index first);
 
   /// Where [first, last] lie, in this order, or where its front does, about `bytes` of it; empty if
   /// `first` is not known.
-  [[nodiscard]] std::vector<Piece> find(Index first, Index last, std::size_t bytes) const {
-    const std::size_t most = 2 + bytes / kApartBytes;
-    std::vector<Piece> pieces;
-    for (auto point = point_of(first);
-         point != points_.end() && point->first <= last && pieces.size() < most;
-         ++point) {
-      const auto next = std::next(point);
-      const Index end = next == points_.end() ? last : std::min(last, next->first - 1);
-      pieces.push_back({std::max(first, point->first), end, point->place});
-    }
-    return pieces;
-  }
-  [[nodiscard]] std::optional<Place> place_of(Index index) const {
-    const auto point = point_of(index);
-    return point == points_.end() ? std::nullopt : std::optional(point->place);
-  }
+  [[nodiscard]] std::vector<Piece> find(Index first, Index last, std::size_t bytes) const;
+  [[nodiscard]] std::optional<Place> place_of(Index index) const;
+  /// Estimates the size on disk of the entries [first, last], which are all that the group holds.
+  [[nodiscard]] std::uint64_t live_bytes(Index first, Index last) const;
 
  private:
-  /// What has to be read to reach an entry is at most this much, and a frame.
+  /// What has to be read to reach an entry of a run is at most this much, and a frame.
   static constexpr std::uint64_t kApartBytes = 64 << 10;
 
   struct Point {
     Index first;
     Place place;
+    std::uint32_t length = 0;  // of the batch, or of all batches of the run
+    std::uint32_t crc = 0;
   };
-  /// The last one that does not lie behind `index`.
-  [[nodiscard]] std::vector<Point>::const_iterator point_of(Index index) const {
-    const auto behind = std::upper_bound(
-        points_.begin(), points_.end(), index, [](Index wanted, const Point& point) {
-          return wanted < point.first;
-        });
-    return behind == points_.begin() ? points_.end() : std::prev(behind);
-  }
+  /// The position of the last point that does not lie behind `index`, or the number of points.
+  [[nodiscard]] std::size_t point_of(Index index) const;
 
   std::vector<Point> points_;  // ascending
+  std::size_t runs_ = 0;       // so many points at the front are runs
+  std::uint64_t bytes_ = 0;    // the sum of the points' lengths
   bool is_continued_ = false;
 };
 

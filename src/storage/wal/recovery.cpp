@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "storage/wal/checkpoint_reader.hpp"
 #include "storage/wal/writer.hpp"
 
 namespace raftkit::storage::wal {
@@ -154,8 +155,9 @@ class Recovery {
   /// Whoever makes a segment leaves room for its checkpoint, and whoever writes to it for its seal.
   Result<void> check_room(const Segment& segment, const SegmentScan& scan) const {
     const bool is_empty = scan.offset() == kHeaderBytes;
-    const std::uint64_t needed = is_empty ? Writer::size_for(checkpoint_of(found_.groups).size())
-                                          : scan.offset() + kFrameBytes;
+    const std::uint64_t needed =
+        is_empty ? Writer::size_for(checkpoint_of(found_.groups, found_.erased).size())
+                 : scan.offset() + kFrameBytes;
     if (needed <= segment.size()) return {};
     return segment.damaged(scan.offset(),
                            is_empty ? "the segment is too small for its checkpoint"
@@ -182,11 +184,10 @@ class Recovery {
   }
 
   Result<void> take_batches(std::string_view payload, const Place& place) {
+    std::optional<PersistBatch> batch;
     Records records;
-    records.batch = [&](const PersistBatch& batch) -> Result<void> {
-      Group& group = found_.groups[batch.group];
-      if (auto applied = apply(group.log, batch); !applied) return applied;
-      group.took(batch, place);
+    records.batch = [&](PersistBatch decoded) -> Result<void> {
+      batch = std::move(decoded);
       return {};
     };
     records.compaction = [&](const Compaction& compaction) -> Result<void> {
@@ -195,13 +196,43 @@ class Recovery {
       const auto compacted = compact_lazily(group.log, compaction.snapshot, compaction.keep_from);
       return compacted ? Result<void>() : compacted.error();
     };
-    return decode_records(payload, records);
+    records.begun = [&](ReplicaId replica) { return take_begun(replica); };
+    records.erased = [&](ReplicaId replica) { return take_erased(replica); };
+    for (std::string_view rest = payload; !rest.empty(); batch.reset()) {
+      const std::size_t begin = payload.size() - rest.size();
+      if (auto decoded = decode_record(rest, records); !decoded) return decoded;
+      if (!batch) continue;
+      Group& group = found_.groups[batch->group];
+      if (auto applied = apply(group.log, *batch); !applied) return applied;
+      const std::string_view record = payload.substr(begin, payload.size() - rest.size() - begin);
+      const bool is_alone = !has_replicas_ && found_.groups.size() == 1;
+      group.took(*batch, {place, place.offset + kFrameBytes + begin, record}, is_alone);
+    }
+    return {};
+  }
+
+  Result<void> take_begun(const ReplicaId& replica) {
+    if (found_.groups.contains(replica.group) || found_.erased.contains(replica))
+      return corrupt("a replica of group " + to_hex(replica.group.value) +
+                     " begins, but the log holds the group or has erased the replica");
+    found_.groups[replica.group].member = replica.member;
+    has_replicas_ = true;
+    return {};
+  }
+
+  Result<void> take_erased(const ReplicaId& replica) {
+    found_.erased.insert(replica);
+    const auto known = found_.groups.find(replica.group);
+    if (known != found_.groups.end() && erases(replica, known->second.member))
+      found_.groups.erase(known);
+    has_replicas_ = true;
+    return {};
   }
 
   void settle_all() {
     for (auto& [id, group] : found_.groups) {
       settle(group.log);
-      group.places.forgot_before(group.log.base.index + 1);
+      group.forget_compacted();
     }
   }
 
@@ -209,26 +240,17 @@ class Recovery {
   /// to.
   Result<void> take_checkpoint(std::string_view payload, bool is_beginning) {
     settle_all();
-    std::size_t count = 0;
-    std::optional<GroupId> before;
-    Records records;
-    records.checkpoint = [&](Checkpoint checkpoint) -> Result<void> {
-      ++count;
-      if (before && checkpoint.group <= *before)
-        return corrupt("the checkpoint lists a group twice or out of order");
-      before = checkpoint.group;
-      const auto known = found_.groups.find(checkpoint.group);
-      if (is_beginning) {
-        found_.groups[checkpoint.group].log = std::move(checkpoint.log);
-      } else if (known == found_.groups.end() || !is_same(known->second.log, checkpoint.log)) {
-        return corrupt("the checkpoint does not match the earlier segments");
-      }
-      return {};
-    };
-    if (auto decoded = decode_records(payload, records); !decoded) return decoded;
-    if (count != found_.groups.size())
-      return corrupt("the checkpoint holds " + std::to_string(count) + " groups instead of " +
-                     std::to_string(found_.groups.size()));
+    auto checkpoint = read_checkpoint(payload);
+    if (!checkpoint) return std::move(checkpoint).error();
+    if (!is_beginning) return check_matches(*checkpoint, found_.groups, found_.erased);
+    has_replicas_ = !checkpoint->erased.empty();
+    for (auto& [replica, log] : checkpoint->groups) {
+      Group& group = found_.groups[replica.group];
+      group.log = std::move(log);
+      group.member = replica.member;
+      has_replicas_ = has_replicas_ || replica.member != NodeId{0};
+    }
+    found_.erased.insert(checkpoint->erased.begin(), checkpoint->erased.end());
     return {};
   }
 
@@ -240,6 +262,7 @@ class Recovery {
   Recovered found_;
   std::vector<std::uint64_t> starts_;  // of some frames of the last segment that has any
   bool is_at_end_ = false;
+  bool has_replicas_ = false;  // a replica was begun or erased
 };
 
 }  // namespace

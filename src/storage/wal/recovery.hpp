@@ -19,6 +19,7 @@ using Segments = std::map<std::uint64_t, std::shared_ptr<const Segment>>;
 struct Recovered {
   Segments segments;  ///< none: there is no log yet
   Groups groups;
+  Tombstones erased;
 
   /// Where the next frame goes.
   std::uint64_t sequence = 0;

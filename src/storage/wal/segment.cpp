@@ -182,7 +182,13 @@ Result<std::unique_ptr<WritableFile>> create_segment(Disk& disk,
                                                      const std::string& directory,
                                                      const SegmentId& segment,
                                                      std::uint64_t bytes) {
-  auto file = disk.open_writable(unfinished_path_of(directory, segment), Disk::Open::truncate);
+  const std::string unfinished = unfinished_path_of(directory, segment);
+  // A failed reuse_segment() may have left an old segment here, whose old name a power loss would
+  // bring back. That file must not get a new header.
+  if (disk.exists(unfinished)) {
+    if (auto removed = disk.remove_file(unfinished); !removed) return std::move(removed).error();
+  }
+  auto file = disk.open_writable(unfinished, Disk::Open::truncate);
   if (!file) return file;
   return finish_segment(disk, directory, *std::move(file), segment, bytes);
 }
@@ -230,11 +236,18 @@ Error Segment::damaged(std::uint64_t offset, std::string_view reason) const {
 Result<std::string_view> Segment::read(std::uint64_t offset,
                                        std::size_t size,
                                        std::string& buffer) const {
-  buffer.resize(std::min<std::uint64_t>(size, this->size() - std::min(offset, this->size())));
-  const auto read = file_->read_at(offset, std::as_writable_bytes(std::span(buffer)));
-  if (!read) return read.error();
-  buffer.resize(*read);
+  buffer.clear();
+  if (auto read = read_more(offset, size, buffer); !read) return std::move(read).error();
   return std::string_view(buffer);
+}
+
+Result<void> Segment::read_more(std::uint64_t offset, std::size_t size, std::string& buffer) const {
+  const std::size_t kept = buffer.size();
+  buffer.resize(kept +
+                std::min<std::uint64_t>(size, this->size() - std::min(offset, this->size())));
+  const auto read = file_->read_at(offset, std::as_writable_bytes(std::span(buffer)).subspan(kept));
+  buffer.resize(kept + (read ? *read : 0));
+  return read ? Result<void>() : read.error();
 }
 
 Result<std::optional<Segment::Frame>> Segment::frame_at(std::uint64_t offset,
@@ -282,10 +295,13 @@ Result<std::optional<Segment::Frame>> SegmentScan::next() {
 Result<std::string_view> SegmentScan::look(std::size_t size) {
   const std::uint64_t behind = offset_ - window_begin_;
   if (behind + size > window_.size()) {
-    const auto read = segment_.read(offset_, std::max(size, window_bytes_), window_);
-    if (!read) return read;
+    // The window keeps what it has of the frame, or large frames would be read twice.
+    window_.erase(0, behind);
     window_begin_ = offset_;
-    return *read;
+    const std::size_t missing = std::max(size, window_bytes_) - window_.size();
+    if (auto read = segment_.read_more(offset_ + window_.size(), missing, window_); !read)
+      return std::move(read).error();
+    return std::string_view(window_);
   }
   return std::string_view(window_).substr(behind);
 }

@@ -70,6 +70,10 @@ class Segment {
   [[nodiscard]] Result<std::string_view> read(std::uint64_t offset,
                                               std::size_t size,
                                               std::string& buffer) const;
+  /// Like read(), but appends the bytes to `buffer`.
+  [[nodiscard]] Result<void> read_more(std::uint64_t offset,
+                                       std::size_t size,
+                                       std::string& buffer) const;
   /// The frame that `bytes` begin with, if all of it is there and verifies.
   [[nodiscard]] std::optional<Frame> verified(const FrameHeader& header,
                                               std::string_view bytes) const;

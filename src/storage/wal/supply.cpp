@@ -12,7 +12,7 @@ void Supply::retire(std::shared_ptr<const Segment> segment) {
   const std::string& path = segment->path();
   // Nobody can begin to read it any more, but somebody may still do.
   const bool is_read = segment.use_count() > 1;
-  const bool is_usual = segment->size() >= segment_bytes_ && segment->size() / 2 <= segment_bytes_;
+  const bool is_usual = segment->size() >= segment_bytes_ && segment->size() / 2 <= usual_bytes_;
   const std::string spare = path + std::string(kUnfinished);
   if (is_read || !is_usual || spares_.size() >= max_spares_ || !check_reserve(0) ||
       !disk_.rename(path, spare)) {
@@ -38,7 +38,7 @@ void Supply::prepare(const SegmentId& segment, std::uint64_t bytes) {
   const std::lock_guard lock(mutex_);
   if (segment.sequence <= newest_ || segment.sequence > kLastSequence || is_ready(segment.sequence))
     return;
-  if (auto made = make(segment, bytes)) keep(segment.sequence, *std::move(made));
+  if (auto made = make(segment, bytes)) keep(segment, *std::move(made));
 }
 
 Result<std::unique_ptr<WritableFile>> Supply::make(const SegmentId& segment, std::uint64_t bytes) {
@@ -68,16 +68,17 @@ Result<std::unique_ptr<WritableFile>> Supply::make_small(const SegmentId& segmen
     const auto found = disk_.free_bytes(directory_);
     const std::uint64_t room = found ? *found : 0;
     const std::uint64_t part = (room - std::min(room, reserve_bytes_)) / 4;
-    bytes = std::clamp(part, least, segment_bytes_);
+    bytes = std::clamp(part, least, usual_bytes_.load());
   }
   return create_segment(disk_, directory_, segment, bytes);
 }
 
-Result<void> Supply::found(std::uint64_t sequence) {
+Result<void> Supply::found(const SegmentId& segment) {
   const std::lock_guard lock(mutex_);
-  auto file = disk_.open_writable(directory_ + "/" + segment_name(sequence), Disk::Open::append);
+  auto file =
+      disk_.open_writable(directory_ + "/" + segment_name(segment.sequence), Disk::Open::append);
   if (!file) return std::move(file).error();
-  keep(sequence, *std::move(file));
+  keep(segment, *std::move(file));
   return {};
 }
 
@@ -87,24 +88,44 @@ Result<std::unique_ptr<WritableFile>> Supply::take(const SegmentId& segment,
   const std::lock_guard lock(mutex_);
   if (segment.sequence > kLastSequence)
     return Error(Errc::out_of_space, directory_ + " has used up all segment numbers");
+  if (is_ready(segment.sequence) && ready_version_ != segment.version) {
+    if (auto changed = change_version(segment); !changed) return std::move(changed).error();
+  }
   if (!is_ready(segment.sequence) || ready_->size() < bytes) {
     // If there is a smaller one, this takes its place. Were that to grow, and the write lost that
     // says so, then what lies behind would look as if it had never been.
-    auto made = make(segment, std::max(bytes, segment_bytes_));
-    if (!made && made.error() == Errc::out_of_space && bytes < segment_bytes_)
+    auto made = make(segment, std::max(bytes, usual_bytes_.load()));
+    if (!made && made.error() == Errc::out_of_space && bytes < usual_bytes_)
       made = make_small(segment, bytes, may_use_reserve);
     if (!made) return made;  // if for want of space, then what there was is there
-    keep(segment.sequence, *std::move(made));
+    keep(segment, *std::move(made));
   }
   newest_ = segment.sequence;
   auto file = std::move(ready_);
-  keep(0, nullptr);
+  keep({}, nullptr);
   return file;
 }
 
-void Supply::keep(std::uint64_t sequence, std::unique_ptr<WritableFile> file) {
+Result<void> Supply::change_version(const SegmentId& segment) {
+  const std::uint64_t bytes = ready_->size();
+  keep({}, nullptr);
+  // Another file is preferred. If the disk lost the write of the new header, the old one would
+  // still be valid, and the segment would pass for an empty one.
+  auto made = make(segment, bytes);
+  if (!made && made.error() == Errc::out_of_space) {
+    // The header is rewritten under a temporary name, so a torn write cannot damage the log.
+    const std::string path = directory_ + "/" + segment_name(segment.sequence);
+    made = reuse_segment(disk_, directory_, path, segment, bytes);
+  }
+  if (!made) return std::move(made).error();
+  keep(segment, *std::move(made));
+  return {};
+}
+
+void Supply::keep(const SegmentId& segment, std::unique_ptr<WritableFile> file) {
   ready_ = std::move(file);
-  newest_ready_.store(sequence, std::memory_order_release);
+  ready_version_ = segment.version;
+  newest_ready_.store(segment.sequence, std::memory_order_release);
 }
 
 }  // namespace raftkit::storage::wal

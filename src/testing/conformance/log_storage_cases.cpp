@@ -91,6 +91,18 @@ void every_entry(Store& store) {
   RAFTKIT_EXPECT(store.entries(1, 4) == batch.append);
 }
 
+void hollow_entries(Store& store) {
+  PersistBatch batch;
+  for (std::uint64_t index = 1; index <= 1000; ++index)
+    batch.append.push_back({{Term{1 + index / 600}, Index{index}}, EntryType::hollow, {}});
+  batch.append.push_back({{Term{2}, Index{1001}}, EntryType::membership, Bytes::copy_of("m")});
+
+  RAFTKIT_EXPECT(write(store.log(), batch));
+
+  RAFTKIT_EXPECT(store.reload().last == Index{1001});
+  RAFTKIT_EXPECT(store.entries(1, 1001) == batch.append);
+}
+
 void replaces_the_end(Store& store) {
   RAFTKIT_EXPECT(write(store.log(), Batch().append_range(1, 1, 10)));
 
@@ -387,6 +399,7 @@ CaseDefinitions<LogStorageBench> log_storage_contract_cases() {
       {"a compaction that does not fit the log is refused", on_store<compaction_that_does_not_fit>},
       {"reading goes on while the log is appended to, truncated and compacted",
        on_store<read_meanwhile>},
+      {"for witnesses, a log keeps hollow entries", on_store<hollow_entries>},
   };
 }
 

@@ -1,6 +1,7 @@
 #include "raftkit/testing/log_storage_conformance.hpp"
 
 #include "testing/conformance/log_storage_bench.hpp"
+#include "testing/conformance/shared_log_bench.hpp"
 
 namespace raftkit::testing {
 
@@ -10,7 +11,12 @@ CaseDefinitions<LogStorageBench> cases(const LogStorageSubject& subject) {
   CaseDefinitions<LogStorageBench> on_disk = log_storage_crash_cases();
   const auto moments = log_storage_moment_cases();
   on_disk.insert(on_disk.end(), moments.begin(), moments.end());
-  return cases_for(subject, log_storage_contract_cases(), on_disk, log_storage_damage_cases());
+  const auto shared_on_disk = shared_log_disk_cases();
+  on_disk.insert(on_disk.end(), shared_on_disk.begin(), shared_on_disk.end());
+  CaseDefinitions<LogStorageBench> contract = log_storage_contract_cases();
+  const auto shared = shared_log_contract_cases();
+  contract.insert(contract.end(), shared.begin(), shared.end());
+  return cases_for(subject, contract, on_disk, log_storage_damage_cases());
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "testing/conformance/transport_bench.hpp"
 
 #include <algorithm>
+#include <exception>
 #include <future>
 #include <thread>
 
@@ -88,10 +89,16 @@ class TestNode::Visit {
 
 TestNode::TestNode(TransportNetwork& network,
                    LocalIdentity identity,
-                   const TransportSuiteOptions& options)
+                   const TransportSuiteOptions& options,
+                   NodeKind kind)
     : options_(options), identity_(std::move(identity)), node_(network.make_node(identity_.node)) {
   Result<void> started;
   run([&](Transport& transport) {
+    if (kind == NodeKind::host) {
+      groups_ = dynamic_cast<GroupTransport*>(&transport);
+      if (groups_ == nullptr) throw CaseSkipped("skipped: the transport is not a GroupTransport");
+      groups_->set_group_handler(*this);
+    }
     started = transport.start(*this, identity_);
     if (started) peer_urls_ = node_->peer_urls();
   });
@@ -130,13 +137,16 @@ void TestNode::send(std::vector<Envelope> envelopes) {
 
 std::shared_ptr<std::optional<Result<void>>> TestNode::send_snapshot(
     const TestNode& to, std::unique_ptr<SnapshotSource> source) {
+  Envelope announcement = envelope(*this, to, SnapshotRequest{source->meta()});
+  return send_snapshot(std::move(announcement), std::move(source));
+}
+
+std::shared_ptr<std::optional<Result<void>>> TestNode::send_snapshot(
+    Envelope announcement, std::unique_ptr<SnapshotSource> source) {
   auto result = std::make_shared<std::optional<Result<void>>>();
-  SnapshotRequest request{source->meta()};
   run([&](Transport& transport) {
     transport.send_snapshot(
-        envelope(*this, to, std::move(request)),
-        std::move(source),
-        [this, result](Result<void> end) {
+        std::move(announcement), std::move(source), [this, result](Result<void> end) {
           Visit visit(*this, "the end of a snapshot");
           const std::lock_guard lock(mutex_);
           if (*result)
@@ -150,14 +160,22 @@ std::shared_ptr<std::optional<Result<void>>> TestNode::send_snapshot(
 
 void TestNode::run(const std::function<void(Transport&)>& action) {
   std::promise<void> done;
+  std::exception_ptr thrown;
   node_->post([&] {
-    {
+    try {
       Visit visit(*this, "a task");
       action(node_->transport());
+    } catch (...) {
+      thrown = std::current_exception();
     }
     done.set_value();
   });
   done.get_future().wait();
+  if (thrown) std::rethrow_exception(thrown);
+}
+
+void TestNode::run_groups(const std::function<void(GroupTransport&)>& action) {
+  run([&](Transport&) { action(*groups_); });
 }
 
 std::function<void()> TestNode::block() {
@@ -204,6 +222,11 @@ std::vector<std::shared_ptr<ReceivedSnapshot>> TestNode::snapshots() const {
   return snapshots_;
 }
 
+std::vector<GroupEvent> TestNode::group_events() const {
+  const std::lock_guard lock(mutex_);
+  return group_events_;
+}
+
 void TestNode::await(const std::string& what, const std::function<bool()>& condition) const {
   const auto deadline = std::chrono::steady_clock::now() + options_.patience;
   while (!condition()) {
@@ -226,6 +249,13 @@ void TestNode::await_messages(std::size_t count) const {
   });
 }
 
+void TestNode::await_group_events(const std::vector<GroupEvent>& expected) const {
+  await(std::to_string(expected.size()) + " calls of the GroupHandler",
+        [&] { return group_events().size() >= expected.size(); });
+  expect(group_events() == expected,
+         "node " + to_string(id()) + " got other calls of its GroupHandler than expected");
+}
+
 void TestNode::check_calls() const {
   const std::lock_guard lock(mutex_);
   expect(misconduct_.empty(), "node " + to_string(id()) + ": " + misconduct_);
@@ -240,6 +270,10 @@ void TestNode::refuse(NodeId peer, std::optional<Errc> why) {
 void TestNode::set_snapshot_policy(const SnapshotPolicy& policy) {
   const std::lock_guard lock(mutex_);
   snapshot_policy_ = policy;
+}
+
+void TestNode::set_membership(MembershipPtr membership) {
+  run([&](Transport&) { membership_ = std::move(membership); });
 }
 
 void TestNode::on_message(Envelope envelope, StoreId store) {
@@ -276,28 +310,63 @@ bool TestNode::has_introduced_itself(NodeId peer, StoreId store) const {
   return found != introduced_.end() && found->second.store == store;
 }
 
-std::optional<Introduction> TestNode::introduction_of(const TestNode& peer) const {
+std::optional<Introduction> TestNode::introduction_of(NodeId peer) const {
   const std::lock_guard lock(mutex_);
-  const auto found = introduced_.find(peer.id());
+  const auto found = introduced_.find(peer);
   return found == introduced_.end() ? std::nullopt : std::optional(found->second);
 }
 
-Result<std::unique_ptr<SnapshotSink>> TestNode::accept_snapshot(const Envelope&) {
+Result<std::unique_ptr<SnapshotSink>> TestNode::accept_snapshot(const Envelope& envelope) {
   const std::lock_guard lock(mutex_);
   if (snapshot_policy_.refuse) return Error(*snapshot_policy_.refuse, "the test refuses snapshots");
   auto received = std::make_shared<ReceivedSnapshot>();
+  received->announcement = envelope;
   snapshots_.push_back(received);
   changed_.notify_all();
   return std::unique_ptr<SnapshotSink>(
       std::make_unique<TestSink>(std::move(received), snapshot_policy_));
 }
 
-TestNode& Bench::add(std::uint64_t id, ClusterId cluster) {
+void TestNode::on_notices(NodeId from, StoreId store, Bytes notices) {
+  const bool is_introduced = has_introduced_itself(from, store);
+  std::size_t messages_before = 0;
+  {
+    const std::lock_guard lock(mutex_);
+    if (!is_introduced)
+      misconduct_ = "on_notices with a store ID that the peer did not send in its handshake";
+    messages_before = messages_.size();
+  }
+  record("on_notices", {GroupEvent::Kind::notices, from, {}, messages_before, std::move(notices)});
+}
+
+void TestNode::on_drained(NodeId peer) {
+  record("on_drained", {GroupEvent::Kind::drained, peer, {}, groups_->queued_bytes(peer), {}});
+}
+
+void TestNode::on_group_request(GroupId group, NodeId from, std::uint64_t id, Bytes request) {
+  record("on_group_request", {GroupEvent::Kind::request, from, group, id, std::move(request)});
+}
+
+void TestNode::on_group_reply(GroupId group, NodeId from, std::uint64_t id, Result<Bytes> reply) {
+  GroupEvent event{GroupEvent::Kind::reply, from, group, id, reply ? *reply : Bytes()};
+  if (!reply) event.error = reply.error().code();
+  record("on_group_reply", std::move(event));
+}
+
+void TestNode::record(const char* call, GroupEvent event) {
+  Visit visit(*this, call);
+  if (stopped_) visit.misconduct(std::string(call) + " after stop");
+  const std::lock_guard lock(mutex_);
+  group_events_.push_back(std::move(event));
+  changed_.notify_all();
+}
+
+TestNode& Bench::add(std::uint64_t id, ClusterId cluster, NodeKind kind) {
   const NodeId node{id};
   nodes.erase(node);  // the older one ends before its successor begins
   LocalIdentity identity{cluster, node, StoreId{0x500 + id}, "node" + std::to_string(id), {}};
   identity.peer_urls = {"http://node" + std::to_string(id) + ":1", "http://[::1]:2"};
-  auto added = std::make_unique<TestNode>(*network, std::move(identity), options);
+  auto added = std::make_unique<TestNode>(*network, std::move(identity), options, kind);
   return *nodes.insert_or_assign(node, std::move(added)).first->second;
 }
 

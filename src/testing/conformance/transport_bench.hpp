@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "raftkit/group_transport.hpp"
 #include "raftkit/testing/transport_conformance.hpp"
 
 #include "testing/conformance/suite.hpp"
@@ -24,12 +25,39 @@ struct CaseFailed : std::runtime_error {
   using runtime_error::runtime_error;
 };
 
+/// Ends a case for an optional interface that the transport does not implement. The case passes.
+struct CaseSkipped : std::runtime_error {
+  using runtime_error::runtime_error;
+};
+
+inline constexpr ClusterId kSuiteCluster{0xc1};
+
+/// A host sets a GroupHandler on its transport, and a single node does not.
+enum class NodeKind : std::uint8_t { single, host };
+
+/// One call of a GroupHandler.
+struct GroupEvent {
+  enum class Kind : std::uint8_t { notices, drained, request, reply };
+
+  Kind kind = Kind::notices;
+  NodeId peer;
+  GroupId group;
+  /// Notices: how many messages came before them. Drained: the bytes that were still queued.
+  /// Request and reply: their ID.
+  std::uint64_t number = 0;
+  Bytes body;
+  error_code error = {};
+
+  friend bool operator==(const GroupEvent&, const GroupEvent&) = default;
+};
+
 /// Ends the case unless `condition` holds.
 void expect(bool condition, const std::string& what);
 
 /// What a node did with a snapshot that was sent to it. Thread-safe.
 struct ReceivedSnapshot {
   std::mutex mutex;
+  Envelope announcement;
   std::string content;
   bool committed = false;
 };
@@ -65,9 +93,12 @@ class TestSource final : public SnapshotSource {
 
 /// A node of a case: a transport, and a handler that remembers everything and checks where it is
 /// called. All methods but the handler's are for the thread of the test.
-class TestNode final : public TransportHandler {
+class TestNode final : public TransportHandler, public GroupHandler {
  public:
-  TestNode(TransportNetwork& network, LocalIdentity identity, const TransportSuiteOptions& options);
+  TestNode(TransportNetwork& network,
+           LocalIdentity identity,
+           const TransportSuiteOptions& options,
+           NodeKind kind = NodeKind::single);
   ~TestNode() override;
   TestNode(const TestNode&) = delete;
   TestNode& operator=(const TestNode&) = delete;
@@ -81,8 +112,11 @@ class TestNode final : public TransportHandler {
   /// Calls Transport::send_snapshot; the result once there is one.
   std::shared_ptr<std::optional<Result<void>>> send_snapshot(
       const TestNode& to, std::unique_ptr<SnapshotSource> source);
-  /// Runs `action` on the executor and waits for it.
+  std::shared_ptr<std::optional<Result<void>>> send_snapshot(
+      Envelope announcement, std::unique_ptr<SnapshotSource> source);
+  /// Runs `action` on the executor and waits for it. What it throws is thrown here.
   void run(const std::function<void(Transport&)>& action);
+  void run_groups(const std::function<void(GroupTransport&)>& action);
   /// Occupies the executor until the returned function is called.
   [[nodiscard]] std::function<void()> block();
 
@@ -98,20 +132,27 @@ class TestNode final : public TransportHandler {
                                   Errc code,
                                   PeerReport::By by = PeerReport::By::us) const;
   [[nodiscard]] std::vector<std::shared_ptr<ReceivedSnapshot>> snapshots() const;
+  [[nodiscard]] std::vector<GroupEvent> group_events() const;
 
   /// Ends the case if `condition` does not become true in time.
   void await(const std::string& what, const std::function<bool()>& condition) const;
   void await_connected(const TestNode& peer) const;
   void await_messages(std::size_t count) const;
+  /// Waits for as many events as are `expected`, and ends the case unless they are exactly those.
+  void await_group_events(const std::vector<GroupEvent>& expected) const;
   /// Ends the case if the handler was called where or when it must not be.
   void check_calls() const;
 
   void refuse(NodeId peer, std::optional<Errc> why);
   /// How this peer introduced itself last.
-  [[nodiscard]] std::optional<Introduction> introduction_of(const TestNode& peer) const;
+  [[nodiscard]] std::optional<Introduction> introduction_of(const TestNode& peer) const {
+    return introduction_of(peer.id());
+  }
+  [[nodiscard]] std::optional<Introduction> introduction_of(NodeId peer) const;
   [[nodiscard]] const LocalIdentity& identity() const { return identity_; }
   static constexpr Index kKnowsUpTo{0x1234};
   void set_snapshot_policy(const SnapshotPolicy& policy);
+  void set_membership(MembershipPtr membership);
 
   void on_message(Envelope envelope, StoreId store) override;
   void on_peer(PeerReport report) override;
@@ -119,16 +160,24 @@ class TestNode final : public TransportHandler {
   [[nodiscard]] Index knows_up_to() const override { return kKnowsUpTo; }
   [[nodiscard]] Result<std::unique_ptr<SnapshotSink>> accept_snapshot(
       const Envelope& envelope) override;
-  [[nodiscard]] MembershipPtr membership() const override { return nullptr; }
+  [[nodiscard]] MembershipPtr membership() const override { return membership_; }
+
+  void on_notices(NodeId from, StoreId store, Bytes notices) override;
+  void on_drained(NodeId peer) override;
+  void on_group_request(GroupId group, NodeId from, std::uint64_t id, Bytes request) override;
+  void on_group_reply(GroupId group, NodeId from, std::uint64_t id, Result<Bytes> reply) override;
 
  private:
   class Visit;  // somebody is on the executor
   [[nodiscard]] bool has_introduced_itself(NodeId peer, StoreId store) const;
+  void record(const char* call, GroupEvent event);
 
   const TransportSuiteOptions& options_;
   LocalIdentity identity_;
   std::unique_ptr<TransportNode> node_;
   std::vector<std::string> peer_urls_;
+  GroupTransport* groups_ = nullptr;  ///< of a host
+  MembershipPtr membership_;          ///< used on the executor
 
   std::atomic<bool> occupied_{false};
   std::atomic<bool> stopped_{false};
@@ -137,6 +186,7 @@ class TestNode final : public TransportHandler {
   mutable std::condition_variable changed_;
   std::vector<Envelope> messages_;
   std::vector<PeerReport> reports_;
+  std::vector<GroupEvent> group_events_;
   std::map<NodeId, Errc> refused_;
   std::map<NodeId, Introduction> introduced_;
   SnapshotPolicy snapshot_policy_;
@@ -151,7 +201,9 @@ class Bench {
       : options(the_options), network(factory()) {}
 
   /// A started node. `cluster` and `store` as all others have them unless said otherwise.
-  TestNode& add(std::uint64_t id, ClusterId cluster = ClusterId{0xc1});
+  TestNode& add(std::uint64_t id,
+                ClusterId cluster = kSuiteCluster,
+                NodeKind kind = NodeKind::single);
   /// Started nodes 1 to `count`, each connected to all others.
   std::vector<TestNode*> connected(std::uint64_t count);
   /// Destroys the node.
@@ -176,5 +228,6 @@ class Bench {
 [[nodiscard]] CaseDefinitions<Bench> message_cases();
 [[nodiscard]] CaseDefinitions<Bench> connection_cases();
 [[nodiscard]] CaseDefinitions<Bench> snapshot_cases();
+[[nodiscard]] CaseDefinitions<Bench> group_cases();
 
 }  // namespace raftkit::testing

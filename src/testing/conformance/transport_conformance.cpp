@@ -8,7 +8,7 @@ namespace {
 
 CaseDefinitions<Bench> all_cases() {
   auto cases = message_cases();
-  for (const auto& more : {connection_cases(), snapshot_cases()})
+  for (const auto& more : {connection_cases(), snapshot_cases(), group_cases()})
     cases.insert(cases.end(), more.begin(), more.end());
   return cases;
 }
@@ -16,7 +16,11 @@ CaseDefinitions<Bench> all_cases() {
 auto on_a_network(const TransportNetworkFactory& factory, const TransportSuiteOptions& options) {
   return [&](const CaseDefinition<Bench>& definition) {
     Bench bench(factory, options);
-    definition.run(bench);
+    try {
+      definition.run(bench);
+    } catch (const CaseSkipped& skipped) {
+      return std::string(skipped.what());
+    }
     for (const auto& [id, node] : bench.nodes)
       node->check_calls();
     return std::string();

@@ -130,6 +130,22 @@ void a_refused_caller(Bench& bench) {
   two.await_messages(1);
 }
 
+void refused_for_its_version(Bench& bench) {
+  TestNode& one = bench.add(1);
+  TestNode& two = bench.add(2);
+  two.refuse(one.id(), Errc::protocol_mismatch);
+  one.set_peers({&two});
+  one.await("a report that the peer rejected this node", [&] {
+    return one.was_reported(
+        two, PeerState::rejected, Errc::protocol_mismatch, PeerReport::By::peer);
+  });
+  two.await("a report that this node rejected the peer",
+            [&] { return two.was_reported(one, PeerState::rejected, Errc::protocol_mismatch); });
+  one.send({heartbeat(one, two, 1)});
+  bench.wait_quietly();
+  expect(two.messages().empty(), "a message of a node that was refused arrives");
+}
+
 void an_introduction(Bench& bench) {
   TestNode& one = bench.add(1);
   TestNode& two = bench.add(2);
@@ -269,6 +285,8 @@ CaseDefinitions<Bench> connection_cases() {
       {"a node can be stopped while it is busy", stopping_while_busy},
       {"a node can be stopped before it did anything", stopping_before_anything},
       {"a restarted node is reached again", a_restart_is_noticed_by_all},
+      {"for witnesses, a refusal with protocol_mismatch is reported on both sides",
+       refused_for_its_version},
   };
 }
 

@@ -51,10 +51,23 @@ void every_kind_arrives_unaltered(Bench& bench) {
   std::vector<Envelope> sent;
   for (Message& message : one_of_each_kind())
     sent.push_back(envelope(*nodes[0], *nodes[1], std::move(message)));
-  sent.front().group = GroupId{9};
   nodes[0]->send(sent);
   nodes[1]->await_messages(sent.size());
   bench.wait_quietly();
+  expect_same_order(*nodes[1], sent);
+}
+
+void messages_for_a_witness(Bench& bench) {
+  const auto nodes = bench.connected(2);
+  AppendRequest hollow{{Term{3}, Index{8}}, Index{5}, {}};
+  hollow.entries.push_back({{Term{3}, Index{9}}, EntryType::hollow, {}});
+  hollow.entries.push_back({{Term{4}, Index{10}}, EntryType::membership, content(50)});
+  hollow.entries.push_back({{Term{7}, Index{11}}, EntryType::hollow, {}});
+  const std::vector<Envelope> sent = {
+      envelope(*nodes[0], *nodes[1], hollow),
+      envelope(*nodes[0], *nodes[1], HeartbeatRequest{Index{5}, 0, true})};
+  nodes[0]->send(sent);
+  nodes[1]->await_messages(sent.size());
   expect_same_order(*nodes[1], sent);
 }
 
@@ -217,6 +230,7 @@ CaseDefinitions<Bench> message_cases() {
       {"messages to unknown nodes are dropped", unknown_nodes},
       {"messages to a dead peer are dropped", a_dead_peer_costs_nothing},
       {"a peer that takes nothing costs its queue and no more", a_stuck_peer_costs_its_queue},
+      {"for witnesses, hollow entries and to_witness arrive unaltered", messages_for_a_witness},
   };
 }
 

@@ -135,6 +135,21 @@ HistoryHash SimChecks::installed(const PersistBatch& batch) const {
   return oracle_.state_at(batch.snapshot->last.index);
 }
 
+PersistBatch SimChecks::filled(NodeId witness, PersistBatch batch) const {
+  for (Entry& entry : batch.append) {
+    const auto whole = whole_entries_.find(entry.id);
+    require(whole != whole_entries_.end(),
+            "witness ahead: ",
+            witness,
+            " stores ",
+            entry.id,
+            ", which is not durable on any data member");
+    if (entry.type == EntryType::hollow && whole->second.type == EntryType::normal)
+      entry = whole->second;
+  }
+  return batch;
+}
+
 void SimChecks::wrote(NodeId id,
                       const PersistBatch& batch,
                       const SoftState& state,
@@ -145,7 +160,11 @@ void SimChecks::wrote(NodeId id,
           id,
           " removes entries of its own log");
   if (batch.hard_state && batch.hard_state->term != node.leads) node.leads = Term{0};
-  node.written.apply(batch, installed(batch));
+  if (node.is_witness) {
+    node.written.apply(filled(id, batch), installed(batch));
+  } else {
+    node.written.apply(batch, installed(batch));
+  }
   if (!batch.append.empty()) oracle_.log_grew(node.written, batch.append.front().id.index);
   if (state.role == Role::leader) check_changes(id, node, batch);
   members_changed(id, members);
@@ -203,7 +222,14 @@ void SimChecks::members_changed(NodeId node, const MembershipPtr& members) {
 }
 
 void SimChecks::became_durable(NodeId node, const PersistBatch& batch) {
-  at(node).durable.apply(batch, installed(batch));
+  if (at(node).is_witness) {
+    at(node).durable.apply(filled(node, batch), installed(batch));
+  } else {
+    at(node).durable.apply(batch, installed(batch));
+    for (const Entry& entry : batch.append) {
+      if (expects_witnesses_) whole_entries_.emplace(entry.id, entry);
+    }
+  }
   const auto& hard = batch.hard_state;
   if (hard && hard->voted_for) oracle_.voted(node, hard->term, *hard->voted_for);
 }
@@ -314,7 +340,7 @@ void SimChecks::applied(NodeId id, const driver::ApplyBatch& batch) {
     }
     const Entry& entry = node.durable.at(index);
     oracle_.applied(entry, oracle_.state_at(index - 1));
-    if (entry.type != EntryType::normal || entry.payload.empty()) continue;
+    if (node.is_witness || entry.type != EntryType::normal || entry.payload.empty()) continue;
     require(next != batch.commands.end() && next->id == entry.id && next->payload == entry.payload,
             "apply: ",
             id,

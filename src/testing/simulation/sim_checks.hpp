@@ -34,6 +34,8 @@ class SimChecks {
   void expect(Workload workload) { workload_ = workload; }
   /// Makes commands() available. Call it before anything is proposed.
   void keep_commands() { keeps_commands_ = true; }
+  /// Some nodes will be witnesses. Call it before anything is written.
+  void expect_witnesses() { expects_witnesses_ = true; }
   /// The cluster starts from a backup, in which the built-in lists have these values.
   void start_from_backup(const Lists& lists);
 
@@ -41,6 +43,8 @@ class SimChecks {
 
   /// With a log that says `beginning`.
   void added(NodeId node, const SnapshotMeta& beginning);
+  /// The checks read each hollow entry of this node as the entry that it stands for.
+  void runs_as_witness(NodeId node) { at(node).is_witness = true; }
   void let_in(NodeId node, const Introduction& peer);
   [[nodiscard]] bool has_let_in(NodeId node, NodeId peer, StoreId store) const {
     return let_in_.contains({node, peer, store});
@@ -83,6 +87,8 @@ class SimChecks {
   [[nodiscard]] bool was_applied(std::uint64_t number) const { return numbers_.contains(number); }
   [[nodiscard]] const ClusterOracle& oracle() const { return oracle_; }
   [[nodiscard]] Index applied_index(NodeId node) const { return nodes_.at(node).applied; }
+  [[nodiscard]] const LogImage& durable_log(NodeId node) const { return nodes_.at(node).durable; }
+  [[nodiscard]] const LogImage& written_log(NodeId node) const { return nodes_.at(node).written; }
   [[nodiscard]] Lists lists_at(Index index) const;
   /// The commands that any node has applied, in the order of the log.
   [[nodiscard]] const std::vector<Command>& commands() const { return commands_; }
@@ -93,6 +99,7 @@ class SimChecks {
 
     LogImage durable;  // what a crash leaves
     LogImage written;  // with all writes that were handed out
+    bool is_witness = false;
     std::uint64_t life = 0;
     Term leads;  // the term that it leads, if it does
     Index commit;
@@ -107,6 +114,8 @@ class SimChecks {
   Node& at(NodeId node) { return nodes_.at(node); }
   void check_acknowledgement(NodeId id, const Node& node, const Envelope& envelope) const;
   [[nodiscard]] HistoryHash installed(const PersistBatch& batch) const;
+  /// Returns a witness's batch with whole entries.
+  [[nodiscard]] PersistBatch filled(NodeId witness, PersistBatch batch) const;
   void check_changes(NodeId id, const Node& node, const PersistBatch& batch) const;
   void commit(NodeId id, Node& node, const HardState& hard, const SoftState& state);
   void check_result(NodeId node, const Command& command, const Bytes& result);
@@ -119,6 +128,8 @@ class SimChecks {
   Workload workload_ = Workload::lists;
   bool keeps_commands_ = false;
   std::vector<Command> commands_;
+  bool expects_witnesses_ = false;
+  std::map<EntryId, Entry> whole_entries_;  // that have been durable on a data member
   ClusterOracle oracle_;
   std::map<NodeId, Node> nodes_;
   std::map<Index, std::pair<NodeId, Bytes>> results_;  // of the first node that applied it

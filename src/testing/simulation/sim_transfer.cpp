@@ -52,6 +52,7 @@ struct SimTransport::Transfer {
   std::optional<SimProcess::Door> receiver;  // once it has let the sender in
   StoreId receiver_store;
   std::uint64_t sent = 0;  // bytes of the content
+  bool carries_groups = false;
   bool is_over = false;
 };
 
@@ -124,14 +125,19 @@ void SimTransport::begin_transfer(const TransferPtr& transfer) {
        self = Introduction{identity_.node,
                            identity_.store,
                            handler_.knows_up_to(),
-                           identity_.peer_urls}](SimTransport& receiver) -> Result<void> {
-        if (auto admitted = receiver.handler_.admit(self); !admitted) return admitted;
+                           identity_.peer_urls,
+                           groups_ != nullptr}](SimTransport& receiver) -> Result<void> {
+        Introduction sender = self;
+        sender.is_host = transfer->carries_groups = self.is_host && receiver.groups_ != nullptr;
+        if (auto admitted = receiver.handler_.admit(sender); !admitted) return admitted;
+        if (!sender.is_host && wire::needs_groups(transfer->envelope)) return Errc::not_supported;
         transfer->receiver = receiver.process_.door();
         transfer->receiver_store = receiver.identity_.store;
         return {};
       },
       [this, transfer] {
-        const Introduction receiver{transfer->to, transfer->receiver_store, {}, {}};
+        const Introduction receiver{
+            transfer->to, transfer->receiver_store, {}, {}, transfer->carries_groups};
         if (auto admitted = handler_.admit(receiver); !admitted)
           return end_transfer(transfer, admitted);
         announce_transfer(transfer);

@@ -39,6 +39,8 @@ SimTransport::SimTransport(const Surroundings& around,
       handler_(handler),
       identity_(std::move(identity)),
       is_listening_(around.is_listening),
+      groups_(around.groups),
+      window_bytes_(around.window_bytes),
       decoder_(kMaxMessageBytes) {
   if (is_listening_) directory_[identity_.node] = this;
   next_tick_ = process_.now();
@@ -129,8 +131,9 @@ void SimTransport::call(NodeId to) {
   Peer& peer = *peers_.at(to);
   const std::uint64_t attempt = peer.attempt = ++attempts_;
   peer.nonce = random_.next();
-  const transport::Hello hello = transport::make_hello(
+  transport::Hello hello = transport::make_hello(
       identity_, to, transport::StreamKind::messages, handler_.knows_up_to(), peer.nonce);
+  hello.versions = versions();
   // Whoever is called answers in its own process; a machine that is cut off does not answer.
   process_.post(network_.delay(identity_.node, to), [this, to, attempt, hello] {
     if (network_.is_cut(identity_.node, to) || network_.is_cut(to, identity_.node)) return;
@@ -190,12 +193,12 @@ void SimTransport::answered(NodeId to, std::uint64_t attempt, Result<Welcomed> a
         fail(to, PeerState::disconnected, gone());
     });
   };
-  peer.link.established(now());
+  peer.link.established(now(), answer->welcome.version);
   drive(to);
 }
 
 void SimTransport::send(std::span<Envelope> envelopes) {
-  std::vector<NodeId> touched;
+  std::vector<NodeId> touched = std::exchange(with_notices_, {});
   for (Envelope& envelope : envelopes) {
     const auto peer = peers_.find(envelope.to);
     if (peer == peers_.end()) continue;
@@ -212,6 +215,36 @@ void SimTransport::send(std::span<Envelope> envelopes) {
       });
     }
   }
+}
+
+bool SimTransport::carries_groups(NodeId to) const {
+  const auto peer = peers_.find(to);
+  return peer != peers_.end() && peer->second->link.carries_groups();
+}
+
+void SimTransport::queue_notices(NodeId to, Bytes notices) {
+  const auto peer = peers_.find(to);
+  if (peer == peers_.end()) return;
+  peer->second->link.send(wire::Notices{identity_.node, to, std::move(notices)});
+  with_notices_.push_back(to);
+}
+
+std::size_t SimTransport::queued_bulk_bytes(NodeId to) const {
+  const auto peer = peers_.find(to);
+  return peer == peers_.end() ? 0 : peer->second->link.queued_bytes(MessageClass::bulk);
+}
+
+void SimTransport::report_when_drained(NodeId to) {
+  const auto peer = peers_.find(to);
+  if (peer == peers_.end()) return;
+  peer->second->reports_drained = true;
+  maybe_report_drained(*peer->second);
+}
+
+void SimTransport::maybe_report_drained(Peer& peer) {
+  if (!peer.reports_drained || peer.link.queued_messages(MessageClass::bulk) > 0) return;
+  peer.reports_drained = false;
+  process_.post(SimTime(0), [this, to = peer.link.address().node] { groups_->on_drained(to); });
 }
 
 bool SimTransport::announce_too_much(NodeId to, std::uint32_t choice) {
@@ -259,9 +292,10 @@ void SimTransport::pump(NodeId to) {
   Peer& peer = *found->second;
   settle(peer);
   wire::WriteBatch batch;
-  while (peer.stream->in_flight < kWindowBytes) {
+  while (peer.stream->in_flight < window_bytes_) {
     batch.clear();
     transport::gather(batch, *peer.writer, peer);
+    maybe_report_drained(peer);
     if (batch.empty()) return peer.link.drained();
     network_.send(peer.stream, bytes_of(batch));
     peer.last_progress = process_.now();
@@ -284,6 +318,7 @@ void SimTransport::fail(NodeId to, PeerState why, const Error& error, PeerReport
 
 void SimTransport::hang_up(Peer& peer) {
   peer.attempt = 0;
+  peer.reports_drained = false;
   peer.writer.reset();
   if (const SimStreamPtr stream = std::exchange(peer.stream, nullptr))
     network_.leave_sender(stream, SimNetwork::Farewell::close);
@@ -292,9 +327,9 @@ void SimTransport::hang_up(Peer& peer) {
 // --- being called
 
 Result<SimTransport::Welcomed> SimTransport::welcome(const transport::Hello& hello) {
-  const auto version = transport::check(hello, identity_);
+  const auto version = transport::check(hello, identity_, versions());
   if (!version) return version.error();
-  if (auto admitted = handler_.admit(hello.introduction()); !admitted)
+  if (auto admitted = handler_.admit(hello.introduction(*version)); !admitted)
     return std::move(admitted).error();
   const transport::Welcome answer{
       identity_.cluster, identity_.node, identity_.store, *version, random_.next()};
@@ -383,14 +418,32 @@ Result<void> SimTransport::receive(NodeId from, std::vector<std::byte> bytes) {
       auto received = callers_.at(from).parser.next();
       if (!received) return std::move(received).error();
       if (!*received) break;
-      auto envelope = decoder_.decode(**received);
-      if (!envelope) return std::move(envelope).error();
-      if (envelope->from != from || envelope->to != identity_.node) return Errc::member_mismatch;
-      handler_.on_message(*std::move(envelope), caller.store);
+      if (auto delivered = deliver(from, **received); !delivered) return delivered;
       const auto still = callers_.find(from);
       if (still == callers_.end() || still->second.stream != stream) return {};
     }
   }
+  return {};
+}
+
+Result<void> SimTransport::deliver(NodeId from, const wire::ReceivedMessage& received) {
+  const StoreId store = callers_.at(from).store;
+  if (received.is_notices) {
+    require(groups_ != nullptr, "old members: ", from, " sends notices to ", identity_.node);
+    auto notices = wire::decode_notices(received);
+    if (!notices) return std::move(notices).error();
+    groups_->on_notices(from, store, std::move(notices->body));
+    return {};
+  }
+  auto envelope = decoder_.decode(received);
+  if (!envelope) return std::move(envelope).error();
+  if (envelope->from != from || envelope->to != identity_.node) return Errc::member_mismatch;
+  require(groups_ != nullptr || !wire::needs_groups(*envelope),
+          "old members: ",
+          from,
+          " sends a message of another group or member to ",
+          identity_.node);
+  handler_.on_message(*std::move(envelope), store);
   return {};
 }
 

@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "raftkit/group_transport.hpp"
 #include "raftkit/snapshot.hpp"
 #include "raftkit/transport.hpp"
 
@@ -35,6 +36,8 @@ class SimTransport {
     SimMarks& marks;
     transport::PeerLinkOptions link;
     bool is_listening = true;
+    GroupHandler* groups = nullptr;                   ///< set on a host of many groups
+    std::size_t window_bytes = std::size_t{1} << 20;  ///< as a socket's buffers
   };
 
   /// Listens from now on, if it does at all.
@@ -61,6 +64,16 @@ class SimTransport {
     return peer == peers_.end() ? 0 : peer->second->link.queued_bytes();
   }
 
+  /// Returns whether this side knows the connection from `from`. After a power cut only the caller
+  /// does, until it is reset or times out.
+  [[nodiscard]] bool is_called_by(NodeId from) const { return callers_.contains(from); }
+
+  // As in GroupTransport.
+  [[nodiscard]] bool carries_groups(NodeId to) const;
+  void queue_notices(NodeId to, Bytes notices);
+  [[nodiscard]] std::size_t queued_bulk_bytes(NodeId to) const;
+  void report_when_drained(NodeId to);
+
   /// How the others learn that this end is gone, when this is destroyed.
   void set_farewell(SimNetwork::Farewell farewell) { farewell_ = farewell; }
 
@@ -69,7 +82,6 @@ class SimTransport {
 
  private:
   static constexpr std::size_t kMaxMessageBytes = std::size_t{8} << 20;
-  static constexpr std::size_t kWindowBytes = std::size_t{1} << 20;  // as a socket's buffers
   static constexpr std::size_t kChunkBytes = std::size_t{64} << 10;
   static constexpr SimTime kIdleTimeout = seconds(5);
   static constexpr SimTime kTransferTimeout = seconds(10);
@@ -79,6 +91,9 @@ class SimTransport {
     explicit Peer(transport::PeerLink own) : link(std::move(own)) {}
     [[nodiscard]] std::optional<Envelope> next(MessageClass message_class) override {
       return link.next(message_class);
+    }
+    [[nodiscard]] std::optional<wire::Notices> next_notices() override {
+      return link.next_notices();
     }
     void on_refused(Error error) override { link.refused_message(std::move(error)); }
 
@@ -90,6 +105,7 @@ class SimTransport {
     std::optional<wire::FrameWriter> writer;
     SimTime last_progress{0};
     std::optional<SimTime> armed;
+    bool reports_drained = false;
   };
   /// Somebody who sends to us.
   struct Caller {
@@ -112,6 +128,7 @@ class SimTransport {
   void drive(NodeId to);
   void send(Peer& peer, Envelope envelope);
   void pump(NodeId to);
+  void maybe_report_drained(Peer& peer);
   void settle(Peer& peer);
   void fail(NodeId to, PeerState why, const Error& error, PeerReport::By by = PeerReport::By::us);
   void hang_up(Peer& peer);
@@ -120,6 +137,7 @@ class SimTransport {
   Result<Welcomed> welcome(const transport::Hello& hello);
   void arrived(NodeId from, std::vector<std::byte> bytes, SimOrigin origin);
   Result<void> receive(NodeId from, std::vector<std::byte> bytes);
+  Result<void> deliver(NodeId from, const wire::ReceivedMessage& received);
   void let_go(NodeId from);
   void drop_caller(NodeId from);
 
@@ -139,6 +157,9 @@ class SimTransport {
   void tick();
   void keep_alive(Peer& peer);
   [[nodiscard]] transport::TimePoint now() const;
+  [[nodiscard]] transport::VersionRange versions() const {
+    return groups_ != nullptr ? transport::kHostVersions : transport::kSupportedVersions;
+  }
 
   SimNetwork& network_;
   SimDirectory& directory_;
@@ -149,6 +170,9 @@ class SimTransport {
   TransportHandler& handler_;
   LocalIdentity identity_;
   bool is_listening_;
+  GroupHandler* groups_;
+  std::size_t window_bytes_;
+  std::vector<NodeId> with_notices_;  // peers whose notices leave with the next send()
   SimNetwork::Farewell farewell_ = SimNetwork::Farewell::close;
   std::map<NodeId, std::unique_ptr<Peer>> peers_;
   std::uint64_t attempts_ = 0;  // also of peers that were forgotten meanwhile

@@ -251,7 +251,7 @@ void SimNode::finish(driver::ApplyQueue::Save job) {
 void SimNode::finish(driver::ApplyQueue::Capture job) {
   auto& wanted = std::get<SnapshotRequest>(job.request.message).snapshot;
   const NodeId peer = job.request.to;
-  auto source = snapshot_steps().open(wanted, job.current);
+  auto source = snapshot_steps().open(job.request.to, wanted, job.current);
   if (!source) {
     life_->driver->snapshot_sent(peer, source.error());
     return;

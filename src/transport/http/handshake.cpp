@@ -22,6 +22,7 @@ constexpr const char* kStore = "X-Raftkit-Store";
 constexpr const char* kVersion = "X-Raftkit-Version";
 constexpr const char* kNonce = "X-Raftkit-Nonce";
 constexpr const char* kProgram = "X-Raftkit-Program";
+constexpr const char* kWitnesses = "X-Raftkit-Witnesses";
 constexpr const char* kKnowsUpTo = "X-Raftkit-Knows-Up-To";
 constexpr const char* kPeerUrls = "X-PeerURLs";
 constexpr const char* kRecorded = "X-Raftkit-Recorded";
@@ -101,8 +102,8 @@ Error cluster_mismatch(NodeId left, ClusterId lefts, NodeId right, ClusterId rig
           "cluster ID mismatch: member " + to_string(left) + " belongs to cluster " +
               to_string(lefts) + ", member " + to_string(right) + " to cluster " +
               to_string(rights) +
-              "; compare --initial-cluster and --initial-cluster-token of both, and the backup or "
-              "initial data from which each one started"};
+              "; compare --initial-cluster and --initial-cluster-token of both, their "
+              "--initial-witnesses, and the backup or initial data from which each one started"};
 }
 
 }  // namespace
@@ -143,6 +144,7 @@ HttpRequest to_request(const Hello& hello, const std::string& host) {
            {kVersion, text_of(hello.versions)},
            {kNonce, to_hex(hello.nonce)},
            {kProgram, std::to_string(hello.program_version)},
+           {kWitnesses, hello.predates_witnesses ? "0" : "1"},
            {kKnowsUpTo, to_hex(hello.knows_up_to.value)},
            {kPeerUrls, joined(hello.peer_urls)},
            {kRecorded, hello.are_urls_recorded ? "1" : "0"},
@@ -168,6 +170,7 @@ Result<Hello> read_hello(const HttpRequest& request) {
   hello.versions = reader.versions(kVersion);
   hello.nonce = reader.id(kNonce);
   hello.program_version = reader.optional_number(kProgram);
+  hello.predates_witnesses = request.headers.find(kWitnesses) != "1";
   hello.knows_up_to = Index{reader.id(kKnowsUpTo)};
   if (auto read = reader.result(); !read) return std::move(read).error();
   auto peer_urls = read_urls(request, kPeerUrls);
@@ -180,7 +183,7 @@ Result<Hello> read_hello(const HttpRequest& request) {
   return hello;
 }
 
-Result<std::uint32_t> check(const Hello& hello, const LocalIdentity& self) {
+Result<std::uint32_t> check(const Hello& hello, const LocalIdentity& self, VersionRange spoken) {
   if (hello.cluster != self.cluster) {
     return cluster_mismatch(hello.from, hello.cluster, self.node, self.cluster);
   }
@@ -196,12 +199,12 @@ Result<std::uint32_t> check(const Hello& hello, const LocalIdentity& self) {
   }
   if (hello.from == NodeId{})
     return Error(Errc::member_mismatch, "the connecting peer sent no member ID");
-  const std::uint32_t version = std::min(hello.versions.max, kSupportedVersions.max);
-  if (version < hello.versions.min || version < kSupportedVersions.min) {
+  const std::uint32_t version = std::min(hello.versions.max, spoken.max);
+  if (version < hello.versions.min || version < spoken.min) {
     return Error(Errc::protocol_mismatch,
                  "member " + to_string(hello.from) + " speaks protocol versions " +
                      text_of(hello.versions) + ", member " + to_string(self.node) + " speaks " +
-                     text_of(kSupportedVersions));
+                     text_of(spoken));
   }
   return version;
 }
@@ -215,16 +218,17 @@ HttpResponse to_response(const Welcome& welcome) {
            {kStore, to_hex(welcome.store.value)},
            {kVersion, std::to_string(welcome.version)},
            {kNonce, to_hex(welcome.nonce)},
-           {kProgram, std::to_string(welcome.program_version)}},
+           {kProgram, std::to_string(welcome.program_version)},
+           {kWitnesses, welcome.predates_witnesses ? "0" : "1"}},
           ""};
 }
 
-HttpResponse refusal(const Error& why, const LocalIdentity& self) {
+HttpResponse refusal(const Error& why, const LocalIdentity& self, VersionRange spoken) {
   return {status_of(why),
           {{"Content-Type", "text/plain; charset=utf-8"},
            {kCluster, to_string(self.cluster)},
            {kFrom, to_string(self.node)},
-           {kVersion, text_of(kSupportedVersions)},
+           {kVersion, text_of(spoken)},
            {kError, std::string(name_of(why))}},
           why.message() + "\n"};
 }
@@ -246,6 +250,7 @@ Result<Welcome> read_welcome(const HttpResponse& response, const Hello& hello) {
   welcome.version = reader.versions(kVersion).max;
   welcome.nonce = reader.id(kNonce);
   welcome.program_version = reader.optional_number(kProgram);
+  welcome.predates_witnesses = response.headers.find(kWitnesses) != "1";
   if (auto read = reader.result(); !read) return std::move(read).error();
 
   if (welcome.cluster != hello.cluster) {

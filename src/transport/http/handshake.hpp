@@ -1,22 +1,24 @@
 // The handshake between two nodes: an HTTP upgrade request and its response. Does no I/O.
 //
-//   GET /raftkit/stream HTTP/1.1            (/raftkit/snapshot: a snapshot follows, and nothing
-//   else) Connection: Upgrade Upgrade: raftkit/1 X-Etcd-Cluster-ID: cdf818194e3a8c32     of the
-//   caller; all IDs in hex without leading zeros X-Server-From: 8e9e05c52164694d         who calls
+//   GET /raftkit/stream HTTP/1.1            or /raftkit/snapshot, for one snapshot transfer
+//   Connection: Upgrade
+//   Upgrade: raftkit/1
+//   X-Etcd-Cluster-ID: cdf818194e3a8c32     the caller's; all IDs are hex without leading zeros
+//   X-Server-From: 8e9e05c52164694d         who calls
 //   X-Raft-To: 91bc3c398fb3c146             who is meant
 //   X-Raftkit-Store: 1f2e                   the caller's data directory
-//   X-Raftkit-Version: 1-2                  the versions of the protocol that the caller speaks
+//   X-Raftkit-Version: 1-2                  the protocol versions of the caller; a host offers 1-3
 //   X-Raftkit-Nonce: 5eed                   drawn for this connection
 //   X-Raftkit-Program: 4                    the embedder's version, in decimal; may be missing
+//   X-Raftkit-Witnesses: 1                  the caller knows witnesses; missing up to version 0.2.0
 //   X-Raftkit-Knows-Up-To: 2a               how far the caller's knowledge of the members goes
 //   X-PeerURLs: http://10.0.0.1:2380        where the caller is reached, separated by commas
 //   X-Raftkit-Recorded: 1                   X-PeerURLs come from the membership; may be missing
 //   X-Raftkit-Fallback: http://a:2380       if so, the URLs that the caller was started with
 //
 // The answer is 101 with the same headers of the other side (but for the last four, and
-// X-Raftkit-Version: the one chosen),
-// after which the caller sends frames; or a 4xx with X-Raftkit-Error, the name of an error code,
-// and a sentence that names both values.
+// X-Raftkit-Version: the one chosen), after which the caller sends frames; or a 4xx with
+// X-Raftkit-Error, the name of an error code, and a sentence that names both values.
 #pragma once
 
 #include <cstdint>
@@ -26,25 +28,13 @@
 #include "raftkit/transport.hpp"
 
 #include "transport/http/http.hpp"
+#include "transport/protocol_versions.hpp"
 #include "wire/framing.hpp"
 
 namespace raftkit::transport {
 
 /// What the connection is for.
 enum class StreamKind : std::uint8_t { messages, snapshot };
-
-/// Versions of the protocol: of the handshake's meaning, of frames and of messages. 1 is that of
-/// raftkit 0.1.0, 2 adds frames of kind exchange.
-struct VersionRange {
-  std::uint32_t min = 1;
-  std::uint32_t max = 1;
-
-  friend bool operator==(const VersionRange&, const VersionRange&) = default;
-};
-inline constexpr VersionRange kSupportedVersions{1, 2};
-/// From this version on a node takes requests that are not in the log; before, it takes them for
-/// damage and closes the connection.
-inline constexpr std::uint32_t kExchangeVersion = 2;
 
 /// What the caller says.
 struct Hello {
@@ -63,8 +53,12 @@ struct Hello {
   /// Only with recorded URLs: what the caller was started with.
   std::vector<std::string> fallback_urls = {};
   std::uint32_t program_version = 0;
+  bool predates_witnesses = false;
 
-  [[nodiscard]] Introduction introduction() const { return {from, store, knows_up_to, peer_urls}; }
+  /// `version`: the one that check() has chosen.
+  [[nodiscard]] Introduction introduction(std::uint32_t version = kSupportedVersions.max) const {
+    return {from, store, knows_up_to, peer_urls, version >= kGroupVersion, predates_witnesses};
+  }
 
   friend bool operator==(const Hello&, const Hello&) = default;
 };
@@ -77,8 +71,11 @@ struct Welcome {
   std::uint32_t version = kSupportedVersions.max;
   std::uint64_t nonce = 0;
   std::uint32_t program_version = 0;
+  bool predates_witnesses = false;
 
-  [[nodiscard]] Introduction introduction() const { return {from, store, {}, {}}; }
+  [[nodiscard]] Introduction introduction() const {
+    return {from, store, {}, {}, version >= kGroupVersion, predates_witnesses};
+  }
 
   friend bool operator==(const Welcome&, const Welcome&) = default;
 };
@@ -99,11 +96,15 @@ struct Welcome {
 
 /// The called side's checks, before it asks TransportHandler::admit. The version to go on with.
 /// Errors: cluster_mismatch · member_mismatch · protocol_mismatch, naming both values.
-[[nodiscard]] Result<std::uint32_t> check(const Hello& hello, const LocalIdentity& self);
+[[nodiscard]] Result<std::uint32_t> check(const Hello& hello,
+                                          const LocalIdentity& self,
+                                          VersionRange spoken = kSupportedVersions);
 
 [[nodiscard]] HttpResponse to_response(const Welcome& welcome);
 /// The answer of a node that refuses.
-[[nodiscard]] HttpResponse refusal(const Error& why, const LocalIdentity& self);
+[[nodiscard]] HttpResponse refusal(const Error& why,
+                                   const LocalIdentity& self,
+                                   VersionRange spoken = kSupportedVersions);
 
 /// The caller's checks. Errors: what the other side refused with, in its words · cluster_mismatch ·
 /// member_mismatch · protocol_mismatch, also if this is not raftkit at all.

@@ -31,7 +31,8 @@ std::vector<std::string> texts(const JsonValue& list) {
   return texts;
 }
 
-/// The fields in etcd's order, left out when empty as there; `storeID` is raftkit's.
+/// The fields in etcd's order, left out when empty as there; `storeID` and `isWitness` are
+/// raftkit's.
 std::string json_of(const Member& member, bool learner, std::string_view client_urls_attribute) {
   std::string text = "{\"id\":" + std::to_string(member.id.value) +
                      ",\"peerURLs\":" + json_strings(member.peer_urls);
@@ -41,6 +42,7 @@ std::string json_of(const Member& member, bool learner, std::string_view client_
   if (client_urls != member.attributes.end() && !client_urls->second.empty())
     text += ",\"clientURLs\":" + json_strings(split(client_urls->second));
   if (member.store != StoreId{}) text += ",\"storeID\":" + json_string(to_hex(member.store.value));
+  if (member.is_witness) text += ",\"isWitness\":true";
   return text + "}";
 }
 
@@ -69,6 +71,7 @@ Result<Member> member_of(const JsonValue& json, std::string_view client_urls_att
     member.attributes.emplace(client_urls_attribute, joined(texts(*urls)));
   if (const auto* store = json.find("storeID"))
     member.store = StoreId{parse_number<std::uint64_t>(store->text, 16).value_or(0)};
+  if (const auto* witness = json.find("isWitness")) member.is_witness = witness->text == "true";
   return member;
 }
 

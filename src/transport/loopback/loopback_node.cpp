@@ -30,7 +30,8 @@ Result<std::pair<SnapshotConnection, SnapshotConnection>> socket_pair(
         std::make_shared<BlockingSocket>(descriptor, std::vector<std::byte>()),
         seed,
         other,
-        nullptr};
+        nullptr,
+        answer.welcome.version >= kGroupVersion};
   };
   return std::pair(end(ends->front(), answer.welcome.store), end(ends->back(), answer.hello.store));
 }
@@ -111,9 +112,9 @@ Result<Welcome> LoopbackNode::answer(const Hello& hello) {
 }
 
 Result<Welcome> LoopbackNode::admit(const Hello& hello) {
-  const auto version = check(hello, context_->identity);
+  const auto version = check(hello, context_->identity, context_->versions());
   if (!version) return version.error();
-  if (auto admitted = context_->handler->admit(hello.introduction()); !admitted)
+  if (auto admitted = context_->handler->admit(hello.introduction(*version)); !admitted)
     return std::move(admitted).error();
   return Welcome{context_->identity.cluster,
                  context_->identity.node,
@@ -124,9 +125,14 @@ Result<Welcome> LoopbackNode::admit(const Hello& hello) {
 
 void LoopbackNode::deliver(LoopbackWire& wire,
                            const Sender& from,
-                           std::vector<Envelope> envelopes) {
-  for (Envelope& envelope : envelopes) {
+                           std::vector<LoopbackMessage> messages) {
+  for (LoopbackMessage& message : messages) {
     if (!wire.is_open() || context_->handler == nullptr) return;
+    if (auto* notices = std::get_if<wire::Notices>(&message)) {
+      context_->group_handler->on_notices(from.node, from.store, std::move(notices->body));
+      continue;
+    }
+    auto& envelope = std::get<Envelope>(message);
     if (envelope.from != from.node || envelope.to != context_->identity.node)
       return wire.break_off();
     context_->handler->on_message(std::move(envelope), from.store);
@@ -170,7 +176,8 @@ void greet(const LoopbackNodePtr& caller, NodeId to, StreamKind kind, OnGreeted 
   const LocalIdentity& self = caller->context()->identity;
   const TransportHandler* handler = caller->context()->handler;
   const Index known = handler == nullptr ? Index{} : handler->knows_up_to();
-  const Hello hello = make_hello(self, to, kind, known, 0);
+  Hello hello = make_hello(self, to, kind, known, 0);
+  hello.versions = caller->context()->versions();
   const auto& hub = caller->hub();
   const auto question = std::make_shared<Question>(hub, caller, std::move(answered));
   const auto target = hub->find(to);
@@ -232,22 +239,30 @@ void LoopbackPeer::on_answer(Result<LoopbackAnswer> answer, PeerReport::By by) {
     hang_up();
     return fail(PeerState::disconnected, Error(Errc::timed_out, "the loopback link is cut"));
   }
-  own_link().established(Clock::now());
+  own_link().established(Clock::now(), answer->welcome.version);
   drive();
+}
+
+std::vector<LoopbackMessage> LoopbackPeer::take_batch() {
+  std::vector<LoopbackMessage> batch;
+  std::size_t bytes = 0;
+  const auto add = [&](auto message) {
+    if (!message) return false;
+    bytes += wire::size_bytes(*message);
+    batch.emplace_back(*std::move(message));
+    return true;
+  };
+  bool has_more = true;
+  while (has_more && bytes < kBatchBytes) {
+    has_more = add(take_next(MessageClass::control)) || add(own_link().next_notices()) ||
+               add(take_next(MessageClass::bulk));
+  }
+  return batch;
 }
 
 void LoopbackPeer::push() {
   if (wire_ == nullptr || delivering_) return;
-  std::vector<Envelope> batch;
-  std::size_t bytes = 0;
-  for (const auto message_class : {MessageClass::control, MessageClass::bulk}) {
-    while (bytes < kBatchBytes) {
-      auto envelope = own_link().next(message_class);
-      if (!envelope) break;
-      bytes += wire::size_bytes(*envelope);
-      batch.push_back(*std::move(envelope));
-    }
-  }
+  std::vector<LoopbackMessage> batch = take_batch();
   if (batch.empty()) {
     if (!link().is_removed()) return;
     own_link().drained();

@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 #include "raftkit/loopback_transport.hpp"
@@ -15,6 +16,8 @@
 
 namespace raftkit::transport {
 
+using LoopbackMessage = std::variant<Envelope, wire::Notices>;
+
 /// What other nodes call; each call comes on this node's executor. Owner: the executor.
 class LoopbackNode : public std::enable_shared_from_this<LoopbackNode> {
  public:
@@ -24,7 +27,7 @@ class LoopbackNode : public std::enable_shared_from_this<LoopbackNode> {
   /// Whether `hello` is welcome, as the peer port decides over TCP.
   [[nodiscard]] Result<Welcome> answer(const Hello& hello);
   /// Delivers the messages, unless the wire breaks.
-  void deliver(LoopbackWire& wire, const Sender& from, std::vector<Envelope> envelopes);
+  void deliver(LoopbackWire& wire, const Sender& from, std::vector<LoopbackMessage> messages);
   void receive_snapshot(NodeId from, SnapshotConnection connection);
 
   /// Hands a request or a reply to the node that it is for. Errors: peer_unreachable.
@@ -78,6 +81,8 @@ class LoopbackPeer final : public PeerDriver {
   void hang_up() override;
   void push() override;
 
+  /// Takes the queued messages that are delivered together, control messages first.
+  [[nodiscard]] std::vector<LoopbackMessage> take_batch();
   void on_answer(Result<LoopbackAnswer> answer, PeerReport::By by);
   void on_broken();
   void drop_wire();

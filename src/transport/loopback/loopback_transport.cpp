@@ -10,7 +10,7 @@ constexpr SnapshotLimits kSnapshotLimits{
     std::size_t{64} << 20, std::chrono::seconds{10}, std::chrono::seconds{120}, 0};
 
 /// Owner: the executor.
-class LoopbackTransport final : public Transport, public RequestTransport {
+class LoopbackTransport final : public Transport, public RequestTransport, public GroupTransport {
  public:
   LoopbackTransport(const std::shared_ptr<LoopbackHub>& hub,
                     const ContextPtr& context,
@@ -47,9 +47,8 @@ class LoopbackTransport final : public Transport, public RequestTransport {
   void send_snapshot(Envelope envelope,
                      std::unique_ptr<SnapshotSource> source,
                      std::function<void(Result<void>)> done) override {
-    if (peers_.find(envelope.to) == nullptr) {
-      return asio::post(context_->executor,
-                        [done = std::move(done)] { done(Result<void>(Errc::peer_not_found)); });
+    if (auto able = peers_.check_snapshot(envelope); !able) {
+      return asio::post(context_->executor, [done = std::move(done), able] { done(able); });
     }
     transfers_.send(std::move(envelope), std::move(source), std::move(done));
   }
@@ -59,15 +58,45 @@ class LoopbackTransport final : public Transport, public RequestTransport {
   }
 
   Result<void> send_request(NodeId to, std::uint64_t id, Bytes request) override {
-    const PeerLink* link = peers_.find(to);
-    if (link == nullptr) return Errc::peer_not_found;
-    if (!link->is_established()) return Error(Errc::peer_unreachable, "not connected");
-    return node_->send(
-        {context_->identity.node, to, id, wire::Exchange::Request{std::move(request)}});
+    return ask({context_->identity.node, to, id, wire::Exchange::Request{std::move(request)}});
   }
 
   Result<void> send_reply(NodeId to, std::uint64_t id, Result<Bytes> reply) override {
     return node_->send({context_->identity.node, to, id, wire::Exchange::Reply{std::move(reply)}});
+  }
+
+  void set_group_handler(GroupHandler& handler) override { context_->group_handler = &handler; }
+
+  [[nodiscard]] bool carries_groups(NodeId peer) const override {
+    return peers_.carries_groups(peer);
+  }
+
+  void queue_notices(NodeId to, Bytes notices) override {
+    peers_.queue_notices(to, std::move(notices));
+  }
+
+  [[nodiscard]] std::size_t queued_bytes(NodeId peer) const override {
+    return peers_.queued_bytes(peer);
+  }
+
+  void report_when_drained(NodeId peer) override { peers_.report_when_drained(peer); }
+
+  Result<void> send_group_request(GroupId group,
+                                  NodeId to,
+                                  std::uint64_t id,
+                                  Bytes request) override {
+    if (auto able = peers_.check_groups(to); !able) return able;
+    return ask(
+        {context_->identity.node, to, id, wire::Exchange::Request{std::move(request)}, group});
+  }
+
+  Result<void> send_group_reply(GroupId group,
+                                NodeId to,
+                                std::uint64_t id,
+                                Result<Bytes> reply) override {
+    if (auto able = peers_.check_groups(to); !able) return able;
+    return node_->send(
+        {context_->identity.node, to, id, wire::Exchange::Reply{std::move(reply)}, group});
   }
 
   void stop(std::function<void()> done) override {
@@ -76,9 +105,17 @@ class LoopbackTransport final : public Transport, public RequestTransport {
   }
 
  private:
+  Result<void> ask(wire::Exchange request) {
+    const PeerLink* link = peers_.find(request.to);
+    if (link == nullptr) return Errc::peer_not_found;
+    if (!link->is_established()) return Error(Errc::peer_unreachable, "not connected");
+    return node_->send(std::move(request));
+  }
+
   void close() {
     context_->handler = nullptr;
     context_->request_handler = nullptr;
+    context_->group_handler = nullptr;
     node_->peers = nullptr;
     node_->transfers = nullptr;
     node_->hub()->detach(context_->identity.node, node_);

@@ -6,14 +6,23 @@ namespace raftkit::transport {
 
 namespace {
 
+/// Hands the next message of this class to the writer. Returns nothing if the source has none.
+std::optional<Result<void>> begin_one(wire::FrameWriter& writer,
+                                      MessageSource& source,
+                                      MessageClass message_class) {
+  if (auto envelope = source.next(message_class)) return writer.begin(*std::move(envelope));
+  if (message_class != MessageClass::control) return std::nullopt;
+  if (const auto notices = source.next_notices()) return writer.begin(*notices);
+  return std::nullopt;
+}
+
 /// Lets the writer begin whatever it can take.
 void begin_next(wire::FrameWriter& writer, MessageSource& source) {
   for (const auto message_class : {MessageClass::control, MessageClass::bulk}) {
     while (!writer.is_busy(message_class)) {
-      auto envelope = source.next(message_class);
-      if (!envelope) break;
-      if (auto begun = writer.begin(*std::move(envelope)); !begun)
-        source.on_refused(std::move(begun).error());
+      auto begun = begin_one(writer, source, message_class);
+      if (!begun) break;
+      if (!*begun) source.on_refused(std::move(*begun).error());
     }
   }
   if (writer.is_exchange_busy()) return;

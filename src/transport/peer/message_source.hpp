@@ -16,6 +16,9 @@ class MessageSource {
   virtual ~MessageSource() = default;
   /// The next message of this class, if there is one.
   [[nodiscard]] virtual std::optional<Envelope> next(MessageClass message_class) = 0;
+  /// The notices that are the next control message, if any. next() returns no control message
+  /// that was queued after them until they are taken.
+  [[nodiscard]] virtual std::optional<wire::Notices> next_notices() { return std::nullopt; }
   /// The next request beside the log, or reply, if there is one.
   [[nodiscard]] virtual std::optional<wire::Exchange> next_exchange() { return std::nullopt; }
   /// A message cannot be sent at all.

@@ -1,18 +1,55 @@
 #include "transport/peer/peer_driver.hpp"
 
+#include <algorithm>
+#include <limits>
+
 namespace raftkit::transport {
+
+namespace {
+
+/// One turn of a host may queue a request and a response for each of its groups, and the next turn
+/// may come before they are written. With the default of 1 MiB this makes room for 131,072
+/// messages.
+constexpr std::size_t kHostControlQueueFactor = 8;
+
+PeerLinkOptions scaled_for(const TransportContext& context, PeerLinkOptions options) {
+  if (context.group_handler == nullptr) return options;
+  const std::size_t largest = std::numeric_limits<std::size_t>::max() / kHostControlQueueFactor;
+  options.max_control_bytes =
+      std::min(options.max_control_bytes, largest) * kHostControlQueueFactor;
+  return options;
+}
+
+}  // namespace
 
 PeerDriver::PeerDriver(ContextPtr context,
                        PeerAddress address,
                        const PeerLinkOptions& options,
                        std::uint64_t seed)
     : context_(std::move(context)),
-      link_(std::move(address), options, seed, Clock::now()),
+      link_(std::move(address), scaled_for(*context_, options), seed, Clock::now()),
       timer_(context_->executor) {}
 
 void PeerDriver::flush() {
   push();
   publish();
+}
+
+void PeerDriver::report_when_drained() {
+  owes_drained_report_ = true;
+  maybe_report_drained();
+}
+
+std::optional<Envelope> PeerDriver::take_next(MessageClass message_class) {
+  auto envelope = link_.next(message_class);
+  maybe_report_drained();
+  return envelope;
+}
+
+void PeerDriver::maybe_report_drained() {
+  if (!owes_drained_report_ || link_.queued_messages(MessageClass::bulk) != 0) return;
+  owes_drained_report_ = false;
+  report_drained(context_, link_.address().node);
 }
 
 void PeerDriver::set_address(PeerAddress address) {
@@ -62,6 +99,7 @@ void PeerDriver::publish() {
     context_->count(link_.address().node, PeerCounterMetric::send_failures, dropped);
   for (auto& news : link_.take_reports())
     report(context_, std::move(news));
+  maybe_report_drained();  // a broken connection empties the queue, too
 }
 
 void PeerDriver::arm() {

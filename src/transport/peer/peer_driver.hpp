@@ -23,8 +23,11 @@ class PeerDriver : public std::enable_shared_from_this<PeerDriver> {
 
   void start() { drive(); }
   void send(Envelope envelope) { link_.send(std::move(envelope)); }
+  void send(wire::Notices notices) { link_.send(std::move(notices)); }
   /// After one or several send().
   void flush();
+  /// As GroupTransport::report_when_drained().
+  void report_when_drained();
   void set_address(PeerAddress address);
   void remove();
   void nudge(const CallbackUrls& callback);
@@ -45,17 +48,21 @@ class PeerDriver : public std::enable_shared_from_this<PeerDriver> {
 
   [[nodiscard]] PeerLink& own_link() { return link_; }
   [[nodiscard]] const ContextPtr& context() const { return context_; }
+  /// PeerLink::next(), and the report that report_when_drained() has asked for.
+  [[nodiscard]] std::optional<Envelope> take_next(MessageClass message_class);
   void fail(PeerState why, const Error& error, PeerReport::By by = PeerReport::By::us);
   /// Lets the link decide what is next, and tells what it has to tell.
   void drive();
 
  private:
   void publish();
+  void maybe_report_drained();
   void arm();
 
   ContextPtr context_;
   PeerLink link_;
   asio::steady_timer timer_;
+  bool owes_drained_report_ = false;
 };
 
 }  // namespace raftkit::transport

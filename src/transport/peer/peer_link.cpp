@@ -76,10 +76,11 @@ void PeerLink::opened(TimePoint now) {
   if (std::holds_alternative<Dialing>(state_)) state_ = ShakingHands{now + options_.dial_timeout};
 }
 
-void PeerLink::established(TimePoint now) {
+void PeerLink::established(TimePoint now, std::uint32_t version) {
   if (!std::holds_alternative<Dialing>(state_) && !std::holds_alternative<ShakingHands>(state_))
     return;
   state_ = Established{now};
+  version_ = version;
   calls_back_.reset();
   report(PeerState::connected);
 }
@@ -196,34 +197,64 @@ void PeerLink::remove(TimePoint now) {
 }
 
 void PeerLink::send(Envelope envelope) {
-  if (!std::holds_alternative<Established>(state_)) {
+  if (!std::holds_alternative<Established>(state_) ||
+      (!carries_groups() && wire::needs_groups(envelope))) {
     ++dropped_;
     return;
   }
   const MessageClass kind = message_class(envelope.message);
+  const std::size_t size = wire::size_bytes(envelope);
+  if (reserve(kind, size)) queue(kind).messages.push_back({std::move(envelope), size});
+}
+
+void PeerLink::send(wire::Notices notices) {
+  if (!std::holds_alternative<Established>(state_) || !carries_groups()) {
+    ++dropped_;
+    return;
+  }
+  const std::size_t size = wire::size_bytes(notices);
+  if (reserve(MessageClass::control, size))
+    queue(MessageClass::control).messages.push_back({std::move(notices), size});
+}
+
+bool PeerLink::reserve(MessageClass kind, std::size_t size) {
   const std::size_t limit =
       kind == MessageClass::control ? options_.max_control_bytes : options_.max_bulk_bytes;
   Queue& target = queue(kind);
-  const std::size_t size = wire::size_bytes(envelope);
-  if (!target.messages.empty() && target.bytes + size > limit) {
+  if (target.messages.empty() || target.bytes + size <= limit) {
+    target.bytes += size;
+    return true;
+  }
+  if (dropping_) {
+    ++dropped_;  // A host may drop thousands in one call, and only the first is reported.
+  } else {
     report_dropping(Error(Errc::overloaded,
                           std::to_string(target.bytes) + " bytes are already queued for " + url()));
-    return;
   }
-  target.bytes += size;
-  target.messages.push_back({std::move(envelope), size});
+  return false;
 }
 
-std::optional<Envelope> PeerLink::next(MessageClass message_class) {
+template <class Kind>
+std::optional<Kind> PeerLink::take(MessageClass message_class) {
   Queue& source = queue(message_class);
   if (source.messages.empty()) return std::nullopt;
-  Envelope envelope = std::move(source.messages.front().envelope);
+  Kind* const first = std::get_if<Kind>(&source.messages.front().message);
+  if (first == nullptr) return std::nullopt;
+  std::optional<Kind> taken(std::move(*first));
   source.bytes -= source.messages.front().bytes;
   source.messages.pop_front();
   const bool half_empty = queue(MessageClass::bulk).bytes <= options_.max_bulk_bytes / 2 &&
                           queue(MessageClass::control).bytes <= options_.max_control_bytes / 2;
   if (half_empty) dropping_ = false;
-  return envelope;
+  return taken;
+}
+
+std::optional<Envelope> PeerLink::next(MessageClass message_class) {
+  return take<Envelope>(message_class);
+}
+
+std::optional<wire::Notices> PeerLink::next_notices() {
+  return take<wire::Notices>(MessageClass::control);
 }
 
 bool PeerLink::is_at_its_address() const {

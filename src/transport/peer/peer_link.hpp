@@ -16,6 +16,8 @@
 #include "raftkit/transport.hpp"
 
 #include "base/random.hpp"
+#include "transport/protocol_versions.hpp"
+#include "wire/notices.hpp"
 
 namespace raftkit::transport {
 
@@ -74,8 +76,9 @@ class PeerLink {
 
   // What happened.
 
-  void opened(TimePoint now);       ///< connected; the handshake begins
-  void established(TimePoint now);  ///< the handshake succeeded
+  void opened(TimePoint now);  ///< connected; the handshake begins
+  /// The handshake succeeded, and chose this version of the protocol.
+  void established(TimePoint now, std::uint32_t version = kSupportedVersions.max);
   /// The attempt, or the connection, ended. `why` is disconnected, refused or rejected, then `by`
   /// whom.
   void failed(PeerState why, Error error, TimePoint now, PeerReport::By by = PeerReport::By::us);
@@ -96,13 +99,21 @@ class PeerLink {
   void set_address(PeerAddress address, TimePoint now);
   /// Send what is queued, then close.
   void remove(TimePoint now);
+  /// Drops a message that needs groups unless carries_groups().
   void send(Envelope envelope);
+  /// Queues notices among the control messages. Drops them unless carries_groups().
+  void send(wire::Notices notices);
 
-  /// The next message to write, if there is one.
+  /// The next message to write, if there is one and no notices come before it.
   [[nodiscard]] std::optional<Envelope> next(MessageClass message_class);
+  /// The next control message to write, if it consists of notices.
+  [[nodiscard]] std::optional<wire::Notices> next_notices();
 
   [[nodiscard]] bool is_established() const {
     return std::holds_alternative<Established>(state_) || std::holds_alternative<Draining>(state_);
+  }
+  [[nodiscard]] bool carries_groups() const {
+    return is_established() && version_ >= kGroupVersion;
   }
   [[nodiscard]] bool is_removed() const {
     return std::holds_alternative<Draining>(state_) || is_done();
@@ -144,7 +155,7 @@ class PeerLink {
   static constexpr std::size_t kManyRounds = 5;
 
   struct Queued {
-    Envelope envelope;
+    std::variant<Envelope, wire::Notices> message;
     std::size_t bytes = 0;
   };
   struct Queue {
@@ -157,6 +168,10 @@ class PeerLink {
   }
   [[nodiscard]] std::vector<std::string> callback_urls() const;
   void update_urls(TimePoint now);
+  /// Returns false, and reports a dropped message, if `size` more bytes do not fit the queue.
+  [[nodiscard]] bool reserve(MessageClass kind, std::size_t size);
+  template <class Kind>
+  [[nodiscard]] std::optional<Kind> take(MessageClass message_class);
   void drop_queued();
   void wait_before_next_attempt(bool was_stable, TimePoint now);
   [[nodiscard]] Milliseconds jittered(Milliseconds delay);
@@ -177,6 +192,7 @@ class PeerLink {
   /// Attempts since the peer called us; empty: it has not since the last connection.
   std::optional<std::size_t> calls_back_;
   bool hang_up_ = false;
+  std::uint32_t version_ = 0;  ///< of the protocol, on the last connection
 
   std::array<Queue, 2> queues_;
   bool dropping_ = false;

@@ -1,5 +1,7 @@
 #include "transport/peer/peer_set.hpp"
 
+#include "transport/remote_error.hpp"
+
 namespace raftkit::transport {
 
 std::vector<NodeId> PeerSet::set(std::vector<PeerAddress> addresses) {
@@ -51,6 +53,37 @@ void PeerSet::close() {
   for (const auto& [node, peer] : peers_)
     peer->close();
   peers_.clear();
+}
+
+bool PeerSet::carries_groups(NodeId node) const {
+  const PeerLink* link = find(node);
+  return link != nullptr && link->carries_groups();
+}
+
+void PeerSet::queue_notices(NodeId to, Bytes notices) {
+  if (PeerDriver* peer = driver(to))
+    peer->send(wire::Notices{context_->identity.node, to, std::move(notices)});
+}
+
+std::size_t PeerSet::queued_bytes(NodeId node) const {
+  const PeerLink* link = find(node);
+  return link == nullptr ? 0 : link->queued_bytes(MessageClass::bulk);
+}
+
+void PeerSet::report_when_drained(NodeId node) {
+  if (PeerDriver* peer = driver(node)) return peer->report_when_drained();
+  report_drained(context_, node);
+}
+
+Result<void> PeerSet::check_snapshot(const Envelope& envelope) const {
+  if (find(envelope.to) == nullptr) return Errc::peer_not_found;
+  return wire::needs_groups(envelope) ? check_groups(envelope.to) : Result<void>();
+}
+
+Result<void> PeerSet::check_groups(NodeId node) const {
+  const PeerLink* link = find(node);
+  if (link == nullptr || !link->is_established() || link->carries_groups()) return {};
+  return carries_no_groups(node);
 }
 
 const PeerLink* PeerSet::find(NodeId node) const {

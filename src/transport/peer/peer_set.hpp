@@ -28,6 +28,18 @@ class PeerSet {
   void nudge(NodeId node, const CallbackUrls& callback = {});
   void close();
 
+  // As in GroupTransport.
+  [[nodiscard]] bool carries_groups(NodeId node) const;
+  void queue_notices(NodeId to, Bytes notices);
+  [[nodiscard]] std::size_t queued_bytes(NodeId node) const;
+  void report_when_drained(NodeId node);
+
+  /// Returns whether it is worth preparing a snapshot and connecting for it.
+  /// Errors: peer_not_found · not_supported.
+  [[nodiscard]] Result<void> check_snapshot(const Envelope& envelope) const;
+  /// Errors: not_supported if `node` is connected, and the connection carries no groups.
+  [[nodiscard]] Result<void> check_groups(NodeId node) const;
+
   /// The peer's link; nullptr if it is none, or was removed.
   [[nodiscard]] const PeerLink* find(NodeId node) const;
   /// The same peer, as the factory made it.

@@ -299,8 +299,11 @@ Result<Envelope> receive_snapshot(BlockingSocket& socket,
     return refuse(
         Error(Errc::member_mismatch,
               "the sender or receiver of the SnapshotRequest does not match the connection"));
+  if (!route.carries_groups && wire::needs_groups(*envelope))
+    return refuse(carries_no_groups(route.from));
   // Whatever is thrown below, or fails for another reason than the connection, takes it along.
   auto mine = std::exchange(half, std::nullopt);
+  // The envelopes are compared with their groups and member IDs.
   if (!mine || mine->number != *number || mine->envelope != *envelope) {
     mine.reset();
     auto sink = handler.accept_snapshot(*envelope);

@@ -31,6 +31,7 @@ struct SnapshotLimits {
 struct SnapshotRoute {
   NodeId from;
   NodeId to;
+  bool carries_groups = false;
 };
 
 /// A snapshot on its way to a peer, over one connection after the other. Its newest chunks are
@@ -103,8 +104,8 @@ struct SendOutcome {
 /// Receives a snapshot into the sink that `handler` gives, or goes on with `half` if that belongs
 /// to the same transfer, and commits it. Blocks. Afterwards `half` is what can be gone on with, if
 /// anything. The SnapshotRequest to be delivered now. Errors: those of BlockingSocket, the handler
-/// and the sink · malformed · message_too_large · member_mismatch; the other side has been told
-/// those that are ours.
+/// and the sink · malformed · message_too_large · member_mismatch · not_supported; the other side
+/// has been told those that are ours.
 [[nodiscard]] Result<Envelope> receive_snapshot(BlockingSocket& socket,
                                                 wire::ConnectionSeed seed,
                                                 SnapshotRoute route,

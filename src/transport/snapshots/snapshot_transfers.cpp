@@ -5,6 +5,9 @@
 #include <random>
 #include <string>
 
+#include "transport/remote_error.hpp"
+#include "wire/codec.hpp"
+
 namespace raftkit::transport {
 
 namespace {
@@ -104,6 +107,8 @@ void SnapshotTransfers::on_connected(NodeId peer, Result<SnapshotConnection> con
     return ended(peer, {std::move(connection).error(), is_unreachable});
   }
   const auto outgoing = outgoing_.at(peer);
+  if (!connection->carries_groups && wire::needs_groups(outgoing->snapshot.envelope()))
+    return finish(peer, carries_no_groups(peer));
   outgoing->is_connected = true;
   WorkerThreads::Work work;
   work.cancel = [socket = connection->socket] { socket->cancel(); };
@@ -192,7 +197,7 @@ void SnapshotTransfers::receive(NodeId peer, SnapshotConnection connection) {
   }
   Half half = std::make_shared<std::optional<IncomingSnapshot>>();
   if (const auto waiting = waiting_.extract(peer)) half = std::move(waiting.mapped()->half);
-  const SnapshotRoute route{peer, context_->identity.node};
+  const SnapshotRoute route{peer, context_->identity.node, connection.carries_groups};
   WorkerThreads::Work work;
   work.cancel = [socket = connection.socket] { socket->cancel(); };
   work.run = [this, connection, route, half, handler = context_->handler, limits = limits_] {
@@ -214,7 +219,10 @@ void SnapshotTransfers::on_received(NodeId peer, const Result<Envelope>& result)
                          : PeerCounterMetric::snapshot_receive_failures);
   if (!result) {
     context_->count(peer, PeerCounterMetric::receive_failures);
-    context_->log->log(LogLevel::warn,
+    // A host limits how many snapshots it receives at once, and the sender tries again later.
+    const bool is_routine =
+        context_->group_handler != nullptr && result.error() == Errc::overloaded;
+    context_->log->log(is_routine ? LogLevel::debug : LogLevel::warn,
                        "snapshot_not_received",
                        "a snapshot could not be received",
                        {{"peer", to_string(peer)}, {"error", result.error().message()}});

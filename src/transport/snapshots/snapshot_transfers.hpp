@@ -19,6 +19,7 @@ struct SnapshotConnection {
   wire::ConnectionSeed seed;
   StoreId store;               ///< the other side's
   std::shared_ptr<void> keep;  ///< whatever must live as long as the transfer
+  bool carries_groups = false;
 };
 
 /// How a kind of transport connects for a snapshot. Owner: the executor.

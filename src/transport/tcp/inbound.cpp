@@ -100,70 +100,87 @@ void Inbound::on_no_request(const std::string& remote, const Error& error) {
 InboundRequest::Reply Inbound::decide(const HttpRequest& request, const Stream& stream) {
   if (is_upgrade(request)) return upgrade(request, stream);
   if (context_->handler == nullptr) return {refusal(Errc::stopped, context_->identity), {}};
+  auto membership = context_->handler->membership();
+  // A host that joins needs only the cluster ID, which a host without group 0 can tell it, too.
+  if (membership == nullptr && context_->group_handler != nullptr)
+    membership = std::make_shared<const Membership>();
   return {answer(request,
                  {context_->options.version_json,
                   context_->identity.cluster,
-                  context_->handler->membership(),
+                  std::move(membership),
                   context_->options.client_urls_attribute}),
           {}};
 }
 
 InboundRequest::Reply Inbound::upgrade(const HttpRequest& request, const Stream& stream) {
   const auto hello = read_hello(request);
-  if (!hello) return {refusal(hello.error(), context_->identity), {}};
+  if (!hello) return {refusal(hello.error(), context_->identity, context_->versions()), {}};
   const auto welcome = admit(*hello, stream);
   if (!welcome) {
     refused(*hello, welcome.error());
-    return {refusal(welcome.error(), context_->identity), {}};
+    return {refusal(welcome.error(), context_->identity, context_->versions()), {}};
   }
   refused_.erase(hello->from);
-  const auto seed = seed_of(*hello, *welcome);
   if (hello->kind == StreamKind::snapshot) {
+    const auto seed = seed_of(*hello, *welcome);
     const Sender peer{hello->from, hello->store};
     return {to_response(*welcome),
-            [this, peer, seed](Stream connection, std::vector<std::byte> received) {
-              auto detached = detach(std::move(connection), std::move(received), seed, peer.store);
+            [this, peer, seed, version = welcome->version](Stream connection,
+                                                           std::vector<std::byte> received) {
+              auto detached =
+                  detach(std::move(connection), std::move(received), seed, peer.store, version);
               if (detached) transfers_.receive(peer.node, *std::move(detached));
             }};
   }
   return {to_response(*welcome),
-          [this, hello = *hello, seed](Stream connection, const std::vector<std::byte>& received) {
-            open_stream(std::move(connection), received, hello, seed);
+          [this, hello = *hello, welcome = *welcome](Stream connection,
+                                                     const std::vector<std::byte>& received) {
+            open_stream(std::move(connection), received, hello, welcome);
           }};
+}
+
+std::optional<std::vector<std::string>> Inbound::known_urls(NodeId node) const {
+  const auto membership = context_->handler->membership();
+  if (const Member* member = membership == nullptr ? nullptr : membership->find(node))
+    return member->peer_urls;
+  // The handler's membership is that of group 0 at best, and a host has peers in other groups.
+  const auto host = context_->host_urls.find(node);
+  if (host == context_->host_urls.end() || host->second.empty()) return std::nullopt;
+  return host->second;
 }
 
 /// The certificate of one member does not make its owner another one.
 Result<void> Inbound::check_certificate(const Stream& stream, NodeId from) const {
   if (!context_->options.checks_certificate_hosts || !stream.has_certificate()) return {};
-  const auto membership = context_->handler->membership();
-  const Member* const member = membership == nullptr ? nullptr : membership->find(from);
-  if (member == nullptr) return {};
-  const bool is_its_own =
-      std::any_of(member->peer_urls.begin(), member->peer_urls.end(), [&](const std::string& text) {
-        const auto url = parse_url(text);
-        return url && stream.is_certified_for(url->host);
-      });
+  const auto urls = known_urls(from);
+  if (!urls) return {};
+  const bool is_its_own = std::any_of(urls->begin(), urls->end(), [&](const std::string& text) {
+    const auto url = parse_url(text);
+    return url && stream.is_certified_for(url->host);
+  });
   if (is_its_own) return {};
   return Error(
       Errc::member_mismatch,
       "the peer's certificate matches none of the peer URLs of member " + to_string(from) +
-          ", which it claims to be: " + joined(member->peer_urls) +
+          ", which it claims to be: " + joined(*urls) +
           ". If that member has a new address, update its peer URLs in the membership first" +
           base::admin_command(context_->options.admin_tool,
                               "member update " + to_string(from) + " --peer-urls=URL"));
 }
 
 Result<Welcome> Inbound::admit(const Hello& hello, const Stream& stream) {
-  const auto version = check(hello, context_->identity);
+  const auto version = check(hello, context_->identity, context_->versions());
   if (!version) return version.error();
   if (context_->handler == nullptr) return Errc::stopped;
   if (auto admitted = context_->admit_program(program_of(hello)); !admitted)
     return std::move(admitted).error();
-  Introduction caller = hello.introduction();
+  Introduction caller = hello.introduction(*version);
   // The node takes the URLs of a caller that knows more for newer records. Those of a member that
-  // only announces a move must pass the checks of its PeerLink instead.
+  // only announces a move must pass the checks of its PeerLink instead. A host needs the URLs
+  // of every host that calls, because it may share a group with it that it does not know of yet.
   const auto membership = context_->handler->membership();
-  if (!hello.are_urls_recorded && membership != nullptr && membership->contains(hello.from))
+  if (!caller.is_host && !hello.are_urls_recorded && membership != nullptr &&
+      membership->contains(hello.from))
     caller.peer_urls.clear();
   if (auto admitted = context_->handler->admit(caller); !admitted)
     return std::move(admitted).error();
@@ -188,7 +205,7 @@ void Inbound::refused(const Hello& hello, const Error& why) {
 void Inbound::open_stream(Stream connection,
                           std::span<const std::byte> received,
                           const Hello& hello,
-                          wire::ConnectionSeed seed) {
+                          const Welcome& welcome) {
   boost::system::error_code ec;
   const auto calls_from = plain(connection.lowest_layer().remote_endpoint(ec).address());
   const auto callback = ec ? CallbackUrls{} : callback_urls(hello, calls_from);
@@ -203,7 +220,7 @@ void Inbound::open_stream(Stream connection,
       context_,
       std::move(connection),
       Sender{hello.from, hello.store},
-      seed,
+      seed_of(hello, welcome),
       [this, peer = hello.from](const Error& why) {
         streams_.erase(peer);
         lost(peer);
@@ -217,6 +234,7 @@ void Inbound::open_stream(Stream connection,
       });
   const auto stream = slot;
   stream->set_program(program_of(hello));
+  stream->set_version(welcome.version);
   if (PeerMeter* const meter = context_->meter(hello.from)) meter->set_inbound(true);
   on_called_(hello.from, callback);
   stream->start(received);

@@ -5,6 +5,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -53,6 +54,8 @@ class Inbound {
   InboundRequest::Reply decide(const HttpRequest& request, const Stream& stream);
   InboundRequest::Reply upgrade(const HttpRequest& request, const Stream& stream);
   [[nodiscard]] Result<Welcome> admit(const Hello& hello, const Stream& stream);
+  /// Returns the peer URLs that this node knows `node` by, or nothing for a stranger.
+  [[nodiscard]] std::optional<std::vector<std::string>> known_urls(NodeId node) const;
   [[nodiscard]] Result<void> check_certificate(const Stream& stream, NodeId from) const;
   void refused(const Hello& hello, const Error& why);
   /// What was on its way from this node is lost.
@@ -60,7 +63,7 @@ class Inbound {
   void open_stream(Stream connection,
                    std::span<const std::byte> received,
                    const Hello& hello,
-                   wire::ConnectionSeed seed);
+                   const Welcome& welcome);
 
   TcpContextPtr context_;
   SnapshotTransfers& transfers_;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "wire/notices.hpp"
+
 namespace raftkit::transport {
 
 InboundStream::InboundStream(TcpContextPtr context,
@@ -73,11 +75,13 @@ bool InboundStream::deliver() {
 Result<void> InboundStream::deliver(const wire::ReceivedMessage& received) {
   if (auto admitted = context_->admit_program(program_); !admitted) return admitted;
   if (received.is_exchange) return deliver_exchange(received);
+  if (received.is_notices) return deliver_notices(received);
   auto envelope = decoder_.decode(received);
   if (!envelope) return std::move(envelope).error();
   if (!is_addressed(envelope->from, envelope->to)) return misdirected(envelope->from, envelope->to);
   if (std::holds_alternative<SnapshotRequest>(envelope->message))
     return Error(Errc::malformed, "a SnapshotRequest arrived on the message connection");
+  if (wire::needs_groups(*envelope) && !admit_groups()) return {};
   if (context_->handler != nullptr)
     context_->handler->on_message(*std::move(envelope), peer_.store);
   return {};
@@ -87,8 +91,25 @@ Result<void> InboundStream::deliver_exchange(const wire::ReceivedMessage& receiv
   auto exchange = wire::decode_exchange(received);
   if (!exchange) return std::move(exchange).error();
   if (!is_addressed(exchange->from, exchange->to)) return misdirected(exchange->from, exchange->to);
+  if (exchange->group != GroupId{} && !admit_groups()) return {};
   raftkit::transport::deliver(*context_, *std::move(exchange));
   return {};
+}
+
+Result<void> InboundStream::deliver_notices(const wire::ReceivedMessage& received) {
+  if (!carries_groups_)
+    return Error(Errc::malformed, "notices arrived on a connection that carries no groups");
+  auto notices = wire::decode_notices(received);
+  if (!notices) return std::move(notices).error();
+  if (!is_addressed(notices->from, notices->to)) return misdirected(notices->from, notices->to);
+  if (context_->group_handler != nullptr)
+    context_->group_handler->on_notices(peer_.node, peer_.store, std::move(notices->body));
+  return {};
+}
+
+bool InboundStream::admit_groups() {
+  if (!carries_groups_) context_->count(peer_.node, PeerCounterMetric::receive_failures);
+  return carries_groups_;
 }
 
 bool InboundStream::is_addressed(NodeId from, NodeId to) const {

@@ -22,6 +22,8 @@ class InboundStream : public std::enable_shared_from_this<InboundStream> {
 
   /// Before start(): the stream ends when that program is not admitted any more.
   void set_program(const PeerProgram& program) { program_ = program; }
+  /// Before start(): the version of the protocol that the handshake has chosen.
+  void set_version(std::uint32_t version) { carries_groups_ = version >= kGroupVersion; }
   /// `received`: bytes that came behind the handshake.
   void start(std::span<const std::byte> received);
   /// `on_closed` is not called then.
@@ -39,6 +41,9 @@ class InboundStream : public std::enable_shared_from_this<InboundStream> {
   [[nodiscard]] bool deliver();
   [[nodiscard]] Result<void> deliver(const wire::ReceivedMessage& received);
   [[nodiscard]] Result<void> deliver_exchange(const wire::ReceivedMessage& received);
+  [[nodiscard]] Result<void> deliver_notices(const wire::ReceivedMessage& received);
+  /// Returns false, and counts a dropped message, unless this connection carries groups.
+  [[nodiscard]] bool admit_groups();
   [[nodiscard]] bool is_addressed(NodeId from, NodeId to) const;
   [[nodiscard]] Error misdirected(NodeId from, NodeId to) const;
   void tick();
@@ -48,6 +53,7 @@ class InboundStream : public std::enable_shared_from_this<InboundStream> {
   Stream stream_;
   Sender peer_;
   PeerProgram program_;
+  bool carries_groups_ = false;
   wire::FrameParser parser_;
   wire::Decoder decoder_;
   std::function<void(Error)> on_closed_;  ///< empty: closed

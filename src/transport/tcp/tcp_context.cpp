@@ -7,6 +7,7 @@ Hello hello_to(TcpContext& context, NodeId peer, StreamKind kind) {
   Hello hello = make_hello(context.identity, peer, kind, known, context.random.next());
   if (context.handler != nullptr) context.own_urls.update(context.handler->membership());
   context.own_urls.advertise(hello);
+  hello.versions = context.versions();
   hello.program_version = context.options.program_version;
   return hello;
 }

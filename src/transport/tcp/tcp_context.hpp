@@ -1,7 +1,10 @@
 // The state that the parts of one TCP transport share.
 #pragma once
 
+#include <map>
 #include <memory>
+#include <string>
+#include <vector>
 
 #include "raftkit/stream.hpp"
 #include "raftkit/tcp_transport.hpp"
@@ -36,6 +39,7 @@ struct TcpContext : TransportContext {
   std::shared_ptr<Tls> tls;  ///< from start() on
   base::Random random;
   Resolver resolver;
+  std::map<NodeId, std::vector<std::string>> host_urls;  ///< of a host's peers, from set_peers()
 };
 
 using TcpContextPtr = std::shared_ptr<TcpContext>;

@@ -90,7 +90,7 @@ void TcpPeer::on_answer(const Hello& hello, HttpExchange exchange) {
   stream_ = std::make_shared<OutboundStream>(
       tcp_, std::move(exchange.stream), hello.to, seed_of(hello, *welcome), *this);
   stream_->start();
-  own_link().established(Clock::now());
+  own_link().established(Clock::now(), welcome->version);
   program_ = program_of(*welcome);
   // It asks us nothing before it has heard from us: a reply would find no way.
   if (program_.protocol_version >= kExchangeVersion) stream_->ping();
@@ -158,7 +158,12 @@ void TcpPeer::push() {
 std::optional<Envelope> TcpPeer::next(MessageClass message_class) {
   // The peer learns why when its own connection is closed, and it calls again.
   if (!tcp_->admit_program(program_)) return std::nullopt;
-  return own_link().next(message_class);
+  return take_next(message_class);
+}
+
+std::optional<wire::Notices> TcpPeer::next_notices() {
+  if (!link().carries_groups() || !tcp_->admit_program(program_)) return std::nullopt;
+  return own_link().next_notices();
 }
 
 void TcpPeer::on_refused(Error error) {

@@ -30,6 +30,7 @@ class TcpPeer final : public PeerDriver, public OutboundStream::Owner {
   void on_link_changed() override;
 
   [[nodiscard]] std::optional<Envelope> next(MessageClass message_class) override;
+  [[nodiscard]] std::optional<wire::Notices> next_notices() override;
   [[nodiscard]] std::optional<wire::Exchange> next_exchange() override { return exchanges_.pop(); }
   void on_refused(Error error) override;
   void on_drained() override;

@@ -5,7 +5,8 @@ namespace raftkit::transport {
 Result<SnapshotConnection> detach(Stream stream,
                                   std::vector<std::byte> received,
                                   wire::ConnectionSeed seed,
-                                  StoreId store) {
+                                  StoreId store,
+                                  std::uint32_t version) {
   boost::system::error_code ec;
   const int descriptor = stream.lowest_layer().release(ec);
   if (ec) return Error(Errc::peer_unreachable, ec.message());
@@ -13,7 +14,8 @@ Result<SnapshotConnection> detach(Stream stream,
       std::make_shared<BlockingSocket>(descriptor, std::move(received), stream.channel()),
       seed,
       store,
-      nullptr};
+      nullptr,
+      version >= kGroupVersion};
 }
 
 void TcpSnapshotConnector::connect(NodeId peer, OnConnected on_connected) {
@@ -48,7 +50,11 @@ void TcpSnapshotConnector::on_answer(const Hello& hello, HttpExchange exchange) 
   const auto welcome = welcomed(*context_, hello, exchange);
   if (!welcome) return finish(hello.to, welcome.error());
   finish(hello.to,
-         detach(std::move(exchange.stream), {}, seed_of(hello, *welcome), welcome->store));
+         detach(std::move(exchange.stream),
+                {},
+                seed_of(hello, *welcome),
+                welcome->store,
+                welcome->version));
 }
 
 void TcpSnapshotConnector::finish(NodeId peer, Result<SnapshotConnection> connection) {

@@ -37,10 +37,11 @@ class TcpSnapshotConnector final : public SnapshotConnector {
 };
 
 /// Takes the descriptor out of Asio's hands. `received`: bytes that were read from it already.
-/// Errors: peer_unreachable.
+/// `version`: of the protocol, as the handshake has chosen it. Errors: peer_unreachable.
 [[nodiscard]] Result<SnapshotConnection> detach(Stream stream,
                                                 std::vector<std::byte> received,
                                                 wire::ConnectionSeed seed,
-                                                StoreId store);
+                                                StoreId store,
+                                                std::uint32_t version);
 
 }  // namespace raftkit::transport

@@ -30,7 +30,7 @@ SnapshotLimits snapshot_limits(const TcpTransportOptions& options) {
 }
 
 /// Owner: the executor.
-class TcpTransport final : public Transport, public RequestTransport {
+class TcpTransport final : public Transport, public RequestTransport, public GroupTransport {
  public:
   explicit TcpTransport(const TcpContextPtr& context)
       : context_(context),
@@ -48,7 +48,9 @@ class TcpTransport final : public Transport, public RequestTransport {
 
   ~TcpTransport() override { close(); }
   TcpTransport(const TcpTransport&) = delete;
+  TcpTransport(TcpTransport&&) = delete;
   TcpTransport& operator=(const TcpTransport&) = delete;
+  TcpTransport& operator=(TcpTransport&&) = delete;
 
   Result<void> start(TransportHandler& handler, LocalIdentity identity) override {
     if (auto valid = context_->options.validate(); !valid) return valid;
@@ -69,8 +71,11 @@ class TcpTransport final : public Transport, public RequestTransport {
     asio::post(context_->executor, [context = context_] {
       if (context->handler != nullptr) context->own_urls.update(context->handler->membership());
     });
-    for (const PeerAddress& peer : peers)
+    context_->host_urls.clear();
+    for (const PeerAddress& peer : peers) {
       add_peer(peer.node);
+      if (context_->group_handler != nullptr) context_->host_urls[peer.node] = peer.peer_urls;
+    }
     for (const NodeId removed : peers_.set(std::move(peers))) {
       inbound_.set_peer(removed, false);
       context_->meters.erase(removed);
@@ -84,9 +89,8 @@ class TcpTransport final : public Transport, public RequestTransport {
   void send_snapshot(Envelope envelope,
                      std::unique_ptr<SnapshotSource> source,
                      std::function<void(Result<void>)> done) override {
-    if (peers_.find(envelope.to) == nullptr) {
-      return asio::post(context_->executor,
-                        [done = std::move(done)] { done(Result<void>(Errc::peer_not_found)); });
+    if (auto able = peers_.check_snapshot(envelope); !able) {
+      return asio::post(context_->executor, [done = std::move(done), able] { done(able); });
     }
     transfers_.send(std::move(envelope), std::move(source), std::move(done));
   }
@@ -96,17 +100,44 @@ class TcpTransport final : public Transport, public RequestTransport {
   }
 
   Result<void> send_request(NodeId to, std::uint64_t id, Bytes request) override {
-    const auto* peer = peer_at(to);
-    if (peer == nullptr) return Errc::peer_not_found;
-    if (auto able = peer->takes_exchanges(); !able) return able;
-    if (!inbound_.hears(to))
-      return Error(Errc::peer_unreachable,
-                   "the peer has no connection to this node, so it cannot reply");
-    return send({context_->identity.node, to, id, wire::Exchange::Request{std::move(request)}});
+    return ask({context_->identity.node, to, id, wire::Exchange::Request{std::move(request)}});
   }
 
   Result<void> send_reply(NodeId to, std::uint64_t id, Result<Bytes> reply) override {
     return send({context_->identity.node, to, id, wire::Exchange::Reply{std::move(reply)}});
+  }
+
+  void set_group_handler(GroupHandler& handler) override { context_->group_handler = &handler; }
+
+  [[nodiscard]] bool carries_groups(NodeId peer) const override {
+    return peers_.carries_groups(peer);
+  }
+
+  void queue_notices(NodeId to, Bytes notices) override {
+    peers_.queue_notices(to, std::move(notices));
+  }
+
+  [[nodiscard]] std::size_t queued_bytes(NodeId peer) const override {
+    return peers_.queued_bytes(peer);
+  }
+
+  void report_when_drained(NodeId peer) override { peers_.report_when_drained(peer); }
+
+  Result<void> send_group_request(GroupId group,
+                                  NodeId to,
+                                  std::uint64_t id,
+                                  Bytes request) override {
+    if (auto able = peers_.check_groups(to); !able) return able;
+    return ask(
+        {context_->identity.node, to, id, wire::Exchange::Request{std::move(request)}, group});
+  }
+
+  Result<void> send_group_reply(GroupId group,
+                                NodeId to,
+                                std::uint64_t id,
+                                Result<Bytes> reply) override {
+    if (auto able = peers_.check_groups(to); !able) return able;
+    return send({context_->identity.node, to, id, wire::Exchange::Reply{std::move(reply)}, group});
   }
 
   void stop(std::function<void()> done) override {
@@ -141,6 +172,16 @@ class TcpTransport final : public Transport, public RequestTransport {
     return static_cast<TcpPeer*>(peers_.driver(node));
   }
 
+  Result<void> ask(wire::Exchange request) {
+    auto* peer = peer_at(request.to);
+    if (peer == nullptr) return Errc::peer_not_found;
+    if (auto able = peer->takes_exchanges(); !able) return able;
+    if (!inbound_.hears(request.to))
+      return Error(Errc::peer_unreachable,
+                   "the peer has no connection to this node, so it cannot reply");
+    return peer->send_exchange(std::move(request));
+  }
+
   Result<void> send(wire::Exchange exchange) {
     auto* peer = peer_at(exchange.to);
     if (peer == nullptr) return Errc::peer_not_found;
@@ -161,6 +202,7 @@ class TcpTransport final : public Transport, public RequestTransport {
   void close() {
     context_->handler = nullptr;
     context_->request_handler = nullptr;
+    context_->group_handler = nullptr;
     inbound_.close();
     peers_.close();
     context_->resolver.close();

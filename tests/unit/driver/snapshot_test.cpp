@@ -280,6 +280,23 @@ TEST_CASE("Received snapshots that nobody wants are dropped", "[driver]") {
   CHECK(group.ports(3).dropped == std::vector<EntryId>{{term, Index{3}}, {term, Index{4}}});
 }
 
+// Another thread removes files, and could remove the node's own snapshot of the same entry.
+TEST_CASE("A received snapshot stays while the node could save one of the same entry", "[driver]") {
+  DriverGroup group(every_ten_entries());
+  group.elect(1);
+  propose_many(group, 2);
+  group.tick_all();
+  const EntryId last{group.node(3).term(), group.node(3).applied_index()};
+
+  receive_snapshot(group, {last, group.node(1).membership()});
+  group.settle();
+  CHECK(group.ports(3).dropped.empty());
+
+  propose_many(group, 1);
+  group.tick_all();
+  CHECK(group.ports(3).dropped == std::vector{last});
+}
+
 TEST_CASE("A snapshot file that cannot be written is tried again later", "[driver]") {
   DriverGroup group(every_ten_entries());
   group.elect(1);

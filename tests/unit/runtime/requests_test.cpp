@@ -8,8 +8,9 @@
 #include <boost/asio/io_context.hpp>
 #include <catch2/catch.hpp>
 
+#include "runtime/request_route.hpp"
+
 using raftkit::Bytes;
-using raftkit::Envelope;
 using raftkit::Errc;
 using raftkit::error_code;
 using raftkit::NodeId;
@@ -23,18 +24,7 @@ constexpr NodeId kSelf{1};
 constexpr std::uint32_t kTimeoutTicks = 10;
 
 /// Notes what it is to carry.
-class Carrier : public raftkit::Transport {
- public:
-  Result<void> start(raftkit::TransportHandler&, raftkit::LocalIdentity) override { return {}; }
-  void set_peers(std::vector<raftkit::PeerAddress>) override {}
-  void send(std::span<Envelope>) override {}
-  void send_snapshot(Envelope,
-                     std::unique_ptr<raftkit::SnapshotSource>,
-                     std::function<void(Result<void>)>) override {}
-  void stop(std::function<void()>) override {}
-};
-
-class RequestCarrier final : public Carrier, public raftkit::RequestTransport {
+class RequestCarrier final : public raftkit::RequestTransport {
  public:
   void set_request_handler(raftkit::RequestHandler&) override {}
   Result<void> send_request(NodeId to, std::uint64_t id, Bytes) override {
@@ -221,8 +211,9 @@ TEST_CASE("An embedder that answers nothing does not let others wait", "[runtime
 TEST_CASE("Over a transport that carries no requests a node asks only itself",
           "[runtime][requests]") {
   World world([](NodeId, const Bytes& request, const auto& reply) { reply(request); });
-  Carrier transport;
-  world.requests->use(transport);
+  const raftkit::hub::Peers peers;
+  raftkit::runtime::RequestRoute route({}, peers, nullptr, nullptr);
+  world.requests->use(route);
   world.ask(1, "me");
   world.ask(2);
   CHECK(world.happened() == Outcomes{words(2, Errc::not_supported), "1: me"});

@@ -67,8 +67,9 @@ struct FullBench {
       log,
       metrics,
       {.written =
-           [this](const std::vector<PersistId>& ids, const Result<void>& outcome) {
-             reports.push_back(std::to_string(ids.size()) + (outcome ? " written" : " failed"));
+           [this](const hub::WriteReport& report) {
+             reports.push_back(std::to_string(report.batches.size()) +
+                               (report.outcome ? " written" : " failed"));
            },
        .compacted =
            [this](Index keep_from, const Result<void>& outcome) {
@@ -122,22 +123,18 @@ class NullStore final : public SnapshotStore {
 };
 
 /// An apply worker and what it reports.
-struct Bench {
+struct Bench : runtime::ApplyWorker::Reports {
   explicit Bench(SnapshotStore& store)
-      : worker(machine,
-               StateMachineKind::in_memory,
-               store,
-               metrics,
-               {.applied = [this](const driver::ApplyBatch&,
-                                  const Result<void>& outcome) { outcomes.push_back(outcome); },
-                .restored = [this](const SnapshotMeta&,
-                                   const Result<void>& outcome) { outcomes.push_back(outcome); },
-                .saved = [this](const SnapshotMeta&,
-                                const Result<void>& outcome) { outcomes.push_back(outcome); },
-                .captured =
-                    [this](const Envelope&, const Result<std::unique_ptr<SnapshotSource>>& source) {
-                      outcomes.push_back(source ? Result<void>() : source.error());
-                    }}) {}
+      : worker(pool, machine, StateMachineKind::in_memory, store, metrics, *this) {}
+
+  void on_applied(driver::ApplyBatch, Result<void> outcome) override {
+    outcomes.push_back(outcome);
+  }
+  void on_restored(SnapshotMeta, Result<void> outcome) override { outcomes.push_back(outcome); }
+  void on_saved(SnapshotMeta, Result<void> outcome) override { outcomes.push_back(outcome); }
+  void on_captured(Envelope, Result<std::unique_ptr<SnapshotSource>> source) override {
+    outcomes.push_back(source ? Result<void>() : source.error());
+  }
 
   void drain() {
     std::promise<void> done;
@@ -148,6 +145,7 @@ struct Bench {
   test::NullMetrics metrics;
   Fallible machine;
   std::vector<Result<void>> outcomes;  // one worker thread at a time
+  runtime::ApplyPool pool{1, {}};
   runtime::ApplyWorker worker;
 };
 
@@ -166,7 +164,7 @@ TEST_CASE("After a failed write the log is not touched any more", "[runtime]") {
   runtime::DiskWorker worker(
       log,
       metrics,
-      {.written = [&](const auto&, const Result<void>& outcome) { outcomes.push_back(outcome); },
+      {.written = [&](const hub::WriteReport& report) { outcomes.push_back(report.outcome); },
        .compacted = [&](Index, const Result<void>& outcome) { outcomes.push_back(outcome); },
        .is_full = [](const Error&) {},
        .has_room = [] {}});

@@ -196,12 +196,12 @@ TEST_CASE("A segment of a newer version is refused by its number", "[storage][wa
   constexpr std::size_t kVersion = 8;
   constexpr std::size_t kChecksum = 44;
   REQUIRE(wal::decode_header(header));
-  header[kVersion] = 2;
+  header[kVersion] = 3;
   CHECK_THAT(wal::decode_header(header).error().message(), Catch::Contains("checksum"));
   std::string crc;
   storage::put<std::uint32_t>(crc, wire::crc32c(storage::bytes_of(header.substr(0, kChecksum))));
   header.replace(kChecksum, crc.size(), crc);
-  CHECK_THAT(wal::decode_header(header).error().message(), Catch::Contains("version 2"));
+  CHECK_THAT(wal::decode_header(header).error().message(), Catch::Contains("version 3"));
 }
 
 TEST_CASE("A frame of an unknown kind ends the search for the end with an error",

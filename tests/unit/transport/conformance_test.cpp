@@ -45,6 +45,7 @@ void check_case(const std::string& name, const testing::TransportNetworkFactory&
   const auto result = testing::run_transport_case(name, factory, suite_options());
   INFO(name << ": " << result.what);
   CHECK(result.passed);
+  CHECK_THAT(result.what, !Catch::StartsWith("skipped"));
 }
 
 /// A transport with a defect: passes everything on but what a subclass spoils.
@@ -186,6 +187,14 @@ TEST_CASE("The conformance suite notices transports that break a promise",
   CHECK(is_noticed<CallsBackInline>("added peers are reached"));
   CHECK(is_noticed<ConcealsItsAddress>("callers and those who answer introduce themselves"));
   CHECK_FALSE(testing::run_transport_case("none such", loopback).passed);
+}
+
+TEST_CASE("The conformance suite skips the cases for hosts if a transport carries no groups",
+          "[transport][conformance]") {
+  const auto result = testing::run_transport_case(
+      "hosts recognise each other", [] { return std::make_unique<SpoiledNetwork<Spoiled>>(); });
+  CHECK(result.passed);
+  CHECK_THAT(result.what, Catch::StartsWith("skipped"));
 }
 
 }  // namespace conformance_test

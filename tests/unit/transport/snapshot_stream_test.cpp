@@ -74,6 +74,7 @@ class Receiver final : public TransportHandler {
   std::optional<std::size_t> breaks_at;
   std::optional<std::size_t> throws_at;
   int connection = -1;
+  bool carries_groups = false;
 
  private:
   struct Sink final : SnapshotSink {
@@ -118,8 +119,8 @@ Ended connect(OutgoingSnapshot& outgoing,
   {
     BlockingSocket socket(ends[1], {});
     try {
-      ended.received =
-          receive_snapshot(socket, kSeed, {NodeId{1}, NodeId{2}}, receiver, limits, half);
+      ended.received = receive_snapshot(
+          socket, kSeed, {NodeId{1}, NodeId{2}, receiver.carries_groups}, receiver, limits, half);
     } catch (const std::exception&) {
       ended.received = Errc::state_machine_failed;
     }
@@ -216,6 +217,45 @@ TEST_CASE("Half a snapshot is of no use to another transfer", "[transport][snaps
   CHECK(receiver.dropped == 1);
   CHECK(receiver.accepted == 2);
   CHECK(receiver.content == other);
+}
+
+TEST_CASE("Half a snapshot is of no use to another group or member", "[transport][snapshot]") {
+  const std::string content = test::noise(3 * kMiB);
+  std::size_t read = 0;
+  OutgoingSnapshot first(request(), std::make_unique<Source>(content, read, std::nullopt), 5);
+  Receiver receiver;
+  receiver.carries_groups = true;
+  std::optional<IncomingSnapshot> half;
+  receiver.breaks_at = kMiB;
+  (void)connect(first, receiver, half);
+  REQUIRE(half);
+
+  Envelope another = request();
+  const int field = GENERATE(0, 1, 2);
+  another.group = GroupId{field == 0 ? 7U : 0U};
+  another.from_member = NodeId{field == 1 ? 7U : 0U};
+  another.to_member = NodeId{field == 2 ? 7U : 0U};
+  const std::string other(2 * kMiB, 'o');
+  std::size_t other_read = 0;
+  OutgoingSnapshot same_number(
+      another, std::make_unique<Source>(other, other_read, std::nullopt), 5);
+
+  CHECK(connect(same_number, receiver, half).received.value() == another);
+  CHECK(receiver.content == other);
+}
+
+TEST_CASE("A group's snapshot is refused on a connection that carries no groups",
+          "[transport][snapshot]") {
+  const std::string content = "content";
+  std::size_t read = 0;
+  Envelope announcement = request();
+  announcement.group = GroupId{7};
+  OutgoingSnapshot outgoing(announcement, std::make_unique<Source>(content, read, std::nullopt), 5);
+  Receiver receiver;
+  std::optional<IncomingSnapshot> half;
+
+  CHECK(connect(outgoing, receiver, half).sent.result.error() == Errc::not_supported);
+  CHECK(receiver.accepted == 0);
 }
 
 TEST_CASE("What fails by itself is not gone on with", "[transport][snapshot]") {

@@ -154,7 +154,7 @@ TEST_CASE("What contradicts itself is refused", "[wire]") {
   }
   SECTION("an unknown type of entry") {
     append.add_entry_types(0);
-    append.add_entry_types(3);
+    append.add_entry_types(4);
     CHECK_FALSE(decode(head, "abc"));
   }
   SECTION("terms that go back") {

@@ -26,6 +26,8 @@ proto::Member to_proto(const Member& member) {
   for (const auto& url : member.peer_urls)
     out.add_peer_urls(url);
   out.set_store(member.store.value);
+  out.set_host(member.host.value);
+  out.set_is_witness(member.is_witness);
   for (const auto& [key, value] : member.attributes) {
     auto& attribute = *out.add_attributes();
     attribute.set_key(key);
@@ -35,7 +37,8 @@ proto::Member to_proto(const Member& member) {
 }
 
 Member from_proto(const proto::Member& in) {
-  Member member{NodeId{in.id()}, in.name(), {}, StoreId{in.store()}, {}};
+  Member member{NodeId{in.id()}, in.name(), {}, StoreId{in.store()}, {}, NodeId{in.host()}};
+  member.is_witness = in.is_witness();
   member.peer_urls.assign(in.peer_urls().begin(), in.peer_urls().end());
   for (const auto& attribute : in.attributes())
     member.attributes.insert_or_assign(attribute.key(), attribute.value());
@@ -97,7 +100,7 @@ rc::Gen<MembershipChange> any_change() {
     change.transition = static_cast<raftkit::Transition>(*rc::gen::inRange(0, 3));
     const auto steps = *rc::gen::inRange(0, 4);
     for (int i = 0; i < steps; ++i) {
-      change.steps.push_back({static_cast<raftkit::MemberOperation>(*rc::gen::inRange(0, 4)),
+      change.steps.push_back({static_cast<raftkit::MemberOperation>(*rc::gen::inRange(0, 5)),
                               *raftkit::test::any_member(),
                               *rc::gen::arbitrary<bool>()});
     }

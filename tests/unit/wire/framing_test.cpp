@@ -329,7 +329,7 @@ TEST_CASE("Headers that contradict themselves are refused", "[wire]") {
     header.kind = FrameKind::ping;
   }
   SECTION("an unknown kind") {
-    header.kind = static_cast<FrameKind>(3);
+    header.kind = static_cast<FrameKind>(5);
   }
   Receiver receiver;
   receiver.feed(forged(header, body));

@@ -41,8 +41,10 @@ rc::Gen<Bytes> any_payload() {
 }
 
 rc::Gen<EntryType> any_entry_type() {
-  return rc::gen::weightedElement<EntryType>(
-      {{8, EntryType::normal}, {1, EntryType::membership}, {1, EntryType::member_update}});
+  return rc::gen::weightedElement<EntryType>({{8, EntryType::normal},
+                                              {1, EntryType::membership},
+                                              {1, EntryType::member_update},
+                                              {1, EntryType::hollow}});
 }
 
 /// Text that is valid UTF-8, as the description of the format demands.
@@ -110,7 +112,7 @@ rc::Gen<Message> any_small_message() {
       case 3:
         return AppendResponse{Index{number}, AppendResponse::Rejection{id}};
       case 4:
-        return HeartbeatRequest{Index{number}, id.term.value};
+        return HeartbeatRequest{Index{number}, id.term.value, number % 2 == 1};
       case 5:
         return HeartbeatResponse{number};
       case 6:
@@ -137,6 +139,8 @@ rc::Gen<Member> any_member() {
       rc::gen::set(&Member::name, any_text()),
       rc::gen::set(&Member::peer_urls, rc::gen::container<std::vector<std::string>>(any_text())),
       rc::gen::set(&Member::store, any_number<StoreId>()),
+      rc::gen::set(&Member::host, any_number<NodeId>()),
+      rc::gen::set(&Member::is_witness, rc::gen::arbitrary<bool>()),
       rc::gen::set(&Member::attributes,
                    rc::gen::container<std::map<std::string, std::string>>(any_text(), any_text())));
 }
@@ -169,6 +173,8 @@ rc::Gen<Envelope> any_envelope() {
       rc::gen::set(&Envelope::group, any_number<GroupId>()),
       rc::gen::set(&Envelope::from, any_node()),
       rc::gen::set(&Envelope::to, any_node()),
+      rc::gen::set(&Envelope::from_member, any_number<NodeId>()),
+      rc::gen::set(&Envelope::to_member, any_number<NodeId>()),
       rc::gen::set(&Envelope::term, rc::gen::just(Term{1000})),
       rc::gen::set(
           &Envelope::message,

@@ -1,0 +1,112 @@
+// Starts a Host from etcd's options, with raftkit's write-ahead log, snapshot files and TCP.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <vector>
+
+#include <boost/asio/any_io_executor.hpp>
+
+#include "raftkit/host.hpp"
+#include "raftkit/launch.hpp"
+#include "raftkit/storage.hpp"
+
+namespace raftkit {
+
+/// The arguments of launch_host().
+struct HostLaunchOptions {
+  /// launch_host() completes and validates them. It refuses the options that concern a single
+  /// group: --force-new-cluster, --initial-backup, --backup-file and --log-storage leveldb.
+  config::MemberOptions member;
+  /// Changes the other settings, e.g. `[](HostOptions& host) { host.apply_threads = 4; }`. It must
+  /// not change `cluster`, `self.id` or `self.store`.
+  std::function<void(HostOptions&)> tune = {};
+
+  std::shared_ptr<LogSink> log_sink = null_log_sink();
+  std::shared_ptr<MetricsSink> metrics = nullptr;
+  storage::Disk* disk = nullptr;  ///< null: the operating system's
+  /// As in WalLogOptions. Keep it well below HostOptions::max_log_bytes, because the host frees
+  /// whole segments.
+  std::uint64_t segment_bytes = storage::WalLogOptions{}.segment_bytes;
+  /// The default for all groups. The transport is sized for it, so no group may set more.
+  std::size_t max_command_bytes = NodeOptions{}.max_command_bytes;
+
+  std::map<std::string, std::string> attributes = {};  ///< as in LaunchOptions
+  std::string version_json = {};                       ///< as in LaunchOptions
+  std::uint32_t program_version = 0;                   ///< as in TcpTransportOptions
+  AdmitProgram admit_program = {};                     ///< as in TcpTransportOptions
+};
+
+/// A running host and its data directory, which is locked while this object exists. Stop the host
+/// with host().async_stop(), and destroy the groups' Nodes and state machines before this object.
+/// Thread-safe.
+class HostInstance {
+ public:
+  [[nodiscard]] Host& host() { return *host_; }
+  [[nodiscard]] const Host& host() const { return *host_; }
+
+  /// Returns this host's ID, name, data directory and peer URLs. A leader on another host passes
+  /// them to Node::async_add_learner() to place a replica here.
+  [[nodiscard]] const Member& self() const { return self_; }
+
+  /// Returns the IDs and peer URLs that --initial-cluster gave at the first start, in ascending
+  /// order of IDs, for founding_membership(). The list is empty on a host that was added later. On
+  /// an adopted member it is empty unless --initial-cluster described its cluster at the adoption.
+  [[nodiscard]] const std::vector<Member>& founding_hosts() const { return founding_hosts_; }
+
+  /// Returns Host::node_options() with the settings of --pre-vote, --snapshot-count and the like.
+  /// As with launch(), leaders do not promote learners unless the caller sets `promote_learners`.
+  [[nodiscard]] GroupOptions group_options() const;
+
+  /// Returns the place for a group's state machine on disk. Call it before the group is started.
+  /// It creates nothing: the state machine creates the directory if it needs one.
+  /// Host::async_erase_group() removes the directory, so destroy the state machine before that.
+  [[nodiscard]] StateMachineHome home(GroupId group) const;
+
+  [[nodiscard]] const std::string& data_directory() const { return member_.data_dir; }
+  /// As StateMachineHome::disk.
+  [[nodiscard]] storage::Disk& disk() const { return *disk_; }
+
+ private:
+  friend class HostLauncher;
+  config::MemberOptions member_;
+  std::size_t max_command_bytes_ = 0;
+  Member self_;
+  std::vector<Member> founding_hosts_;
+  std::unique_ptr<storage::Disk> unsynced_disk_;
+  storage::Disk* disk_ = nullptr;
+  std::unique_ptr<storage::FileLock> lock_;
+  std::unique_ptr<Host> host_;  // uses the members above
+};
+
+/// Starts a host with no group running. Blocks while it reads the log. What the data directory
+/// holds decides who the host is:
+///
+/// * Nothing, with --initial-cluster-state new: a founding host. It gets the IDs that launch()
+///   would give a member.
+/// * Nothing, with --initial-cluster-state existing or --initial-join: a host that is added. It
+///   asks a running host for the cluster's ID, and draws an ID of its own. The other hosts need
+///   not be told of it first.
+/// * A host's data: that host. The --initial options are ignored, except that
+///   --initial-advertise-peer-urls is announced to the other hosts.
+/// * The data of launch(): that member, whose data become group 0. launch() refuses the directory
+///   from then on.
+///
+/// Layout: DATA-DIR/member/{advertised, identity, lock, wal/} and, for the groups that need them,
+/// groups/ID/{snapshots/, state/}. With --wal-dir the log lies there, beside a copy of the
+/// identity.
+///
+/// Errors, each with a sentence that names the option or the file and the remedy: invalid_option,
+/// also for the options or the directory of a witness · address_unavailable · already_locked ·
+/// peer_unreachable (no running host answers) · io_error · out_of_space · corrupt_data ·
+/// not_supported (the member's log is not a write-ahead log) · invalid_argument (`segment_bytes` is
+/// too small).
+[[nodiscard]] Result<std::unique_ptr<HostInstance>> launch_host(
+    boost::asio::any_io_executor executor, HostLaunchOptions options);
+
+}  // namespace raftkit

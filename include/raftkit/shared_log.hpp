@@ -1,0 +1,111 @@
+// The interface of a log that all groups of a Host share.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <vector>
+
+#include "raftkit/message.hpp"
+#include "raftkit/ready.hpp"
+#include "raftkit/result.hpp"
+#include "raftkit/types.hpp"
+
+namespace raftkit {
+
+/// One member of one group.
+struct ReplicaId {
+  GroupId group;
+  NodeId member;
+
+  friend constexpr auto operator<=>(const ReplicaId&, const ReplicaId&) = default;
+};
+
+/// The replicas that a log holds, and those that it has erased. Both lists are ascending.
+struct LogCatalog {
+  /// `member` is 0 for a group that was not begun with SharedLog::begin(), such as a single Node's.
+  std::vector<ReplicaId> stored;
+  std::vector<ReplicaId> erased;
+};
+
+/// A new replica and its first write. `first.group` is the group.
+struct NewReplica {
+  NodeId member;
+  PersistBatch first;
+};
+
+/// The arguments of LogStorage::compact().
+struct LogCompaction {
+  GroupId group;
+  SnapshotMeta snapshot;
+  Index keep_from;
+};
+
+/// A group that keeps the oldest part of the log from being freed.
+struct LogHolder {
+  GroupId group;
+  std::uint64_t live_bytes = 0;  ///< about what SharedLog::move() would write for the group
+
+  friend bool operator==(const LogHolder&, const LogHolder&) = default;
+};
+
+/// An optional second interface of a LogStorage, which a Host requires and detects with
+/// dynamic_cast. raftkit's write-ahead log and its log in memory implement it.
+///
+/// Each call that changes the log is durable on return and costs one sync, however many groups it
+/// names. After a crash, each of its elements has taken effect entirely or not at all.
+///
+/// Threads: every method counts as a write, so one thread at a time calls them, write() and
+/// compact(). In addition, any thread may call load() at any time for a group that is not being
+/// changed. load() and read() must cost about what the group holds, not what the log holds.
+class SharedLog {
+ public:
+  SharedLog() = default;
+  SharedLog(const SharedLog&) = delete;
+  SharedLog(SharedLog&&) = delete;
+  SharedLog& operator=(const SharedLog&) = delete;
+  SharedLog& operator=(SharedLog&&) = delete;
+  virtual ~SharedLog() = default;
+
+  [[nodiscard]] virtual LogCatalog catalog() = 0;
+
+  /// Records each replica together with its first write. Errors, after which nothing was written:
+  /// already_exists (the log holds one of the groups, or has erased one of the replicas) ·
+  /// invalid_argument (a member ID of 0, or an invalid batch) · out_of_space. Also storage_failed,
+  /// as for LogStorage::write().
+  [[nodiscard]] virtual Result<void> begin(std::span<const NewReplica> replicas) = 0;
+
+  /// Like LogStorage::write(), but a batch that does not continue its group's log affects only that
+  /// group. The log skips that batch and all later ones of the group, also in later calls, until
+  /// load() is called for the group. Returns the groups of the skipped batches, each once.
+  /// It also skips the batches of a group that was erased and has not begun again.
+  /// Errors: storage_failed · out_of_space (nothing has changed, so the call may be repeated).
+  [[nodiscard]] virtual Result<std::vector<GroupId>> write_groups(
+      std::span<const PersistBatch> batches) = 0;
+
+  /// Like LogStorage::compact() for each element. Returns the groups whose compaction was skipped
+  /// because it was invalid. Errors: storage_failed · out_of_space.
+  [[nodiscard]] virtual Result<std::vector<GroupId>> compact_groups(
+      std::span<const LogCompaction> compactions) = 0;
+
+  /// Forgets everything about each group, and records the replica as erased for good. The group
+  /// can then begin again with another member ID. A group that was begun with another member ID
+  /// keeps its data, so a repeated call is harmless. It works on a full disk as long as a
+  /// compaction would. Errors: storage_failed · out_of_space.
+  [[nodiscard]] virtual Result<void> erase(std::span<const ReplicaId> replicas) = 0;
+
+  /// Writes the entries of each group again at the end of the log, so that their old place can be
+  /// freed. What load() and read() return does not change. Unknown groups are ignored.
+  /// Errors: storage_failed · out_of_space (the move would not leave room to spare) · corrupt_data
+  /// · io_error.
+  [[nodiscard]] virtual Result<void> move(std::span<const GroupId> groups) = 0;
+
+  /// Returns the disk space of the parts that are in use, without spare ones. It must be cheap.
+  /// A log that never needs move(), such as the one in memory, may return 0.
+  [[nodiscard]] virtual std::uint64_t used_bytes() = 0;
+
+  /// Returns the groups that have entries in the oldest part, ascending. The result is empty if
+  /// that is also the part that is being written.
+  [[nodiscard]] virtual std::vector<LogHolder> oldest() = 0;
+};
+
+}  // namespace raftkit

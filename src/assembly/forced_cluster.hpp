@@ -1,0 +1,22 @@
+// The work of --force-new-cluster: one member leaves the others and forms a cluster by itself.
+#pragma once
+
+#include "raftkit/config_member.hpp"
+#include "raftkit/disk.hpp"
+#include "raftkit/log_sink.hpp"
+#include "raftkit/log_storage.hpp"
+
+#include "assembly/identity.hpp"
+
+namespace raftkit::assembly {
+
+/// Makes the member the only one in `log_store`, and gives `identity` a new cluster ID, also on
+/// disk. Changes nothing if it is the only member already. Errors: those of
+/// driver::plan_to_survive(), of the disk and of the log.
+[[nodiscard]] Result<void> force_new_cluster(storage::Disk& disk,
+                                             LogStorage& log_store,
+                                             Identity& identity,
+                                             const config::MemberOptions& options,
+                                             LogSink& log);
+
+}  // namespace raftkit::assembly

@@ -1,0 +1,167 @@
+// Everything that a host of many groups decides.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "raftkit/metrics_sink.hpp"
+#include "raftkit/shared_log.hpp"
+
+#include "driver/driver.hpp"
+#include "hub/catalog.hpp"
+#include "hub/context.hpp"
+#include "hub/log_keeper.hpp"
+#include "hub/replica.hpp"
+
+namespace raftkit::hub {
+
+/// What a shared log holds at the start.
+struct StoredLog {
+  LogCatalog catalog;
+  std::uint64_t bytes = 0;
+};
+
+/// The result of one write to the log.
+struct WriteReport {
+  struct Batch {
+    GroupId group;
+    PersistId id;
+  };
+  std::vector<Batch> batches;
+  Result<void> outcome;
+  std::vector<GroupId> skipped = {};  ///< see SharedLog::write_groups()
+  std::uint64_t log_bytes = 0;
+};
+
+/// HostStatus describes the fields.
+struct HubStatus {
+  std::size_t groups = 0;
+  std::size_t leaders = 0;
+  std::size_t leaderless = 0;
+  std::size_t awake = 0;
+  std::size_t waiting = 0;
+  std::size_t held_bytes = 0;
+  std::uint64_t log_bytes = 0;
+  bool log_full = false;
+  std::vector<GroupId> holding_log;
+};
+
+/// Connects the drivers of all groups to one transport, one log and one clock. It is pure like the
+/// driver, so the same object runs under Asio and in a simulation.
+///
+/// Inputs only take note. turn() then flushes the groups that had input, and makes one send and one
+/// write for all of them.
+///
+/// A group is started by Catalog::reserve(), create_log() if it is new, driver::recover(), add()
+/// and Replica::start(). It is stopped by Replica::begin_stop(), Replica::end_stop() and remove().
+///
+/// Owner: the host's strand.
+class Hub {
+ public:
+  Hub(HubOptions options, const StoredLog& stored, HostPorts& ports, MetricsSink& metrics);
+  Hub(const Hub&) = delete;
+  Hub(Hub&&) = delete;
+  Hub& operator=(const Hub&) = delete;
+  Hub& operator=(Hub&&) = delete;
+  ~Hub() = default;
+
+  // --- groups. Each handler is called from inside the call, or from kept_up().
+
+  [[nodiscard]] Catalog& catalog() { return catalog_; }
+  /// Writes the first record of a new replica of a reserved group. Errors: those of
+  /// Catalog::creating() and SharedLog::begin().
+  void create_log(NewReplica replica, LogHandler done);
+  /// Erases the stored replica of a reserved group. Errors: not_found · those of
+  /// SharedLog::erase().
+  void erase_log(GroupId group, LogHandler done);
+  /// The caller owns the result, and must keep it until remove() has completed.
+  /// Errors: those of Driver::create() · the hub's failure.
+  [[nodiscard]] Result<std::unique_ptr<Replica>> add(GroupId group,
+                                                     driver::DriverOptions options,
+                                                     driver::Recovered recovered,
+                                                     GroupPorts& ports);
+  /// Completes when the disk has nothing left to do for a replica that has ended. The group stays
+  /// reserved.
+  void remove(Replica& replica, LogHandler done);
+  /// Returns the group's replica unless it has ended; otherwise null.
+  [[nodiscard]] Replica* find(GroupId group) const;
+
+  // --- time
+
+  void tick();
+  void alarm();
+  /// Returns true if work is left, so that another turn must follow after other inputs had theirs.
+  [[nodiscard]] bool turn();
+
+  // --- the transport's reports. Nodes are named by their host IDs.
+
+  void receive(Envelope envelope, StoreId store);
+  void on_notices(NodeId host, StoreId store, const Bytes& bytes);
+  void on_peer(const PeerReport& report);
+  /// Any host of the cluster is let in, and each group decides on its members. A single Node is a
+  /// member of group 0.
+  [[nodiscard]] Result<void> admit(const Introduction& peer);
+  [[nodiscard]] Index knows_up_to() const;
+
+  /// The snapshot of GroupPorts::send_snapshot() is open, or has failed to open. If this returns
+  /// true, end_transfer() must follow, even if the group ends. Otherwise drop the snapshot.
+  [[nodiscard]] bool begin_transfer(GroupId group, NodeId host);
+  void end_transfer(NodeId host, const Result<void>& outcome);
+
+  // --- the disk's reports
+
+  void written(const WriteReport& report);
+  /// Answers HostPorts::compact().
+  void compacted(Index keep_from, const Result<void>& outcome);
+  void kept_up(const UpkeepReport& report);
+  /// As in DiskPorts.
+  void log_is_full(const Error& error);
+  void log_has_room();
+
+  // --- queries
+
+  [[nodiscard]] HubStatus status() const;
+  [[nodiscard]] std::size_t awake_groups() const { return context_.rest.awake().size(); }
+  [[nodiscard]] const std::optional<Error>& failure() const { return failure_; }
+
+ private:
+  template <class Visit>
+  void for_each_replica(const Visit& visit) {
+    for (const auto& [group, replica] : replicas_) {
+      if (replica->state() != Replica::State::ended) visit(*replica);
+    }
+  }
+  /// Returns the replica that `notice` or a message is for. Otherwise tells the sender.
+  [[nodiscard]] Replica* find_or_deny(NodeId host, const Notice& notice);
+  void serve_queues();
+
+  // hub_log.cpp
+  void tick_log();
+  void end_compactions(const std::vector<LogCompaction>& compactions, const UpkeepReport& report);
+  void free_log(const std::vector<LogHolder>& oldest, const Result<void>& moved);
+  void fail(const Error& error);
+
+  Context context_;
+  Catalog catalog_;
+  LogKeeper keeper_{context_.options};
+  std::map<GroupId, Replica*> replicas_;  // until remove() has completed
+  std::size_t removing_ = 0;
+  std::vector<GroupId> flushing_;
+  // By group and host, the members that have called a stored replica that was not running. A leader
+  // sleeps on the answer `absent`. If it joined while the replica was away, the replica could not
+  // tell it of its start.
+  std::map<GroupId, std::map<NodeId, NodeId>> early_callers_;
+  std::set<std::pair<GroupId, NodeId>> denied_;  // members told `absent` in this election timeout
+  bool is_hung_ = false;
+  bool was_unfit_ = false;
+  bool could_not_write_ = false;  // as of the last tick
+  std::optional<Error> failure_;
+};
+
+}  // namespace raftkit::hub

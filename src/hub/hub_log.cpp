@@ -1,0 +1,146 @@
+// The hub's side of the shared log: creating and erasing groups, and the disk's reports.
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "hub/hub.hpp"
+
+namespace raftkit::hub {
+
+namespace {
+
+bool has_group(const std::vector<GroupId>& groups, GroupId group) {
+  return std::find(groups.begin(), groups.end(), group) != groups.end();
+}
+
+}  // namespace
+
+void Hub::create_log(NewReplica replica, LogHandler done) {
+  if (failure_) return done(*failure_);
+  if (const auto& full = context_.log.full()) return done(*full);
+  const ReplicaId id{replica.first.group, replica.member};
+  if (const auto allowed = catalog_.creating(id); !allowed) return done(allowed);
+  context_.log.begin(std::move(replica),
+                     [this, id, done = std::move(done)](const Result<void>& outcome) mutable {
+                       outcome ? catalog_.created(id) : catalog_.not_created();
+                       done(outcome);
+                     });
+}
+
+void Hub::erase_log(GroupId group, LogHandler done) {
+  if (failure_) return done(*failure_);
+  const auto member = catalog_.member_of(group);
+  if (!member) {
+    return done(Error(Errc::not_found,
+                      "group " + std::to_string(group.value) + " is not stored on this host"));
+  }
+  const ReplicaId id{group, *member};
+  context_.log.erase(id, [this, id, done = std::move(done)](const Result<void>& outcome) mutable {
+    if (outcome) catalog_.erased(id);
+    early_callers_.erase(id.group);
+    keeper_.hurry();
+    done(outcome);
+  });
+}
+
+void Hub::tick_log() {
+  context_.log.tick();
+  keeper_.tick();
+  const bool cannot_write = context_.options.is_shared && context_.log.cannot_write();
+  context_.links.set_cannot_write(cannot_write);
+  if (std::exchange(could_not_write_, cannot_write) && !cannot_write)
+    for_each_replica([](Replica& replica) { replica.catch_up(); });
+  const bool is_hung = context_.options.is_shared && context_.log.is_hung();
+  if (!std::exchange(is_hung_, is_hung) && is_hung)
+    context_.ports.observe({HostEvent::Kind::disk_hung});
+  const bool is_unfit = context_.options.is_shared && context_.log.is_unfit_to_lead();
+  if (!std::exchange(was_unfit_, is_unfit) && is_unfit)
+    for_each_replica([](Replica& replica) { replica.review(); });
+}
+
+void Hub::written(const WriteReport& report) {
+  context_.log.on_written(report.batches.size());
+  for (const auto& [group, id] : report.batches) {
+    Replica& replica = *replicas_.at(group);
+    --replica.pending_writes_;
+    if (!report.outcome) continue;
+    if (has_group(report.skipped, group)) {
+      replica.input().fail({Errc::invariant_violated,
+                            "write " + std::to_string(id.value) + " does not continue the log"});
+    }
+    replica.input().persisted(id, {});
+  }
+  if (!report.outcome) return fail(report.outcome.error());
+  keeper_.earn(context_.log.take_written_bytes());
+  keeper_.set_state(report.log_bytes, context_.log.full().has_value());
+}
+
+void Hub::compacted(Index keep_from, const Result<void>& outcome) {
+  for_each_replica([&](Replica& only) { only.input().compacted(keep_from, outcome); });
+}
+
+void Hub::kept_up(const UpkeepReport& report) {
+  for (const Result<void>* part :
+       {&report.erased, &report.compacted, &report.moved, &report.begun}) {
+    if (!*part && part->error() == Errc::storage_failed) fail(part->error());
+  }
+  end_compactions(context_.log.on_kept_up(report), report);
+  keeper_.set_state(report.log_bytes, context_.log.full().has_value());
+  if (report.oldest) free_log(*report.oldest, report.moved);
+}
+
+void Hub::end_compactions(const std::vector<LogCompaction>& compactions,
+                          const UpkeepReport& report) {
+  for (const LogCompaction& compaction : compactions) {
+    keeper_.hurry();
+    Replica* replica = find(compaction.group);
+    if (replica == nullptr) continue;
+    Result<void> outcome = report.compacted;
+    if (has_group(report.not_compacted, compaction.group)) {
+      outcome = Error(Errc::invariant_violated,
+                      "the log cannot be compacted at " + to_string(compaction.snapshot.last));
+    }
+    replica->input().compacted(compaction.keep_from, outcome);
+  }
+}
+
+/// After a move has failed, the groups are asked for snapshots instead.
+void Hub::free_log(const std::vector<LogHolder>& oldest, const Result<void>& moved) {
+  const LogKeeper::Plan plan =
+      keeper_.plan(oldest, catalog_.size(), moved.has_value(), [this](GroupId group) {
+        return find(group) != nullptr;
+      });
+  context_.log.move(plan.move);
+  for (const GroupId group : plan.shrink)
+    replicas_.at(group)->input().shrink_log();
+  if (plan.has_new_holders) {
+    context_.ports.observe(
+        {HostEvent::Kind::log_held, {}, moved ? std::string() : moved.error().message()});
+  }
+}
+
+void Hub::log_is_full(const Error& error) {
+  const bool is_news = !context_.log.full();
+  context_.log.set_full(error);
+  if (!is_news) return;
+  keeper_.set_state(keeper_.log_bytes(), true);
+  keeper_.hurry();
+  context_.ports.observe({HostEvent::Kind::log_full, {}, error.message()});
+  for_each_replica([&error](Replica& replica) { replica.input().log_is_full(error); });
+}
+
+void Hub::log_has_room() {
+  context_.log.set_full(std::nullopt);
+  keeper_.set_state(keeper_.log_bytes(), false);
+  context_.ports.observe({HostEvent::Kind::log_has_room});
+  for_each_replica([](Replica& replica) { replica.input().log_has_room(); });
+}
+
+void Hub::fail(const Error& error) {
+  if (failure_) return;
+  failure_ = error;
+  context_.ports.failed(error);
+  for_each_replica([&error](Replica& replica) { replica.input().fail(error); });
+}
+
+}  // namespace raftkit::hub

@@ -1,0 +1,218 @@
+#include "hub/links.hpp"
+
+#include <algorithm>
+#include <span>
+
+namespace raftkit::hub {
+
+namespace {
+
+constexpr std::size_t kMostHosts = 4'096;
+constexpr std::uint64_t kTimeoutsToKeepUnused = 10;
+
+}  // namespace
+
+// --- which hosts there are
+
+const Links::Link* Links::find(NodeId host) const {
+  const auto at = links_.find(host);
+  return at == links_.end() ? nullptr : &at->second;
+}
+
+Links::Link& Links::find_or_add(NodeId host) {
+  const auto [at, is_new] = links_.try_emplace(host);
+  if (is_new) {
+    at->second.heard_at = now_;
+    is_announced_ = false;
+  }
+  return at->second;
+}
+
+void Links::keep(Link& link) const {
+  link.keep_until = now_ + kTimeoutsToKeepUnused * options_.election_timeout_ticks;
+}
+
+void Links::use(const PeerAddress& host) {
+  Link& link = find_or_add(host.node);
+  ++link.users;
+  for (const std::string& url : host.peer_urls) {
+    const auto known = std::find_if(
+        link.urls.begin(), link.urls.end(), [&](const auto& each) { return each.first == url; });
+    if (known != link.urls.end()) {
+      ++known->second;
+    } else {
+      link.urls.emplace_back(url, 1);
+      is_announced_ = false;
+    }
+  }
+}
+
+void Links::release(const PeerAddress& host) {
+  Link& link = links_.at(host.node);
+  for (const std::string& url : host.peer_urls) {
+    for (auto& [known, count] : link.urls)
+      count -= known == url ? 1U : 0U;
+  }
+  if (std::erase_if(link.urls, [](const auto& each) { return each.second == 0; }) > 0)
+    is_announced_ = false;
+  // A member that was learned from a notice has no URLs, and must not wipe the known ones.
+  if (link.carries_groups && !host.peer_urls.empty()) link.last_urls = host.peer_urls;
+  if (--link.users > 0) return;
+  is_announced_ = false;
+  // A replica that was removed there learns of that only from this host's answer.
+  if (link.carries_groups) keep(link);
+}
+
+Result<void> Links::note_caller(const Introduction& host) {
+  if (links_.size() >= kMostHosts && !links_.contains(host.node)) {
+    return Error(Errc::overloaded,
+                 "this host is connected with " + std::to_string(kMostHosts) + " hosts already");
+  }
+  Link& link = find_or_add(host.node);
+  keep(link);
+  if (host.peer_urls.empty() || host.peer_urls == link.last_urls) return {};
+  link.last_urls = host.peer_urls;
+  is_announced_ = false;
+  return {};
+}
+
+void Links::announce() {
+  if (std::exchange(is_announced_, true)) return;
+  std::erase_if(links_, [this](const auto& each) {
+    return each.second.users == 0 && each.second.keep_until <= now_;
+  });
+  std::vector<PeerAddress> peers;
+  peers.reserve(links_.size());
+  for (const auto& [host, link] : links_) {
+    PeerAddress& peer = peers.emplace_back(PeerAddress{host});
+    for (const auto& [url, count] : link.urls)
+      peer.peer_urls.push_back(url);
+    if (peer.peer_urls.empty()) peer.peer_urls = link.last_urls;
+  }
+  ports_.set_peers(std::move(peers));
+}
+
+// --- inputs
+
+void Links::on_report(const PeerReport& report) {
+  const auto at = links_.find(report.peer);
+  if (at == links_.end()) return;
+  Link& link = at->second;
+  switch (report.state) {
+    case PeerState::connected:
+      link.connection = report;
+      link.carries_groups = ports_.carries_groups(report.peer);
+      if (link.carries_groups) link.is_beat_due = has_output_ = true;
+      break;
+    case PeerState::connecting:
+    case PeerState::disconnected:
+      link.connection.reset();
+      break;
+    case PeerState::refused:
+      link.heard_since.reset();
+      break;
+    case PeerState::rejected:
+    case PeerState::dropping:
+      break;
+  }
+}
+
+Links::Arrival Links::on_notices(NodeId host, const Notices& notices) {
+  const auto at = links_.find(host);
+  if (at == links_.end()) return Arrival::unknown_host;
+  Link& link = at->second;
+  const bool is_same_process = link.heard_since && notices.epoch == link.epoch;
+  const bool is_in_order = is_same_process && notices.number == link.expected_number;
+  if (!link.heard_since) ports_.observe({HostEvent::Kind::peer_heard, host});
+  if (!is_same_process) link.heard_since = now_;
+  link.heard_at = now_;
+  link.epoch = notices.epoch;
+  link.expected_number = notices.number + 1;
+  link.wants_beats = notices.wants_beats;
+  link.cannot_write = notices.cannot_write;
+  if (notices.wants_beats) keep(link);
+  return is_in_order ? Arrival::in_order : Arrival::after_gap;
+}
+
+std::vector<NodeId> Links::tick() {
+  ++now_;
+  std::vector<NodeId> silent;
+  for (auto& [host, link] : links_) {
+    if (link.users == 0 && link.keep_until <= now_) is_announced_ = false;
+    if (options_.is_shared && (link.users > 0 || link.wants_beats))
+      link.is_beat_due = has_output_ = true;
+    if (!link.heard_since || now_ - link.heard_at < options_.election_timeout_ticks) continue;
+    link.heard_since.reset();
+    link.wants_beats = false;
+    if (link.users > 0) ports_.observe({HostEvent::Kind::peer_silent, host});
+    silent.push_back(host);
+  }
+  return silent;
+}
+
+// --- outputs
+
+void Links::notify(NodeId host, const Notice& notice) {
+  const auto at = links_.find(host);
+  if (!options_.is_shared || at == links_.end()) return;
+  at->second.queued.push_back(notice);
+  has_output_ = true;
+}
+
+bool Links::send() {
+  if (!std::exchange(has_output_, false)) return false;
+  for (auto& [host, link] : links_) {
+    if (std::exchange(link.is_beat_due, false) || !link.queued.empty()) send(host, link);
+  }
+  return true;
+}
+
+/// What cannot be sent still uses up its number, so that the receiver notices the loss.
+void Links::send(NodeId host, Link& link) {
+  const std::vector<Notice> queued = std::exchange(link.queued, {});
+  std::span<const Notice> rest = queued;
+  do {
+    const auto part = rest.first(std::min(rest.size(), Notices::kMost));
+    rest = rest.subspan(part.size());
+    const Notices notices{options_.epoch,
+                          link.next_number++,
+                          {part.begin(), part.end()},
+                          link.users > 0,
+                          cannot_write_};
+    if (link.connection && link.carries_groups) ports_.queue_notices(host, encode(notices));
+  } while (!rest.empty());
+}
+
+// --- queries
+
+const PeerReport* Links::connection(NodeId host) const {
+  const Link* link = find(host);
+  return link != nullptr && link->connection ? &*link->connection : nullptr;
+}
+
+bool Links::is_single_node(NodeId host) const {
+  const Link* link = find(host);
+  return link != nullptr && link->connection && !link->carries_groups;
+}
+
+bool Links::is_heard(NodeId host) const {
+  const Link* link = find(host);
+  return link != nullptr && link->heard_since;
+}
+
+bool Links::cannot_write(NodeId host) const {
+  const Link* link = find(host);
+  return link != nullptr && link->cannot_write;
+}
+
+std::uint64_t Links::heard_ticks(NodeId host) const {
+  const Link* link = find(host);
+  return link != nullptr && link->heard_since ? now_ - *link->heard_since : 0;
+}
+
+std::uint64_t Links::silent_ticks(NodeId host) const {
+  const Link* link = find(host);
+  return link == nullptr ? 0 : now_ - link->heard_at;
+}
+
+}  // namespace raftkit::hub

@@ -1,0 +1,112 @@
+// The other hosts: their addresses, their liveness, and the notices to and from them.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "raftkit/transport.hpp"
+
+#include "hub/notices.hpp"
+#include "hub/options.hpp"
+#include "hub/ports.hpp"
+
+namespace raftkit::hub {
+
+/// One failure detector for all groups. Every tick this host sends each other host a numbered beat,
+/// from the strand that runs the groups. A host is *heard* until an election timeout passes without
+/// a beat, or until its port refuses a connection.
+///
+/// Owner: hub.
+class Links {
+ public:
+  Links(const HubOptions& options, HostPorts& ports) : options_(options), ports_(ports) {}
+
+  // --- which hosts there are
+
+  /// A group has a member on this host. Each call is undone by a release() with the same address.
+  void use(const PeerAddress& host);
+  void release(const PeerAddress& host);
+  /// Keeps a host that has called, so that it can be answered although no group knows it.
+  /// Errors: overloaded.
+  [[nodiscard]] Result<void> note_caller(const Introduction& host);
+  /// Makes announce() pass the hosts to the transport even if they are the same.
+  void touch() { is_announced_ = false; }
+  /// Calls HostPorts::set_peers() if the hosts or their addresses have changed.
+  void announce();
+
+  // --- inputs
+
+  void on_report(const PeerReport& report);
+  enum class Arrival : std::uint8_t {
+    unknown_host,
+    in_order,
+    after_gap,  ///< notices may have been lost, or the host was not heard before
+  };
+  [[nodiscard]] Arrival on_notices(NodeId host, const Notices& notices);
+  /// Returns the hosts that have just fallen silent.
+  [[nodiscard]] std::vector<NodeId> tick();
+
+  // --- outputs
+
+  void notify(NodeId host, const Notice& notice);
+  /// Sets what the next notices say about this host's disk.
+  void set_cannot_write(bool cannot_write) { cannot_write_ = cannot_write; }
+  /// Hands the notices and beats that are due to the transport. Returns whether there were any.
+  bool send();
+
+  // --- queries
+
+  /// Returns the report of the connection to `host`, or null if it is not connected.
+  [[nodiscard]] const PeerReport* connection(NodeId host) const;
+  /// The host is connected, but runs a single Node or an older version.
+  [[nodiscard]] bool is_single_node(NodeId host) const;
+  [[nodiscard]] bool is_heard(NodeId host) const;
+  [[nodiscard]] bool cannot_write(NodeId host) const;
+  [[nodiscard]] bool says_cannot_write() const { return cannot_write_; }
+  /// Returns the ticks for which the host has been heard without a break.
+  [[nodiscard]] std::uint64_t heard_ticks(NodeId host) const;
+  /// Returns the ticks since the host's last beat.
+  [[nodiscard]] std::uint64_t silent_ticks(NodeId host) const;
+
+ private:
+  struct Link {
+    std::vector<std::pair<std::string, std::size_t>> urls;  // and how many groups name each
+    std::size_t users = 0;
+    std::vector<std::string> last_urls;  // used while no group names any
+    std::uint64_t keep_until = 0;        // while it has no users
+
+    std::optional<PeerReport> connection;
+    bool carries_groups = false;
+
+    std::vector<Notice> queued;
+    bool is_beat_due = false;
+    std::uint64_t next_number = 0;
+
+    std::optional<std::uint64_t> heard_since;
+    std::uint64_t heard_at = 0;
+    std::uint64_t epoch = 0;
+    std::uint64_t expected_number = 0;
+    bool wants_beats = false;
+    bool cannot_write = false;
+  };
+
+  [[nodiscard]] const Link* find(NodeId host) const;
+  Link& find_or_add(NodeId host);
+  void keep(Link& link) const;
+  void send(NodeId host, Link& link);
+
+  const HubOptions& options_;
+  HostPorts& ports_;
+  std::uint64_t now_ = 0;  // in ticks
+  std::map<NodeId, Link> links_;
+  bool is_announced_ = true;
+  bool has_output_ = false;
+  bool cannot_write_ = false;
+};
+
+}  // namespace raftkit::hub

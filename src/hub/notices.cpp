@@ -1,0 +1,73 @@
+#include "hub/notices.hpp"
+
+#include <optional>
+#include <string_view>
+
+#include "base/protobuf_wire.hpp"
+
+namespace raftkit::hub {
+
+namespace {
+
+/// Returns nothing for a kind of a newer version.
+Result<std::optional<Notice>> notice_from(std::string_view bytes) {
+  Notice notice;
+  std::uint64_t kind = 0;
+  base::ProtoReader reader(bytes);
+  while (const auto field = reader.next()) {
+    const std::uint64_t number = reader.number();
+    if (*field == 1) kind = number;
+    if (*field == 2) notice.group = GroupId{number};
+    if (*field == 3) notice.from = NodeId{number};
+    if (*field == 4) notice.to = NodeId{number};
+    if (*field == 5) notice.term = Term{number};
+    if (*field == 6) notice.index = Index{number};
+    if (*field == 7) notice.error = static_cast<Errc>(number & 0xffffU);
+  }
+  if (reader.failed()) return Error(Errc::malformed, "malformed notice");
+  if (kind == 0 || kind > static_cast<std::uint64_t>(NoticeKind::claim))
+    return std::optional<Notice>();
+  notice.kind = static_cast<NoticeKind>(kind);
+  return std::optional(notice);
+}
+
+}  // namespace
+
+Bytes encode(const Notices& notices) {
+  base::ProtoWriter writer;
+  writer.always_varint(1, notices.epoch);
+  writer.varint(2, notices.number);
+  writer.varint(4, notices.wants_beats ? 1 : 0);
+  writer.varint(5, notices.cannot_write ? 1 : 0);
+  for (const Notice& notice : notices.notices) {
+    base::ProtoWriter one;
+    one.varint(1, static_cast<std::uint64_t>(notice.kind));
+    one.varint(2, notice.group.value);
+    one.varint(3, notice.from.value);
+    one.varint(4, notice.to.value);
+    one.varint(5, notice.term.value);
+    one.varint(6, notice.index.value);
+    one.varint(7, static_cast<std::uint64_t>(notice.error));
+    writer.always_text(3, one.bytes());
+  }
+  return Bytes::copy_of(writer.bytes());
+}
+
+Result<Notices> decode_notices(const Bytes& bytes) {
+  Notices notices;
+  base::ProtoReader reader(bytes.view());
+  while (const auto field = reader.next()) {
+    if (*field == 1) notices.epoch = reader.number();
+    if (*field == 2) notices.number = reader.number();
+    if (*field == 4) notices.wants_beats = reader.number() != 0;
+    if (*field == 5) notices.cannot_write = reader.number() != 0;
+    if (*field != 3) continue;
+    const auto notice = notice_from(reader.text());
+    if (!notice) return notice.error();
+    if (*notice) notices.notices.push_back(**notice);
+  }
+  if (reader.failed()) return Error(Errc::malformed, "malformed notices");
+  return notices;
+}
+
+}  // namespace raftkit::hub

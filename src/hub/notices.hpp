@@ -1,0 +1,63 @@
+// The messages that hosts send each other about their groups, and their encoding.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "raftkit/bytes.hpp"
+#include "raftkit/result.hpp"
+#include "raftkit/types.hpp"
+
+namespace raftkit::hub {
+
+/// On the wire: never reuse a value. A host ignores kinds that it does not know.
+enum class NoticeKind : std::uint8_t {
+  /// From a leader whose log ends at `index`, all of it committed: it stops sending heartbeats.
+  sleep = 1,
+  /// The sender is awake. A leader tells all members, and a follower tells its leader.
+  wake = 2,
+  /// The sender has no leader. It knows the membership up to `index`.
+  introduce = 3,
+  /// Answers `introduce`: the sender does not accept that replica, because of `error`.
+  refused = 4,
+  /// The member that `from` names does not run on the sending host. That is not a removal.
+  absent = 5,
+  /// The sender outranks its leader and asks to take over.
+  claim = 6,
+};
+
+/// A notice from one member of a group to another.
+struct Notice {
+  NoticeKind kind = NoticeKind::wake;
+  GroupId group;
+  NodeId from;
+  NodeId to;
+  Term term = {};
+  Index index = {};
+  Errc error = {};
+
+  friend bool operator==(const Notice&, const Notice&) = default;
+};
+
+/// One message between hosts. Without notices it is a *beat*, which only shows that the sender is
+/// alive. A receiver that sees another epoch, or a gap in the numbers, may have missed notices.
+struct Notices {
+  /// So many fit into the 256 KiB that a transport carries.
+  static constexpr std::size_t kMost = 3'000;
+
+  std::uint64_t epoch = 0;
+  std::uint64_t number = 0;
+  std::vector<Notice> notices;
+  bool wants_beats = false;   ///< the sender has a group with a member on the receiving host
+  bool cannot_write = false;  ///< the sender's disk is full or hangs
+
+  friend bool operator==(const Notices&, const Notices&) = default;
+};
+
+/// Protocol-buffer encoding, as docs/protocol.md describes it.
+[[nodiscard]] Bytes encode(const Notices& notices);
+/// Errors: malformed.
+[[nodiscard]] Result<Notices> decode_notices(const Bytes& bytes);
+
+}  // namespace raftkit::hub

@@ -1,0 +1,115 @@
+// The interfaces through which a hub and its replicas act: threads and sockets under Asio, and
+// events in a simulation.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "raftkit/transport.hpp"
+
+#include "driver/ports.hpp"
+#include "hub/upkeep.hpp"
+
+namespace raftkit::hub {
+
+/// An event of the host as a whole, for the operator's log.
+struct HostEvent {
+  enum class Kind : std::uint8_t {
+    log_full,
+    log_has_room,
+    log_held,     ///< some groups keep the log above its limit: Hub::status() names them
+    disk_hung,    ///< the host hands its leaderships over
+    peer_silent,  ///< nothing has come from `peer` for an election timeout
+    peer_heard,
+  };
+
+  Kind kind = Kind::log_full;
+  NodeId peer = {};
+  std::string detail = {};
+};
+
+/// What all groups share. Every call returns at once, and never calls the hub from inside. Nodes
+/// are named by their host IDs here.
+class HostPorts {
+ public:
+  HostPorts() = default;
+  HostPorts(const HostPorts&) = delete;
+  HostPorts(HostPorts&&) = delete;
+  HostPorts& operator=(const HostPorts&) = delete;
+  HostPorts& operator=(HostPorts&&) = delete;
+  virtual ~HostPorts() = default;
+
+  // These are the calls of Transport and GroupTransport.
+
+  virtual void send(std::span<Envelope> envelopes) = 0;
+  virtual void set_peers(std::vector<PeerAddress> peers) = 0;
+  [[nodiscard]] virtual Result<std::string> normalize_peer_url(const std::string& url) const = 0;
+  [[nodiscard]] virtual bool carries_groups(NodeId host) const = 0;
+  virtual void queue_notices(NodeId host, Bytes notices) = 0;
+  [[nodiscard]] virtual std::size_t queued_bytes(NodeId host) const = 0;
+  virtual void report_when_drained(NodeId host) = 0;
+
+  // These are jobs for a driver::DiskQueue, and keep their order.
+
+  /// Queues a write, which may wait for wake_disk() or the next other job. Ends in Hub::written().
+  virtual void write(PersistBatch batch) = 0;
+  virtual void wake_disk() = 0;
+  /// Only if the hub is not shared. Ends in Hub::compacted().
+  virtual void compact(const SnapshotMeta& snapshot, Index keep_from) = 0;
+  virtual void try_held() = 0;
+  /// When all earlier jobs are done or held: DiskQueue::drop_held() for each released group, and
+  /// then hub::carry_out(). Ends in Hub::kept_up().
+  virtual void keep_up(Upkeep upkeep) = 0;
+
+  /// As driver::Ports::now().
+  [[nodiscard]] virtual std::uint64_t now() const = 0;
+  /// Calls Hub::alarm() after this time. A new request replaces the previous one.
+  virtual void set_alarm(std::uint32_t milliseconds) = 0;
+
+  virtual void observe(const HostEvent& event) = 0;
+  /// The log has failed. All groups fail after this call.
+  virtual void failed(const Error& error) = 0;
+};
+
+/// What each group has for itself. The calls are those of driver::Ports. A fetch ends in
+/// Replica::fetched(), and the other jobs in the driver that Replica::input() returns.
+class GroupPorts {
+ public:
+  GroupPorts() = default;
+  GroupPorts(const GroupPorts&) = delete;
+  GroupPorts(GroupPorts&&) = delete;
+  GroupPorts& operator=(const GroupPorts&) = delete;
+  GroupPorts& operator=(GroupPorts&&) = delete;
+  virtual ~GroupPorts() = default;
+
+  virtual void fetch(const FetchRequest& request) = 0;
+  virtual void apply(driver::ApplyBatch batch) = 0;
+  virtual void restore(const SnapshotMeta& snapshot) = 0;
+  virtual void save_snapshot(const SnapshotMeta& snapshot) = 0;
+  /// Opens the snapshot for `request`, which is addressed to a host. Goes on with
+  /// Hub::begin_transfer().
+  virtual void send_snapshot(Envelope request, const SnapshotMeta& current) = 0;
+  virtual void drop_snapshot(EntryId last) = 0;
+
+  virtual void observe(const Event& event) = 0;
+  virtual void observe_stall(const driver::StallReport& report) = 0;
+  virtual void status_changed() = 0;
+  /// The driver has been flushed, so its status may be different.
+  virtual void flushed() = 0;
+  virtual void failed(const Error& error) = 0;
+};
+
+/// Returns the member that sent a message between hosts.
+[[nodiscard]] inline NodeId sender_of(const Envelope& envelope) {
+  return envelope.from_member == NodeId{0} ? envelope.from : envelope.from_member;
+}
+
+/// Returns the member that a message between hosts is for.
+[[nodiscard]] inline NodeId receiver_of(const Envelope& envelope) {
+  return envelope.to_member == NodeId{0} ? envelope.to : envelope.to_member;
+}
+
+}  // namespace raftkit::hub

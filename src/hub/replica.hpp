@@ -1,0 +1,187 @@
+// One group on a host: a driver, connected to what the groups share.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <memory>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "base/unique_function.hpp"
+#include "driver/driver.hpp"
+#include "hub/context.hpp"
+#include "hub/notices.hpp"
+#include "hub/peers.hpp"
+
+namespace raftkit::hub {
+
+class Hub;
+
+/// Hub::add() makes it. It may outlive Hub::remove(), but not the hub; after end_stop() its driver
+/// refuses all requests.
+///
+/// A replica is *awake* and gets ticks, or *asleep*, or *waiting* in the queue to wake. Safety does
+/// not depend on ticks, and sleep only prolongs the promise that leases rest on, so every rule
+/// about sleep is one of liveness. A replica sleeps in one of three ways:
+///
+/// - A leader, when the followers on hosts that are heard hold everything and are a quorum with it.
+/// - A follower, while its leader's host is heard and none of that host's notices is missing.
+/// - A replica without a leader, while too few voters are available to elect one.
+///
+/// Owner: hub.
+class Replica final : private driver::Ports {
+ public:
+  enum class State : std::uint8_t { awake, asleep, waiting, ended };
+
+  /// Lets the driver begin. In a shared hub it waits for its turn to wake.
+  void start();
+
+  /// Wakes the group and runs `call`, which makes a request of input(). A turn takes only so many
+  /// requests of one group; the rest runs in later turns, in order.
+  void request(base::UniqueFunction<void()> call);
+  /// The same without waking the group.
+  void after_requests(base::UniqueFunction<void()> call);
+  /// Returns the driver for a request, or for a worker's report. The next turn flushes it.
+  [[nodiscard]] driver::Driver& input();
+  void fetched(FetchId id, Result<std::vector<Entry>> entries);
+
+  /// As in the driver. Hub::remove() must follow.
+  void begin_stop(base::UniqueFunction<void()> done);
+  void end_stop();
+
+  [[nodiscard]] GroupId group() const { return group_; }
+  [[nodiscard]] NodeId member() const { return driver_->options().raft.id; }
+  [[nodiscard]] State state() const { return state_; }
+  [[nodiscard]] const driver::Driver& driver() const { return *driver_; }
+  [[nodiscard]] const Peers& peers() const { return peers_; }
+  /// Checks that a member can be added on `host`. Errors: already_exists · not_supported.
+  [[nodiscard]] Result<void> check_new_host(NodeId host) const;
+
+ private:
+  friend class Hub;
+
+  /// Why a replica wakes.
+  enum class Cause : std::uint8_t { queue, caller, leader, peer };
+
+  Replica(Context& context, GroupId group, GroupPorts& ports)
+      : context_(context), group_(group), ports_(ports), metrics_(context.metrics) {}
+
+  // replica.cpp
+  void run(base::UniqueFunction<void()>& call);
+  void defer(base::UniqueFunction<void()> call);
+  void run_oldest();
+  void flush();
+  void account_memory();
+  void tick();
+  void receive(Envelope envelope, StoreId store);
+  void on_report(const PeerReport& report);
+  /// Reports all connections if the members have changed.
+  void report_connections();
+  void report_connection(Peer& peer);
+  void set_absent(Peer& peer, bool is_absent);
+  void start_fetch(const FetchRequest& request);
+  void start_transfer(const SnapshotSlots::Wish& wish);
+  [[nodiscard]] Envelope between_hosts(Envelope envelope) const;
+  [[nodiscard]] bool leads() const { return driver_->soft_state().role == Role::leader; }
+
+  // replica_ports.cpp: driver::Ports
+  void send(std::span<Envelope> envelopes) override;
+  void membership_changed(const MembershipPtr& membership, std::vector<PeerAddress> peers) override;
+  [[nodiscard]] Result<std::string> normalize_peer_url(const std::string& url) const override;
+  void write(PersistBatch batch) override;
+  void write_later(PersistBatch batch) override;
+  void fetch(const FetchRequest& request) override;
+  void compact(const SnapshotMeta& snapshot, Index keep_from) override;
+  void try_held() override {}  // LogJobs retries for all groups
+  void apply(driver::ApplyBatch batch) override { ports_.apply(std::move(batch)); }
+  void restore(const SnapshotMeta& snapshot) override;
+  void save_snapshot(const SnapshotMeta& snapshot) override { ports_.save_snapshot(snapshot); }
+  void send_snapshot(Envelope request, const SnapshotMeta& current) override;
+  void drop_snapshot(EntryId last) override { ports_.drop_snapshot(last); }
+  [[nodiscard]] std::uint64_t now() const override { return context_.ports.now(); }
+  void set_alarm(std::uint32_t milliseconds) override;
+  void observe(const Event& event) override { ports_.observe(event); }
+  void observe_stall(const driver::StallReport& report) override { ports_.observe_stall(report); }
+  void status_changed() override;
+  void failed(const Error& error) override { ports_.failed(error); }
+
+  // replica_sleep.cpp
+  void set_state(State state);
+  void wake(Cause cause);
+  void wake_as_follower(NodeId leader, Cause cause);
+  void seek_leader();
+  void take_turn();
+  /// Queues a sleeping replica for waking.
+  void doubt();
+  /// The same, only if it can no longer sleep.
+  void review();
+  /// The host can write again, so a follower that fell asleep behind its leader must wake.
+  void catch_up();
+  /// Notices from `host` may have been lost.
+  void on_gap(NodeId host);
+  [[nodiscard]] bool try_to_sleep();
+  [[nodiscard]] bool may_stay_asleep() const;
+  [[nodiscard]] bool are_followers_settled(const RaftStatus& status) const;
+  [[nodiscard]] bool can_sleep_through(const Envelope& envelope) const;
+  [[nodiscard]] bool is_available(NodeId member) const;
+  enum class Self : std::uint8_t { included, excluded };
+  [[nodiscard]] bool has_quorum(Self self) const;
+  [[nodiscard]] bool can_end_reliance() const;
+
+  // replica_notices.cpp
+  void notify(NodeId member, NoticeKind kind, Index index = {}, Errc error = {});
+  void notify_all(NoticeKind kind, Index index = {});
+  void introduce();
+  void on_notice(NodeId host, StoreId store, const Notice& notice);
+  void on_sleep(const Notice& notice);
+  void on_wake(const Notice& notice);
+  void on_introduce(StoreId store, const Notice& notice);
+  void on_absent(Peer& peer);
+
+  // replica_leaders.cpp
+  [[nodiscard]] bool may_lead(NodeId node) const;
+  [[nodiscard]] bool ranks_first() const;
+  [[nodiscard]] bool outranks_leader() const;
+  [[nodiscard]] bool is_long_heard(NodeId member) const;
+  void note_rank();
+  void consider_claim();
+  void on_claim(const Notice& notice);
+  [[nodiscard]] bool must_give_way() const;
+  [[nodiscard]] bool can_take_over(NodeId voter) const;
+  void give_way();
+  void hand_over(NodeId target, std::uint32_t pause_timeouts);
+
+  Context& context_;
+  GroupId group_;
+  GroupPorts& ports_;
+  GroupMetrics metrics_;
+  std::unique_ptr<driver::Driver> driver_;
+  Peers peers_;
+
+  bool is_due_ = false;  // it is in Context::due
+  bool has_new_peers_ = false;
+  bool has_new_status_ = false;
+  std::size_t requests_ = 0;  // taken since the last flush
+  std::list<base::UniqueFunction<void()>> deferred_;
+  Alarms::Time alarm_;
+  std::size_t held_bytes_ = 0;
+  std::size_t pending_writes_ = 0;
+  std::size_t pending_fetches_ = 0;
+
+  State state_ = State::asleep;
+  Rest::Place place_;        // while it is waiting
+  bool is_behind_ = false;   // it fell asleep without being settled
+  bool is_quiet_ = false;    // nothing but heartbeats since the last tick
+  std::uint64_t since_ = 0;  // the tick from which on it has missed ticks
+  std::uint64_t next_introduction_ = 0;
+
+  bool is_founding_ = false;  // it is new, has not published itself, and has had no request
+
+  bool is_claimant_ = false;
+  Index claim_goal_;  // what was committed at the last look
+  std::uint64_t next_hand_over_ = 0;
+};
+
+}  // namespace raftkit::hub

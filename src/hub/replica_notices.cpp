@@ -1,0 +1,110 @@
+// The notices that a replica sends and receives.
+#include <optional>
+#include <string>
+
+#include "hub/replica.hpp"
+
+namespace raftkit::hub {
+
+void Replica::notify(NodeId member, NoticeKind kind, Index index, Errc error) {
+  context_.links.notify(peers_.host_of(member),
+                        {kind, group_, this->member(), member, driver_->term(), index, error});
+}
+
+void Replica::notify_all(NoticeKind kind, Index index) {
+  for (const Peer& peer : peers_.all())
+    notify(peer.member, kind, index);
+}
+
+/// Wakes a leader that this replica has missed. The answers also tell a replica that it was
+/// removed, as a refused connection tells a single Node.
+void Replica::introduce() {
+  next_introduction_ = context_.now + context_.options.election_timeout_ticks;
+  // Before it is added, the others would refuse it, and it could later take that for its removal.
+  if (!driver_->has_been_member()) return;
+  notify_all(NoticeKind::introduce, driver_->knows_up_to());
+  for (const NodeId stranger : peers_.strangers())
+    notify(stranger, NoticeKind::introduce, driver_->knows_up_to());
+}
+
+void Replica::on_notice(NodeId host, StoreId store, const Notice& notice) {
+  if (!peers_.note_sender(notice.from, host)) return;
+  if (notice.kind == NoticeKind::introduce) return on_introduce(store, notice);
+  Peer* peer = peers_.find(notice.from);
+  if (peer != nullptr && notice.kind != NoticeKind::absent) set_absent(*peer, false);
+  switch (notice.kind) {
+    case NoticeKind::sleep:
+      return on_sleep(notice);
+    case NoticeKind::wake:
+      return on_wake(notice);
+    case NoticeKind::absent:
+      if (peer != nullptr) on_absent(*peer);
+      return;
+    case NoticeKind::claim:
+      return on_claim(notice);
+    case NoticeKind::refused: {
+      if (peer != nullptr) peer->has_refused = true;
+      const std::string why = "member " + to_string(notice.from) +
+                              " refuses this replica: " + make_error_code(notice.error).message();
+      return input().on_peer(
+          {notice.from, PeerState::rejected, Error(notice.error, why), PeerReport::By::peer});
+    }
+    case NoticeKind::introduce:
+      return;
+  }
+}
+
+/// A follower that stayed awake without heartbeats would campaign, so it says if it cannot sleep.
+void Replica::on_sleep(const Notice& notice) {
+  const RaftStatus status = driver_->status();
+  const bool is_settled = status.leader == notice.from && status.term == notice.term &&
+                          status.last == notice.index && driver_->applied_index() == notice.index &&
+                          driver_->is_published() && driver_->is_idle() && deferred_.empty();
+  // A follower that cannot write cannot catch up either. Its host wakes it when that is over.
+  const bool is_stuck = context_.links.says_cannot_write() && status.leader == notice.from &&
+                        status.term == notice.term && !driver_->has_callers() && deferred_.empty();
+  if ((is_settled || is_stuck) && may_stay_asleep()) {
+    is_behind_ = !is_settled;
+    set_state(State::asleep);
+    since_ = context_.now;
+    return;
+  }
+  wake(status.leader == notice.from ? Cause::leader : Cause::peer);
+  notify(notice.from, NoticeKind::wake);
+}
+
+void Replica::on_wake(const Notice& notice) {
+  wake(driver_->soft_state().leader == notice.from ? Cause::leader : Cause::peer);
+}
+
+void Replica::on_introduce(StoreId store, const Notice& notice) {
+  if (const auto admitted = input().admit({notice.from, store, notice.index}); !admitted) {
+    const bool is_another_store = admitted.error() == Errc::store_mismatch;
+    return notify(notice.from,
+                  NoticeKind::refused,
+                  {},
+                  is_another_store ? Errc::store_mismatch : Errc::peer_not_found);
+  }
+  Peer* peer = peers_.find(notice.from);
+  const bool is_news = state_ != State::awake || (peer != nullptr && peer->is_absent);
+  if (peer != nullptr) set_absent(*peer, false);
+  if (state_ == State::asleep && !leads() && may_stay_asleep()) {
+    // The sender tells the leader as well, unless it is too far behind to know it.
+    const auto leader = driver_->soft_state().leader;
+    if (leader && notice.index < driver_->knows_up_to()) notify(*leader, NoticeKind::wake);
+    return;
+  }
+  wake(Cause::peer);
+  if (is_news) seek_leader();
+}
+
+void Replica::on_absent(Peer& peer) {
+  const bool is_leader = driver_->soft_state().leader == peer.member;
+  set_absent(peer, true);
+  if (state_ != State::awake) return review();
+  if (!is_leader) return;
+  input().abandon_leader();
+  seek_leader();
+}
+
+}  // namespace raftkit::hub

@@ -1,0 +1,44 @@
+// The work on a shared log other than the groups' writes.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "raftkit/result.hpp"
+#include "raftkit/shared_log.hpp"
+
+namespace raftkit::hub {
+
+/// One job for the disk. A hub has at most one under way and collects the next meanwhile, so that
+/// many groups share each sync. The parts are carried out in this order.
+struct Upkeep {
+  std::vector<GroupId> release;  ///< groups that have stopped, and whose held writes are dropped
+  std::vector<ReplicaId> erase;
+  std::vector<LogCompaction> compact;
+  std::vector<GroupId> move;
+  std::vector<NewReplica> begin;
+  bool survey = false;  ///< asks for SharedLog::oldest()
+
+  [[nodiscard]] bool is_empty() const {
+    return release.empty() && erase.empty() && compact.empty() && move.empty() && begin.empty() &&
+           !survey;
+  }
+};
+
+/// The outcome of each part of an Upkeep.
+struct UpkeepReport {
+  Result<void> erased;
+  Result<void> compacted;
+  std::vector<GroupId> not_compacted;  ///< groups whose compaction was invalid
+  Result<void> moved;
+  Result<void> begun;
+  std::optional<std::vector<LogHolder>> oldest;
+  std::uint64_t log_bytes = 0;
+};
+
+/// Does the work, on the disk's thread. `log` is null for a hub that is not shared, which only
+/// releases.
+[[nodiscard]] UpkeepReport carry_out(const Upkeep& upkeep, SharedLog* log);
+
+}  // namespace raftkit::hub

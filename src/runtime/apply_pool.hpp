@@ -1,0 +1,100 @@
+// The threads that run the state machines of a host.
+#pragma once
+
+#include <chrono>
+#include <condition_variable>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <variant>
+#include <vector>
+
+#include "base/worker.hpp"
+#include "driver/apply_queue.hpp"
+
+namespace raftkit::runtime {
+
+/// Each group has a *lane* of jobs. Any free thread takes the next lane, and a lane has one thread
+/// at a time, so a state machine that blocks holds only that thread. A restore may take long, so
+/// restores leave one thread to the other lanes.
+///
+/// Thread-safe.
+class ApplyPool {
+ public:
+  using Job = std::variant<driver::ApplyQueue::Job, std::function<void()>>;
+
+  /// Its data is guarded by the pool's mutex. It must be closed before it is destroyed.
+  class Lane {
+   public:
+    Lane() = default;
+    Lane(const Lane&) = delete;
+    Lane(Lane&&) = delete;
+    Lane& operator=(const Lane&) = delete;
+    Lane& operator=(Lane&&) = delete;
+    virtual ~Lane() = default;
+
+   private:
+    friend class ApplyPool;
+    enum class State : std::uint8_t { idle, ready, running };
+
+    virtual void work(std::vector<Job>& jobs) = 0;
+
+    std::vector<Job> jobs_;
+    std::size_t writes_ = 0;  // on the writer's thread, or queued for it
+    State state_ = State::idle;
+    bool has_restore_ = false;
+    bool is_closed_ = false;
+  };
+
+  /// `spin`: see base::Worker.
+  ApplyPool(std::size_t threads, std::chrono::microseconds spin);
+
+  /// Errors: overloaded: there is no thread to be had.
+  [[nodiscard]] Result<void> started() const;
+
+  /// Queues a job, which may wait for wake(). A closed lane drops it.
+  void add(Lane& lane, Job job);
+  /// Wakes one thread if a lane is waiting for one. Returns true if further lanes and threads are
+  /// waiting: call it again soon, in case that thread blocks.
+  bool wake();
+  /// Runs `job` on the caller's thread if the lane has nothing else to do, and otherwise queues it.
+  void run_here(Lane& lane, Job job);
+
+  /// Runs `job` on the thread that writes the snapshot files of all lanes, unless the lane is
+  /// closed by then. Call it from a job of the lane.
+  void write(Lane& lane, std::function<void()> job);
+  /// Calls `done` when the lane's earlier write() jobs have ended, or drops it like one of them.
+  void after_writes(Lane& lane, std::function<void()> done);
+  /// Runs a long job that belongs to no lane on the writer's thread.
+  void write(std::function<void()> job) { writer_.add(std::move(job)); }
+
+  /// Drops the lane's jobs, and waits for those that are running. Not from one of those.
+  void close(Lane& lane);
+  /// Ends the threads. All lanes must be closed.
+  void stop();
+
+ private:
+  struct Nudge {};
+
+  void serve(std::size_t thread);
+  [[nodiscard]] Lane* take_next();
+  /// The caller holds `lock` before and afterwards.
+  void run(Lane& lane, std::vector<Job>& jobs, std::unique_lock<std::mutex>& lock);
+
+  std::size_t max_restores_;
+  std::mutex mutex_;  // guards the lanes and what follows, up to the workers
+  std::condition_variable lane_rests_;
+  std::deque<Lane*> ready_;
+  std::deque<Lane*> waiting_restores_;
+  std::size_t restores_ = 0;
+  std::vector<std::size_t> idle_threads_;
+  bool is_waking_ = false;  // a thread has been woken, and has not looked for a lane yet
+
+  base::FunctionWorker writer_{"raftkit-save"};
+  std::vector<std::unique_ptr<base::Worker<Nudge>>> threads_;  // last: they use the others
+};
+
+}  // namespace raftkit::runtime

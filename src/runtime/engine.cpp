@@ -1,0 +1,241 @@
+// The life of an engine, its clock and its turns.
+#include "runtime/engine.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "runtime/node_impl.hpp"
+
+namespace raftkit::runtime {
+
+namespace {
+
+/// A single Node's disk and followers begin with a large burst while the strand still takes in the
+/// rest of it. On a host, the hub limits each group's share of a turn.
+constexpr std::size_t kWorkPerTurn = 256;
+
+/// Each turn costs a packet for each peer, and often a sync and two wake-ups. While several groups
+/// are busy, the executor therefore polls its sockets and runs callers' handlers a few more times.
+constexpr unsigned kTurnDelays = 8;
+
+class NullMetrics final : public MetricsSink {
+ public:
+  void add(CounterMetric /*counter*/, std::uint64_t /*amount*/) override {}
+  void set(GaugeMetric /*gauge*/, std::uint64_t /*value*/) override {}
+  void observe(HistogramMetric /*histogram*/, double /*seconds*/) override {}
+};
+
+hub::StoredLog stored_in(SharedLog* log) {
+  return log == nullptr ? hub::StoredLog() : hub::StoredLog{log->catalog(), log->used_bytes()};
+}
+
+}  // namespace
+
+Engine::Engine(boost::asio::any_io_executor executor, EngineOptions options, EngineParts parts)
+    : options_(std::move(options)),
+      executor_(std::move(executor)),
+      strand_(boost::asio::make_strand(executor_)),
+      log_sink_(parts.log_sink ? std::move(parts.log_sink) : null_log_sink()),
+      metrics_(parts.metrics ? std::move(parts.metrics) : std::make_shared<NullMetrics>()),
+      log_(std::move(parts.log)),
+      shared_log_(is_shared() ? dynamic_cast<SharedLog*>(log_.get()) : nullptr),
+      transport_(parts.transport(strand_)),
+      request_transport_(dynamic_cast<RequestTransport*>(transport_.get())),
+      group_transport_(is_shared() ? dynamic_cast<GroupTransport*>(transport_.get()) : nullptr),
+      hub_(options_.hub, stored_in(shared_log_), *this, *metrics_),
+      disk_(*log_, *metrics_, disk_reports(), options_.worker_spin, shared_log_),
+      apply_pool_(options_.apply_threads, options_.worker_spin),
+      tick_timer_(strand_),
+      alarm_timer_(strand_),
+      turn_timer_(strand_) {}
+
+// --- life
+
+Result<void> Engine::check() const {
+  if (transport_ == nullptr) {
+    return Error(Errc::invalid_argument,
+                 std::string(is_shared() ? "HostParts" : "NodeParts") +
+                     "::transport returned a null pointer");
+  }
+  if (is_shared() && shared_log_ == nullptr) {
+    return Error(Errc::not_supported,
+                 "HostParts::log does not implement SharedLog; the write-ahead log does");
+  }
+  if (is_shared() && group_transport_ == nullptr)
+    return Error(Errc::not_supported, "HostParts::transport does not implement GroupTransport");
+  if (!disk_.started()) return disk_.started();
+  if (!background_.started()) return background_.started();
+  return apply_pool_.started();
+}
+
+Result<void> Engine::listen(Job first) {
+  if (request_transport_ != nullptr) request_transport_->set_request_handler(*this);
+  if (group_transport_ != nullptr) group_transport_->set_group_handler(*this);
+  transport_->set_metrics(metrics_);
+  if (auto listening = transport_->start(*this, options_.identity); !listening) return listening;
+  boost::asio::post(strand_, [self = shared_from_this(), first = std::move(first)]() mutable {
+    if (self->life_ != Life::running) return;  // closed before the executor ran
+    first.work();
+    self->next_tick_ = std::chrono::steady_clock::now();
+    self->arm_tick();
+    self->turn();  // the first request must find the peers in the transport
+  });
+  return {};
+}
+
+void Engine::disconnect(std::function<void()> done) {
+  life_ = Life::disconnected;
+  ending_.emplace(executor_);
+  tick_timer_.cancel();
+  alarm_timer_.cancel();
+  turn_timer_.cancel();
+  transport_->stop([weak = weak_from_this(), done = std::move(done)] {
+    const auto self = weak.lock();
+    if (self != nullptr && !self->is_finished()) done();
+  });
+}
+
+/// The caller that waits for `last` may destroy everything, so neither the transport nor a turn may
+/// be on its stack.
+void Engine::finish(Job last) {
+  boost::asio::post(strand_, [self = shared_from_this(), last = std::move(last)]() mutable {
+    if (self->is_finished()) return;
+    self->life_ = Life::finished;
+    self->ending_.reset();
+    last.work();
+  });
+}
+
+void Engine::close() {
+  const auto nodes = groups();
+  if (!is_finished()) {
+    life_ = Life::finished;  // for what is still queued, should the executor run once more
+    ending_.reset();
+    for (const auto& node : nodes)
+      node->end_abruptly();
+  }
+  // A handler that will never run may keep this object, but not what it stands on.
+  transport_.reset();
+  disk_.stop();
+  for (const auto& node : nodes)
+    node->leave_state_machine();
+  apply_pool_.stop();
+  background_.stop();
+  log_.reset();
+  for (const auto& node : nodes)
+    node->close_snapshots();
+  const std::lock_guard lock(mutex_);
+  groups_.clear();
+}
+
+// --- groups
+
+void Engine::adopt(GroupId group, std::shared_ptr<Group> node) {
+  const std::lock_guard lock(mutex_);
+  groups_.emplace(group, std::move(node));
+}
+
+void Engine::release(GroupId group) {
+  {
+    const std::lock_guard lock(mutex_);
+    groups_.erase(group);
+  }
+  listener_->on_stopped(group);
+}
+
+std::shared_ptr<Engine::Group> Engine::find(GroupId group) const {
+  const std::lock_guard lock(mutex_);
+  const auto at = groups_.find(group);
+  return at == groups_.end() ? nullptr : at->second;
+}
+
+std::vector<std::shared_ptr<Engine::Group>> Engine::groups() const {
+  const std::lock_guard lock(mutex_);
+  std::vector<std::shared_ptr<Group>> nodes;
+  nodes.reserve(groups_.size());
+  for (const auto& [group, node] : groups_)
+    nodes.push_back(node);
+  return nodes;
+}
+
+// --- the clock
+
+/// However long a tick's turn takes, the sockets are read for a while before the next tick.
+void Engine::arm_tick() {
+  next_tick_ += options_.heartbeat_interval;
+  const std::chrono::steady_clock::duration pause = options_.heartbeat_interval;
+  tick_timer_.expires_at(std::max(next_tick_, std::chrono::steady_clock::now() + pause / 4));
+  tick_timer_.async_wait([weak = weak_from_this()](error_code code) {
+    const auto self = weak.lock();
+    if (!code && self != nullptr && self->life_ == Life::running) self->on_tick();
+  });
+}
+
+void Engine::on_tick() {
+  const auto now = std::chrono::steady_clock::now();
+  // A process that was stopped for a while has missed ticks, not lived through them: catching up in
+  // a burst would let it time out, or campaign, before it has read a single waiting message.
+  if (now - next_tick_ > options_.heartbeat_interval) {
+    metrics_->add(CounterMetric::late_heartbeats, 1);
+    slow_loop_.report(
+        "slow_loop", "work on the event loop that sends heartbeats", now - next_tick_);
+    next_tick_ = now;
+  }
+  hub_.tick();
+  std::erase_if(asking_, [this](GroupId group) {
+    const auto node = find(group);
+    return node == nullptr || !node->tick_requests();
+  });
+  has_ticked_ = true;
+  schedule_turn();
+}
+
+// --- turns
+
+void Engine::in_strand(Job job) {
+  inbox_.add(std::move(job), [this](auto burst) {
+    boost::asio::post(strand_, [self = shared_from_this(), burst = std::move(burst)] {
+      std::size_t count = 0;
+      for (Job& each : self->inbox_.take(burst)) {
+        each.replica == nullptr ? each.work() : each.replica->request(std::move(each.work));
+        if (!self->is_shared() && ++count % kWorkPerTurn == 0) self->turn();
+      }
+      if (self->gathers_input()) return self->schedule_turn();
+      if (!self->is_turn_scheduled_) self->turn();
+    });
+  });
+}
+
+void Engine::schedule_turn() {
+  if (!std::exchange(is_turn_scheduled_, true)) post_turn(gathers_input() ? kTurnDelays : 0);
+}
+
+void Engine::post_turn(unsigned delays) {
+  boost::asio::post(strand_, [self = shared_from_this(), delays] {
+    if (delays > 0) return self->post_turn(delays - 1);
+    self->is_turn_scheduled_ = false;
+    self->turn();
+  });
+}
+
+void Engine::turn_soon() {
+  if (life_ != Life::running || std::exchange(is_turn_timed_, true)) return;
+  turn_timer_.expires_after(std::chrono::milliseconds(5));
+  turn_timer_.async_wait([weak = weak_from_this()](error_code code) {
+    const auto self = weak.lock();
+    if (code || self == nullptr) return;
+    self->is_turn_timed_ = false;
+    self->turn();
+  });
+}
+
+void Engine::turn() {
+  if (is_finished()) return;
+  if (hub_.turn()) schedule_turn();
+  if (apply_pool_.wake()) turn_soon();
+  if (!std::exchange(has_ticked_, false) || life_ != Life::running) return;
+  if (listener_ != nullptr) listener_->on_tick();
+  arm_tick();
+}
+
+}  // namespace raftkit::runtime

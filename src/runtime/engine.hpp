@@ -1,0 +1,232 @@
+// The shell around a hub: threads, timers and sockets. A Host has one, and so has a single Node.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "raftkit/group_transport.hpp"
+#include "raftkit/node.hpp"
+#include "raftkit/request_transport.hpp"
+#include "raftkit/slowness_log.hpp"
+
+#include "base/unique_function.hpp"
+#include "base/worker.hpp"
+#include "hub/hub.hpp"
+#include "runtime/apply_pool.hpp"
+#include "runtime/asio.hpp"
+#include "runtime/disk_worker.hpp"
+#include "runtime/inbox.hpp"
+
+namespace raftkit::runtime {
+
+struct EngineOptions {
+  hub::HubOptions hub;
+  LocalIdentity identity;
+  std::chrono::milliseconds heartbeat_interval{};
+  std::size_t apply_threads = 1;
+  std::chrono::microseconds worker_spin{};
+};
+
+struct EngineParts {
+  std::unique_ptr<LogStorage> log;  ///< a SharedLog if the hub is shared
+  TransportFactory transport;
+  std::shared_ptr<LogSink> log_sink;     ///< may be null
+  std::shared_ptr<MetricsSink> metrics;  ///< may be null
+};
+
+/// What a Host learns from its engine, on the strand.
+class EngineListener {
+ public:
+  EngineListener() = default;
+  EngineListener(const EngineListener&) = delete;
+  EngineListener(EngineListener&&) = delete;
+  EngineListener& operator=(const EngineListener&) = delete;
+  EngineListener& operator=(EngineListener&&) = delete;
+  virtual ~EngineListener() = default;
+
+  virtual void on_tick() = 0;
+  virtual void on_status(const NodeStatus& status) = 0;
+  /// The group has stopped, and nothing of it is in use any more.
+  virtual void on_stopped(GroupId group) = 0;
+  virtual void on_failed() = 0;
+};
+
+/// Makes no decisions of its own. Owner: its strand, unless a method says otherwise; worker threads
+/// only post to it.
+class Engine final : private hub::HostPorts,
+                     private TransportHandler,
+                     private GroupHandler,
+                     private RequestHandler,
+                     public std::enable_shared_from_this<Engine> {
+ public:
+  using Group = Node::Impl;
+  using Work = base::UniqueFunction<void()>;
+
+  /// A job for the strand.
+  struct Job {
+    std::shared_ptr<void> owner;  ///< is kept until `work` has run
+    Work work;
+    /// If set, `work` is a request of this group: it keeps its order among those, and wakes it.
+    hub::Replica* replica = nullptr;
+  };
+
+  Engine(boost::asio::any_io_executor executor, EngineOptions options, EngineParts parts);
+
+  // --- life. check() and listen() run on the thread that creates the engine.
+
+  /// Errors: invalid_argument · not_supported · overloaded.
+  [[nodiscard]] Result<void> check() const;
+  void set_listener(EngineListener& listener) { listener_ = &listener; }
+  /// Starts the transport. Then it runs `first` on the strand, and starts the clock.
+  [[nodiscard]] Result<void> listen(Job first);
+  /// Stops the clock and the transport. `done` is called on the strand.
+  void disconnect(std::function<void()> done);
+  /// Runs `last` as a task of its own, after which the strand no longer uses the hub, the transport
+  /// or a worker. Any thread.
+  void finish(Job last);
+  /// Ends everything that has not ended, joins all threads, and lets go of the log, the snapshots
+  /// and the transport. Not from a worker, and only after finish() or when the strand cannot run.
+  void close();
+
+  // --- groups
+
+  void adopt(GroupId group, std::shared_ptr<Group> node);
+  /// On a host, lets go of a group that has stopped.
+  void release(GroupId group);
+  /// Any thread.
+  [[nodiscard]] std::shared_ptr<Group> find(GroupId group) const;
+  [[nodiscard]] std::vector<std::shared_ptr<Group>> groups() const;
+  /// Gives the group's unreplicated requests ticks until none is pending.
+  void watch_requests(GroupId group) { asking_.insert(group); }
+  /// `source` is for the slot that hub::Hub::begin_transfer() has confirmed.
+  void send_snapshot(Envelope request,
+                     std::unique_ptr<SnapshotSource> source,
+                     std::function<void(const Result<void>&)> ended);
+  /// Delivers a message as if the transport had. Any thread.
+  void deliver(Envelope envelope);
+
+  // --- work
+
+  /// Runs the job on the strand, and then a turn for it and whatever else has come. Any thread.
+  void in_strand(Job job);
+  void schedule_turn();
+  void turn();
+  /// Runs `job` on the thread that reads old entries and removes files. Any thread.
+  void in_background(std::function<void()> job) { background_.add(std::move(job)); }
+  /// Runs `job` on the disk's thread, when all that was given to it before is done or held.
+  void after_writes(std::function<void()> job) { disk_.when_drained(std::move(job)); }
+
+  // --- parts
+
+  [[nodiscard]] bool is_shared() const { return options_.hub.is_shared; }
+  [[nodiscard]] bool is_finished() const { return life_ == Life::finished; }
+  [[nodiscard]] const EngineOptions& options() const { return options_; }
+  [[nodiscard]] const boost::asio::any_io_executor& executor() const { return executor_; }
+  [[nodiscard]] boost::asio::any_io_executor strand() const { return strand_; }
+  [[nodiscard]] hub::Hub& hub() { return hub_; }
+  [[nodiscard]] LogStorage& log() { return *log_; }
+  [[nodiscard]] LogSink& log_sink() const { return *log_sink_; }
+  [[nodiscard]] MetricsSink& metrics() const { return *metrics_; }
+  [[nodiscard]] ApplyPool& apply_pool() { return apply_pool_; }
+  [[nodiscard]] EngineListener* listener() const { return listener_; }
+  [[nodiscard]] RequestTransport* request_transport() const { return request_transport_; }
+  [[nodiscard]] GroupTransport* group_transport() const { return group_transport_; }
+
+ private:
+  enum class Life : std::uint8_t { running, disconnected, finished };
+
+  // engine_ports.cpp: hub::HostPorts
+  void send(std::span<Envelope> envelopes) override;
+  void set_peers(std::vector<PeerAddress> peers) override;
+  [[nodiscard]] Result<std::string> normalize_peer_url(const std::string& url) const override;
+  [[nodiscard]] bool carries_groups(NodeId host) const override;
+  void queue_notices(NodeId host, Bytes notices) override;
+  [[nodiscard]] std::size_t queued_bytes(NodeId host) const override;
+  void report_when_drained(NodeId host) override;
+  void write(PersistBatch batch) override { disk_.write_later(std::move(batch)); }
+  void wake_disk() override { disk_.wake(); }
+  void compact(const SnapshotMeta& snapshot, Index keep_from) override;
+  void try_held() override { disk_.try_held(); }
+  void keep_up(hub::Upkeep upkeep) override;
+  [[nodiscard]] std::uint64_t now() const override;
+  void set_alarm(std::uint32_t milliseconds) override;
+  void failed(const Error& error) override;
+  [[nodiscard]] DiskWorker::Reports disk_reports();
+  /// Passes a worker's report to the hub. Any thread.
+  void tell_hub(Work report);
+
+  // engine_peers.cpp: TransportHandler, GroupHandler and RequestHandler
+  void on_message(Envelope envelope, StoreId store) override;
+  void on_peer(PeerReport report) override;
+  Result<void> admit(const Introduction& peer) override;
+  [[nodiscard]] Index knows_up_to() const override { return hub_.knows_up_to(); }
+  Result<std::unique_ptr<SnapshotSink>> accept_snapshot(const Envelope& envelope) override;
+  [[nodiscard]] MembershipPtr membership() const override;
+  void on_notices(NodeId from, StoreId store, Bytes notices) override;
+  void on_drained(NodeId /*peer*/) override { schedule_turn(); }
+  void on_group_request(GroupId group, NodeId from, std::uint64_t id, Bytes request) override;
+  void on_group_reply(GroupId group, NodeId from, std::uint64_t id, Result<Bytes> reply) override;
+  void on_request(NodeId from, std::uint64_t id, Bytes request) override;
+  void on_reply(NodeId from, std::uint64_t id, Result<Bytes> reply) override;
+  void on_lost(NodeId peer) override;
+
+  // engine_log.cpp
+  void observe(const hub::HostEvent& event) override;
+  void log_peer(const PeerReport& report);
+
+  // engine.cpp
+  void arm_tick();
+  void on_tick();
+  [[nodiscard]] bool gathers_input() const { return !is_finished() && hub_.awake_groups() > 1; }
+  /// Lets the executor's other work go first `delays` times.
+  void post_turn(unsigned delays);
+  /// Makes sure of another turn within a few milliseconds.
+  void turn_soon();
+
+  const EngineOptions options_;
+  const boost::asio::any_io_executor executor_;
+  boost::asio::strand<boost::asio::any_io_executor> strand_;
+  Inbox<Job> inbox_;
+  std::shared_ptr<LogSink> log_sink_;
+  std::shared_ptr<MetricsSink> metrics_;
+  std::unique_ptr<LogStorage> log_;
+  SharedLog* shared_log_;  // null unless the hub is shared
+  std::unique_ptr<Transport> transport_;
+  RequestTransport* request_transport_;  // null if the transport carries no requests
+  GroupTransport* group_transport_;      // null unless the hub is shared
+  hub::Hub hub_;
+  EngineListener* listener_ = nullptr;
+
+  DiskWorker disk_;
+  ApplyPool apply_pool_;
+  base::FunctionWorker background_{"raftkit-fetch"};
+
+  SlownessLog slow_loop_{log_sink_, options_.heartbeat_interval};
+  boost::asio::steady_timer tick_timer_;
+  std::chrono::steady_clock::time_point next_tick_;
+  boost::asio::steady_timer alarm_timer_;
+  boost::asio::steady_timer turn_timer_;
+  bool is_turn_timed_ = false;
+  bool is_turn_scheduled_ = false;
+  bool has_ticked_ = false;  // the next turn arms the timer again
+  Life life_ = Life::running;
+  /// While only threads are waited for, nothing else would keep the executor running.
+  std::optional<boost::asio::executor_work_guard<boost::asio::any_io_executor>> ending_;
+
+  std::set<GroupId> asking_;
+  /// Each snapshot that is being received holds a copy, so its use count limits them.
+  std::shared_ptr<char> receiving_slots_ = std::make_shared<char>();
+  /// Guards groups_, which the transport's threads read, and the copying of receiving_slots_.
+  mutable std::mutex mutex_;
+  std::map<GroupId, std::shared_ptr<Group>> groups_;
+};
+
+}  // namespace raftkit::runtime

@@ -1,0 +1,94 @@
+// The events of a host and of its connections, as log lines.
+#include <algorithm>
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "runtime/engine.hpp"
+
+namespace raftkit::runtime {
+
+namespace {
+
+std::string first_of(const std::vector<GroupId>& groups) {
+  constexpr std::size_t most = 10;
+  std::string text;
+  for (std::size_t at = 0; at < std::min(groups.size(), most); ++at)
+    text += (at == 0 ? "" : ",") + std::to_string(groups[at].value);
+  return groups.size() > most ? text + ",..." : text;
+}
+
+}  // namespace
+
+void Engine::observe(const hub::HostEvent& event) {
+  using Kind = hub::HostEvent::Kind;
+  if (!is_shared()) return;
+  switch (event.kind) {
+    case Kind::log_full:
+      return log_sink_->log(
+          LogLevel::error,
+          "log_full",
+          "no disk space for the log: proposals are refused until disk space is freed",
+          {{"error", event.detail}});
+    case Kind::log_has_room:
+      return log_sink_->log(LogLevel::info, "log_has_room", "the log has disk space again");
+    case Kind::log_held: {
+      const hub::HubStatus status = hub_.status();
+      return log_sink_->log(LogLevel::warn,
+                            "log_held",
+                            "the log cannot be freed because some groups are not started, cannot "
+                            "take snapshots or have stalled; start or erase them",
+                            {{"groups", first_of(status.holding_log)},
+                             {"log_bytes", std::to_string(status.log_bytes)},
+                             {"error", event.detail}});
+    }
+    case Kind::disk_hung:
+      return log_sink_->log(LogLevel::warn,
+                            "log_hung",
+                            "the log's disk makes no progress, so this host transfers the "
+                            "leadership of its groups; check the disk");
+    case Kind::peer_silent:
+      return log_sink_->log(LogLevel::warn,
+                            "host_silent",
+                            "another host has been silent for an election timeout",
+                            {{"peer", to_string(event.peer)}});
+    case Kind::peer_heard:
+      return log_sink_->log(LogLevel::info,
+                            "host_heard",
+                            "another host is reachable",
+                            {{"peer", to_string(event.peer)}});
+  }
+}
+
+void Engine::log_peer(const PeerReport& report) {
+  const auto peer = to_string(report.peer);
+  switch (report.state) {
+    case PeerState::connecting:
+    case PeerState::refused:
+      log_sink_->log(LogLevel::debug, "peer_connecting", "no connection yet", {{"peer", peer}});
+      break;
+    case PeerState::connected:
+      log_sink_->log(LogLevel::info, "peer_connected", "connected to a peer", {{"peer", peer}});
+      break;
+    case PeerState::disconnected:
+      log_sink_->log(LogLevel::warn,
+                     "peer_disconnected",
+                     "lost the connection to a peer",
+                     {{"peer", peer}, {"error", report.error.message()}});
+      break;
+    case PeerState::dropping:
+      log_sink_->log(LogLevel::warn,
+                     "peer_slow",
+                     "messages to a peer were dropped",
+                     {{"peer", peer}, {"error", report.error.message()}});
+      break;
+    case PeerState::rejected:
+      log_sink_->log(LogLevel::warn,
+                     report.by == PeerReport::By::peer ? "peer_rejected_us" : "peer_rejected",
+                     report.error.message(),
+                     {{"peer", peer}});
+      break;
+  }
+}
+
+}  // namespace raftkit::runtime

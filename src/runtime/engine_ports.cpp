@@ -1,0 +1,123 @@
+// What the hub asks of its engine, and the disk's reports to the hub.
+#include <utility>
+
+#include "base/no_throw.hpp"
+#include "runtime/boot_clock.hpp"
+#include "runtime/engine.hpp"
+
+namespace raftkit::runtime {
+
+// --- the transport, which must not be called once it is stopped
+
+void Engine::send(std::span<Envelope> envelopes) {
+  if (life_ == Life::running) transport_->send(envelopes);
+}
+
+void Engine::set_peers(std::vector<PeerAddress> peers) {
+  if (life_ == Life::running) transport_->set_peers(std::move(peers));
+}
+
+Result<std::string> Engine::normalize_peer_url(const std::string& url) const {
+  if (life_ != Life::running) return Errc::stopped;
+  return base::no_throw(Errc::invalid_argument,
+                        [&] { return transport_->normalize_peer_url(url); });
+}
+
+bool Engine::carries_groups(NodeId host) const {
+  return life_ == Life::running && is_shared() && group_transport_->carries_groups(host);
+}
+
+void Engine::queue_notices(NodeId host, Bytes notices) {
+  if (life_ == Life::running) group_transport_->queue_notices(host, std::move(notices));
+}
+
+std::size_t Engine::queued_bytes(NodeId host) const {
+  return life_ == Life::running ? group_transport_->queued_bytes(host) : 0;
+}
+
+void Engine::report_when_drained(NodeId host) {
+  if (life_ == Life::running) group_transport_->report_when_drained(host);
+}
+
+void Engine::send_snapshot(Envelope request,
+                           std::unique_ptr<SnapshotSource> source,
+                           std::function<void(const Result<void>&)> ended) {
+  auto done = [weak = weak_from_this(), host = request.to, ended = std::move(ended)](
+                  const Result<void>& outcome) {
+    const auto self = weak.lock();
+    if (self == nullptr || self->life_ != Life::running) return;
+    ended(outcome);
+    self->hub_.end_transfer(host, outcome);
+    self->schedule_turn();
+  };
+  transport_->send_snapshot(std::move(request), std::move(source), std::move(done));
+}
+
+// --- the disk
+
+void Engine::compact(const SnapshotMeta& snapshot, Index keep_from) {
+  disk_.compact(snapshot, keep_from);
+}
+
+void Engine::keep_up(hub::Upkeep upkeep) {
+  // A host disconnects after its last group, and then only waits for the disk to become idle.
+  if (!is_shared() || life_ == Life::running) disk_.keep_up(std::move(upkeep));
+}
+
+void Engine::tell_hub(Work report) {
+  in_strand({nullptr, [this, report = std::move(report)]() mutable {
+               if (!is_finished()) report();
+             }});
+}
+
+DiskWorker::Reports Engine::disk_reports() {
+  return {.written =
+              [this](hub::WriteReport report) {
+                tell_hub([this, report = std::move(report)] { hub_.written(report); });
+              },
+          .compacted =
+              [this](Index keep_from, Result<void> outcome) {
+                tell_hub([this, keep_from, outcome = std::move(outcome)] {
+                  hub_.compacted(keep_from, outcome);
+                });
+              },
+          .is_full =
+              [this](Error error) {
+                tell_hub([this, error = std::move(error)] { hub_.log_is_full(error); });
+              },
+          .has_room = [this] { tell_hub([this] { hub_.log_has_room(); }); },
+          .took = [slow = SlownessLog(log_sink_, options_.heartbeat_interval)](
+                      auto time) mutable { slow.report("slow_disk", "writing to the log", time); },
+          .kept_up =
+              [this](hub::UpkeepReport report) {
+                tell_hub([this, report = std::move(report)] { hub_.kept_up(report); });
+              }};
+}
+
+void Engine::failed(const Error& error) {
+  if (listener_ == nullptr) return;  // a single Node reports its own failure
+  log_sink_->log(LogLevel::error,
+                 "host_failed",
+                 "the log has failed, so the host has stopped with all its groups",
+                 {{"error", error.code().message()}, {"detail", error.detail()}});
+  listener_->on_failed();
+}
+
+// --- time
+
+std::uint64_t Engine::now() const {
+  return boot_clock_nanoseconds();
+}
+
+void Engine::set_alarm(std::uint32_t milliseconds) {
+  if (life_ != Life::running) return;
+  alarm_timer_.expires_after(std::chrono::milliseconds(milliseconds));
+  alarm_timer_.async_wait([weak = weak_from_this()](error_code code) {
+    const auto self = weak.lock();
+    if (code || self == nullptr || self->life_ != Life::running) return;
+    self->hub_.alarm();
+    self->schedule_turn();
+  });
+}
+
+}  // namespace raftkit::runtime

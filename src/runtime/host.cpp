@@ -1,0 +1,245 @@
+// A host's front door, its status and its stop.
+#include "raftkit/host.hpp"
+
+#include <array>
+#include <utility>
+
+#include "base/no_throw.hpp"
+#include "runtime/host_impl.hpp"
+
+namespace raftkit {
+
+namespace {
+
+/// In the order of kHostGaugeMetrics.
+std::array<std::uint64_t, kHostGaugeMetrics.size()> gauges_of(const HostStatus& status) {
+  return {status.groups,
+          status.leaders,
+          status.leaderless,
+          status.awake,
+          status.waiting,
+          status.held_bytes,
+          status.log_bytes,
+          status.holding_log.size()};
+}
+
+}  // namespace
+
+// --- the front door
+
+Host::Host(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
+
+Host::~Host() {
+  impl_->close();
+}
+
+Result<std::unique_ptr<Host>> Host::create(boost::asio::any_io_executor executor,
+                                           const HostOptions& options,
+                                           HostParts parts) {
+  if (auto valid = options.validate(); !valid) return std::move(valid).error();
+  if (parts.log == nullptr || parts.stores == nullptr || !parts.transport)
+    return Error(Errc::invalid_argument, "HostParts: log, stores and transport are required");
+  return base::no_throw(Errc::io_error, [&]() -> Result<std::unique_ptr<Host>> {
+    std::unique_ptr<Host> host(
+        new Host(std::make_shared<Impl>(std::move(executor), options, std::move(parts))));
+    if (auto started = host->impl_->start(); !started) return std::move(started).error();
+    return host;
+  });
+}
+
+std::vector<GroupId> Host::stored_groups() const {
+  return impl_->stored_groups();
+}
+
+bool Host::is_stored(GroupId group) const {
+  return impl_->is_stored(group);
+}
+
+HostStatus Host::status() const {
+  return impl_->status();
+}
+
+Subscription Host::subscribe(boost::asio::any_io_executor on,
+                             std::function<void(GroupId, const NodeStatus&)> observer) {
+  return impl_->subscribe(std::move(on), std::move(observer));
+}
+
+boost::asio::any_io_executor Host::executor() const {
+  return impl_->executor();
+}
+
+void Host::start_group(GroupId group,
+                       GroupOptions options,
+                       StateMachine& state_machine,
+                       detail::Completion<Result<std::unique_ptr<Node>>> done) {
+  impl_->start_group(group, std::move(options), state_machine, std::move(done));
+}
+
+void Host::erase_group(GroupId group, detail::Completion<Result<void>> done) {
+  impl_->erase_group(group, std::move(done));
+}
+
+void Host::stop(detail::Completion<error_code> done) {
+  impl_->stop(std::move(done));
+}
+
+// --- starting
+
+Host::Impl::Impl(boost::asio::any_io_executor executor, HostOptions options, HostParts parts)
+    : options_(std::move(options)),
+      stores_(std::move(parts.stores)),
+      engine_(std::make_shared<runtime::Engine>(std::move(executor),
+                                                runtime::engine_options(options_),
+                                                runtime::EngineParts{std::move(parts.log),
+                                                                     std::move(parts.transport),
+                                                                     std::move(parts.log_sink),
+                                                                     std::move(parts.metrics)})) {
+  engine_->set_listener(*this);
+}
+
+Result<void> Host::Impl::start() {
+  if (auto whole = engine_->check(); !whole) return whole;
+  const hub::Catalog& catalog = engine_->hub().catalog();
+  const auto with_files = stores_->list();
+  if (!with_files) return with_files.error();
+  for (const GroupId group : *with_files) {
+    if (catalog.member_of(group) || !catalog.has_erased(group)) continue;
+    if (auto erased = stores_->erase(group); !erased) return erased;
+  }
+  for (const GroupId group : catalog.groups())
+    note_stored(group);
+  for (const HostGaugeMetric gauge : kHostGaugeMetrics)
+    engine_->metrics().set_host_gauge(gauge, 0);
+  publish_status();
+  return engine_->listen({});
+}
+
+// --- status
+
+std::vector<GroupId> Host::Impl::stored_groups() const {
+  const std::lock_guard lock(mutex_);
+  return {stored_.begin(), stored_.end()};
+}
+
+bool Host::Impl::is_stored(GroupId group) const {
+  const std::lock_guard lock(mutex_);
+  return stored_.contains(group);
+}
+
+HostStatus Host::Impl::status() const {
+  const std::lock_guard lock(mutex_);
+  return status_;
+}
+
+void Host::Impl::publish_status() {
+  hub::HubStatus hub = engine_->hub().status();
+  HostStatus status{.id = options_.self.id,
+                    .groups = hub.groups,
+                    .leaders = hub.leaders,
+                    .leaderless = hub.leaderless,
+                    .awake = hub.awake,
+                    .waiting = hub.waiting,
+                    .held_bytes = hub.held_bytes,
+                    .log_bytes = hub.log_bytes,
+                    .log_full = hub.log_full,
+                    .holding_log = std::move(hub.holding_log),
+                    .failure = engine_->hub().failure()};
+  const auto now = gauges_of(status);
+  {
+    const std::lock_guard lock(mutex_);
+    std::swap(status_, status);
+  }
+  const auto before = gauges_of(status);
+  for (std::size_t at = 0; at < now.size(); ++at) {
+    if (now.at(at) != before.at(at))
+      engine_->metrics().set_host_gauge(kHostGaugeMetrics.at(at), now.at(at));
+  }
+}
+
+Subscription Host::Impl::subscribe(boost::asio::any_io_executor on,
+                                   std::function<void(GroupId, const NodeStatus&)> observer) {
+  auto token = std::make_shared<runtime::Observer>(
+      std::move(on),
+      [call = std::move(observer)](const NodeStatus& status) { call(status.group, status); });
+  in_strand([this, weak = std::weak_ptr(token)] {
+    const auto alive = weak.lock();
+    if (alive == nullptr) return;
+    observers_.add(weak);
+    for (const auto& node : engine_->groups())
+      alive->tell(node->status());
+  });
+  return Subscription(std::move(token));
+}
+
+// --- stopping
+
+void Host::Impl::stop(detail::Completion<error_code> done) {
+  in_strand([this, done = std::move(done)]() mutable {
+    if (is_closed_) return done({});
+    stop_done_.push_back(std::move(done));
+    begin_stop();
+  });
+}
+
+void Host::Impl::on_failed() {
+  publish_status();
+  in_strand([this] { begin_stop(); });
+}
+
+void Host::Impl::begin_stop() {
+  if (is_closed_ || std::exchange(is_stopping_, true)) return;
+  for (const auto& node : engine_->groups())
+    left_to_stop_.push_back(node->status().group);
+  go_on_stopping();
+}
+
+void Host::Impl::on_stopped(GroupId group) {
+  stopping_.erase(group);
+  unreserve(group);
+}
+
+/// Each leader that stops causes an election, so only so many groups stop at a time.
+void Host::Impl::go_on_stopping() {
+  if (!is_stopping_ || is_disconnected_) return;
+  for (; !left_to_stop_.empty() && stopping_.size() < options_.max_waking;
+       left_to_stop_.pop_back()) {
+    const auto node = engine_->find(left_to_stop_.back());
+    if (node == nullptr) continue;
+    stopping_.insert(left_to_stop_.back());
+    node->stop({});
+  }
+  if (!stopping_.empty() || !starts_.empty() || !erasures_.empty()) return;
+  is_disconnected_ = true;
+  in_strand([this] {
+    if (is_closed_) return;
+    engine_->turn();  // tells the other hosts that the last groups have ended
+    engine_->disconnect([this] {
+      engine_->after_writes([this] {
+        engine_->finish({shared_from_this(), [this] {
+                           is_closed_ = true;
+                           for (auto& done : std::exchange(stop_done_, {}))
+                             done({});
+                         }});
+      });
+    });
+  });
+}
+
+void Host::Impl::close() {
+  const bool has_stopped = engine_->is_finished();
+  engine_->close();
+  if (!has_stopped) {
+    is_closed_ = true;
+    for (auto& [group, start] : std::exchange(starts_, {})) {
+      start.parts.snapshots.reset();
+      start.done(Errc::stopped);
+    }
+    for (auto& [group, done] : std::exchange(erasures_, {}))
+      done(Errc::stopped);
+    for (auto& done : std::exchange(stop_done_, {}))
+      done({});
+  }
+  stores_.reset();
+}
+
+}  // namespace raftkit

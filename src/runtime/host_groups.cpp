@@ -1,0 +1,260 @@
+// How a host starts and erases its groups. Whatever blocks runs on a worker.
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/no_throw.hpp"
+#include "core/membership_changer.hpp"
+#include "driver/recovery.hpp"
+#include "hub/catalog.hpp"
+#include "runtime/host_impl.hpp"
+
+namespace raftkit {
+
+namespace {
+
+std::string name_of(GroupId group) {
+  return "group " + std::to_string(group.value);
+}
+
+/// Sets the member ID of a stored replica, which needs nothing to begin with.
+Result<void> resolve_stored(GroupId group, GroupOptions& options, NodeId host, NodeId stored) {
+  NodeOptions& node = options.node;
+  if (node.self.id != host && node.self.id != stored) {
+    return Error(Errc::already_exists,
+                 "this host stores member " + to_string(stored) + " of " + name_of(group) +
+                     ", not member " + to_string(node.self.id) + ": erase the group first");
+  }
+  node.self.id = stored;
+  node.bootstrap = nullptr;
+  return {};
+}
+
+Result<void> resolve_new(GroupId group, GroupOptions& options, NodeId host) {
+  NodeOptions& node = options.node;
+  if (options.force_new_group || (node.bootstrap == nullptr && !node.join)) {
+    return Error(Errc::not_found,
+                 name_of(group) + " is not stored on this host" +
+                     (options.force_new_group ? "" : ", and neither bootstrap nor join is set"));
+  }
+  if (node.join) return {};
+  const Member* founder = hub::member_on(*node.bootstrap, host);
+  if (founder == nullptr || (node.self.id != host && node.self.id != founder->id)) {
+    return Error(Errc::invalid_option,
+                 "bootstrap of " + name_of(group) + " has no member " + to_string(node.self.id) +
+                     " on this host, " + to_string(host));
+  }
+  node.self.id = founder->id;
+  return {};
+}
+
+/// Returns the snapshot after which the log of a new replica begins. A founder gets its final
+/// member ID and the seed's data here.
+Result<SnapshotMeta> prepare_beginning(GroupOptions& options,
+                                       runtime::GroupParts& parts,
+                                       NodeId host) {
+  NodeOptions& node = options.node;
+  if (node.bootstrap == nullptr) return SnapshotMeta{{}, std::make_shared<const Membership>()};
+  if (auto fits = core::check_growth({}, *node.bootstrap); !fits) return std::move(fits).error();
+  SnapshotMeta beginning{driver::kBootstrap, node.bootstrap};
+  std::string digest;
+  if (options.seed && !node.join) {
+    const auto seed = options.seed();
+    if (!seed) return seed.error();
+    if (!seed->install) return Error(Errc::invalid_argument, "Seed::install must be set");
+    beginning.last = seed->last;
+    if (auto valid = driver::check_seed(beginning); !valid) return std::move(valid).error();
+    const auto installed = seed->install(parts.state_machine, beginning);
+    if (!installed) return installed.error();
+    digest = to_string(seed->last) + "/" + *installed;
+  }
+  beginning.membership = hub::derive_founders(node.bootstrap, options.generation, digest);
+  if (node.join) return beginning;
+  node.self.id = hub::member_on(*beginning.membership, host)->id;
+  if (!options.seed || parts.kind != StateMachineKind::in_memory) return beginning;
+  auto saved = driver::save_seed(parts.state_machine, *parts.snapshots, beginning);
+  if (!saved) return std::move(saved).error();
+  return beginning;
+}
+
+Result<void> survive(LogStorage& log, GroupId group, const Member& self) {
+  const auto plan = driver::plan_to_survive(log, group, self);
+  if (!plan) return plan.error();
+  return *plan ? log.write({&**plan, 1}) : Result<void>();
+}
+
+}  // namespace
+
+Result<void> Host::Impl::reserve(GroupId group) {
+  if (is_closed_ || is_stopping_) return Error(Errc::stopped, "the host has stopped");
+  return engine_->hub().catalog().reserve(group);
+}
+
+void Host::Impl::unreserve(GroupId group) {
+  engine_->hub().catalog().unreserve(group);
+  publish_status();
+  go_on_stopping();
+}
+
+void Host::Impl::note_stored(GroupId group) {
+  const bool is_stored = engine_->hub().catalog().member_of(group).has_value();
+  const std::lock_guard lock(mutex_);
+  if (is_stored) {
+    stored_.insert(group);
+  } else {
+    stored_.erase(group);
+  }
+}
+
+// --- starting
+
+void Host::Impl::start_group(GroupId group,
+                             GroupOptions options,
+                             StateMachine& machine,
+                             StartCompletion done) {
+  StateMachine& used = runtime::state_machine_of(options.node.self, machine);
+  Start start{group, std::move(options), {nullptr, used, {}}, std::move(done)};
+  in_strand([this, start = std::move(start)]() mutable {
+    if (auto reserved = reserve(start.group); !reserved)
+      return start.done(std::move(reserved).error());
+    const GroupId reserved = start.group;
+    begin_start(starts_.emplace(reserved, std::move(start)).first->second);
+  });
+}
+
+void Host::Impl::begin_start(Start& start) {
+  const NodeId host = options_.self.id;
+  const auto stored = engine_->hub().catalog().member_of(start.group);
+  auto valid = stored ? resolve_stored(start.group, start.options, host, *stored)
+                      : resolve_new(start.group, start.options, host);
+  if (valid) valid = runtime::check_group_options(start.options.node, options_);
+  if (!valid) return end_start(start, std::move(valid).error());
+  if (stored) {
+    return engine_->in_background(
+        [this, &start] { then(start, open_stores(start), &Impl::recover); });
+  }
+  const auto prepare = [this, &start, host] {
+    auto outcome = base::no_throw(Errc::state_machine_failed, [&]() -> Result<void> {
+      if (auto opened = open_stores(start); !opened) return opened;
+      const auto beginning = prepare_beginning(start.options, start.parts, host);
+      if (!beginning) return beginning.error();
+      start.first = driver::first_batch(start.group, *beginning);
+      if (start.options.seed) start.seed = beginning->last;
+      return {};
+    });
+    then(start, std::move(outcome), &Impl::create_log);
+  };
+  // A seed may take long, and other groups' followers wait for the background thread.
+  start.options.seed ? engine_->apply_pool().write(prepare) : engine_->in_background(prepare);
+}
+
+Result<void> Host::Impl::open_stores(Start& start) {
+  auto snapshots = base::no_throw(Errc::io_error, [&] {
+    return base::not_null(Errc::io_error, "GroupStores::open", stores_->open(start.group));
+  });
+  if (!snapshots) return std::move(snapshots).error();
+  start.parts.snapshots = *std::move(snapshots);
+  return base::no_throw(Errc::state_machine_failed, [&]() -> Result<void> {
+    start.parts.kind = start.parts.state_machine.kind();
+    return {};
+  });
+}
+
+void Host::Impl::then(Start& start, Result<void> outcome, Step next) {
+  in_strand([this, &start, outcome = std::move(outcome), next] {
+    if (is_closed_) return;
+    if (!outcome) return end_start(start, outcome.error());
+    if (is_stopping_) return end_start(start, Error(Errc::stopped, "the host has stopped"));
+    (this->*next)(start);
+  });
+}
+
+void Host::Impl::create_log(Start& start) {
+  engine_->hub().create_log({start.options.node.self.id, std::move(start.first).value()},
+                            [this, &start](const Result<void>& outcome) {
+                              note_stored(start.group);
+                              if (outcome || outcome.error() == Errc::storage_failed)
+                                start.seed.reset();
+                              then(start, outcome, &Impl::recover);
+                            });
+}
+
+void Host::Impl::recover(Start& start) {
+  Member& self = start.options.node.self;
+  self.host = self.id == options_.self.id ? NodeId{} : options_.self.id;
+  if (std::exchange(start.options.force_new_group, false)) {
+    return engine_->after_writes([this, &start, &self] {
+      const auto call = [&] { return survive(engine_->log(), start.group, self); };
+      then(start, base::no_throw(Errc::storage_failed, call), &Impl::recover);
+    });
+  }
+  engine_->in_background([this, &start] {
+    auto recovered =
+        runtime::recover(engine_->log(), start.group, start.options.node.self, start.parts);
+    if (!recovered) return then(start, std::move(recovered).error(), nullptr);
+    start.recovered = *std::move(recovered);
+    then(start, {}, &Impl::run);
+  });
+}
+
+void Host::Impl::run(Start& start) {
+  auto node = Node::Impl::create(engine_,
+                                 start.group,
+                                 std::move(start.options.node),
+                                 std::move(start.parts),
+                                 std::move(start.recovered).value());
+  if (!node) return end_start(start, std::move(node).error());
+  (*node)->start();
+  on_status((*node)->status());
+  end_start(start, std::unique_ptr<Node>(new Node(*std::move(node))));
+}
+
+void Host::Impl::end_start(Start& start, Result<std::unique_ptr<Node>> result) {
+  // The group is not stored, so no erasure could remove the snapshot of its seed later.
+  if (const auto seed = std::exchange(start.seed, std::nullopt)) {
+    return engine_->in_background([this, &start, seed, error = result.error()] {
+      static_cast<void>(
+          base::no_throw(Errc::io_error, [&] { return start.parts.snapshots->remove(*seed); }));
+      then(start, error, nullptr);
+    });
+  }
+  const GroupId group = start.group;
+  StartCompletion done = std::move(start.done);
+  starts_.erase(group);
+  result ? publish_status() : unreserve(group);
+  done(std::move(result));
+}
+
+// --- erasing. The tombstone comes first, so that a start removes what a crash leaves.
+
+void Host::Impl::erase_group(GroupId group, EraseCompletion done) {
+  in_strand([this, group, done = std::move(done)]() mutable {
+    if (auto reserved = reserve(group); !reserved) return done(std::move(reserved));
+    erasures_.emplace(group, std::move(done));
+    hub::Hub& hub = engine_->hub();
+    if (!hub.catalog().member_of(group) && hub.catalog().has_erased(group))
+      return remove_files(group);
+    hub.erase_log(group, [this, group](const Result<void>& outcome) {
+      note_stored(group);
+      outcome ? remove_files(group) : end_erasure(group, outcome);
+    });
+  });
+}
+
+void Host::Impl::remove_files(GroupId group) {
+  engine_->in_background([this, group] {
+    in_strand([this, group, outcome = base::no_throw(Errc::io_error, [&] {
+                              return stores_->erase(group);
+                            })] {
+      if (!is_closed_) end_erasure(group, outcome);
+    });
+  });
+}
+
+void Host::Impl::end_erasure(GroupId group, Result<void> outcome) {
+  EraseCompletion done = std::move(erasures_.extract(group).mapped());
+  unreserve(group);
+  done(std::move(outcome));
+}
+
+}  // namespace raftkit

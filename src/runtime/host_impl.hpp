@@ -1,0 +1,122 @@
+// The insides of a Host: an engine, and the starts and erasures of its groups.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "raftkit/host.hpp"
+
+#include "runtime/engine.hpp"
+#include "runtime/node_impl.hpp"
+#include "runtime/observers.hpp"
+
+namespace raftkit {
+
+namespace runtime {
+
+/// `options` must be valid.
+[[nodiscard]] EngineOptions engine_options(const HostOptions& options);
+/// Checks a group's options, and that they agree with the host's. Errors: invalid_option.
+[[nodiscard]] Result<void> check_group_options(const NodeOptions& group, const HostOptions& host);
+
+}  // namespace runtime
+
+/// Owner: the engine's strand, unless a method says otherwise.
+class Host::Impl final : private runtime::EngineListener,
+                         public std::enable_shared_from_this<Host::Impl> {
+ public:
+  using StartCompletion = detail::Completion<Result<std::unique_ptr<Node>>>;
+  using EraseCompletion = detail::Completion<Result<void>>;
+
+  Impl(boost::asio::any_io_executor executor, HostOptions options, HostParts parts);
+
+  /// Removes what an interrupted erasure has left, and listens. Called by Host::create().
+  [[nodiscard]] Result<void> start();
+  /// As Engine::close().
+  void close();
+
+  // Any thread.
+  void start_group(GroupId group,
+                   GroupOptions options,
+                   StateMachine& machine,
+                   StartCompletion done);
+  void erase_group(GroupId group, EraseCompletion done);
+  void stop(detail::Completion<error_code> done);
+  [[nodiscard]] std::vector<GroupId> stored_groups() const;
+  [[nodiscard]] bool is_stored(GroupId group) const;
+  [[nodiscard]] HostStatus status() const;
+  Subscription subscribe(boost::asio::any_io_executor on,
+                         std::function<void(GroupId, const NodeStatus&)> observer);
+  [[nodiscard]] const HostOptions& options() const { return options_; }
+  [[nodiscard]] const boost::asio::any_io_executor& executor() const { return engine_->executor(); }
+
+ private:
+  using Work = runtime::Engine::Work;
+
+  /// A group that is being started. Its steps run one after the other, each on one thread.
+  struct Start {
+    GroupId group;
+    GroupOptions options;
+    runtime::GroupParts parts;
+    StartCompletion done;
+    std::optional<PersistBatch> first = {};  ///< of a new replica
+    std::optional<driver::Recovered> recovered = {};
+    std::optional<EntryId> seed = {};  ///< its snapshot, while the log certainly does not need it
+  };
+  using Step = void (Impl::*)(Start&);
+
+  // runtime::EngineListener
+  void on_tick() override { publish_status(); }
+  void on_status(const NodeStatus& status) override { observers_.notify(status); }
+  void on_stopped(GroupId group) override;
+  void on_failed() override;
+
+  /// Runs `work` on the strand. This object lives until then.
+  void in_strand(Work work) { engine_->in_strand({shared_from_this(), std::move(work)}); }
+  void publish_status();
+  void begin_stop();
+  void go_on_stopping();
+
+  // host_groups.cpp
+  /// Claims the group for a start or an erasure. Errors: stopped · already_exists.
+  [[nodiscard]] Result<void> reserve(GroupId group);
+  void unreserve(GroupId group);
+  void note_stored(GroupId group);
+  void begin_start(Start& start);
+  /// Goes on with `next` on the strand, unless `outcome` or a stop ends the start. Any thread.
+  void then(Start& start, Result<void> outcome, Step next);
+  void create_log(Start& start);
+  void recover(Start& start);
+  void run(Start& start);
+  void end_start(Start& start, Result<std::unique_ptr<Node>> result);
+  [[nodiscard]] Result<void> open_stores(Start& start);
+  void remove_files(GroupId group);
+  void end_erasure(GroupId group, Result<void> outcome);
+
+  const HostOptions options_;
+  std::unique_ptr<GroupStores> stores_;
+  const std::shared_ptr<runtime::Engine> engine_;
+
+  std::map<GroupId, Start> starts_;
+  std::map<GroupId, EraseCompletion> erasures_;
+  runtime::Observers observers_;
+
+  bool is_stopping_ = false;
+  std::vector<GroupId> left_to_stop_;
+  std::set<GroupId> stopping_;
+  bool is_disconnected_ = false;
+  bool is_closed_ = false;
+  std::vector<detail::Completion<error_code>> stop_done_;
+
+  mutable std::mutex mutex_;  // guards what follows: written by the strand, read by any thread
+  std::set<GroupId> stored_;
+  HostStatus status_;
+};
+
+}  // namespace raftkit

@@ -1,0 +1,212 @@
+// How a group starts and stops.
+#include <future>
+#include <memory>
+#include <utility>
+
+#include "base/no_throw.hpp"
+#include "driver/recovery.hpp"
+#include "runtime/driver_options.hpp"
+#include "runtime/node_impl.hpp"
+
+namespace raftkit {
+
+// --- starting
+
+Result<driver::Recovered> runtime::recover(LogStorage& log,
+                                           GroupId group,
+                                           const Member& self,
+                                           GroupParts& parts,
+                                           const std::function<Result<void>()>& prepare_log) {
+  const auto applied = base::no_throw(Errc::state_machine_failed,
+                                      [&] { return parts.state_machine.applied_index(); });
+  if (!applied) return applied.error();
+  return base::no_throw(Errc::storage_failed, [&]() -> Result<driver::Recovered> {
+    if (auto prepared = prepare_log ? prepare_log() : Result<void>(); !prepared)
+      return std::move(prepared).error();
+    return driver::recover(
+        log, *parts.snapshots, {group, parts.kind, *applied, {self.id, self.is_witness}});
+  });
+}
+
+Result<std::shared_ptr<Node::Impl>> Node::Impl::create(
+    const std::shared_ptr<runtime::Engine>& engine,
+    GroupId group,
+    NodeOptions options,
+    runtime::GroupParts parts,
+    driver::Recovered recovered) {
+  const StateMachineKind kind = parts.kind;
+  auto node = std::make_shared<Impl>(engine, group, options, std::move(parts));
+  auto replica =
+      engine->hub().add(group, runtime::driver_options(options, kind), std::move(recovered), *node);
+  if (!replica) return std::move(replica).error();
+  node->replica_ = *std::move(replica);
+  node->publish_status();
+  engine->adopt(group, node);
+  return node;
+}
+
+Node::Impl::Impl(std::shared_ptr<runtime::Engine> engine,
+                 GroupId group,
+                 NodeOptions& options,
+                 runtime::GroupParts parts)
+    : engine_(std::move(engine)),
+      group_(group),
+      max_command_bytes_(options.max_command_bytes),
+      applies_on_strand_(options.apply_on_strand),
+      is_witness_(options.self.is_witness),
+      log_(engine_->log_sink(), engine_->is_shared() ? std::optional(group) : std::nullopt),
+      state_machine_(parts.state_machine),
+      snapshots_(std::move(parts.snapshots)),
+      request_options_(runtime::take_request_options(options)),
+      apply_(engine_->apply_pool(),
+             state_machine_,
+             parts.kind,
+             *snapshots_,
+             engine_->metrics(),
+             *this) {
+  if (engine_->is_shared() && request_options_.answer) {
+    answer_permit_ = std::make_shared<char>();
+    request_options_.answer = [permit = std::weak_ptr(answer_permit_),
+                               answer = std::move(request_options_.answer)](
+                                  NodeId from, auto request, auto reply) {
+      if (!permit.expired()) answer(from, std::move(request), std::move(reply));
+    };
+  }
+  // On a host, the voter with the highest rank campaigns at once.
+  if (options.shorten_first_wait && !options.lease_reads && !engine_->is_shared())
+    first_wait_ = std::make_unique<runtime::FirstWait>();
+}
+
+void Node::Impl::start() {
+  replica_->start();
+  if (first_wait_ != nullptr) first_wait_->on_start(driver());
+}
+
+void Node::Impl::shorten_first_wait(const PeerReport& report) {
+  if (first_wait_ != nullptr) first_wait_->on_peer(report, driver());
+}
+
+// --- stopping. What was taken is finished: the leadership first, then the disk, then the state
+// machine. The engine keeps this object until finish_stop(), so the steps can use `this`.
+
+void Node::Impl::stop(detail::Completion<error_code> done) {
+  in_strand([this, done = std::move(done)]() mutable {
+    if (is_closed_) return done({});
+    stop_done_.push_back(std::move(done));
+    replica_->after_requests([this] { begin_stop(); });
+  });
+}
+
+void Node::Impl::begin_stop() {
+  if (life_ != Life::running) return;
+  life_ = Life::stopping;
+  replica_->begin_stop([this] { in_strand([this] { drain_then_end(); }); });
+}
+
+void Node::Impl::drain_then_end() {
+  if (life_ == Life::stopped) return;
+  engine_->turn();
+  // A failure may end the stop sooner, so these steps keep the object.
+  engine_->after_writes([self = shared_from_this()]() mutable {
+    Impl& node = *self;
+    node.engine_->in_strand({std::move(self), [&node] {
+                               if (node.life_ == Life::stopped) return;
+                               node.engine_->turn();  // passes on what the writes have committed
+                               node.apply_.when_drained(
+                                   [&node] { node.in_strand([&node] { node.end_stop(); }); });
+                             }});
+  });
+}
+
+void Node::Impl::failed(const Error& error) {
+  if (engine_->is_shared() && error == Errc::removed) {  // Every move of a replica ends like this.
+    log_.log(LogLevel::info, "replica_removed", "the group has removed this host's replica");
+  } else if (!engine_->is_shared() || !engine_->hub().failure()) {
+    log_.log(LogLevel::error,
+             "node_failed",
+             "the node has stopped after a fatal error and no longer participates in the cluster",
+             {{"error", error.code().message()}, {"detail", error.detail()}});
+  }
+  notify_due_ = true;
+  in_strand([this] { end_stop(); });
+}
+
+void Node::Impl::end_stop() {
+  if (life_ == Life::stopped) return;
+  life_ = Life::stopped;
+  replica_->end_stop();
+  if (exchanges_ != nullptr) exchanges_->requests.stop();
+  request_options_.answer = nullptr;
+  notify_due_ = true;
+  publish_status();
+  const auto go_on = [this] {
+    if (exchanges_ == nullptr) return leave_hub();
+    exchanges_->requests.when_drained([self = shared_from_this()] { self->leave_hub(); });
+  };
+  engine_->is_shared() ? go_on() : engine_->disconnect(go_on);
+}
+
+/// Any thread.
+void Node::Impl::leave_hub() {
+  in_strand([this] {
+    if (engine_->is_finished()) return;
+    engine_->hub().remove(*replica_, [this](const Result<void>&) { drain_workers(); });
+  });
+}
+
+/// After a failure the workers may still be busy with the embedder's code.
+void Node::Impl::drain_workers() {
+  apply_.when_drained([this] {
+    engine_->in_background([this] {
+      gate_->close([this] {
+        runtime::Engine::Job last{shared_from_this(), [this] { finish_stop(); }};
+        engine_->is_shared() ? engine_->in_strand(std::move(last))
+                             : engine_->finish(std::move(last));
+      });
+    });
+  });
+}
+
+void Node::Impl::finish_stop() {
+  if (is_closed_) return;
+  apply_.stop();
+  if (engine_->is_shared()) {
+    close_snapshots();
+    engine_->release(group_);
+  }
+  auto waiting = std::exchange(stop_done_, {});
+  is_closed_ = true;
+  for (auto& done : waiting)
+    done({});
+}
+
+// --- destruction
+
+void Node::Impl::close() {
+  if (!engine_->is_shared()) return engine_->close();
+  answer_permit_.reset();
+  leave_state_machine();
+  // The host goes on, so the rest of the stop belongs to its strand.
+  if (!is_closed_) in_strand([this] { end_stop(); });
+}
+
+void Node::Impl::end_abruptly() {
+  life_ = Life::stopped;
+  replica_->end_stop();
+  if (exchanges_ != nullptr) exchanges_->requests.stop();
+  notify_due_ = false;  // the observers may be gone with the executor
+  publish_status();
+  request_options_.answer = nullptr;
+  is_closed_ = true;  // an async_stop() that is still queued is answered by this
+  for (auto& done : std::exchange(stop_done_, {}))
+    done({});
+}
+
+void Node::Impl::leave_state_machine() {
+  apply_.stop();
+  const auto closed = std::make_shared<std::promise<void>>();
+  gate_->close([closed] { closed->set_value(); });
+  closed->get_future().wait();
+}
+
+}  // namespace raftkit

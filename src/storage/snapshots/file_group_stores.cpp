@@ -1,0 +1,138 @@
+// The snapshot stores of a host's groups, in directories that are created on first use.
+#include <algorithm>
+#include <charconv>
+#include <mutex>
+#include <utility>
+
+#include "raftkit/file_snapshot.hpp"
+#include "raftkit/group_stores.hpp"
+#include "raftkit/storage.hpp"
+
+#include "storage/snapshots/group_directory.hpp"
+#include "storage/snapshots/unpacking_store.hpp"
+
+namespace raftkit::storage {
+
+namespace {
+
+struct GroupsRoot {
+  Disk& disk;
+  std::string directory;
+
+  [[nodiscard]] std::string snapshots_of(GroupId group) const {
+    return group_directory(directory, group) + "/snapshots";
+  }
+};
+
+/// Behaves as an empty store until create() makes the real one. Thread-safe.
+class LazySnapshotStore final : public SnapshotStore {
+ public:
+  LazySnapshotStore(const GroupsRoot& root, GroupId group) : root_(root), group_(group) {}
+
+  Result<std::vector<SnapshotMeta>> list() override {
+    SnapshotStore* const store = files();
+    if (store == nullptr) return std::vector<SnapshotMeta>();
+    return store->list();
+  }
+
+  Result<std::unique_ptr<SnapshotSink>> create(const SnapshotMeta& meta) override {
+    if (auto made = make_files(); !made) return std::move(made).error();
+    return files()->create(meta);
+  }
+
+  Result<std::unique_ptr<SnapshotSource>> open(EntryId last) override {
+    if (SnapshotStore* const store = files()) return store->open(last);
+    return Error(Errc::not_found,
+                 root_.snapshots_of(group_) + " holds no snapshot " + to_string(last));
+  }
+
+  Result<void> remove(EntryId last) override {
+    SnapshotStore* const store = files();
+    return store == nullptr ? Result<void>() : store->remove(last);
+  }
+
+ private:
+  SnapshotStore* files() {
+    const std::lock_guard lock(mutex_);
+    return files_.get();
+  }
+
+  Result<void> make_files() {
+    const std::lock_guard lock(mutex_);
+    if (files_ != nullptr) return {};
+    auto store = open_file_snapshot_store(root_.disk, root_.snapshots_of(group_));
+    if (!store) return std::move(store).error();
+    // An earlier attempt may have created a directory and then failed before it was durable.
+    for (const std::string& parent : {group_directory(root_.directory, group_), root_.directory}) {
+      if (auto synced = root_.disk.sync_directory(parent); !synced) return synced;
+    }
+    files_ = *std::move(store);
+    return {};
+  }
+
+  const GroupsRoot& root_;
+  const GroupId group_;
+  std::mutex mutex_;  // guards files_, which never changes once it is set
+  std::unique_ptr<SnapshotStore> files_;
+};
+
+class FileGroupStores final : public GroupStores {
+ public:
+  explicit FileGroupStores(GroupsRoot root) : root_(std::move(root)) {}
+
+  Result<std::unique_ptr<SnapshotStore>> open(GroupId group) override {
+    const std::string directory = root_.snapshots_of(group);
+    const auto names = root_.disk.list(directory);
+    if (!names && names.error() != Errc::not_found) return names.error();
+    if (names && names->empty()) {
+      // A kill can leave the removal of the last snapshot visible but not durable.
+      if (auto synced = root_.disk.sync_directory(directory); !synced) return synced.error();
+    }
+    if (!names || names->empty()) return std::make_unique<LazySnapshotStore>(root_, group);
+    auto store = open_file_snapshot_store(root_.disk, directory);
+    // A member that was adopted as group 0 may have stored a snapshot in unpacked form.
+    const bool has_tree = std::any_of(names->begin(), names->end(), [](const std::string& name) {
+      return name.ends_with(kTreeSuffix);
+    });
+    if (!store || !has_tree) return store;
+    return open_unpacking_snapshot_store(root_.disk, directory, *std::move(store));
+  }
+
+  Result<std::vector<GroupId>> list() override {
+    return list_group_directories(root_.disk, root_.directory);
+  }
+
+  Result<void> erase(GroupId group) override {
+    if (auto removed = root_.disk.remove_tree(group_directory(root_.directory, group)); !removed)
+      return removed;
+    return root_.disk.sync_directory(root_.directory);
+  }
+
+ private:
+  const GroupsRoot root_;
+};
+
+}  // namespace
+
+Result<std::vector<GroupId>> list_group_directories(Disk& disk, const std::string& root) {
+  const auto names = disk.list(root);
+  if (!names) return names.error();
+  std::vector<GroupId> groups;
+  for (const std::string& name : *names) {
+    GroupId group;
+    std::from_chars(name.data(), name.data() + name.size(), group.value);
+    if (std::to_string(group.value) == name) groups.push_back(group);
+  }
+  std::sort(groups.begin(), groups.end());
+  return groups;
+}
+
+Result<std::unique_ptr<GroupStores>> open_file_group_stores(Disk& disk,
+                                                            const std::string& directory) {
+  if (auto made = disk.create_directories(directory); !made) return std::move(made).error();
+  // A kill during erase() can leave a removal that list() sees and a power loss takes back.
+  if (auto synced = disk.sync_directory(directory); !synced) return std::move(synced).error();
+  return std::make_unique<FileGroupStores>(GroupsRoot{disk, directory});
+}
+
+}  // namespace raftkit::storage

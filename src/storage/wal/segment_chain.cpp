@@ -1,0 +1,236 @@
+#include "storage/wal/segment_chain.hpp"
+
+#include <algorithm>
+#include <random>
+#include <utility>
+#include <vector>
+
+#include "storage/room.hpp"
+#include "storage/wal/repair.hpp"
+
+namespace raftkit::storage::wal {
+
+namespace {
+
+// While there is no next segment, entries and hard states leave these fractions of a segment free.
+constexpr std::uint64_t kPartFreeOfEntries = 8;
+constexpr std::uint64_t kPartFreeOfHardStates = 16;
+// The checkpoint of many groups takes at most this fraction of a segment.
+constexpr std::uint64_t kPartForCheckpoint = 4;
+
+std::uint64_t draw_from_system() {
+  std::random_device random;
+  return (std::uint64_t{random()} << 32) | random();
+}
+
+}  // namespace
+
+SegmentChain::SegmentChain(Disk& disk,
+                           WalLogOptions options,
+                           WalInternals internals,
+                           const GroupIndex& index)
+    : disk_(disk),
+      options_(std::move(options)),
+      internals_(std::move(internals)),
+      index_(index),
+      supply_(disk, options_) {
+  if (!internals_.draw) internals_.draw = draw_from_system;
+  if (internals_.background) return;
+  worker_ = std::make_unique<base::FunctionWorker>("raftkit-segment");
+  internals_.background = [this](auto work) { worker_->add(std::move(work)); };
+}
+
+SegmentChain::~SegmentChain() {
+  worker_.reset();
+  if (!latch_.first() && writer_.has_room(reserve(Need::hard_state)))
+    static_cast<void>(writer_.vouch());
+}
+
+Result<void> SegmentChain::open(Recovered found) {
+  auto started = start(std::move(found));
+  if (!started) return latch_.fail(std::move(started).error());
+  return {};
+}
+
+Result<void> SegmentChain::start(Recovered found) {
+  if (worker_ && !worker_->started()) return worker_->started().error();
+  for (const std::string& path : found.leftovers) {
+    if (auto removed = disk_.remove_file(path); !removed) return removed;
+  }
+  if (auto opened = found.segments.empty() ? create() : resume(std::move(found)); !opened)
+    return opened;
+  return free_segments();
+}
+
+Result<void> SegmentChain::create() {
+  const SegmentId first{{internals_.draw(), internals_.draw()}, kFirstSequence};
+  auto file = supply_.take(first, Writer::size_for(index_.checkpoint_bytes()), true);
+  if (!file) return std::move(file).error();
+  return begin_segment(first, *std::move(file));
+}
+
+Result<void> SegmentChain::resume(Recovered found) {
+  const auto present = found.segments.find(found.sequence);
+  const Segment& segment = *present->second;
+  auto file = disk_.open_writable(segment.path(), Disk::Open::append);
+  if (!file) return std::move(file).error();
+  if (auto repaired = repair_end(disk_, options_, found, **file); !repaired) return repaired;
+  writer_.resume({.segment = segment.id(),
+                  .offset = found.offset,
+                  .durable = found.offset,
+                  .before = found.before},
+                 *std::move(file));
+  if (const auto next = std::next(present); next != found.segments.end()) {
+    if (auto taken = supply_.found(next->second->id()); !taken) return taken;
+  }
+  found.segments.erase(std::next(present), found.segments.end());
+  segments_ = std::move(found.segments);
+  for (const auto& [sequence, used] : segments_)
+    used_bytes_ += used->size();
+  // A crash may have come between the segment and its checkpoint.
+  if (writer_.is_empty()) {
+    Frames checkpoint = index_.checkpoint();
+    if (auto written = writer_.write(checkpoint); !written) return std::move(written).error();
+  }
+  prepare_next();
+  return writer_.has_room(0) ? writer_.begin_life(internals_.draw()) : Result<void>();
+}
+
+Result<Place> SegmentChain::append(Frames& frames, const AppendOptions& options) {
+  const std::uint64_t before = newest_sequence();
+  const bool fits = writer_.has_room(frames.size() + reserve(options.need));
+  if (!fits || options.version > writer_.segment().version) {
+    auto rolled = roll_over(frames.size(), options);
+    // An erase must work on a full disk, so its record may lie in a segment of version 1. An older
+    // program then refuses the log because of the unknown record.
+    const bool may_stay =
+        !rolled && rolled.error() == Errc::out_of_space && fits && options.need == Need::compaction;
+    if (!rolled && !may_stay) return std::move(rolled).error();
+  }
+  const auto offset = writer_.write(frames);
+  if (!offset) return fail(offset.error());
+  if (options.needs_sync && options_.sync) {
+    if (auto synced = writer_.sync(); !synced) return fail(synced.error());
+  }
+  // The segment that was just sealed may hold no entries.
+  if (newest_sequence() != before) {
+    if (auto freed = free_unused(); !freed) return std::move(freed).error();
+  }
+  return Place{newest_sequence(), *offset};
+}
+
+/// Continues in a segment that has room for `bytes`. Errors: as append().
+Result<void> SegmentChain::roll_over(std::uint64_t bytes, const AppendOptions& options) {
+  SegmentId next = next_id();
+  next.version = std::max(next.version, options.version);
+  const std::uint64_t wanted =
+      index_.checkpoint_bytes() + bytes + usual_bytes() / kPartFreeOfEntries;
+  supply_.set_usual_bytes(usual_bytes());
+  auto file = supply_.take(next, Writer::size_for(wanted), options.need != Need::entries);
+  if (!file && file.error() == Errc::out_of_space) return std::move(file).error();
+  if (!file) return fail(file.error());
+  if (auto begun = begin_segment(next, *std::move(file)); !begun) return fail(begun.error());
+  return {};
+}
+
+/// Seals the present segment, if there is one, and writes a checkpoint to `file`. Errors: as Disk.
+Result<void> SegmentChain::begin_segment(const SegmentId& next,
+                                         std::unique_ptr<WritableFile> file) {
+  auto opened = Segment::open(disk_, options_.directory + "/" + segment_name(next.sequence));
+  if (!opened) return std::move(opened).error();
+  if (writer_.is_open()) {
+    if (auto sealed = writer_.seal(); !sealed) return sealed;
+  }
+  writer_.begin(next, std::move(file));
+  Frames checkpoint = index_.checkpoint();
+  if (auto written = writer_.write(checkpoint); !written) return std::move(written).error();
+  used_bytes_ += (*opened)->size();
+  {
+    const std::lock_guard lock(mutex_);
+    segments_.insert_or_assign(next.sequence, *std::move(opened));
+  }
+  prepare_next();
+  return {};
+}
+
+void SegmentChain::prepare_next() {
+  supply_.set_usual_bytes(usual_bytes());
+  const std::uint64_t bytes =
+      std::max(options_.segment_bytes + index_.checkpoint_bytes(), usual_bytes());
+  internals_.background([this, next = next_id(), bytes] { supply_.prepare(next, bytes); });
+}
+
+Result<void> SegmentChain::free_unused() {
+  if (auto freed = free_segments(); !freed) return fail(freed.error());
+  return {};
+}
+
+/// Errors: as Disk.
+Result<void> SegmentChain::free_segments() {
+  const std::uint64_t first = index_.oldest_segment().value_or(newest_sequence());
+  if (oldest_sequence() >= first) return {};
+  // The checkpoint and the moved entries that replace these segments must be durable first.
+  if (auto synced = writer_.sync(); !synced) return synced;
+  // The work may be copied, and Supply::retire() takes a second owner of a segment for a reader.
+  const auto retired = std::make_shared<std::vector<std::shared_ptr<const Segment>>>();
+  {
+    const std::lock_guard lock(mutex_);
+    for (; oldest_sequence() < first; segments_.erase(segments_.begin())) {
+      used_bytes_ -= segments_.begin()->second->size();
+      retired->push_back(std::move(segments_.begin()->second));
+    }
+  }
+  internals_.background([this, retired] {
+    for (auto& unused : *retired)
+      supply_.retire(std::move(unused));
+  });
+  prepare_next();  // there may not have been room for it before
+  return {};
+}
+
+Result<void> SegmentChain::check_reserve() {
+  if (options_.reserve_bytes == 0) return {};
+  const auto check = [this] {
+    return check_room(disk_, options_.directory, 0, options_.reserve_bytes);
+  };
+  if (auto room = check(); room) return room;
+  supply_.give_up_spares();
+  return check();
+}
+
+std::shared_ptr<const Segment> SegmentChain::segment(std::uint64_t sequence) const {
+  const std::lock_guard lock(mutex_);
+  return segments_.at(sequence);
+}
+
+Error SegmentChain::fail(const Error& error) {
+  return latch_.fail(
+      Error(Errc::storage_failed, "log in " + options_.directory + ": " + error.message()));
+}
+
+SegmentId SegmentChain::next_id() const {
+  const SegmentId& present = writer_.segment();
+  return {present.log, present.sequence + 1, std::max(present.version, index_.version())};
+}
+
+/// Segments grow with the number of groups, or a log would write little else than checkpoints.
+std::uint64_t SegmentChain::usual_bytes() const {
+  if (index_.is_single()) return options_.segment_bytes;
+  return std::max(options_.segment_bytes, kPartForCheckpoint * index_.checkpoint_bytes());
+}
+
+/// Returns how much of the present segment a write must leave to writes of a higher priority.
+std::uint64_t SegmentChain::reserve(Need need) const {
+  if (supply_.is_ready(newest_sequence() + 1)) return 0;
+  switch (need) {
+    case Need::entries:
+      return usual_bytes() / kPartFreeOfEntries;
+    case Need::hard_state:
+      return usual_bytes() / kPartFreeOfHardStates;
+    case Need::compaction:
+      return 0;
+  }
+  return 0;
+}
+
+}  // namespace raftkit::storage::wal
