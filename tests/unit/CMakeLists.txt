@@ -1,6 +1,7 @@
 add_subdirectory(base)
 add_subdirectory(core)
 add_subdirectory(driver)
+add_subdirectory(hub)
 add_subdirectory(runtime)
 add_subdirectory(node_state)
 add_subdirectory(wire)
