@@ -47,7 +47,7 @@ PAGE = WORK / "score.md"
 GIVEN_SCENARIOS = ROOT.parent / "shared/conformance/data"
 
 # Those with threads and clocks of their own come last: most often another one has noticed by then.
-UNIT = ["unit_core", "unit_driver", "unit_wire", "unit_base", "unit_sessions", "unit_assembly", "unit_kvstore_rpc",
+UNIT = ["unit_core", "unit_driver", "unit_hub", "unit_wire", "unit_base", "unit_sessions", "unit_assembly", "unit_kvstore_rpc",
         "unit_kvstore_watch", "unit_kvstore_lease", "unit_kvstore_grpc", "unit_kvstore_server", "unit_storage", "unit_kvstore",
         "unit_transport", "unit_testing", "unit_runtime"]
 # For --quick, by the beginning of the path of the patched file.
@@ -58,6 +58,8 @@ PROGRAMS = UNIT + ["raftkit-conformance", "property_cores", "raftkit-sim"]
 UNIT_LIMIT, CONFORMANCE_LIMIT, PROPERTY_LIMIT = (180, 360), (20, 60), (120, 300)
 PROPERTY_CASES = 500
 SIMULATOR_CPU_SECONDS = 300
+# The flags of the simulations. That of one cluster runs neither the hub nor witnesses.
+ONE_CLUSTER, HOSTS, SITES = [], ["--groups"], ["--witness"]
 # The core is one translation unit, and compiled again for most mutants: like this in a third of the time.
 ADDED = {"src/core/CMakeLists.txt": b"target_compile_options(raftkit_core PRIVATE -O1 -g0)\n"}
 
@@ -127,14 +129,22 @@ def property_of(failure):
 
 
 def simulator_lane(changed, options):
+    """Runs each of options.simulations until one fails."""
     result = {"killed": False, "cpu": 0.0, "by": None, "seeds": 0}
-    if "raftkit-sim" not in changed:
-        return result
+    for flags in options.simulations if "raftkit-sim" in changed else []:
+        result = simulate(flags, result["cpu"], options)
+        if result["killed"]:
+            break
+    return result
+
+
+def simulate(flags, cpu, options):
+    result = {"killed": False, "cpu": cpu, "by": None, "seeds": 0}
     portion = 4 * options.jobs
     while result["seeds"] < options.seeds and result["cpu"] < SIMULATOR_CPU_SECONDS:
         first = result["seeds"] + 1
         count = min(portion, options.seeds - result["seeds"])
-        run = Run([BIN / "raftkit-sim", "--first", first, "--seeds", count, "--jobs", options.jobs],
+        run = Run([BIN / "raftkit-sim", *flags, "--first", first, "--seeds", count, "--jobs", options.jobs],
                   (60 + 2 * count, 120 + 4 * count))
         result["cpu"] += run.cpu
         failures = re.findall(r"FAILED: (.*?)\n  raftkit-sim --seed (\d+)", run.output, re.DOTALL)
@@ -254,6 +264,7 @@ def examine_baseline(digest, options):
     if not build(WORK / "build.log", options):
         raise NoExam(f"the sources do not compile; see {WORK / 'build.log'}")
     programs = fingerprints()
+    options.simulations = [HOSTS, SITES, ONE_CLUSTER]
     for lane in LANES:
         result = RUN_LANE[lane](programs, options)
         print(f"without a mutant: {lane}: {result['cpu']:.1f} CPU seconds", flush=True)
@@ -270,6 +281,7 @@ def examine(patch, digest, baseline, options):
     changed = {program for program, value in fingerprints().items() if value != baseline[program]}
     if not changed:
         raise NoExam(f"{patch.name} changes none of the programs")
+    options.simulations = [simulation_for(patch)]
     result = {"digest": digest, "patch": mistake(patch), "seeds": options.seeds,
               "lanes": {}}
     for lane in [options.lane] if options.lane else LANES:
@@ -280,6 +292,12 @@ def examine(patch, digest, baseline, options):
         if "failure" in outcome:
             print(f"    {outcome['failure']}", flush=True)
     return result
+
+
+def simulation_for(patch):
+    if read_header(patch)["Expect"].startswith("S"):
+        return SITES
+    return HOSTS if patched_file(patch).startswith("src/hub/") else ONE_CLUSTER
 
 
 def patched_file(patch):

@@ -32,17 +32,38 @@ if(RAFTKIT_SANITIZE)
   set_tests_properties(property/plans PROPERTIES ENVIRONMENT RC_PARAMS=max_success=100)
 endif()
 
+# The simulation of hosts with many groups. Only raftkit-sim uses it, so it is not part of raftkit::testing.
+set(host_sources group_clients.cpp group_faults.cpp host_disk.cpp host_faults.cpp host_goals.cpp host_settings.cpp
+                 host_simulation.cpp network_faults.cpp placement.cpp sim_host.cpp sim_host_disk.cpp
+                 sim_host_network.cpp sim_replica.cpp site_faults.cpp site_loss.cpp witness_checks.cpp)
+list(TRANSFORM host_sources PREPEND ${PROJECT_SOURCE_DIR}/src/testing/hosts/)
+add_library(raftkit_host_simulation STATIC ${host_sources})
+target_include_directories(raftkit_host_simulation PRIVATE ${PROJECT_SOURCE_DIR}/src)
+target_link_libraries(raftkit_host_simulation PUBLIC raftkit::testing PRIVATE raftkit::hub raftkit::storage raftkit_warnings)
+target_compile_options(raftkit_host_simulation PRIVATE ${RAFTKIT_BUSY_TEST_OPTIONS})
+
 # Whole clusters under faults, other ones each time: the first line says which. To replay: raftkit-sim --help.
-add_library(raftkit_sim_main OBJECT raftkit_sim.cpp)
+add_library(raftkit_sim_main OBJECT raftkit_sim.cpp host_runs.cpp)
 target_include_directories(raftkit_sim_main PRIVATE ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(raftkit_sim_main PRIVATE raftkit::testing raftkit_warnings)
 target_compile_options(raftkit_sim_main PRIVATE ${RAFTKIT_BUSY_TEST_OPTIONS})
 add_executable(raftkit-sim $<TARGET_OBJECTS:raftkit_sim_main>)
-target_link_libraries(raftkit-sim PRIVATE raftkit::testing raftkit_warnings)
+target_link_libraries(raftkit-sim PRIVATE raftkit_host_simulation raftkit_warnings)
 add_test(NAME property/simulation COMMAND raftkit-sim --fresh --seeds ${simulation_seeds} --jobs 2)
 set_tests_properties(property/simulation PROPERTIES LABELS property TIMEOUT 600)
 
-# The same with a backup, and a second cluster that starts from it.
+# Hosts with several groups.
+add_test(NAME property/simulated_hosts COMMAND raftkit-sim --groups --fresh --seeds ${simulation_seeds} --jobs 2)
+set_tests_properties(property/simulated_hosts PROPERTIES LABELS property TIMEOUT 600)
+# The disk loses the header of the log's first segment of version 2.
+add_test(NAME property/lost_segment_header COMMAND raftkit-sim --groups --seed 5578)
+set_tests_properties(property/lost_segment_header PROPERTIES LABELS property)
+
+# Two sites and a witness.
+add_test(NAME property/simulated_witness COMMAND raftkit-sim --witness --fresh --seeds 100 --jobs 2)
+set_tests_properties(property/simulated_witness PROPERTIES LABELS property TIMEOUT 600)
+
+# Single clusters with a backup, and a second cluster that starts from it.
 add_test(NAME property/simulated_restores COMMAND raftkit-sim --fresh --seeds 60 --seconds 30 --restore --jobs 2)
 set_tests_properties(property/simulated_restores PROPERTIES LABELS property TIMEOUT 600)
 
@@ -60,7 +81,8 @@ add_test(NAME property/simulation_files
 set_tests_properties(property/simulation_files PROPERTIES LABELS property TIMEOUT 300)
 
 raftkit_busy_tests(property/cores property/plans property/simulation property/quiet_hour property/pinned_plans
-                   property/simulation_files property/simulated_restores property/hooks)
+                   property/simulation_files property/simulated_restores property/simulated_hosts property/hooks
+                   property/simulated_witness)
 
 # Simulators with a core that is wrong on purpose: they show that a run like the one above fails when raftkit is broken.
 # A sanitizer would find nothing else there.
@@ -91,7 +113,7 @@ function(wrong_simulator name mutant property)
   target_link_libraries(raftkit_core_wrong_${name} PRIVATE raftkit::base)
   add_executable(raftkit-sim-wrong-${name}
     $<TARGET_OBJECTS:raftkit_sim_main> $<TARGET_OBJECTS:raftkit_core_wrong_${name}>)
-  target_link_libraries(raftkit-sim-wrong-${name} PRIVATE raftkit::testing raftkit_warnings)
+  target_link_libraries(raftkit-sim-wrong-${name} PRIVATE raftkit_host_simulation raftkit_warnings)
   add_test(NAME property/simulation_notices_${name}
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation_notices.sh $<TARGET_FILE:raftkit-sim-wrong-${name}> ${property})
   set_tests_properties(property/simulation_notices_${name} PROPERTIES LABELS property TIMEOUT 300)

@@ -1,4 +1,5 @@
 // raftkit-sim: whole clusters under faults, one per seed.
+// With --groups or --witness it runs hosts instead, as docs/testing.md describes.
 //
 // One thread, virtual time. Real are the driver, the core, the codec, the frames, the checks of the
 // handshake, the links (peer_link) and the recovery. Simulated are the clock, the bytes on their
@@ -118,6 +119,7 @@
 
 #include "raftkit/testing/scenario.hpp"
 
+#include "host_runs.hpp"
 #include "testing/history/history_page.hpp"
 
 using namespace raftkit;  // NOLINT(google-build-using-namespace): domain words of the program
@@ -132,6 +134,8 @@ constexpr const char* kUsage =
        raftkit-sim --plan FILE-OR-DIRECTORY [--verbose] [--until-event E] [--history FILE] [--html FILE]
        raftkit-sim --seed S | --plan FILE --shrink FILE
        raftkit-sim --check FILE [--html FILE]
+       raftkit-sim --groups | --witness --seed S [--verbose] [--marks]
+       raftkit-sim --groups | --witness --seeds N [--first S | --fresh] [--jobs J] [--marks]
 
 Runs a cluster of production drivers on simulated sockets, disks and clocks, breaks it, and checks
 everything. A run follows from its seed.
@@ -147,6 +151,9 @@ everything. A run follows from its seed.
                    seed says)
   --restore        takes a backup during the run, and then runs a second cluster that starts from it;
                    in a plan, the line `restore` does the same
+  --groups         simulates 3 to 5 hosts with 1 to 8 groups, instead of one cluster
+  --witness        simulates groups in two sites with a witness, and prints for how long the loss
+                   of a site stops writes
   --verbose        a line per event: its number, time, node and what happened
   --until-event E  ends the run there; the events are those that --verbose counts
   --marks          prints how often each rare situation happened
@@ -177,6 +184,8 @@ struct Arguments {
   bool verbose = false;
   bool marks = false;
   bool restore = false;
+  bool groups = false;
+  bool witness = false;
   std::string history;
   std::string check;
   std::string html;
@@ -205,6 +214,16 @@ void refuse_what_would_be_ignored(const std::vector<std::string>& given) {
     std::string_view option;
     std::vector<std::string_view> without;
   };
+  static const std::vector<std::string_view> kNotForHosts = {"--plan",
+                                                             "--check",
+                                                             "--shrink",
+                                                             "--nodes",
+                                                             "--seconds",
+                                                             "--rate",
+                                                             "--restore",
+                                                             "--until-event",
+                                                             "--history",
+                                                             "--html"};
   static const std::vector<Pair> kPairs = {
       {"--seed", {"--first", "--fresh", "--jobs"}},
       {"--seeds", {"--history", "--html", "--shrink"}},
@@ -223,6 +242,9 @@ void refuse_what_would_be_ignored(const std::vector<std::string>& given) {
         "--history",
         "--shrink"}},
       {"--shrink", {"--verbose", "--until-event", "--marks", "--history", "--html"}},
+      {"--groups", kNotForHosts},
+      {"--witness", kNotForHosts},
+      {"--witness", {"--groups"}},
       {"--first", {"--fresh"}}};
   const auto has = [&](std::string_view option) {
     return std::find(given.begin(), given.end(), option) != given.end();
@@ -242,6 +264,10 @@ void validate(const Arguments& arguments) {
   if (arguments.nodes > 9) refuse("--nodes must be from 1 to 9");
   if (arguments.rate && (*arguments.rate < 1 || *arguments.rate > 1'000'000))
     refuse("--rate must be from 1 to 1000000");
+  if (arguments.groups && arguments.verbose && !arguments.seed)
+    refuse("--groups --verbose needs --seed");
+  if (arguments.witness && arguments.verbose && !arguments.seed)
+    refuse("--witness --verbose needs --seed");
   if (arguments.jobs == 0) refuse("--jobs must be at least 1");
 }
 
@@ -264,6 +290,10 @@ Arguments parse(const std::vector<std::string>& words) {
       arguments.marks = true;
     } else if (option == "--restore") {
       arguments.restore = true;
+    } else if (option == "--groups") {
+      arguments.groups = true;
+    } else if (option == "--witness") {
+      arguments.witness = true;
     } else if (option == "--seed") {
       arguments.seed = value();
     } else if (option == "--seeds") {
@@ -618,10 +648,23 @@ int run_many(const Arguments& arguments) {
   return summary.finish();
 }
 
+int run_groups(const Arguments& arguments) {
+  if (arguments.seed)
+    return testing::run_hosts(
+        {*arguments.seed, 1, 1, arguments.verbose, arguments.marks, arguments.witness});
+  return testing::run_hosts({arguments.first,
+                             arguments.seeds,
+                             arguments.jobs,
+                             false,
+                             arguments.marks,
+                             arguments.witness});
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
   const Arguments arguments = parse({argv + 1, argv + argc});
+  if (arguments.groups || arguments.witness) return run_groups(arguments);
   if (!arguments.check.empty()) return check(arguments);
   if (!arguments.plan.empty() && std::filesystem::is_directory(arguments.plan))
     return run_directory(arguments);
