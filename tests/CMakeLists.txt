@@ -138,6 +138,7 @@ add_subdirectory(property)
 add_subdirectory(fuzz)
 add_subdirectory(tidy)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
+add_subdirectory(model)
 # raftkit_cluster_test(<name> TIMEOUT <seconds> COMMAND ...): a test that starts servers.
 # Status 77 means that something it needs is not installed.
 function(raftkit_cluster_test name)

@@ -15,6 +15,7 @@ test_packages=(
   libgrpc++-dev protobuf-compiler-grpc golang-go golang-etcd-server-dev
   catch2 librapidcheck-dev clang-format clang-tidy python3 systemd systemd-container git curl jq shellcheck e2fsprogs iproute2
   faketime nftables strace patch make file dpkg-dev mount openssl
+  spin # for tests/model
   libsqlite3-dev # for examples/sqlite
   libisal-dev # for the last release, which tests/scenario/released.sh builds
 )
