@@ -4,6 +4,7 @@ add_subdirectory(raw_node)
 add_subdirectory(simulated)
 add_subdirectory(counter)
 add_subdirectory(jobs)
+add_subdirectory(shards)
 add_subdirectory(sqlite)
 add_subdirectory(kvstore)
 
