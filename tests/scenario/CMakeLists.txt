@@ -56,6 +56,31 @@ if(TARGET replicated_sql)
             --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/sqlite_service.data)
 endif()
 
+# Hosts with many groups. The tests under faults need root, and have a network of their own.
+add_executable(counter_host counter_host.cpp)
+target_link_libraries(counter_host PRIVATE raftkit::raftkit raftkit_warnings)
+raftkit_uses_asio(counter_host)
+raftkit_test_code(counter_host)
+raftkit_test_ports(port)
+raftkit_cluster_test(shards_demo TIMEOUT 300
+  COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/examples/shards/demo.py --program $<TARGET_FILE:shards> --port ${port}
+          --groups 32 --heartbeat-interval=20 --election-timeout=200)
+set(shards_faults ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/shards_faults.py --program $<TARGET_FILE:shards>)
+raftkit_cluster_test(shards_faults TIMEOUT 300
+  COMMAND ${shards_faults} --directory ${CMAKE_CURRENT_BINARY_DIR}/shards_faults.data --groups 48 --rounds 1 --pause 0.5
+          --election-timeout=300)
+raftkit_cluster_test(shards_faults_1000 TIMEOUT 900
+  COMMAND ${shards_faults} --directory ${CMAKE_CURRENT_BINARY_DIR}/shards_faults_1000.data
+  CONFIGURATIONS long)
+set(upgrade ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_to_hosts.py --host $<TARGET_FILE:counter_host>)
+raftkit_test_ports(port)
+raftkit_cluster_test(upgrade_to_hosts TIMEOUT 200
+  COMMAND ${upgrade} --older $<TARGET_FILE:counter> --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/upgrade_to_hosts.data)
+raftkit_test_ports(port)
+raftkit_cluster_test(upgrade_release_to_hosts TIMEOUT 1200  # it may have to build the release
+  COMMAND ${upgrade} --older a66942f --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/upgrade_release_to_hosts.data
+  CONFIGURATIONS long)
+
 # judged_by(<name> <timeout in seconds> ARGUMENT...): NAME.py, whose programs use etcd's own clients. With --server etcd they
 # judge etcd itself, and hold.
 function(judged_by name timeout)

@@ -1,0 +1,92 @@
+"""Hosts of examples/shards, each with a network namespace of its own and a disk whose power can be cut.
+
+The caller must be root, in mount and network namespaces of its own.
+"""
+import fcntl
+import os
+import struct
+import subprocess
+import sys
+
+import members
+import pages
+
+sys.path.append(str(pages.ROOT / "examples/shards"))
+import demo
+
+HOSTS = range(4)
+IMAGE_BYTES = 1 << 30
+# The ioctl that shuts an ext4 file system down, and its flag for not writing the journal. Unsynced data are lost.
+SHUTDOWN, WITHOUT_JOURNAL = 0x8004587D, 2
+
+
+class Unavailable(Exception):
+    """This machine lacks something that the test needs."""
+
+
+def must(*command, stdin=None):
+    done = subprocess.run([str(word) for word in command], input=stdin, capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        raise RuntimeError(f"'{' '.join(done.args)}' has failed: {done.stderr.strip()}")
+
+
+def address(host):
+    return f"10.0.0.{host + 1}"
+
+
+class Machines(demo.Cluster):
+    def url(self, host, is_peer=False):
+        return f"http://{address(host)}:{self.port + is_peer}"
+
+    def command(self, host):
+        # `ip netns exec` would copy the mounts, and so keep the other hosts' file systems alive through a power cut.
+        return ["nsenter", f"--net=/run/netns/host{host}", *super().command(host)]
+
+    def set_up(self):
+        try:
+            must("mount", "-t", "tmpfs", "tmpfs", "/run")  # `ip netns` keeps its names there.
+            must("ip", "-batch", "-", stdin="link add name switch type bridge\naddress add 10.0.0.254/24 dev switch\n"
+                                            "link set switch up\n")
+            for host in HOSTS:
+                self._connect(host)
+                self._make_disk(host)
+        except (RuntimeError, FileNotFoundError) as error:
+            raise Unavailable(error) from error
+
+    def _connect(self, host):
+        must("ip", "-batch", "-", stdin=f"netns add host{host}\n"
+                                        f"link add name port{host} type veth peer name eth0 netns host{host}\n"
+                                        f"link set port{host} master switch up\n")
+        must("ip", "-netns", f"host{host}", "-batch", "-",
+             stdin=f"address add {address(host)}/24 dev eth0\nlink set eth0 up\nlink set lo up\n")
+        self.drop_packets(host, [])
+
+    def _make_disk(self, host):
+        (self.directory / f"host{host}").mkdir()
+        with open(self.directory / f"host{host}.image", "wb") as image:
+            image.truncate(IMAGE_BYTES)
+        must("mkfs.ext4", "-q", "-F", "-E", "lazy_journal_init=1", image.name)
+        self._mount(host)
+
+    def _mount(self, host):
+        must("mount", "-o", "loop,noinit_itable", self.directory / f"host{host}.image", self.directory / f"host{host}")
+
+    def drop_packets(self, host, senders):
+        """From now on `host` silently drops the packets of exactly these hosts. Clients still reach it."""
+        rules = "".join(f"ip saddr {address(sender)} drop\n" for sender in senders)
+        must("nsenter", f"--net=/run/netns/host{host}", "nft", "-f", "-",
+             stdin=f"flush ruleset\ntable ip faults {{\nchain input {{\ntype filter hook input priority 0\n{rules}}}\n}}\n")
+
+    def cut_power(self, hosts):
+        """Ends the processes, and leaves on their disks only what had reached them."""
+        for host in hosts:
+            directory = os.open(self.directory / f"host{host}", os.O_RDONLY)
+            fcntl.ioctl(directory, SHUTDOWN, struct.pack("I", WITHOUT_JOURNAL))
+            os.close(directory)
+        for host in hosts:
+            self.kill(host)
+        for host in hosts:
+            command = ["umount", self.directory / f"host{host}"]
+            members.wait_until(f"the disk of host {host} is unmounted",
+                               lambda: subprocess.run(command, stderr=subprocess.DEVNULL, check=False).returncode == 0)
+            self._mount(host)
