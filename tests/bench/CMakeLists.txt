@@ -53,5 +53,7 @@ target_include_directories(transfer-bench PRIVATE ${PROJECT_SOURCE_DIR}/tests ${
 target_link_libraries(transfer-bench PRIVATE raftkit::raftkit raftkit_warnings)
 raftkit_uses_asio(transfer-bench)
 
+add_subdirectory(groups)
+
 get_property(programs DIRECTORY PROPERTY BUILDSYSTEM_TARGETS)
-add_custom_target(benchmarks DEPENDS ${programs})
+add_custom_target(benchmarks DEPENDS ${programs} groups-host groups-nodes)
