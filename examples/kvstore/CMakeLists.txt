@@ -73,21 +73,22 @@ kvstore_layer(server
           rpc/leases/lease_service.cpp
           rpc/locks/lock_waiter.cpp rpc/locks/election_service.cpp rpc/locks/leader_observer.cpp rpc/locks/local_watch.cpp
           rpc/locks/lock_service.cpp
-          http/access.cpp http/target.cpp http/timed_stream.cpp http/websocket.cpp
+          http/access.cpp http/client_address.cpp http/target.cpp http/timed_stream.cpp http/websocket.cpp
           gateway/json_call.cpp gateway/json_error.cpp gateway/json_gateway.cpp gateway/json_stream.cpp gateway/paths.cpp
           metrics/auth_metrics.cpp metrics/call_metrics.cpp metrics/checks.cpp metrics/member_metrics.cpp metrics/metrics_page.cpp metrics/probes.cpp
           metrics/process_metrics.cpp metrics/raft_metrics.cpp metrics/slow_operation_log.cpp
           maintenance/auto_compaction.cpp maintenance/compaction_plan.cpp maintenance/corruption_check.cpp
           maintenance/feature_level.cpp maintenance/hash_exchange.cpp maintenance/hash_kv.cpp maintenance/hash_page.cpp
           maintenance/maintenance_service.cpp maintenance/quarantine.cpp maintenance/snapshot_service.cpp
-          maintenance/snapshot_transfer.cpp
+          maintenance/peer_version.cpp maintenance/snapshot_transfer.cpp
           process/descriptors.cpp process/process_exit.cpp process/protobuf_log.cpp process/socket_file.cpp
           process/descriptor_limited_disk.cpp process/private_directory.cpp
-          server/auth_options.cpp server/client_address.cpp
+          server/auth_options.cpp server/client_ports.cpp
           server/connection_limiter.cpp server/client_listener.cpp server/client_options.cpp server/http.cpp server/http1_reply.cpp
           server/http2_site.cpp server/http_routes.cpp server/monitoring.cpp server/options.cpp server/other_names.cpp
-          server/peer_version.cpp server/server.cpp server/server_main.cpp server/services.cpp server/unused_options.cpp
-          server/data_directory.cpp commands/snapshot_command.cpp
+          server/server.cpp server/server_main.cpp server/services.cpp server/unused_options.cpp
+          server/data_directory.cpp server/witness_server.cpp commands/snapshot_command.cpp
+          witness/probes.cpp witness/refusals.cpp
   LIBRARIES kvstore_credentials kvstore_export kvstore_lease kvstore_migration kvstore_watch kvstore_grpc)
 set_target_properties(kvstore_server PROPERTIES UNITY_BUILD_BATCH_SIZE 22)  # each takes about a minute
 if(TARGET absl::log_initialize)  # process/protobuf_log.cpp

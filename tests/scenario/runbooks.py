@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the commands of runbooks.md, tls.md, auth.md and backup.md in docs/, and checks that each runbook does what its page says.
+"""Runs the commands of the pages in PAGES, and checks that each runbook does what its page says.
 
 The addresses 10.0.0.x of the pages become 127.0.0.x.
 
@@ -19,14 +19,14 @@ from members import STEP_SECONDS, environment, wait_until
 from steps import REMOVED, ended, must, refusal, status
 
 PREFIX = "runbook: "
-BLOCKS = {name: text for page in ("runbooks", "tls", "auth", "backup")
-          for name, text in pages.blocks(f"docs/{page}.md").items()}
+PAGES = ("runbooks", "tls", "auth", "backup", "witness")
+BLOCKS = {name: text for page in PAGES for name, text in pages.blocks(f"docs/{page}.md").items()}
 
 
 class Operator:
     """Types commands into a shell, and looks after the members that they start. Begins with three of them."""
 
-    def __init__(self, cluster, starter="start_member"):
+    def __init__(self, cluster, starter="start_member", first="bootstrap"):
         self.cluster = cluster
         cluster.names.clear()
         cluster.processes.clear()
@@ -34,7 +34,7 @@ class Operator:
                       "BASH_FUNC_etcd%%": '() { exec etcd "$@"; }'}
         for definitions in ("before all runbooks", "before runbooks with backups", "before runbooks with etcd"):
             self.type(self.filled(BLOCKS[definitions]))
-        self.carry_out(BLOCKS[PREFIX + "bootstrap"].replace("start_member", starter))
+        self.carry_out(BLOCKS[PREFIX + first].replace("start_member", starter))
 
     def filled(self, text):
         """With the addresses and directories of this test."""
@@ -355,13 +355,120 @@ def adopt_a_stopped_etcd_member(cluster):
     expect_contents(operator, wanted)
 
 
+WITH_A_WITNESS = "before runbooks with a witness"
+
+
+def operator_of_two_sites(cluster):
+    """Returns the operator of etcd0, etcd1 and a witness, which are in step and hold the key "before"."""
+    operator = Operator(cluster, first="set up a witness")
+    operator.type(operator.filled(BLOCKS[WITH_A_WITNESS]))
+    operator.put("before")
+    expect_two_sites(operator)
+    return operator
+
+
+def expect_two_sites(operator):
+    """The cluster has etcd0, etcd1 and a witness that votes and has no client URLs. Both sites are in step."""
+    wanted = {(name, "started", operator.filled(client), "false") for name, client in (
+        ("etcd0", "http://10.0.0.1:2379"), ("etcd1", "http://10.0.0.2:2379"), ("witness", ""))}
+
+    def known():
+        lines = must(["member", "list"], operator.client(1)).splitlines()
+        return {(name, state, client, learner) for _, state, name, _, client, learner in (line.split(", ") for line in lines)}
+
+    wait_until("the members are two data members and a witness", lambda: known() == wanted)
+    operator.type("until in_step; do sleep 0.1; done")
+
+
+def expect_to_survive(operator, lost, host, key):
+    """Kills the member `lost`. The member at `host` then accepts writes, and has the key."""
+    operator.cluster.kill(operator.cluster.names.index(lost))
+    wait_until(f"the cluster continues without {lost}", lambda: operator.cluster.is_healthy(operator.client(host)))
+    operator.put(f"without {lost}", host)
+    expect(must(["get", key], operator.client(host)), key)
+
+
+def lose_site_b(operator):
+    """Site A then holds the only copy of the key "alone"."""
+    operator.cluster.kill(operator.cluster.names.index("etcd1"))
+    operator.follow("lose a site")
+    operator.put("alone")
+    site_a = operator.client(1)  # in_step must also fail if it asks only members that respond
+    operator.type(f"if ETCDCTL_ENDPOINTS={site_a} in_step; then false; fi")
+    expect(operator.cluster.log(0), "relies_on_witness")
+
+
+def add_a_witness(cluster):
+    """Three data members become two and a witness."""
+    operator = Operator(cluster)
+    operator.put("before")
+    operator.type(operator.filled(BLOCKS[WITH_A_WITNESS]))
+    operator.follow("add a witness")
+    operator.follow("remove the third data member")
+    ended(cluster, 2, cluster.processes[2], REMOVED, 0, "member_removed")
+    expect_two_sites(operator)
+    expect_to_survive(operator, "etcd0", 2, "before")
+
+
+def bring_a_site_back_with_its_data(cluster):
+    operator = operator_of_two_sites(cluster)
+    lose_site_b(operator)
+    operator.follow("bring a site back with its data")
+    expect_to_survive(operator, "etcd0", 2, "alone")
+
+
+def bring_a_site_back_with_an_empty_disk(cluster):
+    operator = operator_of_two_sites(cluster)
+    lose_site_b(operator)
+    operator.follow("bring a site back with an empty disk")
+    expect_two_sites(operator)
+    expect_to_survive(operator, "etcd0", 2, "alone")
+
+
+def replace_the_witness(cluster):
+    operator = operator_of_two_sites(cluster)
+    operator.lose("witness")
+    operator.put("without the witness")
+    operator.follow("replace the witness")
+    expect_two_sites(operator)
+    expect_to_survive(operator, "etcd0", 2, "without the witness")
+
+
+def lose_the_remaining_site(cluster):
+    """The site that is behind does not take over by itself. The runbook keeps what it had, and both sites are rebuilt."""
+    operator = operator_of_two_sites(cluster)
+    lose_site_b(operator)
+    seen = status(operator.client(1))["header"]["revision"]
+    operator.lose("etcd0")
+    operator.start(operator.filled("start_member etcd1 10.0.0.2"))
+    witness = cluster.names.index("witness")
+    before = len(cluster.log(witness))
+    wait_until("the witness refuses site B twice", lambda: cluster.log(witness)[before:].count("W | candidate_behind") >= 2)
+    if operator.is_ready(cluster.names.index("etcd1")):
+        raise Failed("the site that is behind has found a leader")
+    cluster.stop()
+
+    operator.follow("lose the remaining site")
+    if must(["get", "", "--prefix", "--keys-only"], operator.client(2)).split() != ["before"]:
+        raise Failed("the new cluster does not have exactly the keys of site B")
+    if status(operator.client(2))["header"]["revision"] <= seen:
+        raise Failed("the new cluster uses the revisions of lost writes again")
+
+    shutil.rmtree(cluster.data(cluster.names.index("etcd0")))
+    operator.carry_out(BLOCKS[PREFIX + "promote a learner"].replace("etcd3", "etcd0").replace("10.0.0.4", "10.0.0.1"))
+    operator.follow("add a witness")
+    expect_two_sites(operator)
+
+
 CASES = [bootstrap, add_a_member, promote_a_learner, remove_a_member, replace_a_lost_member, move_the_leader,
          give_a_member_a_new_address, encrypt_a_running_cluster, rotate_a_certificate,
          give_a_member_with_a_certificate_a_new_address, recover_from_a_loss_of_quorum, nightly_backup,
          restore_after_losing_everything, export_from_a_stopped_member, move_from_etcd, adopt_a_stopped_etcd_member,
-         roles_for_a_service_registry, reset_a_lost_root_password]
+         roles_for_a_service_registry, reset_a_lost_root_password, add_a_witness, bring_a_site_back_with_its_data,
+         bring_a_site_back_with_an_empty_disk, replace_the_witness, lose_the_remaining_site]
 # A case follows the runbook of its own name. These runbooks share a case with their counterpart.
-PAIRED = ["save the last snapshot", "move back to etcd", "undo an adoption", "enable authentication", "log in with curl"]
+PAIRED = ["save the last snapshot", "move back to etcd", "undo an adoption", "enable authentication", "log in with curl",
+          "set up a witness", "remove the third data member", "lose a site"]
 
 
 if __name__ == "__main__":

@@ -1,7 +1,8 @@
 # Prometheus alert rules for kvstore. docs/monitoring.md explains the metrics and shows how to load this file.
 #
 # The rules expect one job for each cluster, with a name that begins with "kvstore". The quorum rules treat every target of
-# the job as a voter. The latency thresholds assume the default --heartbeat-interval of 100 ms.
+# the job as a voter, so include a witness in the job.
+# The latency thresholds assume the default --heartbeat-interval of 100 ms.
 groups:
   - name: kvstore-availability
     rules:
@@ -34,6 +35,16 @@ groups:
         annotations:
           summary: Half or more of the members of {{ $labels.job }} are down.
           description: The cluster cannot write without a quorum. Restart the members, or see the runbook for a loss of quorum.
+
+      # Only the leader reports this. The maximum keeps the alert active when the leader changes.
+      - alert: KvstoreReliesOnWitness
+        expr: max by (job) (kvstore_relies_on_witness{job=~"kvstore.*"}) == 1
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: New writes to {{ $labels.job }} may be stored in one site only.
+          description: The leader commits with the witness, because too few data members keep up. Bring the other site back or replace its members, and do not stop the running ones.
 
       - alert: KvstoreNoLeader
         expr: etcd_server_has_leader{job=~"kvstore.*"} == 0

@@ -130,8 +130,16 @@
 # the first start.
 #initial-join: ""
 
+# Run this member as a witness, which votes but stores no data and never leads. Use the same value
+# at every start.
+#witness: false
+
+# Comma-separated names of the witnesses in --initial-cluster. They must be fewer than a majority.
+# Give the same names to every member of a new cluster. Applies only at the first start.
+#initial-witnesses: []
+
 # Comma-separated URLs at which clients reach this member. The member publishes them to the cluster
-# at each start, and clients find them in the member list.
+# at each start, and clients find them in the member list. A witness ignores this option.
 #advertise-client-urls: "http://localhost:2379"
 
 # Selects whether --auto-compaction-retention is a time (periodic) or a number of revisions

@@ -35,10 +35,13 @@ std::string name_of(const Member& member) {
   return member.name + " (" + to_string(member.id) + ")";
 }
 
-/// A member that has never started holds no data, and does not count against a majority.
+/// A witness, or a member that has never started, holds no data and does not count against a
+/// majority.
 std::size_t started_count(const raftkit::Membership& membership) {
-  const auto& members = membership.members;
-  return static_cast<std::size_t>(std::count_if(members.begin(), members.end(), has_started));
+  const auto holds_data = [](const Member& member) {
+    return has_started(member) && !member.is_witness;
+  };
+  return static_cast<std::size_t>(std::ranges::count_if(membership.members, holds_data));
 }
 
 /// Returns the members whose data are known to match those of a majority.
@@ -96,7 +99,8 @@ void CorruptionCheck::compare(Done done) {
   round->status = context_.replica.status();
   round->revision = context_.state_machine.view()->revision();
   round->done = std::move(done);
-  round->waiting = round->status.membership->members.size();
+  round->waiting = static_cast<std::size_t>(
+      std::ranges::count(round->status.membership->members, false, &Member::is_witness));
   // The round keeps the membership, and with it the members.
   const auto answer_of = [this, round](const Member& member) {
     // The hasher's thread may call this after the check has gone; `io` then runs no more.
@@ -110,7 +114,8 @@ void CorruptionCheck::compare(Done done) {
   if (const Member* self = membership.find(round->status.id))
     async_hash_kv(context_, round->revision, mvcc::Hasher::Pace::gentle, answer_of(*self));
   for (const Member& member : membership.members) {
-    if (member.id != round->status.id) ask_(member, round->revision, answer_of(member));
+    if (member.id != round->status.id && !member.is_witness)
+      ask_(member, round->revision, answer_of(member));
   }
 }
 
@@ -183,8 +188,12 @@ void CorruptionCheck::update_alarms(const Round& round, const mvcc::Agreement& a
   std::set<std::uint64_t> wanted = standing;
   wanted.insert(round.unreadable.begin(), round.unreadable.end());
   if (agreement.is_majority) wanted.insert(agreement.differing.begin(), agreement.differing.end());
-  // The alarm takes the members that it names out of service: never half of the cluster or more.
-  const bool are_too_many = wanted != standing && 2 * wanted.size() >= members;
+  // The alarm takes the members that it names out of service: never half of the cluster or more,
+  // and never all data members. Witnesses count here, because they keep the others serving.
+  const auto witnesses = static_cast<std::size_t>(
+      std::ranges::count_if(round.status.membership->members, &Member::is_witness));
+  const bool are_too_many =
+      wanted != standing && (2 * wanted.size() >= members + witnesses || wanted.size() >= members);
   if (are_too_many) wanted = standing;
   const bool is_all_known = sound.size() + wanted.size() >= members;
   if (are_too_many || (!agreement.is_majority && !agreement.differing.empty()) ||

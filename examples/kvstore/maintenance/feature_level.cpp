@@ -41,6 +41,13 @@ void carry_out_downgrade(const ServiceContext& context,
   if (call->request.action() != DowngradeRequest::CANCEL &&
       !allows_rollback(*context.state_machine.policy()))
     return call->finish(to_status(RequestError::rollback_with_auth));
+  if (call->request.action() != DowngradeRequest::CANCEL &&
+      context.replica.status().membership->has_witness()) {
+    return call->finish(
+        {StatusCode::failed_precondition,
+         "kvstore: version 0.2.0 does not know witnesses, so a cluster with a witness cannot be "
+         "rolled back; see the section Versions of witness.md"});
+  }
   const auto finish = [&context, call] {
     call->response.set_version(cluster_version_of(context.version).value_or(""));
     call->finish();

@@ -41,6 +41,10 @@ void tell_status(const ServiceContext& context, StatusCall& call) {
   response.set_raftappliedindex(status.applied.value);
   response.set_islearner(status.membership != nullptr && status.membership->is_learner(status.id));
   if (!status.leader) response.add_errors("etcdserver: no leader");
+  if (status.relies_on_witness) {
+    response.add_errors(
+        "kvstore: the leader relies on a witness, so new writes may be stored in one site only");
+  }
   for (const mvcc::Alarm& alarm : alarms_of(context)) {
     const auto kind = static_cast<etcdserverpb::AlarmType>(alarm.kind);
     response.add_errors("memberID:" + std::to_string(alarm.member) +
@@ -89,6 +93,11 @@ void move_leader(const ServiceContext& context, const std::shared_ptr<MoveLeader
   if (status.leader != status.id) return call->finish(to_status(raftkit::Errc::not_leader));
   if (!status.membership->is_voter(target))
     return call->finish({StatusCode::failed_precondition, "etcdserver: bad leader transferee"});
+  if (status.membership->is_witness(target)) {
+    return call->finish({StatusCode::failed_precondition,
+                         "kvstore: member " + to_string(target) +
+                             " is a witness, which cannot lead; choose a data member"});
+  }
   if (target == status.id) return call->finish_without_header();
   context.replica.transfer_leadership(target, [call](raftkit::error_code failed) {
     if (!failed) return call->finish_without_header();

@@ -81,7 +81,8 @@ void Quarantine::hand_over_leadership() {
   const mvcc::Alarms alarms = context_.state_machine.alarms();
   std::vector<raftkit::NodeId> sound = status.membership->voters;
   std::erase_if(sound, [&](raftkit::NodeId voter) {
-    return alarms.contains({voter.value, etcdserverpb::CORRUPT});
+    return status.membership->is_witness(voter) ||
+           alarms.contains({voter.value, etcdserverpb::CORRUPT});
   });
   if (sound.empty()) return;
   // In turns, since one of them may be down.

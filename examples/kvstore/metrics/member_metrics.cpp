@@ -19,31 +19,6 @@ double count_keys(const ServiceContext& context) {
   return count ? static_cast<double>(*count) : std::numeric_limits<double>::quiet_NaN();
 }
 
-void add_identity(raftkit::Metrics& metrics, const ServiceContext& context) {
-  const auto one = [] { return 1.0; };
-  const std::string version = context.version;
-  metrics.gauge({"etcd_server_version",
-                 "Which version is running. 1 for 'server_version' label with current version.",
-                 {{"server_version", version}}},
-                one);
-  metrics.gauge({"etcd_cluster_version",
-                 "Which version is running. 1 for 'cluster_version' label with current cluster "
-                 "version",
-                 {{"cluster_version", version.substr(0, version.rfind('.'))}}},
-                one);
-  metrics.gauge({"etcd_server_id",
-                 "Server or member ID in hexadecimal format. 1 for 'server_id' label with current "
-                 "ID.",
-                 {{"server_id", hexadecimal(context.replica.status().id.value)}}},
-                one);
-  metrics.gauge(
-      {"etcd_server_is_learner", "Whether or not this member is a learner. 1 if is, 0 otherwise."},
-      [&context] {
-        const raftkit::NodeStatus status = context.replica.status();
-        return status.membership->is_learner(status.id) ? 1.0 : 0.0;
-      });
-}
-
 void add_store(raftkit::Metrics& metrics, const ServiceContext& context) {
   if (context.quota->most_bytes() != Quota::kNone) {
     metrics.gauge(
@@ -83,8 +58,40 @@ void add_older_names(raftkit::Metrics& metrics, const MetricSources& sources) {
 
 }  // namespace
 
+void add_identity_metrics(raftkit::Metrics& metrics,
+                          const Replica& replica,
+                          const std::string& version) {
+  const auto one = [] { return 1.0; };
+  metrics.gauge({"etcd_server_version",
+                 "Which version is running. 1 for 'server_version' label with current version.",
+                 {{"server_version", version}}},
+                one);
+  metrics.gauge({"etcd_cluster_version",
+                 "Which version is running. 1 for 'cluster_version' label with current cluster "
+                 "version",
+                 {{"cluster_version", version.substr(0, version.rfind('.'))}}},
+                one);
+  metrics.gauge({"etcd_server_id",
+                 "Server or member ID in hexadecimal format. 1 for 'server_id' label with current "
+                 "ID.",
+                 {{"server_id", hexadecimal(replica.status().id.value)}}},
+                one);
+  metrics.gauge(
+      {"etcd_server_is_learner", "Whether or not this member is a learner. 1 if is, 0 otherwise."},
+      [&replica] {
+        const raftkit::NodeStatus status = replica.status();
+        return status.membership->is_learner(status.id) ? 1.0 : 0.0;
+      });
+  metrics.gauge(
+      {"kvstore_is_witness", "Whether this member is a witness: 1 if it is, 0 otherwise."},
+      [&replica] {
+        const raftkit::NodeStatus status = replica.status();
+        return status.membership->is_witness(status.id) ? 1.0 : 0.0;
+      });
+}
+
 void add_member_metrics(raftkit::Metrics& metrics, const ServiceContext& context) {
-  add_identity(metrics, context);
+  add_identity_metrics(metrics, context.replica, context.version);
   add_store(metrics, context);
 }
 

@@ -1,6 +1,8 @@
 // Metrics of the member and its store, under etcd's names.
 #pragma once
 
+#include <string>
+
 #include "raftkit/prometheus.hpp"
 
 #include "rpc/service_context.hpp"
@@ -35,7 +37,11 @@ struct MetricSources {
   Read health_failures = nullptr;
 };
 
-/// `context` must outlive the metrics.
+/// Adds the member's version, ID and role. `replica` must outlive the metrics.
+void add_identity_metrics(raftkit::Metrics& metrics,
+                          const Replica& replica,
+                          const std::string& version);
+/// Adds the identity and the metrics of the store. `context` must outlive the metrics.
 void add_member_metrics(raftkit::Metrics& metrics, const ServiceContext& context);
 void add_metric_sources(raftkit::Metrics& metrics, const MetricSources& sources);
 

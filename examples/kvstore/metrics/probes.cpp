@@ -88,14 +88,11 @@ Check Probes::serves_clients() const {
 void Probes::check_health(const std::string& query, const std::function<void(HttpAnswer)>& done) {
   const CheckCallback answer = [this, done](const std::string& reason) {
     ++(reason.empty() ? health_counts_.successes : health_counts_.failures);
-    if (reason.empty()) return done({http::status::ok, kTextType, R"({"health":"true"})"});
-    done({http::status::service_unavailable,
-          kTextType,
-          R"({"health":"false","reason":)" + json::string_literal(reason) + "}"});
+    done(health_answer(reason));
   };
   const std::string raised = raised_alarm(context_, query_values(query, "exclude"));
   if (!raised.empty()) return answer(raised);
-  const bool is_local = has_value(query_values(query, "serializable"), "true");
+  const bool is_local = asks_for_local_health(query);
   if (!is_local && !context_.replica.status().leader) return answer("RAFT NO LEADER");
   const Check read = is_local ? serializable_read(context_) : serves_clients();
   within(kHealthLimit, io_, read)([answer](const std::string& failure) {
@@ -103,9 +100,20 @@ void Probes::check_health(const std::string& query, const std::function<void(Htt
   });
 }
 
-void Probes::add_checks(std::map<std::string, HttpPage>& pages,
-                        const std::string& path,
-                        const NamedChecks& checks) const {
+bool asks_for_local_health(const std::string& query) {
+  return has_value(query_values(query, "serializable"), "true");
+}
+
+HttpAnswer health_answer(const std::string& reason) {
+  if (reason.empty()) return {http::status::ok, kTextType, R"({"health":"true"})"};
+  return {http::status::service_unavailable,
+          kTextType,
+          R"({"health":"false","reason":)" + json::string_literal(reason) + "}"};
+}
+
+void add_checks(std::map<std::string, HttpPage>& pages,
+                const std::string& path,
+                const NamedChecks& checks) {
   const auto page_of = [](const NamedChecks& all) -> HttpPage {
     return [all](const std::string& query, const std::function<void(HttpAnswer)>& done) {
       const auto excluded = query_values(query, "exclude");

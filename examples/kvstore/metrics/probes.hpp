@@ -15,6 +15,17 @@
 
 namespace kvstore {
 
+using NamedChecks = std::vector<std::pair<std::string, Check>>;
+
+/// Adds one endpoint that runs all `checks`, and one endpoint for each check.
+void add_checks(std::map<std::string, HttpPage>& pages,
+                const std::string& path,
+                const NamedChecks& checks);
+/// Whether the `query` of /health asks only about this member, and not about its cluster.
+[[nodiscard]] bool asks_for_local_health(const std::string& query);
+/// Returns the response of /health. An empty `reason` means that the member is healthy.
+[[nodiscard]] HttpAnswer health_answer(const std::string& reason);
+
 /// This object and the arguments of its constructor must outlive the endpoints.
 class Probes {
  public:
@@ -32,15 +43,9 @@ class Probes {
   [[nodiscard]] const Counts& health_counts() const { return health_counts_; }
 
  private:
-  using NamedChecks = std::vector<std::pair<std::string, Check>>;
-
   /// Returns a check that does a linearizable read, as a client would.
   [[nodiscard]] Check serves_clients() const;
   void check_health(const std::string& query, const std::function<void(HttpAnswer)>& done);
-  /// Adds one endpoint that runs all `checks`, and one endpoint for each check.
-  void add_checks(std::map<std::string, HttpPage>& pages,
-                  const std::string& path,
-                  const NamedChecks& checks) const;
 
   boost::asio::io_context& io_;
   const ServiceContext& context_;

@@ -35,7 +35,11 @@ raftkit::RaftMetricNames etcd_names() {
       {GaugeMetric::applied_index,
        {"etcd_server_proposals_applied_total", "The total number of consensus proposals applied."}},
       {GaugeMetric::proposals_pending,
-       {"etcd_server_proposals_pending", "The current number of pending proposals to commit."}}};
+       {"etcd_server_proposals_pending", "The current number of pending proposals to commit."}},
+      {GaugeMetric::relies_on_witness,
+       {"kvstore_relies_on_witness",
+        "1 on a leader that commits with a witness, so that new writes may be stored in one site "
+        "only. 0 otherwise."}}};
   names.histograms = {{HistogramMetric::log_write,
                        {"etcd_disk_wal_fsync_duration_seconds",
                         "The latency distributions of fsync called by WAL."}},

@@ -34,6 +34,9 @@ class SlowBatches final : public raftkit::MetricsSink {
                                                       raftkit::NodeId peer) override {
     return inner_->open_peer(self, peer);
   }
+  void set_host_gauge(raftkit::HostGaugeMetric gauge, std::uint64_t value) override {
+    inner_->set_host_gauge(gauge, value);
+  }
 
  private:
   const std::shared_ptr<raftkit::MetricsSink> inner_;

@@ -125,6 +125,11 @@ class Conversion {
   }
 
   Result<void> admit(const EtcdDirectory& found) const {
+    if (options_.witness) {
+      return Error(Errc::invalid_option,
+                   "it holds etcd's data, and a witness stores no data: give the witness an empty "
+                   "data directory, or remove --witness");
+    }
     if (found.is_restored && found.doubt) {
       return Error(Errc::corrupt_data,
                    "the restore that made it did not finish, or its database was replaced: " +

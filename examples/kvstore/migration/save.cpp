@@ -46,6 +46,19 @@ Result<std::unique_ptr<raftkit::storage::FileLock>> lock_member(const SaveOption
                    "/identity was not found");
 }
 
+Result<std::string> read_identity(const SaveOptions& options) {
+  return raftkit::storage::read_file(*options.disk, options.data_dir + "/member/identity", 4096);
+}
+
+/// Other errors are left to lock_member(), which explains them.
+Result<void> check_not_witness(const SaveOptions& options) {
+  const auto identity = read_identity(options);
+  if (!identity || !identity->starts_with("raftkit witness ")) return {};
+  return Error(Errc::is_witness,
+               "--data-dir " + options.data_dir +
+                   " belongs to a witness, which stores no data: save from a data member");
+}
+
 Result<std::unique_ptr<LogStorage>> open_member_log(Disk& disk, const SaveOptions& options) {
   const std::string member = options.data_dir + "/member";
   const std::string home = options.wal_dir.empty() ? member : options.wal_dir;
@@ -125,8 +138,7 @@ Result<void> replay_log(KvStateMachine& machine, Disk& overlay, const SaveOption
 
 /// A snapshot has no alarms, so its restore would not warn of the corrupt data.
 Result<void> check_not_corrupt(const KvStateMachine& machine, const SaveOptions& options) {
-  const auto identity =
-      raftkit::storage::read_file(*options.disk, options.data_dir + "/member/identity", 4096);
+  const auto identity = read_identity(options);
   if (!identity) return identity.error();
   for (const mvcc::Alarm& alarm : machine.alarms()) {
     const std::string member = raftkit::to_hex(alarm.member);
@@ -179,6 +191,7 @@ Result<std::int64_t> save_snapshot(const SaveOptions& options) {
   Disk& disk = *options.disk;
   if (disk.list(options.path))
     return Error(Errc::invalid_option, options.path + " is a directory: give the name of a file");
+  if (auto has_data = check_not_witness(options); !has_data) return has_data.error();
   const auto lock = lock_member(options);
   if (!lock) return lock.error();
   const std::string part = options.path + ".part";

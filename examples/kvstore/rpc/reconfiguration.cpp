@@ -80,6 +80,28 @@ Reconfiguration check_growth(const ClusterView& cluster_view, std::size_t newly_
   return answering(cluster_view) < voters ? unhealthy() : Reconfiguration{};
 }
 
+/// Refuses to remove the data voter `id` if a quorum could then be without a copy of the data.
+Reconfiguration check_copies_without(const ClusterView& cluster_view, NodeId id) {
+  const Membership& membership = cluster_view.membership;
+  if (!membership.has_witness() || !membership.is_voter(id) || membership.is_witness(id)) return {};
+  const auto refusal = [id](const std::string& why) -> Reconfiguration {
+    return {{StatusCode::failed_precondition,
+             "kvstore: member " + to_string(id) + " cannot be removed, because " + why}};
+  };
+  const auto witnesses = std::ranges::count(membership.members, true, &Member::is_witness);
+  if (static_cast<std::size_t>(witnesses) >= majority(membership.voters.size() - 1))
+    return refusal(
+        "the witnesses would be a majority of the voters; add a data member or remove a witness "
+        "first");
+  const bool has_other_copy = std::ranges::any_of(membership.voters, [&](NodeId voter) {
+    return voter != id && !membership.is_witness(voter) && cluster_view.present.contains(voter);
+  });
+  if (cluster_view.is_strict && !has_other_copy)
+    return refusal(
+        "it is the only data member that answers; bring back or replace the others first");
+  return {};
+}
+
 }  // namespace
 
 Reconfiguration add_member(const ClusterView& cluster_view,
@@ -105,6 +127,8 @@ Reconfiguration add_member(const ClusterView& cluster_view,
 Reconfiguration remove_member(const ClusterView& cluster_view, NodeId id) {
   const Membership& membership = cluster_view.membership;
   if (!membership.contains(id)) return not_found();
+  if (auto checked = check_copies_without(cluster_view, id); !checked.refusal.is_ok())
+    return checked;
   if (cluster_view.is_strict && membership.is_voter(id)) {
     const std::size_t voters = membership.voters.size();
     if (started(membership, id) < majority(voters - 1)) return not_enough_started();

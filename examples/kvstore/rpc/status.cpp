@@ -121,6 +121,12 @@ Status to_status(const raftkit::Error& error) {
   if (error == Errc::not_leader) return {StatusCode::failed_precondition, "etcdserver: not leader"};
   if (error == Errc::no_leader) return {StatusCode::unavailable, "etcdserver: no leader"};
   if (error == Errc::stopped) return {StatusCode::unavailable, "etcdserver: server stopped"};
+  // With this code, etcd's clients repeat reads and watches on their other endpoints.
+  if (error == Errc::is_witness) {
+    return {StatusCode::unavailable,
+            "kvstore: this member is a witness, which stores no data and serves no clients; use a "
+            "data member"};
+  }
   if (error == Errc::overloaded)
     return {StatusCode::resource_exhausted, "etcdserver: too many requests"};
   if (error == Errc::out_of_space) {

@@ -13,4 +13,9 @@ std::optional<std::string> cluster_version_of(std::string_view version) {
   return std::string(dots == 1 ? version : version.substr(0, version.rfind('.'))) + ".0";
 }
 
+std::string version_json(const std::string& version) {
+  return R"({"etcdserver":")" + version + R"(","etcdcluster":")" +
+         cluster_version_of(version).value_or("") + R"("})";
+}
+
 }  // namespace kvstore

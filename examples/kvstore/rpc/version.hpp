@@ -11,4 +11,7 @@ namespace kvstore {
 /// is not two or three numbers with dots between them.
 [[nodiscard]] std::optional<std::string> cluster_version_of(std::string_view version);
 
+/// Returns the body of /version for a member that reports `version`.
+[[nodiscard]] std::string version_json(const std::string& version);
+
 }  // namespace kvstore

@@ -11,10 +11,10 @@
 
 #include "gateway/json_gateway.hpp"
 #include "gateway/paths.hpp"
+#include "http/client_address.hpp"
 #include "http/target.hpp"
 #include "http/timed_stream.hpp"
 #include "http/websocket.hpp"
-#include "server/client_address.hpp"
 #include "server/http1_reply.hpp"
 #include "server/http_routes.hpp"
 

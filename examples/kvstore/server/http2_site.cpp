@@ -7,8 +7,8 @@
 
 #include <boost/algorithm/string/case_conv.hpp>
 
+#include "http/client_address.hpp"
 #include "http/target.hpp"
-#include "server/client_address.hpp"
 #include "server/http_routes.hpp"
 
 namespace kvstore {

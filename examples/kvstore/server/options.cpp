@@ -46,7 +46,7 @@ Result<void> check_client_tls(ServerOptions& options, config::Run& run) {
                                    run);
 }
 
-Result<void> check_client_urls(ServerOptions& options, const config::Run& run) {
+Result<void> check_client_urls(ServerOptions& options, config::Run& run) {
   // They are sorted. Twice the same is once for etcd, too.
   auto& client_urls = options.listen_client_urls;
   client_urls.erase(std::unique(client_urls.begin(), client_urls.end()), client_urls.end());
@@ -62,6 +62,16 @@ Result<void> check_client_urls(ServerOptions& options, const config::Run& run) {
     if (auto good = config::check_listen_option(option); !good) return good;
   }
   if (auto distinct = config::check_listeners(listeners); !distinct) return distinct;
+  if (options.member.witness) {
+    // It is no error, so that all members can share one file of settings.
+    if (run.is_set("advertise-client-urls")) {
+      run.notices.push_back(
+          {raftkit::LogLevel::info,
+           "option_unused",
+           "--advertise-client-urls is ignored, because a witness serves no clients"});
+    }
+    return {};
+  }
   // Clients are told the advertised addresses: the default one would send them to their own host.
   if (run.is_set("listen-client-urls") && !run.is_set("advertise-client-urls")) {
     return Error(Errc::invalid_option,
@@ -127,7 +137,8 @@ void add_urls(config::OptionTable& table, ServerOptions& options) {
       {.name = "advertise-client-urls",
        .group = "Clustering",
        .help = "Comma-separated URLs at which clients reach this member. The member publishes them "
-               "to the cluster at each start, and clients find them in the member list."},
+               "to the cluster at each start, and clients find them in the member list. A witness "
+               "ignores this option."},
       config::bind(options.advertise_client_urls));
   table.add(
       {.name = "listen-metrics-urls",
@@ -206,6 +217,7 @@ std::unique_ptr<config::OptionTable> make_option_table(ServerOptions& options) {
   options.advertise_client_urls = options.listen_client_urls;
   auto table = std::make_unique<config::OptionTable>(program());
   config::add_member_options(*table, options.member);
+  config::add_witness_options(*table, options.member);
   add_urls(*table, options);
   add_limits(*table, options);
   add_client_options(*table, options);

@@ -1,23 +1,19 @@
 #include "server/server.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cstdlib>
 #include <thread>
-#include <vector>
 
 #include "raftkit/certificate_metrics.hpp"
 #include "raftkit/launch.hpp"
 #include "raftkit/program.hpp"
 #include "raftkit/tcp_transport.hpp"
 
-#include "gateway/json_error.hpp"
-#include "gateway/json_gateway.hpp"
-#include "grpc/connections.hpp"
 #include "maintenance/auto_compaction.hpp"
 #include "maintenance/corruption_check.hpp"
 #include "maintenance/hash_exchange.hpp"
 #include "maintenance/hash_page.hpp"
+#include "maintenance/peer_version.hpp"
 #include "metrics/raft_metrics.hpp"
 #include "metrics/slow_operation_log.hpp"
 #include "platform/service_manager.hpp"
@@ -25,16 +21,10 @@
 #include "process/descriptors.hpp"
 #include "process/private_directory.hpp"
 #include "process/process_exit.hpp"
-#include "rpc/status.hpp"
 #include "rpc/version.hpp"
 #include "server/auth_options.hpp"
-#include "server/client_address.hpp"
-#include "server/client_listener.hpp"
-#include "server/connection_limiter.hpp"
-#include "server/http.hpp"
-#include "server/http2_site.hpp"
+#include "server/client_ports.hpp"
 #include "server/monitoring.hpp"
-#include "server/peer_version.hpp"
 #include "server/services.hpp"
 #include "state_machine/features.hpp"
 
@@ -42,21 +32,14 @@ namespace kvstore {
 
 namespace {
 
-using raftkit::Error;
 using raftkit::LogLevel;
 using raftkit::Result;
 
-constexpr std::chrono::seconds kDrainTimeout{5};
 // For everything, beyond the election timeout that handing over leadership may take.
 constexpr std::chrono::seconds kStopTimeout{10};
 
 // Some 10,000 puts. A follower that is further behind is served from the disk.
 constexpr std::size_t kLogWindowBytes = std::size_t{4} << 20;
-
-std::string version_json(const std::string& version) {
-  return R"({"etcdserver":")" + version + R"(","etcdcluster":")" +
-         cluster_version_of(version).value_or("") + R"("})";
-}
 
 std::shared_ptr<Quota> make_quota(const ServerOptions& options) {
   const std::int64_t bytes = options.quota_backend_bytes;
@@ -80,42 +63,20 @@ class Server {
   }
 
  private:
-  enum class Grpc { offered, not_offered };
-
   Result<void> start(const ReplicaFactory& make_replica) {
-    const bool is_apart = !options_.listen_client_http_urls.empty();
-    if (auto listening = listen("listen-client-urls",
-                                options_.listen_client_urls,
-                                is_apart ? empty_site_ : site_,
-                                Grpc::offered);
-        !listening)
-      return listening;
-    if (auto listening = listen(
-            "listen-client-http-urls", options_.listen_client_http_urls, site_, Grpc::not_offered);
-        !listening)
-      return listening;
-    if (auto listening = listen(
-            "listen-metrics-urls", options_.listen_metrics_urls, metrics_site_, Grpc::not_offered);
-        !listening)
-      return listening;
-    if (auto open = open_tls(options_.client_tls.options); !open) return open;
+    if (auto listening = ports_.listen(); !listening) return listening;
     auto instance = raftkit::launch(io_.get_executor(), launch_options());
     if (!instance) return std::move(instance).error();
     instance_ = *std::move(instance);
-    if (auto made = make_certificate(); !made) return made;
+    if (auto made = ports_.make_certificate(instance_->data_directory()); !made) return made;
     warn_unless_private(instance_->data_directory(), *log_);
     warn_unless_private(options_.member.wal_dir, *log_);
     replica_ = make_replica(instance_->node());
     add_services();
-    monitoring_->add_to(metrics_site_.pages);
-    site_.pages = metrics_site_.pages;
-    site_.access = HttpAccess(options_.host_whitelist, options_.origins);
-    site_.pages["/version"] = constant_page(
-        {boost::beast::http::status::ok, kJsonType, version_json(options_.reported_version)});
-    site_.pages[kHashPath] = make_hash_page(services_->context());
-    if (options_.enable_grpc_gateway) site_.gateway = gateway_.get();
-    for (const auto& listener : listeners_)
-      listener->start(tls_);
+    ClientPorts::Pages pages;
+    monitoring_->add_to(pages.monitoring);
+    pages.for_clients[kHashPath] = make_hash_page(services_->context());
+    ports_.start(services_->methods(), *readers_, std::move(pages));
     subscription_ = instance_->node().subscribe(
         io_.get_executor(), [this](const raftkit::NodeStatus& status) { on_status(status); });
     signals_.async_wait([this](boost::system::error_code code, int signal) {
@@ -124,84 +85,14 @@ class Server {
     return {};
   }
 
-  Result<void> listen(const std::string& option,
-                      const std::vector<raftkit::config::Url>& urls,
-                      const HttpSite& site,
-                      Grpc offer) {
-    const auto grpc = [this, &site, offer](raftkit::Stream stream) {
-      serve_http2(std::move(stream), site, offer);
-    };
-    for (const raftkit::config::Url& url : urls) {
-      const auto shares = [&](const auto& listener) { return listener->maybe_share(url); };
-      if (std::any_of(listeners_.begin(), listeners_.end(), shares)) continue;
-      auto listener = std::make_shared<ClientListener>(
-          io_,
-          gate_,
-          ClientListener::Handlers{.grpc = grpc, .http = [&site](raftkit::Stream stream) {
-                                     serve_http(std::move(stream), site);
-                                   }});
-      if (auto listening = listener->listen(url, option); !listening)
-        return Error(listening.error().code(),
-                     listening.error().message() + raftkit::note_on_host(options_.member));
-      listeners_.push_back(std::move(listener));
-    }
-    return {};
-  }
-
-  [[nodiscard]] bool serves_https() const {
-    const std::array lists = {&options_.listen_client_urls,
-                              &options_.listen_client_http_urls,
-                              &options_.listen_metrics_urls};
-    return std::any_of(lists.begin(), lists.end(), [](const auto* urls) {
-      return std::any_of(
-          urls->begin(), urls->end(), [](const auto& url) { return url.is_encrypted(); });
-    });
-  }
-
-  /// As with etcd, certificates that no port needs may be of any kind.
-  Result<void> open_tls(raftkit::TlsOptions options) {
-    options.expiry_sink = raftkit::make_expiry_sink(metrics_, "kvstore", "client");
-    auto tls = raftkit::Tls::open(options, log_);
-    if (!tls && !serves_https()) {
-      log_->log(LogLevel::warn, "tls_ignored", tls.error().message());
-      return open_tls({});
-    }
-    if (!tls) return Error(tls.error().code(), "client TLS: " + tls.error().message());
-    tls_ = *std::move(tls);
-    tls_->start_checks(io_.get_executor());
-    return {};
-  }
-
-  /// It lies in the data directory, which is there now.
-  Result<void> make_certificate() {
-    if (!options_.client_tls.auto_tls) return {};
-    const auto made =
-        raftkit::with_own_certificate(options_.client_tls.options,
-                                      instance_->data_directory() + "/fixtures/client",
-                                      raftkit::config::hosts(options_.listen_client_urls),
-                                      options_.member.self_signed_cert_validity);
-    if (!made) return Error(made.error().code(), "--auto-tls: " + made.error().message());
-    return open_tls(*made);
-  }
-
   raftkit::LaunchOptions launch_options() {
-    raftkit::LaunchOptions launch;
-    launch.member = options_.member;
-    launch.member.peer_tls.options.expiry_sink =
-        raftkit::make_expiry_sink(metrics_, "kvstore", "peer");
+    raftkit::LaunchOptions launch = common_launch_options(options_, metrics_, log_);
     launch.attributes[std::string(raftkit::kClientUrlsAttribute)] =
         raftkit::config::to_string(options_.advertise_client_urls);
-    launch.attributes[kLevelAttribute] = std::to_string(number_of(kNewestLevel));
-    launch.program_version = number_of(kNewestLevel);
     launch.admit_program = [this](const raftkit::PeerProgram& peer) {
       return check_peer_version(peer, *state_machine_);
     };
-    launch.admin_tool = "etcdctl";
-    launch.version_json = version_json(options_.reported_version);
-    launch.max_command_bytes =
-        std::max<std::size_t>(1, options_.max_request_bytes);  // none is that short
     launch.tune = [](raftkit::NodeOptions& node) { node.log_window_bytes = kLogWindowBytes; };
-    launch.log_sink = log_;
     launch.disk = disk_.get();
     // Asked on the thread that runs io_, which does not before there are services.
     launch.answer = [this](raftkit::NodeId from, const raftkit::Bytes& request, const auto& reply) {
@@ -263,8 +154,6 @@ class Server {
     services_->methods().set_connection_rules(options_.connections);
     monitoring_ = std::make_unique<Monitoring>(io_, metrics_, *services_);
     log_slow_calls(services_->methods(), options_.warning_request_duration, log_);
-    clients_ = std::make_unique<http2::Connections>(io_, services_->methods());
-    gateway_ = std::make_unique<JsonGateway>(io_.get_executor(), services_->methods(), *readers_);
     const auto ask = [this](const raftkit::Member& member, std::int64_t revision, HashKvDone done) {
       async_ask_hash(io_, *replica_, member.id, revision, std::move(done));
     };
@@ -272,26 +161,10 @@ class Server {
     compaction_ = std::make_unique<AutoCompaction>(io_, services_->context(), log_);
   }
 
-  /// Until the member is ready it answers probes, and gRPC clients wait or use other members.
-  void serve_http2(raftkit::Stream stream, const HttpSite& site, Grpc offer) {
-    http2::SessionOptions options{.offers_grpc = offer == Grpc::offered,
-                                  .plain = http2_site(site, stream),
-                                  .holds_calls = !is_serving_,
-                                  .address = client_address(stream)};
-    // As in etcd, a trusted CA alone does not make certificates name users.
-    if (options_.client_tls.options.client_cert_auth)
-      options.certificate_name = stream.certificate_name();
-    clients_->serve(std::move(stream), std::move(options));
-  }
-
   void on_status(const raftkit::NodeStatus& status) {
     services_->on_status(status);
     if (status.failure) {
-      const bool is_removed = *status.failure == raftkit::Errc::removed;
-      log_->log(LogLevel::error,
-                is_removed ? "member_removed" : "server_failed",
-                status.failure->message());
-      exit_status_ = is_removed ? raftkit::kRemovedExitStatus : 1;
+      if (exit_status_ == 0) exit_status_ = report_failure(*log_, *status.failure);
       return stop(0);
     }
     if (is_stopping_ || !status.published || std::exchange(is_ready_, true)) return;
@@ -309,10 +182,8 @@ class Server {
   }
 
   void serve() {
-    is_serving_ = true;
     monitoring_->set_serving(true);
-    gateway_->open();
-    clients_->release_calls();
+    ports_.release_calls();
     check_->start(options_.corrupt_check_time);
     compaction_->start(options_.retention);
     // Test containers wait for a line that ends with etcd's words, so the URLs are not a field.
@@ -339,19 +210,16 @@ class Server {
       log_->log(
           LogLevel::info, "stopping", "received a signal", {{"signal", std::to_string(signal)}});
     }
-    for (const auto& listener : listeners_)
-      listener->stop();
     monitoring_->set_serving(false);
     check_->stop();
     compaction_->stop();
     notify("STOPPING=1");
     state_machine_->stop_waiting();
-    const auto on_drained = [this] {
-      if (--undrained_ == 0) stop_node();
+    ports_.drain([this] {
+      is_drained_ = true;
+      stop_node();
       end_when_all_have_stopped();
-    };
-    gateway_->drain(to_status(raftkit::Errc::stopped), kDrainTimeout, on_drained);
-    clients_->drain(to_status(raftkit::Errc::stopped), kDrainTimeout, on_drained);
+    });
     // Such a member could only keep the requests under way waiting; the node's stop answers them.
     const raftkit::NodeStatus status = instance_->node().status();
     if (!status.leader || status.failure || !can_write(status)) stop_node();
@@ -373,15 +241,14 @@ class Server {
     readers_->join();
     compaction_.reset();
     check_.reset();
-    gateway_.reset();
-    clients_.reset();
+    ports_.close();
     monitoring_.reset();
     services_.reset();
     instance_.reset();
   }
 
   void end_when_all_have_stopped() {
-    if (undrained_ > 0 || !has_node_stopped_) return;
+    if (!is_drained_ || !has_node_stopped_) return;
     subscription_ = {};
     log_->log(LogLevel::info,
               "stopped",
@@ -400,14 +267,9 @@ class Server {
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> keep_running_{
       io_.get_executor()};
   boost::asio::signal_set signals_;
-  std::shared_ptr<raftkit::Tls> tls_;  // of the ports for clients
-  std::vector<std::shared_ptr<ClientListener>> listeners_;
-  HttpSite site_;
-  HttpSite metrics_site_;
-  HttpSite empty_site_;
 
   DescriptorBudget descriptors_{raise_descriptor_limit()};
-  ConnectionLimiter gate_{descriptors_, log_};
+  ClientPorts ports_{io_, options_, metrics_, descriptors_, log_};
   raftkit::storage::DiskCounters disk_counters_;
   std::unique_ptr<raftkit::storage::Disk> counted_disk_ =
       raftkit::storage::make_counting_disk(raftkit::storage::posix_disk(), disk_counters_);
@@ -421,16 +283,13 @@ class Server {
       Readers::Limits{.threads = std::max(2U, std::thread::hardware_concurrency())});
   std::unique_ptr<Services> services_;
   std::unique_ptr<Monitoring> monitoring_;
-  std::unique_ptr<http2::Connections> clients_;
-  std::unique_ptr<JsonGateway> gateway_;
   std::unique_ptr<CorruptionCheck> check_;
   std::unique_ptr<AutoCompaction> compaction_;
   raftkit::Subscription subscription_;
 
   bool is_ready_ = false;
-  bool is_serving_ = false;
   bool is_stopping_ = false;
-  int undrained_ = 2;  // of gateway_ and clients_
+  bool is_drained_ = false;
   bool is_node_stopping_ = false;
   bool has_node_stopped_ = false;
   int signal_ = 0;
@@ -438,6 +297,29 @@ class Server {
 };
 
 }  // namespace
+
+raftkit::LaunchOptions common_launch_options(const ServerOptions& options,
+                                             raftkit::Metrics& metrics,
+                                             std::shared_ptr<raftkit::LogSink> log) {
+  raftkit::LaunchOptions launch;
+  launch.member = options.member;
+  launch.member.peer_tls.options.expiry_sink =
+      raftkit::make_expiry_sink(metrics, "kvstore", "peer");
+  launch.attributes[kLevelAttribute] = std::to_string(number_of(kNewestLevel));
+  launch.program_version = number_of(kNewestLevel);
+  launch.admin_tool = "etcdctl";
+  launch.version_json = version_json(options.reported_version);
+  launch.max_command_bytes =
+      std::max<std::size_t>(1, options.max_request_bytes);  // none is that short
+  launch.log_sink = std::move(log);
+  return launch;
+}
+
+int report_failure(raftkit::LogSink& log, const raftkit::Error& failure) {
+  const bool is_removed = failure == raftkit::Errc::removed;
+  log.log(LogLevel::error, is_removed ? "member_removed" : "server_failed", failure.message());
+  return is_removed ? raftkit::kRemovedExitStatus : 1;
+}
 
 int run_server(const ServerOptions& options,
                std::shared_ptr<raftkit::LogSink> log,

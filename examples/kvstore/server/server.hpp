@@ -4,7 +4,9 @@
 #include <functional>
 #include <memory>
 
+#include "raftkit/launch.hpp"
 #include "raftkit/log_sink.hpp"
+#include "raftkit/prometheus.hpp"
 
 #include "rpc/replica.hpp"
 #include "server/options.hpp"
@@ -19,6 +21,16 @@ using ReplicaFactory = std::function<std::unique_ptr<Replica>(raftkit::Node&)>;
 [[nodiscard]] int run_server(const ServerOptions& options,
                              std::shared_ptr<raftkit::LogSink> log,
                              const ReplicaFactory& make_replica);
+
+/// As run_server(), for a member with --witness.
+[[nodiscard]] int run_witness(const ServerOptions& options, std::shared_ptr<raftkit::LogSink> log);
+
+/// Returns the settings that data members and witnesses share. `metrics` must outlive the member.
+[[nodiscard]] raftkit::LaunchOptions common_launch_options(const ServerOptions& options,
+                                                           raftkit::Metrics& metrics,
+                                                           std::shared_ptr<raftkit::LogSink> log);
+/// Logs why the member's node has stopped, and returns the exit status.
+[[nodiscard]] int report_failure(raftkit::LogSink& log, const raftkit::Error& failure);
 
 /// The whole program: parses, prints, runs.
 [[nodiscard]] int server_main(int argc, char** argv, const ReplicaFactory& make_replica);

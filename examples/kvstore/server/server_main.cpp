@@ -40,6 +40,7 @@ int server_main(int argc, char** argv, const ReplicaFactory& make_replica) {
   const ProtobufLog protobuf_log(start.log);
   if (auto prepared = prepare_data_directory(options.member, start.log); !prepared)
     return raftkit::report(*start.log, prepared.error());
+  if (options.member.witness) return run_witness(options, start.log);
   return run_server(options, start.log, make_replica);
 }
 

@@ -33,7 +33,7 @@ Level level_needed(const Command& command) {
 }
 
 Level level_of(const raftkit::Member& member) {
-  std::uint32_t number = 0;
+  std::uint32_t number = member.is_witness ? number_of(kFirstLevelWithWitnesses) : 0;
   const auto attribute = member.attributes.find(kLevelAttribute);
   if (attribute != member.attributes.end()) {
     const std::string& text = attribute->second;

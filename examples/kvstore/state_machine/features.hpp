@@ -24,6 +24,8 @@ enum class Level : std::uint32_t {
 inline constexpr Level kNewestLevel = Level::auth;
 /// The highest level that kvstore 0.2.0 supports. A rollback lowers the cluster to it.
 inline constexpr Level kPreviousReleaseLevel = Level::alarms;
+/// The level that every version with witnesses supports.
+inline constexpr Level kFirstLevelWithWitnesses = Level::auth;
 
 /// The member attribute in which each member publishes its kNewestLevel.
 inline constexpr const char* kLevelAttribute = "kvstore_limits";
@@ -35,8 +37,8 @@ inline constexpr const char* kLevelAttribute = "kvstore_limits";
 /// The level that the cluster must have before `command` may be proposed.
 [[nodiscard]] Level level_needed(const Command& command);
 
-/// The lowest level that a member has published, and at most kNewestLevel. A member that has never
-/// started counts as Level::first_release.
+/// The lowest level that a member has published, and at most kNewestLevel. A data member that has
+/// never started counts as Level::first_release.
 [[nodiscard]] Level level_of_all_members(const raftkit::Membership& members);
 /// Like level_of_all_members(), but ignores members that have never started.
 [[nodiscard]] Level level_of_started_members(const raftkit::Membership& members);
@@ -44,7 +46,7 @@ inline constexpr const char* kLevelAttribute = "kvstore_limits";
 [[nodiscard]] inline bool has_started(const raftkit::Member& member) {
   return member.store != raftkit::StoreId{};
 }
-/// The level that `member` has published.
+/// The level that `member` has published. A witness has at least kFirstLevelWithWitnesses.
 [[nodiscard]] Level level_of(const raftkit::Member& member);
 
 }  // namespace kvstore

@@ -261,3 +261,35 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="KvstoreCertificateExpiresSoon", alertstate="firing"})
         eval_time: 2m
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: The leader relies on a witness, also across a leader change, but a short restart is ignored
+    interval: 1m
+    input_series:
+      - {series: 'kvstore_relies_on_witness{job="kvstore-bad", instance="a"}', values: 1 1 0x5}
+      - {series: 'kvstore_relies_on_witness{job="kvstore-bad", instance="b"}', values: 0 0 1x5}
+      - {series: 'kvstore_relies_on_witness{job="kvstore-good", instance="a"}', values: 0 1 1 1 0x3}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="KvstoreReliesOnWitness", alertstate="firing"})
+        eval_time: 2m
+        exp_samples: []
+      - expr: count by (job) (ALERTS{alertname="KvstoreReliesOnWitness", alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{job="kvstore-bad"}', value: 1}]
+
+  - name: A healthy witness raises no alert, although it lacks the series of the store and of requests
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kvstore", instance="a"}', values: 1x20}
+      - {series: 'up{job="kvstore", instance="b"}', values: 1x20}
+      - {series: 'up{job="kvstore", instance="witness"}', values: 1x20}
+      - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="kvstore", instance="a"}', values: 10x20}
+      - {series: 'etcd_server_quota_backend_bytes{job="kvstore", instance="a"}', values: 100x20}
+      - {series: 'kvstore_is_witness{job="kvstore", instance="witness"}', values: 1x20}
+      - {series: 'kvstore_relies_on_witness{job="kvstore", instance="witness"}', values: 0x20}
+      - {series: 'etcd_server_has_leader{job="kvstore", instance="witness"}', values: 1x20}
+      - {series: 'etcd_server_proposals_committed_total{job="kvstore", instance="witness"}', values: 0+9000x20}
+      - {series: 'etcd_server_proposals_applied_total{job="kvstore", instance="witness"}', values: 0+9000x20}
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 20m
+        exp_samples: []

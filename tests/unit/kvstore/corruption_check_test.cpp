@@ -108,6 +108,21 @@ class Cluster {
     for (Member& member : members_)
       member.replica.now.membership = membership;
   }
+  void add_witness() {
+    auto membership = std::make_shared<raftkit::Membership>(*members_[0].replica.now.membership);
+    membership->voters.emplace_back(4U);
+    membership->members.push_back(
+        {.id = NodeId{4}, .store = raftkit::StoreId{4}, .is_witness = true});
+    break_member(4, Errc::corrupt_data);  // It would raise an alarm if it were asked.
+    for (Member& member : members_)
+      member.replica.now.membership = membership;
+  }
+  void make_witness(std::uint64_t id) {
+    auto membership = std::make_shared<raftkit::Membership>(*members_[0].replica.now.membership);
+    membership->members[id - 1].is_witness = true;
+    for (Member& member : members_)
+      member.replica.now.membership = membership;
+  }
 
  private:
   struct Member {
@@ -281,6 +296,32 @@ TEST_CASE("A leader of the previous release is answered on a page", "[kvstore][c
   for (const char* malformed :
        {"", "revision", "revision=", "revision=1x", "revision=99999999999999999999", "rev=1"})
     CHECK(static_cast<int>(get(malformed).status) == 400);
+}
+
+TEST_CASE("Beside a witness, the alarm names one of two data members that cannot read its store",
+          "[kvstore][corruption_check]") {
+  Cluster cluster;
+  cluster.make_witness(3);
+  cluster.put_everywhere("a", "1");
+  cluster.break_member(2, {Errc::corrupt_data, "000005.ldb is gone"});
+
+  REQUIRE(cluster.compare());
+  CHECK(cluster.alarms() == std::vector<std::uint64_t>{2});
+
+  cluster.heal();
+  REQUIRE(cluster.compare());
+  CHECK(cluster.alarms().empty());
+}
+
+TEST_CASE("A witness is not compared, and does not count against a majority",
+          "[kvstore][corruption_check]") {
+  Cluster cluster;
+  cluster.add_witness();
+  must(cluster.machine(1).put("key", "right"));
+  must(cluster.machine(2).put("key", "right"));
+  must(cluster.machine(3).put("key", "wrong"));
+  CHECK(cluster.compare().value().is_majority);
+  CHECK(cluster.alarms() == std::vector<std::uint64_t>{3});
 }
 
 }  // namespace kvstore::test

@@ -2,8 +2,8 @@
 #include <catch2/catch.hpp>
 
 #include "machine.hpp"
+#include "maintenance/peer_version.hpp"
 #include "mvcc/leases.hpp"
-#include "server/peer_version.hpp"
 #include "state_machine/features.hpp"
 
 namespace kvstore::test::feature_level_test {

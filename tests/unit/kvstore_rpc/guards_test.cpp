@@ -208,6 +208,20 @@ TEST_CASE("A leader that CORRUPT names offers its place to each sound voter in t
   CHECK(server.transfers == std::vector{NodeId{2}, NodeId{4}});
 }
 
+TEST_CASE("A leader that CORRUPT names does not offer its place to a witness", "[kvstore][rpc]") {
+  using raftkit::NodeId;
+  Prepared server;
+  auto members = std::make_shared<raftkit::Membership>(*server.now.membership);
+  members->members = {{.id = NodeId{2}, .is_witness = true}};
+  server.now.membership = members;
+
+  server.set_alarm(pb::AlarmRequest::ACTIVATE, 1);
+  server.quarantine.tick();
+  server.quarantine.tick();
+
+  CHECK(server.transfers == std::vector{NodeId{3}, NodeId{4}});
+}
+
 TEST_CASE("A client with a user name is told that authentication is off", "[kvstore][rpc]") {
   LoneServer server;
   CHECK(server.refusal_of(server.ask<pb::AuthenticateResponse>("/etcdserverpb.Auth/Authenticate",

@@ -44,6 +44,10 @@ struct Group {
     present[NodeId{id}] = applied;
     return *this;
   }
+  Group& with_witness(std::uint64_t id) {
+    membership.members.at(id - 1).is_witness = true;
+    return *this;
+  }
   Group& with_absent(std::uint64_t id) {
     present.erase(NodeId{id});
     return *this;
@@ -202,6 +206,35 @@ TEST_CASE("A member whose disk is full or hangs counts as one that is down", "[k
                       {NodeId{1}, NodeId{2}, NodeId{3}, NodeId{4}},
                       [&](MemberProgress answered) { present = std::move(answered); });
   CHECK(present == MemberProgress{{NodeId{1}, Index{10}}});
+}
+
+TEST_CASE("A dead witness and the members of a lost site can be removed", "[kvstore][members]") {
+  CHECK(removal_from(Group(3).with_witness(3).with_absent(3), 3) == kOk);
+  CHECK(removal_from(Group(3).with_witness(3).with_absent(2), 2) == kOk);
+  CHECK(removal_from(Group(5).with_witness(5).with_absent(3).with_absent(4), 4) == kOk);
+  CHECK(removal_from(Group(4).with_witness(4).with_absent(3), 3) == kOk);
+}
+
+TEST_CASE("A lost site's replacement is promoted beside a witness", "[kvstore][members]") {
+  Group group(2);
+  group.with_witness(2).with_learner(7, Index{1000});
+  CHECK(promote_member(group.now(), NodeId{7}, Index{1000}).refusal == kOk);
+}
+
+TEST_CASE("The members that keep a site running cannot be removed", "[kvstore][members]") {
+  CHECK_THAT(removal_from(Group(3).with_witness(3).with_absent(2), 1).text,
+             Catch::Contains("the only data member that answers"));
+  CHECK(removal_from(Group(3).with_witness(3).with_absent(2), 3) == kUnhealthy);
+  CHECK(removal_from(Group(5).with_witness(5).with_absent(3).with_absent(4), 1) == kUnhealthy);
+}
+
+TEST_CASE("No removal makes the witnesses a majority, even without the strict check",
+          "[kvstore][members]") {
+  CHECK_THAT(remove_member(Group(2).with_witness(2).unguarded(), NodeId{1}).refusal.text,
+             Catch::Contains("the witnesses would be a majority"));
+  CHECK_THAT(removal_from(Group(4).with_witness(3).with_witness(4), 1).text,
+             Catch::Contains("the witnesses would be a majority"));
+  CHECK(removal_from(Group(2).with_witness(2), 2) == kOk);
 }
 
 }  // namespace kvstore::test::reconfiguration_test

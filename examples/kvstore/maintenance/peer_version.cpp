@@ -1,4 +1,4 @@
-#include "server/peer_version.hpp"
+#include "maintenance/peer_version.hpp"
 
 #include <string>
 
