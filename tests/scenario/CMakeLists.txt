@@ -19,6 +19,12 @@ scenario(reconfigurations 300)
 scenario(runbooks 300 --jobs 3)
 scenario(round_trips 300 --jobs 3 --go-calls ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/go-calls)
 scenario(refusals 300 --jobs 3 --inspect $<TARGET_FILE:raftkit-inspect>)
+scenario(witnesses 300 --jobs 3)
+raftkit_test_ports(port)
+raftkit_cluster_test(witnesses_after_upgrade TIMEOUT 1200  # it may have to build the release
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/witnesses.py --kvstore $<TARGET_FILE:kvstore> --older a66942f
+          --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/witnesses_after_upgrade.data
+  CONFIGURATIONS long)
 scenario(auth_guards 300 --jobs 3)
 foreach(part listeners logins members service tokens)
   scenario(auth_guards_${part} 300 --jobs 3)
@@ -39,6 +45,10 @@ else()
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/hosts.py --kvstore $<TARGET_FILE:kvstore>
             --directory ${CMAKE_CURRENT_BINARY_DIR}/hosts.data)
 endif()
+
+raftkit_cluster_test(witness_bytes TIMEOUT 400  # as root, in a network of its own
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/witness_bytes.py --kvstore $<TARGET_FILE:kvstore>
+          --directory ${CMAKE_CURRENT_BINARY_DIR}/witness_bytes.data)
 
 # A program that embeds raftkit, and one that was written for the first release, if it is there.
 raftkit_test_ports(port)

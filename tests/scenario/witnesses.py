@@ -1,0 +1,291 @@
+#!/usr/bin/env python3
+"""What a kvstore witness serves and refuses, and how the data members treat it. The third member is the witness.
+
+With --older, it runs the cases in which a member has version 0.2.0 instead.
+
+Exit status: 0 all cases pass, 1 one fails, 77 etcdctl is not installed, or this clone lacks the commit.
+"""
+import argparse
+import json
+import os
+import re
+import signal
+import socket
+import ssl
+import subprocess
+import sys
+import urllib.error
+import urllib.request
+
+import pages
+from cases import Failed, expect, run
+from certificates import CertificateAuthority
+from members import STEP_SECONDS, STOP_SECONDS, environment, etcdctl, wait_until
+from steps import REMOVED, ended, must, refusal, refused, status
+
+WITNESS = 2
+IS_WITNESS = "this member is a witness, which stores no data and serves no clients"
+ONE_SITE = "kvstore: the leader relies on a witness, so new writes may be stored in one site only"
+TIMING = ["--heartbeat-interval=50", "--election-timeout=500"]
+OLDER = None  # the path of kvstore 0.2.0
+
+
+def same(found, wanted):
+    if found != wanted:
+        raise Failed(f"found {found!r}, not {wanted!r}")
+
+
+def fetch(url, body=None, tls=None):
+    """Returns the status and the text of the response. The status is 0 if nothing listens."""
+    try:
+        with urllib.request.urlopen(url, data=body, timeout=STEP_SECONDS, context=tls) as response:
+            return response.status, response.read().decode()
+    except urllib.error.HTTPError as error:
+        return error.code, error.read().decode()
+    except urllib.error.URLError as error:
+        return 0, str(error)
+
+
+def metric(cluster, member, name):
+    found = re.search(rf"^{name} (\S+)$", fetch(f"{cluster.client_url(member)}/metrics")[1], re.MULTILINE)
+    return found and float(found[1])
+
+
+def listed(cluster, *flags):
+    """The member list, by peer URL."""
+    members = json.loads(must([*flags, "member", "list", "-w", "json"], cluster.client(0)))["members"]
+    return {member["peerURLs"][0]: member for member in members}
+
+
+def id_of(cluster, member):
+    return f"{listed(cluster)[cluster.peer(member)]['ID']:x}"
+
+
+def is_accepted(cluster, *flags):
+    """Whether the third member is listed as a started voter without client URLs."""
+    member = listed(cluster, *flags)[cluster.peer(WITNESS)]
+    return member.get("name") == "gamma" and not member.get("isLearner") and not member.get("clientURLs")
+
+
+def await_ready_witness(cluster):
+    wait_until("the witness is ready", lambda: fetch(f"{cluster.client_url(WITNESS)}/readyz")[0] == 200)
+
+
+def found(cluster):
+    """Starts two data members and a witness as founders."""
+    cluster.flags += [*TIMING, "--initial-witnesses=gamma"]
+    cluster.start_member(0)
+    cluster.start_member(1)
+    cluster.start_member(WITNESS, witness="true")
+    cluster.wait_until_healthy(0)
+    cluster.wait_until_healthy(1)
+    await_ready_witness(cluster)
+
+
+def start_without_witness(cluster, member):
+    cluster.start_member(member, initial_cluster=f"alpha={cluster.peer(0)},beta={cluster.peer(1)}")
+
+
+def add_witness(cluster, *flags):
+    must([*flags, "member", "add", "gamma", "--learner", f"--peer-urls={cluster.peer(WITNESS)}"], cluster.client(0))
+    cluster.start_member(WITNESS, witness="true", initial_cluster_state="existing")
+
+
+def a_witness_serves_monitoring_and_refuses_clients(cluster):
+    found(cluster)
+    url, endpoint = cluster.client_url(WITNESS), cluster.client(WITNESS)
+    expect(cluster.log(WITNESS), "--advertise-client-urls is ignored")
+    wait_until("the witness is listed", lambda: is_accepted(cluster))
+    same(len(json.loads(must(["endpoint", "status", "--cluster", "-w", "json"], cluster.client(0)))), 2)
+    for path in ("/health", "/livez", "/readyz", "/readyz/witness", "/version"):
+        same((path, fetch(url + path)[0]), (path, 200))
+    same([metric(cluster, member, "kvstore_is_witness") for member in range(3)], [0, 0, 1])
+    same(metric(cluster, WITNESS, "etcd_server_has_leader"), 1)
+    same(os.path.exists(f"{cluster.data(WITNESS)}/member/state"), False)
+
+    expect(refusal(["put", "key", "value"], endpoint), "Unavailable", IS_WITNESS)
+    for path in ("kv/range", "watch", "lease/grant", "cluster/member/list", "maintenance/status", "maintenance/snapshot",
+                 "auth/authenticate", "lock/lock", "election/observe"):
+        code, text = fetch(f"{url}/v3/{path}", b"{}")
+        same((path, code), (path, 503))
+        expect(text, IS_WITNESS)
+    must(["put", "key", "value"], cluster.client(0))
+    for _ in range(5):
+        same(must(["get", "key", "--print-value-only"], f"{endpoint},{cluster.client(0)}"), "value\n")
+
+    # The witness's applied index must follow, or KvstoreApplyBacklog would fire.
+    committed = status(cluster.client(0))["raftIndex"]
+    wait_until("the witness applies", lambda: metric(cluster, WITNESS, "etcd_server_proposals_applied_total") >= committed)
+    cluster.kill(0)
+    cluster.kill(1)
+    wait_until("/health fails", lambda: fetch(f"{url}/health") == (503, '{"health":"false","reason":"RAFT NO LEADER"}'))
+    same([fetch(url + path)[0] for path in ("/readyz", "/livez", "/health?serializable=true")], [503, 200, 200])
+
+
+def the_leader_shows_when_writes_are_in_one_site(cluster):
+    found(cluster)
+    cluster.kill(1)
+    endpoint = cluster.client(0)
+    wait_until("a write succeeds", lambda: etcdctl(["put", "key", "value"], endpoint).returncode == 0)
+    wait_until("the status shows it", lambda: status(endpoint).get("errors") == [ONE_SITE])
+    wait_until("the metric shows it", lambda: metric(cluster, 0, "kvstore_relies_on_witness") == 1)
+    cluster.wait_until_healthy(0)
+    for path in ("/health", "/livez", "/readyz"):
+        wait_until(f"{path} succeeds", lambda path=path: fetch(cluster.client_url(0) + path)[0] == 200)
+    expect(refusal(["member", "remove", id_of(cluster, 0)], endpoint), "the only data member that answers")
+    expect(refusal(["member", "remove", id_of(cluster, WITNESS)], endpoint), "unhealthy cluster")
+
+    cluster.start_member(1)
+    wait_until("the status is clear", lambda: not status(endpoint).get("errors"))
+    wait_until("the metric is clear", lambda: metric(cluster, 0, "kvstore_relies_on_witness") == 0)
+
+
+def data_members_do_not_take_a_witness_for_a_copy(cluster):
+    cluster.flags += ["--corrupt-check-time=100ms"]
+    found(cluster)
+    witness = id_of(cluster, WITNESS)
+    data_members = f"{cluster.client(0)},{cluster.client(1)}"
+    expect(refusal(["move-leader", witness], data_members), "is a witness, which cannot lead")
+    expect(refusal(["member", "promote", witness], data_members), "can only promote a learner")
+    code, text = fetch(f"{cluster.client_url(0)}/v3/maintenance/downgrade", b'{"action": "ENABLE", "version": "3.4"}')
+    same(code, 412)
+    expect(text, "does not know witnesses")
+    same(must(["alarm", "list"], data_members), "")
+    same(re.findall("could not compare the data of gamma", cluster.log(0) + cluster.log(1)), [])
+
+    must(["member", "remove", id_of(cluster, 1)], cluster.client(0))
+    cluster.wait_until_healthy(0)
+    expect(refusal(["member", "remove", id_of(cluster, 0)], cluster.client(0)), "the witnesses would be a majority")
+    must(["member", "remove", witness], cluster.client(0))
+    ended(cluster, WITNESS, cluster.processes[WITNESS], REMOVED, 0, "member_removed")
+
+
+def a_late_witness_does_not_hold_back_the_feature_level(cluster):
+    cluster.flags += [*TIMING, "--initial-witnesses=gamma"]
+    cluster.start_member(0)
+    cluster.start_member(1)
+    wait_until("the level rises", lambda: (metric(cluster, 0, "kvstore_feature_level") or 0) >= 5)
+
+
+def a_witness_notifies_systemd_and_keeps_its_role(cluster):
+    found(cluster)
+    cluster.terminate(WITNESS)
+    refused(cluster, WITNESS, 1, "--witness")
+    saved = subprocess.run([cluster.program, "snapshot", "save", f"{cluster.directory}/saved.db", f"--data-dir={cluster.data(WITNESS)}"],
+                           capture_output=True, text=True, env=environment(), check=False)
+    same(saved.returncode, 1)
+    expect(saved.stderr, "belongs to a witness")
+
+    metrics_url = f"http://127.0.0.1:{cluster.port + 6}"
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        address = f"kvstore-witness-{os.getpid()}"
+        manager.bind(f"\0{address}")
+        manager.settimeout(STEP_SECONDS)
+        cluster.command = lambda member: ["env", f"NOTIFY_SOCKET=@{address}", cluster.program]
+        options = cluster.options(WITNESS)
+        del options["advertise-client-urls"]
+        cluster.options = lambda member: dict(options)
+        before = len(cluster.log(WITNESS))
+        process = cluster.start_member(WITNESS, witness="true", listen_metrics_urls=metrics_url)
+        same(manager.recv(100), b"READY=1")
+        expect(fetch(f"{metrics_url}/metrics")[1], "\nkvstore_is_witness 1")
+        process.terminate()
+        same(manager.recv(100), b"STOPPING=1")
+    same(process.wait(STOP_SECONDS), -signal.SIGTERM)
+    expect(cluster.log(WITNESS)[before:], "ready: this member is a witness", "shutdown complete")
+
+
+def a_witness_refuses_a_directory_of_etcd(cluster):
+    cluster.start_member(0, initial_cluster=f"alpha={cluster.peer(0)}")
+    cluster.wait_until_healthy(0)
+    snapshot = f"{cluster.directory}/saved.db"
+    must(["snapshot", "save", snapshot], cluster.client(0))
+    must(["snapshot", "restore", snapshot, f"--data-dir={cluster.data(WITNESS)}"], cluster.client(0))
+    refused(cluster, WITNESS, 1, "a witness stores no data", witness="true", initial_witnesses="gamma")
+    same(os.path.exists(f"{cluster.data(WITNESS)}/member/snap/db"), True)
+
+
+def a_witness_joins_a_cluster_with_tls_and_authentication(cluster):
+    authority = CertificateAuthority(f"{cluster.directory}/ca")
+    certificate, key = authority.issue("member")
+    cluster.scheme = "https"
+    cluster.flags += [*TIMING, "--bcrypt-cost=4"]
+    for prefix in ("", "peer-"):
+        cluster.flags += [f"--{prefix}cert-file={certificate}", f"--{prefix}key-file={key}", f"--{prefix}client-cert-auth",
+                          f"--{prefix}trusted-ca-file={authority.path('ca.pem')}"]
+    start_without_witness(cluster, 0)
+    start_without_witness(cluster, 1)
+    tls = [f"--cacert={authority.path('ca.pem')}", f"--cert={certificate}", f"--key={key}"]
+    wait_until("the cluster serves", lambda: etcdctl([*tls, "endpoint", "health"], cluster.client(0)).returncode == 0)
+    must([*tls, "user", "add", "root:secret"], cluster.client(0))
+    must([*tls, "auth", "enable"], cluster.client(0))
+    root = [*tls, "--user=root:secret"]
+    add_witness(cluster, *root)
+    wait_until("the witness is accepted", lambda: is_accepted(cluster, *root))
+
+    health = f"{cluster.client_url(WITNESS)}/health"
+    context = ssl.create_default_context(cafile=authority.path("ca.pem"))
+    context.load_cert_chain(certificate, key)
+    wait_until("the witness is healthy", lambda: fetch(health, tls=context)[0] == 200)
+    expect(refusal([*tls, "put", "key", "value"], cluster.client(WITNESS)), IS_WITNESS)
+    cluster.kill(1)
+    wait_until("a write succeeds", lambda: etcdctl([*root, "put", "key", "value"], cluster.client(0)).returncode == 0)
+
+
+def upgrade_with_a_waiting_witness(cluster, leader):
+    """The second member has the older version."""
+    cluster.flags += TIMING
+    cluster.command = lambda member: [OLDER if member == 1 else cluster.program]
+    start_without_witness(cluster, 0)
+    start_without_witness(cluster, 1)
+    cluster.wait_until_healthy(0)
+    cluster.wait_until_healthy(1)
+    must(["move-leader", id_of(cluster, leader)], f"{cluster.client(0)},{cluster.client(1)}")
+    add_witness(cluster)
+    wait_until("the witness says why it waits", lambda: "0.3.0 or later" in cluster.log(WITNESS))
+    for number in range(40):
+        must(["put", "key", str(number)], cluster.client(number % 2))
+        same(listed(cluster)[cluster.peer(WITNESS)].get("isLearner"), True)
+    same([process.poll() for process in cluster.processes], [None] * 3)
+    same(fetch(f"{cluster.client_url(WITNESS)}/readyz")[0], 503)
+
+    cluster.terminate(1)
+    cluster.command = lambda member: [cluster.program]
+    start_without_witness(cluster, 1)
+    await_ready_witness(cluster)
+    wait_until("the witness is accepted", lambda: is_accepted(cluster))
+    cluster.kill(0)
+    cluster.wait_until_healthy(1)
+    same(must(["get", "key", "--print-value-only"], cluster.client(1)), "39\n")
+
+
+def a_witness_waits_for_the_upgrade_of_a_follower(cluster):
+    upgrade_with_a_waiting_witness(cluster, leader=0)
+
+
+def a_witness_waits_for_the_upgrade_of_the_leader(cluster):
+    upgrade_with_a_waiting_witness(cluster, leader=1)
+
+
+CASES = [a_witness_serves_monitoring_and_refuses_clients, the_leader_shows_when_writes_are_in_one_site,
+         data_members_do_not_take_a_witness_for_a_copy, a_witness_joins_a_cluster_with_tls_and_authentication,
+         a_witness_notifies_systemd_and_keeps_its_role, a_late_witness_does_not_hold_back_the_feature_level,
+         a_witness_refuses_a_directory_of_etcd]
+UPGRADE_CASES = [a_witness_waits_for_the_upgrade_of_a_follower, a_witness_waits_for_the_upgrade_of_the_leader]
+
+
+def main():
+    global OLDER  # pylint: disable=global-statement
+    parser = argparse.ArgumentParser(add_help=False)
+    parser.add_argument("--older", help="kvstore 0.2.0: the program, or the commit to build it from")
+    OLDER = parser.parse_known_args()[0].older
+    if OLDER and not os.path.isfile(OLDER):
+        built = subprocess.run([pages.ROOT / "tests/scenario/released.sh", OLDER], stdout=subprocess.PIPE, text=True, check=False)
+        if built.returncode != 0:
+            return built.returncode
+        OLDER = built.stdout.strip()
+    return run(UPGRADE_CASES if OLDER else CASES, __doc__, "witnesses.data", parents=[parser])
+
+
+if __name__ == "__main__":
+    sys.exit(main())
