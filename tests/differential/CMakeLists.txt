@@ -2,7 +2,8 @@
 find_package(rapidcheck REQUIRED)
 add_executable(differential
   auth_comparison.cpp auth_model.cpp auth_server.cpp auth_step.cpp known_auth_differences.cpp
-  known_differences.cpp main.cpp operation.cpp server.cpp ../jepsen-lite/cluster.cpp ../jepsen-lite/program.cpp ../unit/kvstore/random_requests.cpp)
+  known_differences.cpp main.cpp operation.cpp server.cpp ../jepsen-lite/cluster.cpp ../jepsen-lite/metrics.cpp
+  ../jepsen-lite/program.cpp ../unit/kvstore/random_requests.cpp)
 target_include_directories(differential PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(differential PRIVATE kvstore_client kvstore_state_machine raftkit_warnings rapidcheck)
 raftkit_test_code(differential)

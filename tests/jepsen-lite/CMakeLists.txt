@@ -10,9 +10,10 @@ add_executable(jepsen-lite
   certificate_faults.cpp certificates.cpp client.cpp cluster.cpp fault.cpp lease_holders.cpp lists.cpp machine_faults.cpp
   machines.cpp main.cpp nemesis.cpp network.cpp network_faults.cpp options.cpp power_disk.cpp process_faults.cpp program.cpp
   coordination.cpp lock_holders.cpp service_check.cpp rights.cpp rights_check.cpp rights_root.cpp rights_user.cpp
-  registers.cpp replacement.cpp storm.cpp switch.cpp transfers.cpp watchers.cpp workload.cpp)
+  registers.cpp replacement.cpp storm.cpp switch.cpp transfers.cpp watchers.cpp workload.cpp
+  metrics.cpp reliance.cpp site_faults.cpp survivor_client.cpp)
 target_include_directories(jepsen-lite PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
-target_link_libraries(jepsen-lite PRIVATE raftkit::testing kvstore_client raftkit_warnings)
+target_link_libraries(jepsen-lite PRIVATE raftkit::testing kvstore_client OpenSSL::Crypto raftkit_warnings)
 raftkit_test_code(jepsen-lite)
 if(NOT RAFTKIT_SANITIZE)  # a sanitizer wants to be loaded first
   add_library(slow_disk MODULE slow_disk.cpp)
@@ -23,7 +24,7 @@ endif()
 raftkit_unit_test(rights_check SOURCES rights_check.cpp rights_check_test.cpp)
 
 # A long lane, built and run by hand: see docs/testing.md.
-add_executable(kill-leaders EXCLUDE_FROM_ALL cluster.cpp kill_leaders.cpp program.cpp)
+add_executable(kill-leaders EXCLUDE_FROM_ALL cluster.cpp kill_leaders.cpp metrics.cpp program.cpp)
 target_include_directories(kill-leaders PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(kill-leaders PRIVATE kvstore_client raftkit_warnings)
 
@@ -59,17 +60,38 @@ jepsen_test(faults kvstore linearizable --seconds 15 --faults all --members 3)
 # One round each. The first disk that hangs is the leader's.
 jepsen_test(late_member kvstore linearizable --faults late-member --workloads leases,locks,watches --members 3 --seconds 1)
 jepsen_test(hanging_disk kvstore linearizable --faults hanging-disk --workloads leases,locks,watches --members 3 --seconds 1)
+# With this seed a new member makes its first TLS connections while its clock is two hours behind.
+jepsen_test(new_member_with_late_clock kvstore linearizable
+            --faults members,certificates,clock --workloads leases --members 3 --seconds 1 --seed 6)
 jepsen_test(rights kvstore linearizable --workloads rights --seconds 12)
+# Two sites and a witness. A busy machine can delay any write, so only the long runs limit the time for which writes stop.
+jepsen_test(site_loss kvstore linearizable --witness yes --members 3 --faults site --seconds 10)
 jepsen_test(notices_stolen_locks kvstore_wrong_stolen_locks locks --workloads locks --seconds 1)
 jepsen_test(notices_early_acknowledgement kvstore_wrong_early_acknowledgement registers --seconds 6)
-jepsen_test(notices_local_reads kvstore_wrong_local_reads registers --seconds 6)
+# Without a partition, a member is so rarely behind that one run in six saw no stale read.
+jepsen_test(notices_local_reads kvstore_wrong_local_reads registers
+            --faults partition --members 3 --workloads registers --seconds 6)
 # A member that is cut off has old leases and lists for all that time.
 jepsen_test(notices_late_members kvstore_wrong_local_reads lists,transfers,leases
-            --faults partition --members 3 --seconds 8 --seed 4)
+            --faults partition --members 3 --seconds 16 --seed 4)
 jepsen_test(notices_torn_transactions kvstore_wrong_torn_transactions transfers --seconds 2)
 jepsen_test(notices_wrong_watches kvstore_wrong_watches watches --seconds 6)
 
-# Only `ctest -C long` runs this one.
+# Only `ctest -C long` runs these.
+foreach(members IN ITEMS 3 5)
+  set(with_witness $<TARGET_FILE:jepsen-lite> --server $<TARGET_FILE:kvstore> --witness yes --members ${members})
+  raftkit_test_ports(port)
+  raftkit_cluster_test(site_loss_${members} TIMEOUT 600  # 3000 ms are three election timeouts.
+    COMMAND ${with_witness} --faults site --longest-gap 3000 --seconds 120
+            --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/site_loss_${members}.data
+    CONFIGURATIONS long)
+  set_tests_properties(cluster/site_loss_${members} PROPERTIES RUN_SERIAL ON)
+  raftkit_test_ports(port)
+  raftkit_cluster_test(witness_under_faults_${members} TIMEOUT 600
+    COMMAND ${with_witness} --faults all --seconds 90
+            --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/witness_under_faults_${members}.data
+    CONFIGURATIONS long)
+endforeach()
 raftkit_test_ports(port)
 raftkit_cluster_test(rights_under_faults TIMEOUT 600
   COMMAND $<TARGET_FILE:jepsen-lite> --server $<TARGET_FILE:kvstore> --workloads rights --faults all --members 3 --seconds 90

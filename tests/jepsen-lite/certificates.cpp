@@ -3,8 +3,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "jepsen-lite/program.hpp"
-#include "jepsen-lite/unavailable.hpp"
+#include "jepsen-lite/machines.hpp"
 
 namespace raftkit::jepsen {
 
@@ -12,14 +11,19 @@ namespace {
 
 const std::string kBundle = "trusted.pem";
 
+/// A member whose clock has jumped back would rightly refuse a certificate that begins now.
+test::CertificateForm valid_on_every_clock() {
+  return {.from = -(kLongestClockJump + std::chrono::hours(1))};
+}
+
 }  // namespace
 
 Certificates::Certificates(std::string directory, std::vector<std::string> addresses)
     : directory_(std::move(directory)), addresses_(std::move(addresses)) {
   std::filesystem::create_directories(directory_);
-  make_authority(authority());
-  make_authority("stranger");
-  trust({authority()});
+  authority_ = make_authority();
+  stranger_ = make_authority();
+  replace(kBundle, test::certificate_text(authority_));
   for (std::size_t member = 0; member < addresses_.size(); ++member)
     renew(member);
 }
@@ -31,85 +35,33 @@ void Certificates::add_flags(std::size_t member, std::map<std::string, std::stri
 }
 
 void Certificates::begin_change_of_authority() {
-  const std::string before = authority();
-  ++authority_;
-  make_authority(authority());
-  trust({before, authority()});
+  const std::string before = test::certificate_text(authority_);
+  authority_ = make_authority();
+  replace(kBundle, before + test::certificate_text(authority_));
 }
 
 void Certificates::end_change_of_authority() {
-  trust({authority()});
+  replace(kBundle, test::certificate_text(authority_));
 }
 
-void Certificates::make_authority(const std::string& name) {
-  openssl({"req",
-           "-x509",
-           "-newkey",
-           "ec",
-           "-pkeyopt",
-           "ec_paramgen_curve:P-256",
-           "-nodes",
-           "-days",
-           "30",
-           "-subj",
-           "/CN=" + name,
-           "-keyout",
-           path(name + ".key"),
-           "-out",
-           path(name + ".pem")});
+test::Issued Certificates::make_authority() {
+  return pki_.make_ca("CN=authority" + std::to_string(authorities_++), valid_on_every_clock());
 }
 
-void Certificates::trust(const std::vector<std::string>& authorities) {
-  const std::string fresh = path("fresh.pem");
-  {
-    std::ofstream bundle(fresh);
-    for (const std::string& each : authorities)
-      bundle << std::ifstream(path(each + ".pem")).rdbuf();
-  }
-  std::filesystem::rename(fresh, path(kBundle));
-}
-
-void Certificates::issue(std::size_t member, const std::string& authority) {
+void Certificates::issue(std::size_t member, const test::Issued& authority) {
   const std::string name = "n" + std::to_string(member);
-  openssl({"req",
-           "-newkey",
-           "ec",
-           "-pkeyopt",
-           "ec_paramgen_curve:P-256",
-           "-nodes",
-           "-subj",
-           "/CN=" + name,
-           "-addext",
-           "subjectAltName=IP:" + addresses_[member],
-           "-keyout",
-           path("fresh.key"),
-           "-out",
-           path("fresh.csr")});
-  openssl({"x509",
-           "-req",
-           "-in",
-           path("fresh.csr"),
-           "-CA",
-           path(authority + ".pem"),
-           "-CAkey",
-           path(authority + ".key"),
-           "-CAcreateserial",
-           "-days",
-           "30",
-           "-copy_extensions",
-           "copy",
-           "-out",
-           path("fresh.pem")});
-  std::filesystem::rename(path("fresh.key"), path(name + ".key"));
-  std::filesystem::rename(path("fresh.pem"), path(name + ".pem"));
+  test::CertificateForm form = valid_on_every_clock();
+  form.subject = "CN=" + name;
+  form.extensions["subjectAltName"] = "IP:" + addresses_[member];
+  const test::Issued issued = pki_.make(form, &authority);
+  replace(name + ".key", test::key_text(issued));
+  replace(name + ".pem", test::certificate_text(issued));
 }
 
-void Certificates::openssl(std::vector<std::string> words) const {
-  const std::string log = path("openssl.log");
-  words.insert(words.begin(),
-               {"sh", "-c", R"(log=$1; shift; openssl "$@" >>"$log" 2>&1)", "sh", log});
-  if (!succeeds(std::move(words)))
-    throw Unavailable("openssl failed, see " + log + " (Debian package openssl)");
+void Certificates::replace(const std::string& name, const std::string& text) const {
+  const std::string fresh = path("fresh");
+  std::ofstream(fresh) << text;
+  std::filesystem::rename(fresh, path(name));
 }
 
 }  // namespace raftkit::jepsen

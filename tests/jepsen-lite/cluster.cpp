@@ -1,6 +1,7 @@
 #include "jepsen-lite/cluster.hpp"
 
 #include <csignal>
+#include <cstdio>
 #include <cstdlib>
 #include <fcntl.h>
 #include <filesystem>
@@ -16,6 +17,7 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include "jepsen-lite/metrics.hpp"
 #include "jepsen-lite/program.hpp"
 #include "jepsen-lite/token.hpp"
 
@@ -124,6 +126,9 @@ Launch Cluster::launch(std::size_t member) const {
   if (options_.equip) options_.equip(member, launch);
   for (const auto& [flag, value] : changed_flags_[member])
     launch.flags[flag] = value;
+  if (is_witness(member)) launch.flags["witness"] = "true";
+  if (has_witness() && launch.flags["initial-cluster-state"] == "new")
+    launch.flags["initial-witnesses"] = "n" + std::to_string(data_members());
   return launch;
 }
 
@@ -155,13 +160,41 @@ void Cluster::start(std::size_t member) {
 void Cluster::check_running() {
   for (std::size_t member = 0; member < size(); ++member) {
     int status = 0;
-    if (!is_running(member) || waitpid(*processes_[member], &status, WNOHANG) <= 0) continue;
+    if (!is_running(member) || full_disks_.contains(member)) continue;
+    if (waitpid(*processes_[member], &status, WNOHANG) <= 0) continue;
     processes_[member].reset();
+    if (WIFEXITED(status) && ran_out_of_space(member)) {
+      std::printf("n%zu has exited on a full disk, and starts again\n", member);
+      start(member);
+      continue;
+    }
     const std::string how = WIFSIGNALED(status) ? "signal " + std::to_string(WTERMSIG(status))
                                                 : "status " + std::to_string(WEXITSTATUS(status));
     throw MemberEnded("n" + std::to_string(member) + " ended by itself with " + how + ", see " +
                       log_file(member));
   }
+}
+
+void Cluster::set_disk_full(std::size_t member, bool is_full) {
+  if (is_full) {
+    full_disks_.insert(member);
+  } else {
+    full_disks_.erase(member);
+  }
+}
+
+bool Cluster::ran_out_of_space(std::size_t member) const {
+  std::ifstream log(log_file(member));
+  std::string previous;
+  bool is_reason = false;
+  for (std::string line; std::getline(log, line); previous = line) {
+    if (line.find("| server_failed: ") != std::string::npos) {
+      is_reason = line.find("No space left on device") != std::string::npos;
+    } else if (previous.find("| stopped: ") != std::string::npos) {
+      is_reason = false;  // the line is from a later start
+    }
+  }
+  return is_reason;
 }
 
 void Cluster::kill(std::size_t member) {
@@ -204,7 +237,7 @@ std::optional<std::uint32_t> Cluster::hash(std::size_t member) {
 }
 
 std::optional<std::size_t> Cluster::leader() {
-  for (std::size_t member = 0; member < size(); ++member) {
+  for (std::size_t member = 0; member < data_members(); ++member) {
     if (!is_running(member)) continue;
     const auto seen = status(member);
     if (seen && seen->leader() == seen->header().member_id()) return member;
@@ -212,12 +245,33 @@ std::optional<std::size_t> Cluster::leader() {
   return std::nullopt;
 }
 
+std::optional<double> Cluster::metric(std::size_t member, const std::string& name) const {
+  return read_metric(endpoint(member), name, token_);
+}
+
+void Cluster::await(const std::string& what, const std::function<bool()>& condition) {
+  const auto deadline = steady_clock::now() + std::chrono::minutes(1);
+  while (!condition()) {
+    check_running();
+    if (steady_clock::now() > deadline) {
+      throw std::runtime_error("not within a minute: " + what + "; see the logs in " +
+                               options_.directory);
+    }
+    std::this_thread::sleep_for(kPoll);
+  }
+}
+
+bool Cluster::knows_leader(std::size_t member) {
+  if (is_witness(member)) return metric(member, "etcd_server_has_leader") == 1;
+  const auto seen = status(member);
+  return seen && seen->leader() != 0;
+}
+
 void Cluster::wait_until_serving(std::size_t member, std::chrono::seconds limit) {
   const auto deadline = steady_clock::now() + limit;
   while (steady_clock::now() < deadline) {
     check_running();
-    const auto seen = status(member);
-    if (seen && seen->leader() != 0) return;
+    if (knows_leader(member)) return;
     std::this_thread::sleep_for(kPoll);
   }
   throw std::runtime_error("n" + std::to_string(member) + " does not serve, see " +

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <stdexcept>
 #include <string>
 #include <sys/types.h>
@@ -32,6 +33,7 @@ struct ClusterOptions {
   std::vector<std::string> addresses = {};  ///< one for each; empty: all are at 127.0.0.1
   std::string peer_scheme = "http";
   std::function<void(std::size_t, Launch&)> equip = {};  ///< changes how a member is started
+  bool has_witness = false;                              ///< the last member is a witness
 };
 
 /// A member ended without having been asked to.
@@ -53,6 +55,10 @@ class Cluster {
   ~Cluster();  // ends the processes
 
   [[nodiscard]] std::size_t size() const { return processes_.size(); }
+  /// Returns the number of members that serve clients. They come before the witness.
+  [[nodiscard]] std::size_t data_members() const { return size() - (has_witness() ? 1 : 0); }
+  [[nodiscard]] bool has_witness() const { return options_.has_witness; }
+  [[nodiscard]] bool is_witness(std::size_t member) const { return member >= data_members(); }
   [[nodiscard]] std::string endpoint(std::size_t member) const;
   [[nodiscard]] std::string log_file(std::size_t member) const;
   [[nodiscard]] std::string peer_url(std::size_t member) const;
@@ -70,6 +76,9 @@ class Cluster {
   void start(std::size_t member);
   /// Throws MemberEnded if one that should run does not.
   void check_running();
+  /// A member may exit if a write to its store finds the disk full. check_running() then starts it
+  /// again, as soon as the disk has space.
+  void set_disk_full(std::size_t member, bool is_full);
   /// SIGKILL, and waits until the process is gone.
   void kill(std::size_t member);
   /// SIGSTOP: it stands still, but keeps its memory and its connections. It can be killed, too.
@@ -83,19 +92,27 @@ class Cluster {
 
   /// Asks the members that run; empty if none leads or the answer takes too long.
   [[nodiscard]] std::optional<std::size_t> leader();
-  /// Throws if the member does not serve within `limit`.
+  /// Throws if the member does not serve within `limit`. A witness only has to know a leader.
   void wait_until_serving(std::size_t member, std::chrono::seconds limit);
   [[nodiscard]] std::optional<etcdserverpb::StatusResponse> status(std::size_t member);
   /// Of all that it holds.
   [[nodiscard]] std::optional<std::uint32_t> hash(std::size_t member);
+  /// Returns nothing if the member does not answer.
+  [[nodiscard]] std::optional<double> metric(std::size_t member, const std::string& name) const;
+  /// Polls `condition`. Throws std::runtime_error with `what` if it does not hold within a minute.
+  void await(const std::string& what, const std::function<bool()>& condition);
 
  private:
+  [[nodiscard]] bool knows_leader(std::size_t member);
+  /// Returns whether the member's log names a full disk as the reason for its last exit.
+  [[nodiscard]] bool ran_out_of_space(std::size_t member) const;
   [[nodiscard]] std::string address(std::size_t member) const;
 
   ClusterOptions options_;
   std::vector<std::optional<pid_t>> processes_;
   std::vector<std::map<std::string, std::string>> changed_flags_;
   std::vector<std::unique_ptr<etcdserverpb::Maintenance::Stub>> maintenance_;
+  std::set<std::size_t> full_disks_;
   std::string token_;
 };
 

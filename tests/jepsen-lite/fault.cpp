@@ -21,6 +21,7 @@ const std::vector<FaultKind>& fault_kinds() {
       {"full-disk", Equipment::disks, true, make_full_disk},
       {"kill", Equipment::none, true, make_kill},
       {"power", Equipment::disks, true, make_power_cut},
+      {"site", Equipment::network_and_disks, true, make_site_loss, true},
   };
   return kinds;
 }

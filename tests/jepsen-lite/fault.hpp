@@ -20,9 +20,14 @@
 // * late-member: the same, as a voter or a learner, but the new one starts only when the fault ends
 // * certificates: members, which speak TLS with each other then, get new certificates, some that
 //   others do not trust, or another authority; connections are reset, so that new ones use them
-//   (openssl; without root they are not reset)
+//   (without root they are not reset)
+// * site: with --witness only, and never together with another fault. While both sites are in step,
+//   the leader's site, the other site or the witness is killed, loses power, freezes or is cut off,
+//   or the link between the sites fails. Writes must resume, and a lease and a watch must survive.
+//   Sometimes the remaining site restarts too (root, e2fsprogs, loop devices)
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -58,12 +63,16 @@ class Fault {
   [[nodiscard]] virtual std::optional<std::vector<std::size_t>> impaired() const {
     return std::nullopt;
   }
+  /// After the last round: prints what the fault has measured. Returns whether that is acceptable.
+  [[nodiscard]] virtual bool report() const { return true; }
 };
 
 /// What faults have to do with. All of it outlives them.
 struct Scene {
   Cluster& cluster;
   Machines& machines;
+  /// The longest time for which the loss of a site may stop writes; empty: it is only printed.
+  std::optional<std::chrono::milliseconds> longest_gap = {};
 };
 
 /// The kind of fault, and what it needs. One at most of those that are `exclusive` happens at a
@@ -73,6 +82,8 @@ struct FaultKind {
   Equipment equipment = Equipment::none;
   bool is_exclusive = false;
   std::unique_ptr<Fault> (*make)(Scene scene) = nullptr;
+  /// It needs a cluster with a witness, and a round without other faults.
+  bool is_about_sites = false;
 };
 
 /// In the order in which those of one moment begin.
@@ -96,5 +107,6 @@ std::unique_ptr<Fault> make_clock_jump(Scene scene);
 std::unique_ptr<Fault> make_replacement(Scene scene);
 std::unique_ptr<Fault> make_late_member(Scene scene);
 std::unique_ptr<Fault> make_new_certificates(Scene scene);
+std::unique_ptr<Fault> make_site_loss(Scene scene);
 
 }  // namespace raftkit::jepsen

@@ -76,13 +76,17 @@ class FullDisk final : public MachineFault {
 
   std::string begin(Random& random) override {
     choose(random);
-    for (const std::size_t member : members())
+    for (const std::size_t member : members()) {
+      scene().cluster.set_disk_full(member, true);
       scene().machines.disk(member).fill();
+    }
     return names_of(members());
   }
   void end() override {
-    for (const std::size_t member : members())
+    for (const std::size_t member : members()) {
       scene().machines.disk(member).make_room();
+      scene().cluster.set_disk_full(member, false);
+    }
   }
 };
 
@@ -114,7 +118,8 @@ class ClockJump final : public MachineFault {
   using MachineFault::MachineFault;
 
   std::string begin(Random& random) override {
-    const std::chrono::seconds distance(1 + random() % 7200);
+    constexpr std::uint64_t longest = std::chrono::seconds(kLongestClockJump).count();
+    const std::chrono::seconds distance(1 + random() % longest);
     const std::chrono::seconds offset = random() % 2 == 0 ? distance : -distance;
     choose(random);
     for (const std::size_t member : members())

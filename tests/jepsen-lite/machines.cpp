@@ -56,6 +56,9 @@ void Machines::provide(Equipment equipment) {
       return;
     case Equipment::disks:
       return provide_disks();
+    case Equipment::network_and_disks:
+      provide(Equipment::network);
+      return provide_disks();
     case Equipment::slow_disks:
       return provide_slow_disks();
     case Equipment::clocks:

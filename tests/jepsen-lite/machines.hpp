@@ -16,8 +16,18 @@
 
 namespace raftkit::jepsen {
 
+inline constexpr std::chrono::hours kLongestClockJump{2};
+
 /// What a kind of fault needs.
-enum class Equipment : std::uint8_t { none, network, disks, slow_disks, clocks, certificates };
+enum class Equipment : std::uint8_t {
+  none,
+  network,
+  disks,
+  network_and_disks,
+  slow_disks,
+  clocks,
+  certificates
+};
 
 /// One for each member, all of them in namespaces of this process, with a network between them
 /// where that is possible. Outlives the members. Owner: one thread, the first one.

@@ -23,6 +23,8 @@
 // member or most of them are killed, or the leader stops for a while. The run counts only if half
 // of the operations overlap, some outcomes are unknown, and a leader was killed.
 //
+// With --witness the last member is a witness. It suffers the same faults, but has no clients.
+//
 // With --power-cuts the data of all servers are on one ext4 file system in a file, which is shut
 // down without writing its journal, amid their writes, and mounted again.
 #include <algorithm>
@@ -66,7 +68,7 @@ class Clients {
  public:
   Clients(const Options& options, Cluster& cluster) {
     std::vector<std::string> endpoints;
-    for (std::size_t i = 0; i < cluster.size(); ++i)
+    for (std::size_t i = 0; i < cluster.data_members(); ++i)
       endpoints.push_back(cluster.endpoint(i));
     const std::map<std::string, std::function<std::unique_ptr<Witness>()>> kinds = {
         {"registers",
@@ -171,7 +173,7 @@ bool members_agree(Cluster& cluster) {
   const auto latest = steady_clock::now() + seconds(30);
   while (steady_clock::now() < latest) {
     std::set<std::uint32_t> hashes;
-    for (std::size_t member = 0; member < cluster.size(); ++member)
+    for (std::size_t member = 0; member < cluster.data_members(); ++member)
       hashes.insert(cluster.hash(member).value_or(member));
     if (hashes.size() == 1) return true;
     std::this_thread::sleep_for(std::chrono::milliseconds(200));
@@ -235,10 +237,12 @@ int run(const Options& options) {
   // A server that is wrong on purpose has to be noticed by the workloads.
   ServiceCheck* const check = options.convinced.empty() ? &service : nullptr;
   bool is_meaningful = false;
+  bool is_timely = true;
   try {
     if (machines) {
-      Storm storm({cluster, *machines}, faults, options.seed, check);
+      Storm storm({cluster, *machines, options.longest_gap}, faults, options.seed, check);
       strike_with_storm(storm, options);
+      is_timely = storm.report();
       is_meaningful = true;
     } else {
       Nemesis nemesis(cluster, options.seed);
@@ -252,7 +256,8 @@ int run(const Options& options) {
     return 0;
   }
   if (check != nullptr) check->finish();
-  return judge(clients, cluster, options, is_meaningful);
+  const int verdict = judge(clients, cluster, options, is_meaningful);
+  return is_timely ? verdict : 1;
 }
 
 }  // namespace

@@ -60,6 +60,26 @@ std::vector<std::string> parse_verdict(const std::string& value) {
   return parse_workloads(value == "violation" ? "registers" : value);
 }
 
+bool parse_witness(const std::string& value) {
+  if (value != "yes" && value != "no")
+    throw std::invalid_argument("--witness " + value + ": use yes or no");
+  return value == "yes";
+}
+
+/// Without a witness, `--faults all` leaves out the faults that need one.
+void fit_to_witness(Options& options, bool wants_all_faults) {
+  const std::size_t members = options.cluster.members;
+  if (options.cluster.has_witness) {
+    if (members >= 3 && members % 2 == 1) return;
+    throw std::invalid_argument("--members " + std::to_string(members) +
+                                ": two equal sites and a witness need an odd number, at least 3");
+  }
+  const auto removed =
+      std::erase_if(options.faults, [](const FaultKind& kind) { return kind.is_about_sites; });
+  if (removed > 0 && !wants_all_faults)
+    throw std::invalid_argument("--faults site: add --witness yes");
+}
+
 /// What was not said depends on what was.
 void complete(Options& options, bool has_members) {
   if (options.cluster.server.empty()) throw std::invalid_argument("--server is missing");
@@ -87,6 +107,12 @@ Options parse_options(int argc, char** argv) {
          options.cluster.first_port = static_cast<std::uint16_t>(std::stoul(value));
        }},
       {"--members", [&](const std::string& value) { options.cluster.members = std::stoul(value); }},
+      {"--witness",
+       [&](const std::string& value) { options.cluster.has_witness = parse_witness(value); }},
+      {"--longest-gap",
+       [&](const std::string& value) {
+         options.longest_gap = std::chrono::milliseconds(std::stoul(value));
+       }},
       {"--faults", [&](const std::string& value) { options.faults = parse_faults(value); }},
       {"--workloads",
        [&](const std::string& value) { options.workloads = parse_workloads(value); }},
@@ -108,6 +134,7 @@ Options parse_options(int argc, char** argv) {
     known->second(given[flag]);
   }
   complete(options, given.contains("--members"));
+  fit_to_witness(options, given["--faults"] == "all");
   return options;
 }
 
@@ -124,6 +151,9 @@ std::string usage() {
   --workloads NAME,...  what clients do: all (default), or some of registers, lists, transfers,
                         leases, locks, watches; or rights alone, which enables authentication
   --members N           (default: 3, and 5 with --faults)
+  --witness yes|no      whether the last member is a witness. The others then form two sites, and
+                        clients use only them. The fault site needs it (default: no)
+  --longest-gap MS      fail if the fault site stops writes for longer (default: only print the times)
   --directory DIR       for data and logs, not in memory; removed first, and after a
                         run with the expected verdict (default: ./jepsen-lite.data)
   --port N              first of two ports for each member (default: 24790)

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,7 @@ struct Options {
   std::uint64_t seed = 0;
   /// The workloads that have to see a violation; empty: none may.
   std::vector<std::string> convinced;
+  std::optional<std::chrono::milliseconds> longest_gap;  ///< see Scene
 
   /// The workload `rights` enables authentication, so it runs without the anonymous workloads.
   [[nodiscard]] bool has_auth() const { return workloads == std::vector<std::string>{"rights"}; }

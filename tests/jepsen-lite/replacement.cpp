@@ -73,14 +73,22 @@ class Roster {
       request.set_id(find(url).value_or(0));
       etcdserverpb::MemberPromoteResponse response;
       refusal_ = stub_->MemberPromote(&context, request, &response).error_message();
-      const auto all = members();
-      return std::none_of(all.begin(), all.end(), [](const etcdserverpb::Member& each) {
-        return each.islearner();
-      });
+      return !has_learner();
     });
   }
 
+  /// A learner that is started as a witness has itself converted.
+  void await_conversion(const std::string& url) {
+    until("see " + url + " become a witness", [&] { return !has_learner(); });
+  }
+
  private:
+  bool has_learner() {
+    const auto all = members();
+    return std::any_of(
+        all.begin(), all.end(), [](const etcdserverpb::Member& each) { return each.islearner(); });
+  }
+
   void prepare(grpc::ClientContext& context) const {
     set_deadline(context);
     add_token(context, token_);
@@ -119,7 +127,7 @@ class Replacement final : public Fault {
     const std::size_t some = random() % cluster_.size();
     const bool is_leader = random() % 2 == 0;
     member_ = is_leader ? cluster_.leader().value_or(some) : some;
-    is_learner_ = is_late_ && random() % 2 == 0;
+    is_learner_ = (is_late_ && random() % 2 == 0) || cluster_.is_witness(member_);
     Roster roster = roster_of_another();
     roster.remove(cluster_.peer_url(member_));
     cluster_.kill(member_);
@@ -129,6 +137,7 @@ class Replacement final : public Fault {
     if (is_late_)
       return name + (is_learner_ ? " is a learner" : " is a voter") + " not started yet";
     join(member_, roster.members());
+    if (is_learner_) make_voter(roster);
     return name + " is new";
   }
   /// The new one stays.
@@ -138,7 +147,7 @@ class Replacement final : public Fault {
     if (!is_late_) return;
     Roster roster = roster_of_another();
     join(member_, roster.members());
-    if (is_learner_) roster.promote(cluster_.peer_url(member_));
+    if (is_learner_) make_voter(roster);
   }
   [[nodiscard]] std::optional<std::vector<std::size_t>> impaired() const override {
     return is_late_ ? std::vector{member_} : std::vector<std::size_t>();
@@ -146,7 +155,14 @@ class Replacement final : public Fault {
 
  private:
   [[nodiscard]] Roster roster_of_another() const {
-    return Roster(cluster_.endpoint((member_ + 1) % cluster_.size()), cluster_.token());
+    return Roster(cluster_.endpoint((member_ + 1) % cluster_.data_members()), cluster_.token());
+  }
+
+  void make_voter(Roster& roster) const {
+    if (cluster_.is_witness(member_))
+      roster.await_conversion(cluster_.peer_url(member_));
+    else
+      roster.promote(cluster_.peer_url(member_));
   }
 
   void join(std::size_t member, const std::vector<etcdserverpb::Member>& members) {

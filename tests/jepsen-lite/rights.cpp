@@ -136,7 +136,7 @@ void Rights::add_flags(Launch& launch) {
 }
 
 Rights::Rights(Cluster& cluster, std::uint64_t seed) {
-  for (std::size_t member = 0; member < cluster.size(); ++member) {
+  for (std::size_t member = 0; member < cluster.data_members(); ++member) {
     endpoints_.push_back(cluster.endpoint(member));
     log_files_.push_back(cluster.log_file(member));
   }
@@ -148,7 +148,7 @@ Rights::Rights(Cluster& cluster, std::uint64_t seed) {
             .emplace_back(std::make_unique<Administrator>(*this, number, cluster.token(), seeds()))
             .get();
     threads_.emplace_back([administrator] { administrator->run(); });
-    for (std::size_t member = 0; member < cluster.size(); ++member) {
+    for (std::size_t member = 0; member < cluster.data_members(); ++member) {
       threads_.emplace_back(
           [=, this, own_seed = seeds()] { use(*administrator, member, own_seed); });
       threads_.emplace_back([=, this] { watch(*administrator, member); });

@@ -25,7 +25,7 @@ std::string failure_of(const std::string& step, const grpc::Status& status) {
 }  // namespace
 
 ServiceCheck::ServiceCheck(Cluster& cluster) : cluster_(cluster) {
-  for (std::size_t member = 0; member < cluster.size(); ++member)
+  for (std::size_t member = 0; member < cluster.data_members(); ++member)
     members_.emplace_back(cluster.endpoint(member), cluster.token());
 }
 

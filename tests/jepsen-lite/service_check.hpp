@@ -20,9 +20,9 @@ class ServiceCheck {
   /// `cluster` must outlive it.
   explicit ServiceCheck(Cluster& cluster);
 
-  /// At each member except those in `impaired`, a lease is granted, renewed and revoked, a lock is
-  /// taken, and a watch delivers a put. Throws std::runtime_error with the member and the step if
-  /// that has not happened within `limit` at one of them.
+  /// At each data member except those in `impaired`, a lease is granted, renewed and revoked, a
+  /// lock is taken, and a watch delivers a put. Throws std::runtime_error with the member and the
+  /// step if that has not happened within `limit` at one of them.
   void require(std::chrono::seconds limit, const std::vector<std::size_t>& impaired = {});
   /// Waits until the locks of attempts that failed have expired, so that no key changes afterwards.
   void finish();

@@ -31,6 +31,14 @@ Storm::Storm(Scene scene, std::vector<FaultKind> kinds, std::uint64_t seed, Serv
     : cluster_(scene.cluster), service_(service), kinds_(std::move(kinds)), seed_(seed) {
   for (const FaultKind& kind : kinds_)
     faults_.push_back(kind.make(scene));
+  if (cluster_.has_witness()) reliance_.emplace(cluster_).await_in_step();
+}
+
+bool Storm::report() const {
+  bool is_acceptable = true;
+  for (const auto& fault : faults_)
+    is_acceptable = fault->report() && is_acceptable;
+  return is_acceptable;
 }
 
 void Storm::strike() {
@@ -50,8 +58,10 @@ void Storm::strike() {
     say(std::string(kinds_[kind].name) + ": " + faults_[kind]->begin(own_random));
     ++counts_[kinds_[kind].name];
   }
+  // A leader that is cut off relies on the witness a moment later, which excuses nothing.
+  const auto impaired = tolerable_losses(chosen);
   std::this_thread::sleep_for(length);
-  check_healthy_majority(chosen);
+  if (impaired) check_healthy_majority(*impaired);
   for (const std::size_t kind : chosen)
     faults_[kind]->end();
   for (const std::size_t kind : chosen)
@@ -59,16 +69,28 @@ void Storm::strike() {
   recover();
 }
 
-void Storm::check_healthy_majority(const std::vector<std::size_t>& chosen) {
+std::optional<std::vector<std::size_t>> Storm::tolerable_losses(
+    const std::vector<std::size_t>& chosen) const {
   std::set<std::size_t> impaired;
   for (const std::size_t kind : chosen) {
     const auto members = faults_[kind]->impaired();
-    if (!members) return;
+    if (!members) return std::nullopt;
     impaired.insert(members->begin(), members->end());
   }
-  if (service_ == nullptr || 2 * impaired.size() >= cluster_.size()) return;
+  if (2 * impaired.size() >= cluster_.size()) return std::nullopt;
+  std::vector<std::size_t> members(impaired.begin(), impaired.end());
+  // If an impaired leader relied on the witness before, the witness may be ahead of the healthy
+  // data members. It then rightly refuses them the vote that they need.
+  const bool needs_witness = cluster_.data_members() - impaired.size() <= cluster_.size() / 2 &&
+                             !impaired.contains(cluster_.data_members());
+  if (reliance_ && needs_witness && reliance_->has_relied(members)) return std::nullopt;
+  return members;
+}
+
+void Storm::check_healthy_majority(const std::vector<std::size_t>& impaired) {
+  if (service_ == nullptr) return;
   const auto begin = steady_clock::now();
-  service_->require(kLatestTakeover, {impaired.begin(), impaired.end()});
+  service_->require(kLatestTakeover, impaired);
   say("the healthy majority serves after " + std::to_string(since(begin).count()) + " ms more");
 }
 
@@ -81,6 +103,7 @@ std::vector<std::size_t> Storm::choose_kinds(Random& random) const {
   bool has_exclusive = false;
   for (const std::size_t kind : all) {
     if (chosen.size() == number) break;
+    if (kinds_[kind].is_about_sites) return {kind};
     if (kinds_[kind].is_exclusive && has_exclusive) continue;
     has_exclusive = has_exclusive || kinds_[kind].is_exclusive;
     chosen.push_back(kind);
@@ -94,6 +117,7 @@ void Storm::recover() {
   for (std::size_t member = 0; member < cluster_.size(); ++member)
     cluster_.wait_until_serving(member, kLatestRecovery);
   if (service_ != nullptr) service_->require(kLatestRecovery);
+  if (reliance_) reliance_->await_in_step();
   const milliseconds took = since(begin);
   longest_recovery_ = std::max(longest_recovery_, took);
   say("over; all members serve after " + std::to_string(took.count()) + " ms");
