@@ -13,11 +13,12 @@ if(NOT RAFTKIT_SANITIZE)  # sanitizers bring symbols of their own
                                      $<TARGET_FILE:raftkit_hub> $<TARGET_FILE:raftkit_sessions>)
   set_tests_properties(tidy/symbols PROPERTIES LABELS tidy)
 endif()
-foreach(rule IN ITEMS citations links mutants mutexes platform)
+foreach(rule IN ITEMS citations commits links mutants mutexes platform)
   add_test(NAME tidy/${rule}
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/check_${rule}.py ${PROJECT_SOURCE_DIR})
   set_tests_properties(tidy/${rule} PROPERTIES LABELS tidy)
 endforeach()
+set_tests_properties(tidy/commits PROPERTIES SKIP_RETURN_CODE 77)
 set_tests_properties(tidy/layers tidy/functions tidy/format tidy/shell PROPERTIES LABELS tidy)
 add_subdirectory(readme_example)
 
