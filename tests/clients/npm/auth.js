@@ -12,6 +12,9 @@ const OPTIONS = {
   'token-seconds': { type: 'string' }, // how long the members accept a token
 };
 const LASTING_TTL_SECONDS = 12; // outlasts a restart of all members on a busy machine
+// etcd3 repeats a call with an expired token from inside the member's circuit breaker. If that call is the breaker's trial
+// after an outage and the repetition picks the same member, it waits for itself forever. docs/auth.md gives this remedy.
+const WITHOUT_CIRCUIT_BREAKERS = { host: () => ({ execute: async call => call() }) };
 
 class Cluster {
   constructor(endpoints, prefix, options) {
@@ -30,6 +33,7 @@ class Cluster {
       settings.credentials = { rootCertificate: read('ca.pem'), certChain: read(`${user}.pem`), privateKey: read(`${user}.key`) };
     } else if (user) {
       settings.auth = { username: user, password: `password-of-${user}` };
+      settings.faultHandling = WITHOUT_CIRCUIT_BREAKERS;
     }
     return new Etcd3(settings);
   }
