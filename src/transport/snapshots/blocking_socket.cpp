@@ -59,6 +59,9 @@ Result<void> BlockingSocket::wait(short events, std::chrono::milliseconds limit)
 Result<std::size_t> BlockingSocket::send(std::span<const std::byte> bytes,
                                          std::chrono::milliseconds idle) {
   while (true) {
+    // cancel() may not have shut the socket down yet. This thread would then report its own
+    // `stopped` to the peer, which would take it for a refusal instead of a lost connection.
+    if (cancelled_) return Errc::stopped;
     const auto count = ::send(descriptor_, bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
     if (count > 0) return static_cast<std::size_t>(count);
     if (!try_again(errno)) return cancelled_ ? Error(Errc::stopped) : broken(errno);

@@ -258,6 +258,30 @@ TEST_CASE("A group's snapshot is refused on a connection that carries no groups"
   CHECK(receiver.accepted == 0);
 }
 
+TEST_CASE("A cancelled receiver does not tell the sender that it has stopped",
+          "[transport][snapshot]") {
+  std::array<int, 2> ends{};
+  REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends.data()) == 0);
+  // The receiving thread can notice cancel() before the shutdown takes effect. To keep that state,
+  // cancel() shuts down a placeholder, and the real connection then takes its descriptor.
+  const int descriptor = ::socket(AF_UNIX, SOCK_STREAM, 0);
+  {
+    BlockingSocket socket(descriptor, {});
+    socket.cancel();
+    REQUIRE(::dup2(ends[1], descriptor) == descriptor);
+    ::close(ends[1]);
+    Receiver receiver;
+    std::optional<IncomingSnapshot> half;
+    const auto received =
+        receive_snapshot(socket, kSeed, {NodeId{1}, NodeId{2}}, receiver, kLimits, half);
+    REQUIRE(!received);
+    CHECK(received.error() == Errc::stopped);
+  }
+  char byte = 0;
+  CHECK(::recv(ends[0], &byte, 1, 0) == 0);
+  ::close(ends[0]);
+}
+
 TEST_CASE("What fails by itself is not gone on with", "[transport][snapshot]") {
   const std::string content = test::noise(3 * kMiB);
   std::size_t read = 0;
