@@ -109,8 +109,10 @@ class Driver {
   /// transport cannot use a URL) · already_exists (another member has it).
   void request_change(MembershipChange change, ProposeHandler handler);
   /// Makes a voter of a learner once it has caught up. Errors: those of change_membership() ·
-  /// not_caught_up.
+  /// peer_not_found · not_caught_up.
   void promote(NodeId learner, ProposeHandler handler);
+  /// Removes a member. Errors: those of request_change() · peer_not_found.
+  void remove(NodeId member, ProposeHandler handler);
   /// Hands leadership to `target`, or to the voter that is furthest. Answers: ok; not_leader;
   /// transfer_aborted after an election timeout; peer_not_found.
   void transfer_leadership(std::optional<NodeId> target, TransferHandler handler);

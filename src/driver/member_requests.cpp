@@ -48,6 +48,16 @@ void Driver::request_change(MembershipChange change, ProposeHandler handler) {
       });
 }
 
+void Driver::remove(NodeId member, ProposeHandler handler) {
+  const auto propose = [this, member](ProposeHandler done, Index) {
+    if (!membership()->contains(member))
+      return proposals_.refuse(std::move(done), Errc::peer_not_found);
+    request_change({.steps = {{MemberOperation::remove, {.id = member}, true}}}, std::move(done));
+  };
+  if (membership()->contains(member)) return propose(std::move(handler), {});
+  when_up_to_date(std::move(handler), propose);
+}
+
 /// A leader that committed its own removal could acknowledge it before any remaining voter knows of
 /// that. As a follower it hears of the commit only after its successor has synced it.
 void Driver::hand_over_and_change(MembershipChange change, ProposeHandler handler) {
@@ -90,6 +100,8 @@ void Driver::tick_resignations() {
 void Driver::promote(NodeId learner, ProposeHandler handler) {
   constexpr std::size_t most_promotions = 1'000;
   when_up_to_date(std::move(handler), [this, learner](ProposeHandler done, Index commit) {
+    if (!membership()->contains(learner))
+      return proposals_.refuse(std::move(done), Errc::peer_not_found);
     // If this node is the learner, it has just applied all that was committed.
     if (learner == options_.raft.id || !membership()->is_learner(learner))
       return propose_promotion(learner, std::move(done));

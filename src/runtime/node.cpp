@@ -152,14 +152,8 @@ void Node::add_witness_on(const Member& host, detail::Completion<error_code, Nod
 void Node::change_one(MemberOperation operation,
                       NodeId member,
                       detail::Completion<error_code> done) {
-  if (!status().membership->contains(member)) return done(make_error_code(Errc::peer_not_found));
   if (operation == MemberOperation::make_voter) return impl_->promote(member, std::move(done));
-  MembershipChange change;
-  change.steps.push_back({operation, {member, {}, {}, {}, {}}, true});
-  impl_->change_membership(
-      change,
-      {[done = std::move(done)](error_code failed, const MembershipPtr&) mutable { done(failed); },
-       executor()});
+  impl_->remove(member, std::move(done));
 }
 
 void Node::request(NodeId to, Bytes request, detail::Completion<error_code, Bytes> done) {
@@ -252,6 +246,14 @@ void Node::Impl::promote(NodeId learner, detail::Completion<error_code> done) {
   as_request([this, learner, done = std::move(done)]() mutable {
     driver().promote(
         learner,
+        [done = std::move(done)](error_code code, const driver::Proposed&) mutable { done(code); });
+  });
+}
+
+void Node::Impl::remove(NodeId member, detail::Completion<error_code> done) {
+  as_request([this, member, done = std::move(done)]() mutable {
+    driver().remove(
+        member,
         [done = std::move(done)](error_code code, const driver::Proposed&) mutable { done(code); });
   });
 }

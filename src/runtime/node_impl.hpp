@@ -85,6 +85,7 @@ class Node::Impl final : private hub::GroupPorts,
   /// Adds a witness or a learner, under a new ID.
   void add_member(Member member, detail::Completion<error_code, NodeId> done);
   void promote(NodeId learner, detail::Completion<error_code> done);
+  void remove(NodeId member, detail::Completion<error_code> done);
   void request(NodeId to, Bytes request, detail::Completion<error_code, Bytes> done);
   void stop(detail::Completion<error_code> done);
   [[nodiscard]] NodeStatus status() const;

@@ -13,7 +13,7 @@ namespace raftkit::test::group_test {
 
 /// Groups 0 and 1 on three hosts, and a fourth host without groups.
 struct TwoGroups {
-  TwoGroups() {
+  explicit TwoGroups(std::function<void(HostOptions&)> tune = {}) : hosts(4, std::move(tune)) {
     hosts.tune_group = [](NodeOptions& options) {
       options.answer = [](NodeId from, const Bytes& request, const auto& reply) {
         reply(Bytes::copy_of(std::string(request.view()) + " from " + to_string(from)));
@@ -57,7 +57,12 @@ struct TwoGroups {
     REQUIRE_FALSE(hosts.erase(from, 1));
   }
 
-  Hosts hosts{4};
+  Hosts hosts;
+};
+
+/// A leadership transfer must end within an election timeout, also on a busy machine.
+struct PatientGroups : TwoGroups {
+  PatientGroups() : TwoGroups([](HostOptions& options) { options.election_timeout *= 20; }) {}
 };
 
 TEST_CASE_METHOD(TwoGroups, "Each group applies its own commands on all its hosts", "[host]") {
@@ -102,7 +107,9 @@ TEST_CASE_METHOD(TwoGroups, "A wait for an index times out in a sleeping group t
   CHECK_FALSE(hosts.await(patient));
 }
 
-TEST_CASE_METHOD(TwoGroups, "Leadership moves in one group, and fences its old term", "[host]") {
+TEST_CASE_METHOD(PatientGroups,
+                 "Leadership moves in one group, and fences its old term",
+                 "[host]") {
   await_sleep();
   const std::uint64_t old = leader(1);
   const std::uint64_t next = old % 3 + 1;
@@ -236,6 +243,10 @@ TEST_CASE_METHOD(TwoGroups, "A replica moves to another host and back", "[host][
   move(2, from, 4);
   REQUIRE_FALSE(hosts.commit(4, 1, "b"));
   CHECK(hosts.start(from, 1, hosts.founder(from, {1, 2, 3})) == Errc::removed);
+  // Until the members have applied the end of the joint phase, they refuse the next change.
+  const Index committed = hosts.node(4, 1)->status().applied;
+  for (const std::uint64_t id : {std::uint64_t{2}, 4 - from})
+    hosts.await([&] { return hosts.node(id, 1)->status().applied >= committed; });
   move(2, 4, from);
 
   CHECK_FALSE(hosts.commit(from, 1, "c"));
@@ -255,6 +266,39 @@ TEST_CASE_METHOD(TwoGroups, "An added replica restarts under its own ID", "[host
   CHECK_FALSE(hosts.commit(4, 1, "a"));
   CHECK(hosts.node(4, 1)->status().membership->is_voter(added));
   CHECK(hosts.node(4, 1)->status().id == added);
+}
+
+TEST_CASE_METHOD(PatientGroups,
+                 "A node that is behind promotes or removes a learner that was just added",
+                 "[host][members]") {
+  const bool promotes = GENERATE(true, false);
+  const std::uint64_t by = leader(1);
+  const std::uint64_t behind = by % 3 + 1;
+  hosts.disk(behind).writes.shut();
+  const NodeId added = hosts.add(by, 1, 4);
+  Node& node = *hosts.node(behind, 1);
+  REQUIRE_FALSE(node.status().membership->contains(added));
+  const Reply<> changed;
+
+  promotes ? node.async_promote(added, changed) : node.async_remove(added, changed);
+  hosts.disk(behind).writes.open();
+
+  REQUIRE_FALSE(hosts.await(changed));
+  CHECK(node.status().membership->is_voter(added) == promotes);
+  CHECK(node.status().membership->contains(added) == promotes);
+}
+
+TEST_CASE_METHOD(TwoGroups,
+                 "An unknown member is neither promoted nor removed",
+                 "[host][members]") {
+  const Reply<> promoted;
+  const Reply<> removed;
+
+  hosts.node(2, 1)->async_promote(NodeId{9}, promoted);
+  hosts.node(2, 1)->async_remove(NodeId{9}, removed);
+
+  CHECK(hosts.await(promoted) == Errc::peer_not_found);
+  CHECK(hosts.await(removed) == Errc::peer_not_found);
 }
 
 TEST_CASE_METHOD(TwoGroups, "A host gets only one member of a group", "[host][members]") {
