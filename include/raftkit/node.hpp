@@ -385,7 +385,8 @@ class Node {
         std::move(change));
   }
 
-  // The same for one member, in words. Errors: those of async_change_membership().
+  // The same for one member, in words. Errors: those of async_change_membership(). A node catches
+  // up with the leader before it reports peer_not_found, so that error needs a quorum.
 
   /// Adds a member that will be reached at `peer_urls`, with commas between several. It gets the
   /// log and decides nothing until it is promoted. Completes with void(error_code, NodeId): who it

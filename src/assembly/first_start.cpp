@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <thread>
 
 #include "raftkit/tcp_transport.hpp"
 
@@ -19,6 +20,8 @@ namespace {
 
 constexpr std::chrono::milliseconds kProbeTimeout{1000};
 constexpr std::chrono::seconds kJoinTimeout{10};  // as etcd
+constexpr std::chrono::seconds kCatchUpTime{3};
+constexpr std::chrono::milliseconds kCatchUpPause{100};
 
 Result<Founding> founding_of(const config::MemberOptions& options) {
   const auto cluster = config::validate_bootstrap(options, addresses_of_host);
@@ -145,6 +148,19 @@ Result<JoinRequest> ask_initial_cluster(const config::MemberOptions& options,
   return JoinRequest{self, *std::move(known)};
 }
 
+Result<Admission> admission_of(const JoinRequest& request,
+                               const std::string& member_directory,
+                               const TlsOptions& tls,
+                               const std::string& admin_tool,
+                               JoinBy by) {
+  auto admission = find_admission(request.cluster, request.self, admin_tool, by);
+  if (!admission) return admission;
+  const auto is_new = check_never_started(
+      request.cluster, admission->member, member_directory + "/identity", kProbeTimeout, tls);
+  if (!is_new) return is_new.error();
+  return admission;
+}
+
 }  // namespace
 
 bool is_joining(const config::MemberOptions& options) {
@@ -192,19 +208,30 @@ Result<void> check_founder(const FirstStart& plan,
 Result<FirstStart> plan_to_join(const config::MemberOptions& options,
                                 const std::string& member_directory,
                                 const TlsOptions& tls,
-                                const std::string& admin_tool) {
-  const bool is_by_url = !options.initial_join.empty();
-  const auto asked = is_by_url ? ask_by_url(options, tls) : ask_initial_cluster(options, tls);
-  if (!asked) return asked.error();
-  const auto admission = find_admission(
-      asked->cluster, asked->self, admin_tool, is_by_url ? JoinBy::url : JoinBy::initial_cluster);
-  if (!admission) return admission.error();
-  const auto is_new = check_never_started(
-      asked->cluster, admission->member, member_directory + "/identity", kProbeTimeout, tls);
-  if (!is_new) return is_new.error();
-  const auto fits = check_added_role(asked->cluster.membership, admission->member, options);
-  if (!fits) return fits.error();
-  return FirstStart{{admission->cluster, admission->member, draw_store_id(), {}}, nullptr};
+                                const std::string& admin_tool,
+                                LogSink& log) {
+  const JoinBy by = options.initial_join.empty() ? JoinBy::initial_cluster : JoinBy::url;
+  const auto end = std::chrono::steady_clock::now() + kCatchUpTime;
+  // The member that answers may not have applied the addition yet. It is asked again, rather than
+  // the others: one of those could be so far behind that it admits a member that was removed.
+  for (bool is_first = true;; is_first = false) {
+    const auto asked =
+        by == JoinBy::url ? ask_by_url(options, tls) : ask_initial_cluster(options, tls);
+    if (!asked) return asked.error();
+    const auto admission = admission_of(*asked, member_directory, tls, admin_tool, by);
+    if (admission) {
+      const auto fits = check_added_role(asked->cluster.membership, admission->member, options);
+      if (!fits) return fits.error();
+      return FirstStart{{admission->cluster, admission->member, draw_store_id(), {}}, nullptr};
+    }
+    if (std::chrono::steady_clock::now() >= end) return admission.error();
+    if (is_first) {
+      log.log(LogLevel::info,
+              "join_waits",
+              "the cluster does not list this member as a new one; asking again for a few seconds");
+    }
+    std::this_thread::sleep_for(kCatchUpPause);
+  }
 }
 
 Result<Identity> plan_host(const config::MemberOptions& options, const TlsOptions& tls) {

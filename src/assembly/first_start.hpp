@@ -5,6 +5,7 @@
 #include <string>
 
 #include "raftkit/config_member.hpp"
+#include "raftkit/log_sink.hpp"
 #include "raftkit/membership.hpp"
 #include "raftkit/result.hpp"
 #include "raftkit/seed.hpp"
@@ -38,11 +39,13 @@ struct FirstStart {
                                          const TlsOptions& tls);
 
 /// Plans the start of a member that was added, with the IDs that the running cluster gave it.
+/// Asks for three seconds before it concludes that the member was not added, or has run before.
 /// Errors: invalid_option · peer_unreachable · store_mismatch: as check_never_started().
 [[nodiscard]] Result<FirstStart> plan_to_join(const config::MemberOptions& options,
                                               const std::string& member_directory,
                                               const TlsOptions& tls,
-                                              const std::string& admin_tool);
+                                              const std::string& admin_tool,
+                                              LogSink& log);
 
 /// Returns the identity for the first start of a host. A founder gets the IDs of plan_to_found().
 /// A host that joins asks a running one for the cluster's ID. It draws its own ID, which therefore

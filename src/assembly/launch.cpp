@@ -219,8 +219,11 @@ class Launcher {
     }
     const bool joins = assembly::is_joining(options_.member);
     if (joins) log_ignored_seed("this member joins a running cluster, which sends it the data");
-    auto plan = joins ? assembly::plan_to_join(
-                            options_.member, member_directory(), tls_, options_.admin_tool)
+    auto plan = joins ? assembly::plan_to_join(options_.member,
+                                               member_directory(),
+                                               tls_,
+                                               options_.admin_tool,
+                                               *options_.log_sink)
                       : assembly::plan_to_found(options_.member, seed_factory());
     if (!plan) return std::move(plan).error();
     first_start_ = *std::move(plan);

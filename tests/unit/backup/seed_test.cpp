@@ -204,6 +204,21 @@ TEST_CASE("A joining member asks the next member if the first one is down", "[ba
   CHECK(assembly::ask_the_others(listed, {"new", {}, NodeId{3}}, test::kPatience));
 }
 
+TEST_CASE("A joining member waits for its addition to be applied", "[backup]") {
+  Members members(1, StateMachineKind::in_memory);
+  REQUIRE(outcome(members.start(0, members.options(0))) == "ok");
+  members.read(0);
+  LaunchOptions learner = members.options(1);
+  learner.member.initial_join = config::parse_url_list(members.urls[0]).value();
+  auto started = std::async(std::launch::async, [&] { return outcome(members.start(1, learner)); });
+  while (!members.events(1).level_of("join_waits"))
+    REQUIRE(started.wait_for(std::chrono::milliseconds(20)) == std::future_status::timeout);
+
+  members.add_learner();
+
+  CHECK(started.get() == "ok");
+}
+
 TEST_CASE("A join URL at which no member runs is named in the error", "[backup]") {
   Members members(1, StateMachineKind::in_memory);
   LaunchOptions options = members.options(1);
