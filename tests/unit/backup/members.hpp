@@ -3,14 +3,13 @@
 
 #include <iomanip>
 #include <sstream>
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
-
-#include <boost/asio/ip/tcp.hpp>
+#include <utility>
 
 #include "raftkit/backup.hpp"
 #include "raftkit/launch.hpp"
 #include "raftkit/stored_sessions.hpp"
 
+#include "support/reserved_urls.hpp"
 #include "testing/disk/memory_disk.hpp"
 #include "unit/runtime/cluster.hpp"
 
@@ -119,24 +118,11 @@ class Events final : public LogSink {
   std::map<std::string, LogLevel> levels_;
 };
 
-/// Returns URLs with ports that were free a moment ago.
-inline std::vector<std::string> free_urls(std::size_t count) {
-  boost::asio::io_context context;
-  std::vector<boost::asio::ip::tcp::acceptor> acceptors;
-  std::vector<std::string> urls;
-  for (std::size_t i = 0; i < count; ++i) {
-    acceptors.emplace_back(
-        context, boost::asio::ip::tcp::endpoint(boost::asio::ip::make_address("127.0.0.1"), 0));
-    urls.push_back("http://127.0.0.1:" + std::to_string(acceptors.back().local_endpoint().port()));
-  }
-  return urls;
-}
-
 /// Some founders, and room for one more member. All run on one thread.
 class Members {
  public:
   Members(std::size_t founders, StateMachineKind kind)
-      : urls(free_urls(founders + 1)), kind_(kind), members_(founders + 1) {}
+      : reserved(founders + 1), kind_(kind), members_(founders + 1) {}
   Members(const Members&) = delete;
   Members(Members&&) = delete;
   Members& operator=(const Members&) = delete;
@@ -213,7 +199,8 @@ class Members {
   testing::MemoryDisk& disk(std::size_t self) { return members_[self].disk; }
   const Events& events(std::size_t self) { return *members_[self].events; }
 
-  const std::vector<std::string> urls;
+  const test::ReservedUrls reserved;
+  const std::vector<std::string> urls = reserved.urls();
 
  private:
   struct Member {

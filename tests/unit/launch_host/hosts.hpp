@@ -6,6 +6,7 @@
 #include "raftkit/file_snapshot.hpp"
 #include "raftkit/launch_host.hpp"
 
+#include "support/reserved_urls.hpp"
 #include "support/temporary_directory.hpp"
 #include "unit/backup/members.hpp"
 
@@ -106,8 +107,7 @@ void check_refused(const Result<Value>& result, Errc code, const std::string& wo
 /// Some founders, and room for one more host. Each can also run as a single member.
 class Hosts {
  public:
-  explicit Hosts(std::size_t founders)
-      : urls(backup_test::free_urls(founders + 1)), places_(founders + 1) {}
+  explicit Hosts(std::size_t founders) : reserved(founders + 1), places_(founders + 1) {}
   Hosts(const Hosts&) = delete;
   Hosts(Hosts&&) = delete;
   Hosts& operator=(const Hosts&) = delete;
@@ -230,7 +230,8 @@ class Hosts {
   }
 
   const test::TemporaryDirectory root;
-  const std::vector<std::string> urls;
+  const test::ReservedUrls reserved;
+  const std::vector<std::string> urls = reserved.urls();
   StateMachineKind kind = StateMachineKind::in_memory;  ///< of the replicas that start from now on
 
  private:

@@ -4,6 +4,7 @@
 #include <sstream>
 
 #include "inspect/print.hpp"
+#include "support/reserved_urls.hpp"
 #include "unit/backup/members.hpp"
 
 namespace raftkit::launch_witness_test {
@@ -47,9 +48,7 @@ class Sites {
   static constexpr NodeId kAdded{0x99};
 
   explicit Sites(std::size_t founders, std::vector<std::string> witnesses = {})
-      : urls_(backup_test::free_urls(founders + 1)),
-        witnesses_(std::move(witnesses)),
-        members_(founders + 1) {}
+      : reserved_(founders + 1), witnesses_(std::move(witnesses)), members_(founders + 1) {}
   Sites(const Sites&) = delete;
   Sites(Sites&&) = delete;
   Sites& operator=(const Sites&) = delete;
@@ -186,7 +185,8 @@ class Sites {
     return std::unique_ptr<StateMachine>(std::make_unique<test::Machine>());
   }
 
-  std::vector<std::string> urls_;
+  test::ReservedUrls reserved_;
+  std::vector<std::string> urls_ = reserved_.urls();
   std::vector<std::string> witnesses_;
   boost::asio::io_context context_;
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> guard_{

@@ -1,27 +1,18 @@
 // The options of a member that is a cluster by itself.
 #pragma once
 
-#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
-
-#include <boost/asio/ip/tcp.hpp>
+#include <string>
 
 #include "raftkit/launch.hpp"
 
+#include "support/reserved_urls.hpp"
 #include "support/temporary_directory.hpp"
 #include "unit/runtime/cluster.hpp"
 
 namespace raftkit::test {
 
-/// On a port that was free a moment ago.
 class Alone {
  public:
-  Alone() {
-    boost::asio::io_context context;
-    const boost::asio::ip::tcp::acceptor acceptor(context,
-                                                  {boost::asio::ip::make_address("127.0.0.1"), 0});
-    url_ = "http://127.0.0.1:" + std::to_string(acceptor.local_endpoint().port());
-  }
-
   [[nodiscard]] LaunchOptions options() const {
     LaunchOptions options;
     options.member.data_dir = directory_ / "data";
@@ -38,7 +29,8 @@ class Alone {
 
  private:
   TemporaryDirectory directory_;
-  std::string url_;
+  ReservedUrls reserved_{1};
+  std::string url_ = reserved_.urls().front();
 };
 
 }  // namespace raftkit::test

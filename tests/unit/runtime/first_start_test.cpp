@@ -1,9 +1,8 @@
 // A first start that is cut short, and one at which not all of the others are there.
-#include <boost/asio/ip/tcp.hpp>
-
 #include "raftkit/launch.hpp"
 #include "raftkit/tcp_transport.hpp"
 
+#include "support/reserved_urls.hpp"
 #include "testing/disk/faulty_disk.hpp"
 #include "testing/disk/memory_disk.hpp"
 #include "unit/runtime/cluster.hpp"
@@ -23,19 +22,6 @@ struct Log {
 const std::vector<Log> kLogs = {{config::LogStorageKind::wal, ""},
                                 {config::LogStorageKind::leveldb, ""},
                                 {config::LogStorageKind::wal, "/apart"}};
-
-/// On ports that were free a moment ago.
-std::vector<std::string> free_urls(std::size_t count) {
-  boost::asio::io_context context;
-  std::vector<boost::asio::ip::tcp::acceptor> acceptors;
-  std::vector<std::string> urls;
-  for (std::size_t i = 0; i < count; ++i) {
-    acceptors.emplace_back(
-        context, boost::asio::ip::tcp::endpoint(boost::asio::ip::make_address("127.0.0.1"), 0));
-    urls.push_back("http://127.0.0.1:" + std::to_string(acceptors.back().local_endpoint().port()));
-  }
-  return urls;
-}
 
 /// As on disk: all that matters is its directory.
 class OnDisk final : public Machine {
@@ -86,7 +72,8 @@ bool knows_names(const std::string& url, std::size_t count) {
 TEST_CASE("A first start that is cut short at any step can be repeated", "[runtime][launch]") {
   const Log log = GENERATE(from_range(kLogs));
   const auto survivors = GENERATE(Survivors::none, Survivors::newest, Survivors::all);
-  const auto urls = free_urls(1);
+  const ReservedUrls reserved(1);
+  const auto& urls = reserved.urls();
   std::uint64_t steps = 0;
   for (bool is_cut_short = true; is_cut_short; ++steps) {
     MemoryDisk memory;
@@ -115,7 +102,8 @@ TEST_CASE("A first start at which one operation fails can be repeated", "[runtim
   const Log log = GENERATE(from_range(kLogs));
   const auto operation =
       GENERATE(DiskOperation::change, DiskOperation::make_directory, DiskOperation::read);
-  const auto urls = free_urls(1);
+  const ReservedUrls reserved(1);
+  const auto& urls = reserved.urls();
   for (std::uint64_t nth = 1;; ++nth) {
     MemoryDisk memory;
     FaultyDisk disk(memory);
@@ -161,7 +149,8 @@ void start_until_known(boost::asio::io_context& context,
 TEST_CASE("A member that lost its data is found out, though not all of the others are there",
           "[runtime][launch]") {
   // The URLs decide who is asked first: with the same ones it is once the absent member.
-  const auto urls = free_urls(3);
+  const ReservedUrls reserved(3);
+  const auto& urls = reserved.urls();
   for (const std::size_t other : {1U, 2U}) {
     CAPTURE(other);
     MemoryDisk others;
@@ -185,7 +174,8 @@ TEST_CASE("A member that lost its data is found out, though not all of the other
 
 TEST_CASE("A member that is started with another one's name is told that this one runs",
           "[runtime][launch]") {
-  const auto urls = free_urls(2);
+  const ReservedUrls reserved(2);
+  const auto& urls = reserved.urls();
   MemoryDisk disks[2];
   MemoryDisk empty;
   boost::asio::io_context context;

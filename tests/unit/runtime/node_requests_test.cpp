@@ -1,8 +1,7 @@
 // Node::async_request, between whole nodes.
-#include <boost/asio/ip/tcp.hpp>
-
 #include "raftkit/launch.hpp"
 
+#include "support/reserved_urls.hpp"
 #include "support/temporary_directory.hpp"
 #include "unit/runtime/cluster.hpp"
 
@@ -42,16 +41,10 @@ void echo(NodeId from,
   reply(Bytes::copy_of(to_string(from) + " asks " + std::string(request.view())));
 }
 
-/// Two members over TCP, on ports that were free a moment ago.
+/// Two members over TCP.
 class TwoMembers {
  public:
-  TwoMembers() {
-    using boost::asio::ip::tcp;
-    const tcp::endpoint any{boost::asio::ip::make_address("127.0.0.1"), 0};
-    const tcp::acceptor first(context_, any);
-    const tcp::acceptor second(context_, any);
-    urls_ = {url_of(first), url_of(second)};
-  }
+  TwoMembers() = default;
   ~TwoMembers() {
     context_.stop();
     if (thread_.joinable()) thread_.join();
@@ -72,9 +65,6 @@ class TwoMembers {
   Node& node(std::size_t i) { return members_.at(i)->node(); }
 
  private:
-  static std::string url_of(const boost::asio::ip::tcp::acceptor& acceptor) {
-    return "http://127.0.0.1:" + std::to_string(acceptor.local_endpoint().port());
-  }
   [[nodiscard]] raftkit::LaunchOptions options(std::size_t i) const {
     raftkit::LaunchOptions options;
     options.member.name = "m" + std::to_string(i);
@@ -92,7 +82,8 @@ class TwoMembers {
 
   raftkit::test::TemporaryDirectory directory_;
   boost::asio::io_context context_;
-  std::array<std::string, 2> urls_;
+  raftkit::test::ReservedUrls reserved_{2};
+  std::vector<std::string> urls_ = reserved_.urls();
   std::array<std::unique_ptr<raftkit::Instance>, 2> members_;
   std::thread thread_;
 };
