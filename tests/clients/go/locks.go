@@ -88,13 +88,27 @@ func mutex(p place) {
 	givesUp(p, client)
 }
 
+// impatient cancels a context shortly after a watch has begun.
+type impatient struct {
+	clientv3.Watcher
+	cancel context.CancelFunc
+}
+
+func (w impatient) Watch(ctx context.Context, key string, options ...clientv3.OpOption) clientv3.WatchChan {
+	time.AfterFunc(300*time.Millisecond, w.cancel)
+	return w.Watcher.Watch(ctx, key, options...)
+}
+
 func givesUp(p place, client *clientv3.Client) {
 	holder := concurrency.NewMutex(p.session(client), p.prefix+"lock")
 	must("lock", holder.Lock(p.ctx))
-	short, cancel := context.WithTimeout(p.ctx, 300*time.Millisecond)
+	// The contender gives up only once it waits. clientv3 leaves the key behind if the write of the key is cancelled.
+	short, cancel := context.WithCancel(p.ctx)
 	defer cancel()
-	err := concurrency.NewMutex(p.session(client), p.prefix+"lock").Lock(short)
-	expect("a lock that another one holds", err, context.DeadlineExceeded)
+	contender := p.connect()
+	contender.Watcher = impatient{contender.Watcher, cancel}
+	err := concurrency.NewMutex(p.session(contender), p.prefix+"lock").Lock(short)
+	expect("a lock that another one holds", err, context.Canceled)
 	expect("keys of a lock that is held, and was given up by another one", len(p.list(client, 0).keys), 1)
 	must("unlock", holder.Unlock(p.ctx))
 }
