@@ -68,6 +68,7 @@ class Period:
         self.follower = 1 - self.leader
         self.compared = self.follower
         self.rate = 0.0
+        self._reliances = self._count_reliances()
         for member in range(len(NAMES)):
             cluster.drop_page_cache(member)
         self._before = [cluster.usage(member) for member in range(len(NAMES))]
@@ -82,8 +83,13 @@ class Period:
         self.leader, self._term = leaders[0], statuses[leaders[0]]["raftTerm"]
         return self.cluster.metric(self.leader, "kvstore_relies_on_witness") == 0
 
-    def has_same_leader(self) -> bool:
-        return (member_status(self.cluster, self.leader) or {}).get("raftTerm") == self._term
+    def _count_reliances(self) -> int:
+        return self.cluster.log(self.leader).count("relies_on_witness")
+
+    def has_stayed_in_step(self) -> bool:
+        """A member that stalls on a busy machine causes an election, or makes the leader rely on the witness."""
+        term = (member_status(self.cluster, self.leader) or {}).get("raftTerm")
+        return term == self._term and self._count_reliances() == self._reliances
 
     def write(self, count: int, clients: int, pause: float = 0.0) -> None:
         begin = time.monotonic()
@@ -144,12 +150,12 @@ def normal_operation(cluster: MeteredCluster, title: str, count: int, clients: i
         shares = period.end()
         await_witness(cluster)  # A witness that gets nothing would be cheap too.
         is_fast = period.rate * cluster.heartbeat_ms / 1000 >= LEAST_WRITES_PER_HEARTBEAT
-        if period.has_same_leader() and (is_fast or max(shares.values()) <= BOUND):
+        if period.has_stayed_in_step() and (is_fast or max(shares.values()) <= BOUND):
             period.require(shares, *Usage._fields)
             return period
         if cluster.heartbeat_ms >= LONGEST_HEARTBEAT_MS:
-            raise Failed(f"{title}: the writes are too slow, or the leader changes, even with the longest heartbeat interval")
-        print("The writes were too slow, or the leader changed. The members restart with a longer heartbeat interval.")
+            raise Failed(f"{title}: the writes are too slow, or a member stalls, even with the longest heartbeat interval")
+        print("The writes were too slow, or a member stalled. The members restart with a longer heartbeat interval.")
         for member in range(len(NAMES)):
             cluster.kill(member)
         cluster.heartbeat_ms *= 3
@@ -168,15 +174,18 @@ def the_other_site_is_down(cluster: MeteredCluster, count: int) -> None:
 
 
 def the_witness_catches_up_by_snapshot(cluster: MeteredCluster, count: int) -> None:
-    period = Period(cluster, "the witness is down, and catches up by snapshot")
-    cluster.kill(WITNESS)
-    snapshots = cluster.log(WITNESS).count("snapshot_accepted")
-    period.write(count, MANY_CLIENTS)
-    cluster.start_member(WITNESS)
-    await_witness(cluster)
-    if cluster.log(WITNESS).count("snapshot_accepted") == snapshots:
-        raise Failed("the witness caught up without a snapshot, so nothing was shown")
-    period.require(period.end(), "stored")
+    """The leader compacts its log in the background. If its disk is slow, that takes more writes."""
+    for writes in (count, 2 * count, 4 * count):
+        period = Period(cluster, "the witness is down, and catches up by snapshot")
+        cluster.kill(WITNESS)
+        snapshots = cluster.log(WITNESS).count("snapshot_accepted")
+        period.write(writes, MANY_CLIENTS)
+        cluster.start_member(WITNESS)
+        await_witness(cluster)
+        if cluster.log(WITNESS).count("snapshot_accepted") > snapshots:
+            period.require(period.end(), "stored")
+            return
+    raise Failed("the witness caught up without a snapshot, so nothing was shown")
 
 
 def a_witness_is_added_later(cluster: MeteredCluster) -> None:

@@ -46,6 +46,26 @@ def fetch(url, body=None, tls=None):
         return 0, str(error)
 
 
+def await_same(what, find, wanted):
+    """A busy machine can cause an election, which changes many answers for a moment."""
+    wait_until(f"{what} is {wanted!r}", lambda: find() == wanted)
+
+
+def await_refusal(arguments, endpoints, text):
+    """Repeats the command while it is refused for another reason, such as an election. It must never succeed."""
+    wait_until(f"{arguments} is refused with '{text}'", lambda: text in refusal(arguments, endpoints))
+
+
+def remove_member(cluster, member):
+    """The removal is refused if a member is too slow to answer the health check."""
+    def is_removed():
+        done = etcdctl(["member", "remove", member], cluster.client(0))
+        if done.returncode != 0:
+            expect(done.stderr.decode(), "unhealthy cluster")
+        return done.returncode == 0
+    wait_until(f"member {member} is removed", is_removed)
+
+
 def metric(cluster, member, name):
     found = re.search(rf"^{name} (\S+)$", fetch(f"{cluster.client_url(member)}/metrics")[1], re.MULTILINE)
     return found and float(found[1])
@@ -98,9 +118,9 @@ def a_witness_serves_monitoring_and_refuses_clients(cluster):
     wait_until("the witness is listed", lambda: is_accepted(cluster))
     same(len(json.loads(must(["endpoint", "status", "--cluster", "-w", "json"], cluster.client(0)))), 2)
     for path in ("/health", "/livez", "/readyz", "/readyz/witness", "/version"):
-        same((path, fetch(url + path)[0]), (path, 200))
+        await_same(f"the status of {path}", lambda path=path: fetch(url + path)[0], 200)
     same([metric(cluster, member, "kvstore_is_witness") for member in range(3)], [0, 0, 1])
-    same(metric(cluster, WITNESS, "etcd_server_has_leader"), 1)
+    await_same("etcd_server_has_leader", lambda: metric(cluster, WITNESS, "etcd_server_has_leader"), 1)
     same(os.path.exists(f"{cluster.data(WITNESS)}/member/state"), False)
 
     expect(refusal(["put", "key", "value"], endpoint), "Unavailable", IS_WITNESS)
@@ -109,7 +129,7 @@ def a_witness_serves_monitoring_and_refuses_clients(cluster):
         code, text = fetch(f"{url}/v3/{path}", b"{}")
         same((path, code), (path, 503))
         expect(text, IS_WITNESS)
-    must(["put", "key", "value"], cluster.client(0))
+    wait_until("a write succeeds", lambda: etcdctl(["put", "key", "value"], cluster.client(0)).returncode == 0)
     for _ in range(5):
         same(must(["get", "key", "--print-value-only"], f"{endpoint},{cluster.client(0)}"), "value\n")
 
@@ -132,8 +152,8 @@ def the_leader_shows_when_writes_are_in_one_site(cluster):
     cluster.wait_until_healthy(0)
     for path in ("/health", "/livez", "/readyz"):
         wait_until(f"{path} succeeds", lambda path=path: fetch(cluster.client_url(0) + path)[0] == 200)
-    expect(refusal(["member", "remove", id_of(cluster, 0)], endpoint), "the only data member that answers")
-    expect(refusal(["member", "remove", id_of(cluster, WITNESS)], endpoint), "unhealthy cluster")
+    await_refusal(["member", "remove", id_of(cluster, 0)], endpoint, "the only data member that answers")
+    await_refusal(["member", "remove", id_of(cluster, WITNESS)], endpoint, "unhealthy cluster")
 
     cluster.start_member(1)
     wait_until("the status is clear", lambda: not status(endpoint).get("errors"))
@@ -145,18 +165,18 @@ def data_members_do_not_take_a_witness_for_a_copy(cluster):
     found(cluster)
     witness = id_of(cluster, WITNESS)
     data_members = f"{cluster.client(0)},{cluster.client(1)}"
-    expect(refusal(["move-leader", witness], data_members), "is a witness, which cannot lead")
-    expect(refusal(["member", "promote", witness], data_members), "can only promote a learner")
+    await_refusal(["move-leader", witness], data_members, "is a witness, which cannot lead")
+    await_refusal(["member", "promote", witness], data_members, "can only promote a learner")
     code, text = fetch(f"{cluster.client_url(0)}/v3/maintenance/downgrade", b'{"action": "ENABLE", "version": "3.4"}')
     same(code, 412)
     expect(text, "does not know witnesses")
     same(must(["alarm", "list"], data_members), "")
     same(re.findall("could not compare the data of gamma", cluster.log(0) + cluster.log(1)), [])
 
-    must(["member", "remove", id_of(cluster, 1)], cluster.client(0))
+    remove_member(cluster, id_of(cluster, 1))
     cluster.wait_until_healthy(0)
-    expect(refusal(["member", "remove", id_of(cluster, 0)], cluster.client(0)), "the witnesses would be a majority")
-    must(["member", "remove", witness], cluster.client(0))
+    await_refusal(["member", "remove", id_of(cluster, 0)], cluster.client(0), "the witnesses would be a majority")
+    remove_member(cluster, witness)
     ended(cluster, WITNESS, cluster.processes[WITNESS], REMOVED, 0, "member_removed")
 
 
