@@ -28,7 +28,7 @@ import time
 FIRST_RELEASE = "249cfec"
 # All files of this commit have passed. Move it forward after a run that leaves no file waiting: that keeps a run with an
 # empty cache short.
-LINTED = "a0e5e50"
+LINTED = "91bde5a"
 # In a batch all files are included: these two would take sources for headers, and misc-unused-using-decls is silent.
 # found_in_text() does their work.
 NOT_IN_BATCHES = "-bugprone-suspicious-include,-google-global-names-in-headers"
