@@ -10,7 +10,7 @@ using raftkit::Error;
 
 namespace {
 
-// More than two are needed only where a round takes as long as the lease lasts.
+// Another round is needed only if the lease expires during a round.
 constexpr int kMaxRounds = 4;
 
 /// Lives in the callbacks that it waits for.
@@ -34,21 +34,24 @@ class Renewal : public std::enable_shared_from_this<Renewal> {
     if (!term) return done_(Errc::not_leader);
     lessor_->renew(id_, [self = shared_from_this(), term = *term](const auto& renewed) {
       if (!renewed) return self->done_(renewed);
-      self->confirm_(term, [self, term, ttl = *renewed](raftkit::error_code code) {
-        code ? self->done_(Error(code)) : self->finish(term, ttl);
+      self->confirm_(term, [self, term, was_found = *renewed > 0](raftkit::error_code code) {
+        code ? self->done_(Error(code)) : self->finish(term, was_found);
       });
     });
   }
 
  private:
-  void finish(raftkit::Term term, std::int64_t ttl) {
+  void finish(raftkit::Term term, bool was_found) {
     // What had been committed before the round is applied now: it may have ended the lease, or
     // granted it.
     const auto remaining = lessor_->remaining(id_);
     if (!remaining) return done_(remaining.error());
     if (!*remaining) return done_(0);
-    const bool is_renewed = ttl > 0 && !(*remaining)->is_ending;
-    if (!is_renewed) return start();
+    if ((*remaining)->is_ending) return start();
+    // A grant that was applied during the round started the full TTL after the client asked. The
+    // round therefore confirms that time, too, and this renewal need not wait for another.
+    if (!was_found) lessor_->renew(id_, [](const auto&) {});
+    const std::int64_t ttl = (*remaining)->granted;
     if (!(*remaining)->has_checkpoint) return done_(ttl);
     remove_checkpoint_(term, id_, [self = shared_from_this(), ttl](raftkit::error_code code) {
       code ? self->done_(Error(code)) : self->done_(ttl);

@@ -62,17 +62,30 @@ TEST_CASE("A client is told of a renewal when the leader knows that it still lea
   }
 }
 
-TEST_CASE("A lease that the leader had not applied yet is renewed after the round", "[lease]") {
+TEST_CASE("A lease that the leader had not applied yet is renewed with one round", "[lease]") {
   Member member;
   member.lessor().lead(Term{1});
 
   Renewing renewing(member, 7);
   must(member.machine().grant(7, 10));
   renewing.confirm();
-  CHECK_FALSE(renewing.told.has_value());
+
+  REQUIRE(renewing.told.has_value());
+  CHECK(renewing.told->value() == 10);
+  CHECK(member.lessor().counts().renewed == 1);
+}
+
+TEST_CASE("A lease that the round has replaced is renewed with its new TTL", "[lease]") {
+  Member member;
+  member.lessor().lead(Term{1});
+  must(member.machine().grant(7, 10));
+
+  Renewing renewing(member, 7);
+  must(member.machine().revoke(7));
+  must(member.machine().grant(7, 3));
   renewing.confirm();
 
-  CHECK(renewing.told->value() == 10);
+  CHECK(renewing.told->value() == 3);
 }
 
 TEST_CASE("A lease that is unknown after the round does not exist", "[lease]") {
