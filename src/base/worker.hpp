@@ -79,6 +79,14 @@ class Worker {
     wake_.notify_one();
   }
 
+  /// Replaces `taken` with the jobs that are queued now, without waiting. Only `work` may call it.
+  void take_next(std::vector<Job>& taken) {
+    taken.clear();
+    const std::lock_guard lock(mutex_);
+    std::swap(taken, jobs_);
+    is_due_ = false;
+  }
+
   /// Returns whether all jobs are done. If so, the caller may use the jobs' data until the next
   /// add().
   [[nodiscard]] bool is_idle() {

@@ -21,20 +21,25 @@ DiskWorker::DiskWorker(LogStorage& log,
           "raftkit-disk", [this](std::vector<Job>& jobs) { work(jobs); }, spin) {}
 
 void DiskWorker::work(std::vector<Job>& jobs) {
-  for (Job& job : jobs) {
-    if (auto* of_the_log = std::get_if<driver::DiskQueue::Job>(&job)) {
-      queue_.add(std::move(*of_the_log));
-    } else {
-      carry_out();
-      std::get<std::function<void()>>(job)();
+  using LogJob = driver::DiskQueue::Job;
+  for (auto next = jobs.begin();;) {
+    // A function runs after the jobs before it, and before those after it.
+    for (; next != jobs.end() && std::holds_alternative<LogJob>(*next); ++next)
+      queue_.add(std::get<LogJob>(std::move(*next)));
+    if (!queue_.begin()) {
+      if (next == jobs.end()) return;
+      const auto& function = std::get<std::function<void()>>(*next++);
+      function();
+      continue;
+    }
+    queue_.carry_out(*this);
+    // A compaction splits the work into several syncs. Writes that have arrived meanwhile share the
+    // next one, so they do not wait for all of them.
+    if (next == jobs.end() && !queue_.jobs().empty()) {
+      worker_.take_next(jobs);
+      next = jobs.begin();
     }
   }
-  carry_out();
-}
-
-void DiskWorker::carry_out() {
-  while (queue_.begin())
-    queue_.carry_out(*this);
 }
 
 void DiskWorker::keep_up(hub::Upkeep upkeep) {

@@ -71,7 +71,6 @@ class DiskWorker final : private driver::DiskPorts {
 
   Result<void> write_shared(std::span<const PersistBatch> batches);
   void work(std::vector<Job>& jobs);
-  void carry_out();
 
   LogStorage& log_;
   SharedLog* shared_;

@@ -220,6 +220,42 @@ TEST_CASE("What finds no room is held, in order, and compactions pass it", "[run
   CHECK(bench.reports.size() == reported);
 }
 
+TEST_CASE("Writes that arrive during a compaction share the sync of those that wait for it",
+          "[runtime]") {
+  FullLog log;
+  log.has_room = true;
+  test::NullMetrics metrics;
+  std::vector<std::size_t> writes_per_sync;
+  std::promise<void> done;
+  // The reports add the jobs, so each job arrives at a known step of the worker.
+  runtime::DiskWorker worker(log,
+                             metrics,
+                             {.written =
+                                  [&](const hub::WriteReport& report) {
+                                    writes_per_sync.push_back(report.batches.size());
+                                    if (writes_per_sync.size() > 1) return;
+                                    worker.compact(snapshot(1, 1), Index{1});
+                                    worker.write(Batch().append(1, 3));
+                                  },
+                              .compacted =
+                                  [&](Index, const Result<void>&) {
+                                    worker.write(Batch().append(1, 4));
+                                    worker.when_drained([&] { done.set_value(); });
+                                    worker.write(Batch().append(1, 5));
+                                  },
+                              .is_full = [](const Error&) {},
+                              .has_room = [] {}});
+
+  worker.write(Batch().append(1, 2));
+  done.get_future().wait();
+  worker.stop();
+
+  // The last write does not overtake the function before it.
+  CHECK(writes_per_sync == std::vector<std::size_t>{1, 2, 1});
+  CHECK(log.done ==
+        std::vector<std::string>{"wrote 2", "compacted at 1", "wrote 3", "wrote 4", "wrote 5"});
+}
+
 TEST_CASE("A state machine that has failed is left alone", "[runtime]") {
   const auto store = storage::make_memory_snapshot_store();
   Bench bench(*store);
