@@ -21,6 +21,13 @@ bool has_overtaken(const ProgressStatus& member, const RaftStatus& leader) {
   return member.match >= std::min(leader.stable + 1, leader.last);
 }
 
+/// Whether the member's next data must come from the leader's disk. A member that needs compacted
+/// entries may still be waiting for the leader to save a snapshot that lists it.
+bool waits_for_leaders_disk(const ProgressStatus& member, const RaftStatus& leader) {
+  return member.fetching || member.state == ProgressState::snapshot ||
+         (member.recently_active && member.next < leader.first);
+}
+
 /// The voters that could take over, the one with the longest log first; none if they could not be
 /// elected. A leader whose log is late cannot store a vote, so the others must be a quorum without
 /// it, and their disks must have proved faster.
@@ -35,7 +42,7 @@ std::vector<NodeId> possible_successors(const RaftStatus& status,
     const bool has_disk = !is_log_late || has_overtaken(member, status);
     // A member that waits for data from the leader's disk has had no chance to prove its own.
     // Nor has a witness, which gets no uncommitted entry that the leader has not synced.
-    if (has_disk || member.witness || member.fetching || member.state == ProgressState::snapshot)
+    if (has_disk || member.witness || waits_for_leaders_disk(member, status))
       electors.insert(member.node);
     if (has_disk && status.membership->is_voter(member.node) && !member.witness)
       fit.push_back(member);

@@ -182,6 +182,34 @@ TEST_CASE("A follower that waits for entries from the hung disk counts as an ele
   CHECK(group.applied(3) == std::vector<std::string>{"a", "b", "stuck"});
 }
 
+TEST_CASE("A new voter that waits for a snapshot from the hung disk counts as an elector",
+          "[driver][stall]") {
+  DriverGroup group(
+      {.voters = 2,
+       .tune = [](driver::DriverOptions& options) { options.snapshots.snapshot_count = 10; },
+       .joining = {3}});
+  group.elect(1);
+  for (int command = 0; command < 30; ++command) {
+    group.propose(1, "compacted");
+    group.settle();
+  }
+  group.hold(3, Port::network);
+  const auto added = group.change(1, MemberOperation::make_voter, 3);
+  group.settle();
+  REQUIRE((added->count == 1 && !added->code));
+  group.hold(1, Port::state_machine);  // it saves the snapshots
+  group.hold(1, Port::disk);
+  const auto stuck = group.propose(2, "stuck");
+  group.resume(3, Port::network);
+
+  group.tick_all(kStallTimeout + kElectionTimeout);
+
+  // The leader's newest snapshot is older than node 3's membership, so it has begun another.
+  REQUIRE_FALSE(group.ports(1).saves.empty());
+  CHECK(leads(group, 2));
+  CHECK((stuck->count == 1 && !stuck->code));
+}
+
 TEST_CASE("A stall that is long over does not delay the next hand-over", "[driver][stall]") {
   DriverGroup group({});
   hang_leader(group, Port::disk);
