@@ -39,6 +39,16 @@ void Driver::maybe_save_snapshot() {
   if (snapshotter_.should_begin(dispatched_.last.index)) save_snapshot();
 }
 
+/// The core asks only once for a snapshot that lists a new member. If that save fails, the member
+/// would wait for the next regular snapshot, which an idle cluster never takes.
+void Driver::retry_awaited_snapshot() {
+  constexpr std::uint64_t pause_timeouts = 10;  // each attempt may fill the disk
+  if (!snapshotter_.is_awaited() || soft_state().role != Role::leader || !life_.takes_requests())
+    return;
+  const bool is_due = now_ % (pause_timeouts * options_.raft.election_timeout_ticks) == 0;
+  if (is_due && snapshotter_.can_begin(dispatched_.last.index)) save_snapshot();
+}
+
 void Driver::save_snapshot() {
   snapshotter_.begun(dispatched_.last.index);
   snapshot_files_.saving(dispatched_.last);

@@ -142,6 +142,7 @@ void Driver::tick() {
   if (is_log_full()) tick_without_room();
   watch_stalls();
   follow_departure();
+  retry_awaited_snapshot();
   if (is_witness()) ask_for_conversion();
   if (now_ % options_.raft.election_timeout_ticks == 0) {
     if (options_.promote_learners) promote_learners();
@@ -390,7 +391,7 @@ void Driver::carry_out(Ready& ready) {
   for (const FetchRequest& request : ready.fetch)
     ports_.fetch(request);
   if (ready.snapshot_wanted) {
-    snapshotter_.want();
+    snapshotter_.await();
     maybe_save_snapshot();
   }
 }

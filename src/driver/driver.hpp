@@ -336,6 +336,7 @@ class Driver {
   // apply.cpp
   void dispatch(std::vector<Entry>& entries);
   void maybe_save_snapshot();
+  void retry_awaited_snapshot();
   void save_snapshot();
   void cut_log(const SnapshotMeta& newest);
   void follow_transfers(Index snapshot);

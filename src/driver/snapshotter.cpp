@@ -30,6 +30,7 @@ void Snapshotter::begun(Index snapshot) {
 
 void Snapshotter::saved(Index snapshot) {
   is_saving_ = false;
+  is_awaited_ = false;
   last_snapshot_ = std::max(last_snapshot_, snapshot);
 }
 

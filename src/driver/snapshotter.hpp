@@ -51,6 +51,9 @@ class Snapshotter {
   void begun(Index snapshot);
   /// The next one is due at once, if anything was dispatched since the last one.
   void want() { is_wanted_ = true; }
+  /// As want(), for a follower that cannot catch up until a snapshot has been saved.
+  void await() { is_wanted_ = is_awaited_ = true; }
+  [[nodiscard]] bool is_awaited() const { return is_awaited_; }
   /// The next attempt is due as far from this one as it would be from a success.
   void failed() { is_saving_ = false; }
   void saved(Index snapshot);
@@ -95,6 +98,7 @@ class Snapshotter {
   Index last_attempt_;
   bool is_saving_ = false;
   bool is_wanted_ = false;
+  bool is_awaited_ = false;
   std::uint64_t bytes_ = 0;  // handed to the state machine since the start
   std::uint64_t bytes_at_attempt_ = 0;
   std::list<Mark> marks_;  // about one per MiB, covering the retained bytes

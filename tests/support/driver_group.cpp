@@ -73,10 +73,7 @@ bool DriverGroup::happen(std::uint64_t id) {
       }
       member.driver->applied(std::move(batch), {});
     }
-    for (auto saves = std::exchange(ports.saves, {}); !saves.empty(); saves.pop_front()) {
-      busy = true;
-      member.driver->snapshot_saved(saves.front(), {});
-    }
+    if (!member.held.contains(Port::saves)) busy = save_snapshots(member) || busy;
     for (auto jobs = std::exchange(ports.restores, {}); !jobs.empty(); jobs.pop_front()) {
       busy = true;
       member.applied.push_back("snapshot at " + to_string(jobs.front().last.index));
@@ -90,6 +87,13 @@ bool DriverGroup::happen(std::uint64_t id) {
     member.driver->alarm();
   }
   return deliver(id) || busy;
+}
+
+bool DriverGroup::save_snapshots(Member& member) {
+  const auto saves = std::exchange(member.ports.saves, {});
+  for (const SnapshotMeta& snapshot : saves)
+    member.driver->snapshot_saved(snapshot, {});
+  return !saves.empty();
 }
 
 void DriverGroup::write(Member& member, PersistBatch& batch) {

@@ -115,8 +115,9 @@ class DriverGroup {
   /// What all of them reported together; of gauges the latest.
   [[nodiscard]] SeenMetrics& metrics() { return metrics_; }
 
-  /// What a port of this node does not do by itself until resumed. `disk` holds compactions, too.
-  enum class Port { disk, compaction, state_machine, network, snapshots, leaders_alarm };
+  /// What a port of this node does not do by itself until resumed. `disk` holds compactions, too,
+  /// and `state_machine` holds the saves of snapshots.
+  enum class Port { disk, compaction, state_machine, saves, network, snapshots, leaders_alarm };
   void hold(std::uint64_t id, Port port) { members_.at(id)->held.insert(port); }
   void resume(std::uint64_t id, Port port) { members_.at(id)->held.erase(port); }
 
@@ -147,6 +148,7 @@ class DriverGroup {
   };
 
   bool happen(std::uint64_t id);
+  static bool save_snapshots(Member& member);
   static void write(Member& member, PersistBatch& batch);
   static void fetch(Member& member, const FetchRequest& request);
   bool deliver(std::uint64_t id);

@@ -317,6 +317,37 @@ TEST_CASE("A snapshot file that cannot be written is tried again later", "[drive
   CHECK(group.node(1).status().first > first);
 }
 
+TEST_CASE("A snapshot that a new member waits for is tried again without further writes",
+          "[driver]") {
+  constexpr int pause = 100;  // ticks: ten election timeouts
+  DriverGroup::Options options = every_ten_entries();
+  options.joining = {4};
+  DriverGroup group(options);
+  group.elect(1);
+  propose_many(group, 30);
+  group.hold(1, Port::saves);
+  group.change(1, MemberOperation::make_voter, 4);
+  group.tick_all(2);
+  auto& saves = group.ports(1).saves;
+
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    REQUIRE(saves.size() == 1);
+    group.node(1).snapshot_saved(saves.front(), Errc::out_of_space);
+    saves.clear();
+    group.tick_all(2);
+    CHECK(saves.empty());
+    group.tick_all(pause - 2);
+  }
+  group.resume(1, Port::saves);
+  group.tick_all(2);
+  CHECK(group.node(4).status().applied == group.node(1).status().applied);
+
+  group.hold(1, Port::saves);
+  group.propose(1, "later");
+  group.tick_all(pause);
+  CHECK(saves.empty());
+}
+
 TEST_CASE("A state machine that cannot be captured ends everything", "[driver]") {
   DriverGroup group(every_ten_entries());
   group.elect(1);

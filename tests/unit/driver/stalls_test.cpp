@@ -197,7 +197,7 @@ TEST_CASE("A new voter that waits for a snapshot from the hung disk counts as an
   const auto added = group.change(1, MemberOperation::make_voter, 3);
   group.settle();
   REQUIRE((added->count == 1 && !added->code));
-  group.hold(1, Port::state_machine);  // it saves the snapshots
+  group.hold(1, Port::saves);
   group.hold(1, Port::disk);
   const auto stuck = group.propose(2, "stuck");
   group.resume(3, Port::network);
@@ -208,6 +208,28 @@ TEST_CASE("A new voter that waits for a snapshot from the hung disk counts as an
   REQUIRE_FALSE(group.ports(1).saves.empty());
   CHECK(leads(group, 2));
   CHECK((stuck->count == 1 && !stuck->code));
+}
+
+TEST_CASE("A frozen follower whose entries are compacted does not count as an elector",
+          "[driver][stall]") {
+  DriverGroup group({.tune = [](driver::DriverOptions& options) {
+    options.snapshots.snapshot_count = 10;
+    options.raft.max_inflight_messages = 2;
+  }});
+  group.elect(1);
+  group.hold(3, Port::network);  // its connection stays open
+  for (int command = 0; command < 30; ++command) {
+    group.propose(1, "compacted");
+    group.settle();
+  }
+  group.tick_all(2 * kElectionTimeout);
+  group.hold(1, Port::disk);
+  group.propose(1, "stuck");
+
+  group.tick_all(3 * kStallTimeout);
+
+  CHECK(leads(group, 1));
+  CHECK(stages(group, 1) == std::vector{Stage::began});
 }
 
 TEST_CASE("A stall that is long over does not delay the next hand-over", "[driver][stall]") {
