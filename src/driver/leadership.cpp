@@ -82,9 +82,16 @@ void Driver::tick_without_room() {
   if (log_room_.take_attempt()) ports_.try_held();
   if (soft_state().role != Role::leader || !life_.takes_requests()) return;
   const RaftStatus status = node_.status();
-  if (status.stable == status.last || status.transfer_target) return;
+  const auto target = best_transfer_target();
+  if (!target || status.transfer_target) return;
+  if (status.stable == status.last) {
+    // A commit index or a compaction found no space, and no proposal will be accepted. An empty
+    // entry shows whether the others can write. Hosts learn that from each other's notices.
+    if (!options_.is_hosted) static_cast<void>(node_.propose({Proposal{}}));
+    return;
+  }
   if (status.commit < status.last && !can_elect_with_witness(status, contacts_.connected())) return;
-  if (const auto target = best_transfer_target()) node_.transfer_leadership(*target);
+  node_.transfer_leadership(*target);
 }
 
 // --- membership

@@ -45,6 +45,17 @@ std::shared_ptr<Answer> hold_an_entry(DriverGroup& group,
   return answer;
 }
 
+/// Node 1 leads and has written all its entries, but its next write finds the disk full. Returns
+/// its last index.
+Index fill_with_commit_index(DriverGroup& group) {
+  group.elect(1);
+  group.propose(1, "written");
+  group.settle();
+  group.hold(1, Port::disk);
+  fill(group, {1});
+  return group.node(1).status().last;
+}
+
 template <class Kind>
 std::ptrdiff_t count(const std::vector<Event>& events) {
   return std::count_if(events.begin(), events.end(), [](const Event& event) {
@@ -142,6 +153,37 @@ TEST_CASE("A leader without room hands over to those that can do without it", "[
   make_room(group, 1);
   group.tick(leader->value);
   CHECK(group.applied(1) == std::vector<std::string>{"held", "more"});
+}
+
+TEST_CASE("A leader that has no room for a commit index hands over, too", "[driver]") {
+  DriverGroup group({});
+  fill_with_commit_index(group);
+
+  group.tick_all(3 * kElectionTimeout);
+
+  const auto leader = group.node(2).soft_state().leader;
+  REQUIRE(leader);
+  REQUIRE(*leader != NodeId{1});
+  const auto taken = group.propose(leader->value, "more");
+  group.settle();
+  CHECK(taken->result == "did more");
+  CHECK(group.applied(leader->value) == std::vector<std::string>{"written", "more"});
+}
+
+TEST_CASE("A leader that has no room for a commit index stays if the others cannot write",
+          "[driver]") {
+  DriverGroup group({});
+  const Index last = fill_with_commit_index(group);
+  group.hold(2, Port::disk);
+
+  group.tick_all(6 * kElectionTimeout);
+
+  CHECK(count<event::TransferStarted>(group.ports(1).events) == 0);
+  CHECK(group.node(1).status().last <= last + 1);
+  const auto read = group.read(3);
+  group.settle();
+  CHECK(read->count == 1);
+  CHECK(read->code == error_code{});
 }
 
 TEST_CASE("A leader without room stays when too many others have none either", "[driver]") {

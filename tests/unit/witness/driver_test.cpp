@@ -217,6 +217,17 @@ TEST_CASE("A stalled leader hands over to the other data member", "[witness][dri
   CHECK(group.applied(2) == Strings{"stuck", "after"});
 }
 
+TEST_CASE("A leader with a full disk and no pending entry hands over", "[witness][driver]") {
+  Group group({2, 1});
+  group.hold(1, Port::disk);
+  group.node(1).log_is_full(Errc::out_of_space);
+
+  group.tick_all(5 * kTimeout);
+
+  CHECK(group.successors() == Ids{2});
+  CHECK_FALSE(group.outcome(group.propose(2, "after")));
+}
+
 TEST_CASE("A leader with a full disk hands over to the other data member", "[witness][driver]") {
   Group group({2, 1});
   group.hold(1, Port::disk);
