@@ -19,7 +19,9 @@ foreach(rule IN ITEMS citations commits links mutants mutexes platform)
   set_tests_properties(tidy/${rule} PROPERTIES LABELS tidy)
 endforeach()
 set_tests_properties(tidy/commits PROPERTIES SKIP_RETURN_CODE 77)
-set_tests_properties(tidy/layers tidy/functions tidy/format tidy/shell PROPERTIES LABELS tidy)
+add_test(NAME tidy/changed_first
+         COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/toolchains/changed_first_test.py)
+set_tests_properties(tidy/layers tidy/functions tidy/format tidy/shell tidy/changed_first PROPERTIES LABELS tidy)
 add_subdirectory(readme_example)
 
 if(RAFTKIT_BUILD_EXAMPLES)

@@ -7,8 +7,8 @@ A file that passed is remembered by its content, that of the project's headers i
 $XDG_CACHE_HOME/raftkit/clang-tidy (~/.cache/raftkit/clang-tidy), and is not checked again. All files take half an hour on two
 cores. MINUTES limits the time for files that have not changed, and the next run goes on with them.
 
-Files that differ from the commit LINTED are always checked, however long it takes. Nothing is checked without the history
-that says which files are new.
+Files that differ from the commit CHECKED of changes.py are always checked, however long it takes. Nothing is checked without
+the history that says which files are new.
 """
 import collections
 import concurrent.futures
@@ -25,21 +25,15 @@ import sys
 import tempfile
 import time
 
+from changes import CHECKED, INCLUDE, changed_files, git, read, with_includes
+
 FIRST_RELEASE = "249cfec"
-# All files of this commit have passed. Move it forward after a run that leaves no file waiting: that keeps a run with an
-# empty cache short.
-LINTED = "91bde5a"
 # In a batch all files are included: these two would take sources for headers, and misc-unused-using-decls is silent.
 # found_in_text() does their work.
 NOT_IN_BATCHES = "-bugprone-suspicious-include,-google-global-names-in-headers"
 NAMESPACE = re.compile(r"^namespace (\S+) \{$.*?^\}  // namespace \1$", re.MULTILINE | re.DOTALL)
-INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"', re.MULTILINE)
 # What RaftkitBatches.cmake writes for a source with raftkit_private_names().
 RENAMING = re.compile(r'((?:^#define .*\n)+)#include "(.+)"\n((?:#undef .*\n)+)', re.MULTILINE)
-
-
-def git(root, *arguments):
-    return subprocess.run(["git", "-C", root, *arguments], capture_output=True, text=True, check=False)
 
 
 def new_files(root):
@@ -50,15 +44,6 @@ def new_files(root):
     untracked = git(root, "ls-files", "--others", "--exclude-standard", "--", "*.[ch]pp")
     names = (added.stdout + untracked.stdout).splitlines()
     return sorted({root / name for name in names if (root / name).is_file()})
-
-
-def changed_files(root):
-    """Those that differ from LINTED, committed or not."""
-    differing = git(root, "diff", "--name-only", LINTED, "--")
-    if differing.returncode != 0:
-        sys.exit(f"LINTED in {__file__} must name a commit of this history: {differing.stderr.strip()}")
-    untracked = git(root, "ls-files", "--others", "--exclude-standard")
-    return {root / name for name in (differing.stdout + untracked.stdout).splitlines()}
 
 
 class Compilation:
@@ -106,11 +91,6 @@ class Compilation:
 
 
 @functools.cache
-def read(path):
-    return path.read_bytes()
-
-
-@functools.cache
 def included_names(path):
     names = INCLUDE.findall(read(path).decode()) if path.exists() else []
     return [name for name in names if not name.startswith("..")]
@@ -128,22 +108,6 @@ def found_in_text(path):
     for line, name in re.findall(r"^(using (?:\w+::)+(\w+);)$", code, re.MULTILINE):
         if len(re.findall(rf"\b{name}\b", code)) == 1:
             yield "misc-unused-using-decls", line
-
-
-def with_includes(path, options):
-    """The file and all of the project's files that it includes, directly or not."""
-    roots = [pathlib.Path(option.removeprefix("-I")) for option in options if option.startswith(("-I", "/"))]
-    seen = set()
-    waiting = [path]
-    while waiting:
-        path = waiting.pop()
-        if path in seen:
-            continue
-        seen.add(path)
-        for name in INCLUDE.findall(read(path).decode(errors="replace")):
-            candidates = (directory / name for directory in (path.parent, *roots))
-            waiting += [file.resolve() for file in candidates if file.is_file()][:1]
-    return sorted(seen)
 
 
 def main():
@@ -167,6 +131,8 @@ def main():
 
     unchecked = {file: memory(file) for file in files if not memory(file).exists()}
     changed = changed_files(root)
+    if changed is None:
+        sys.exit(f"CHECKED in tests/tidy/changes.py must name a commit of this history, but it is {CHECKED}")
     batches = collections.defaultdict(list)
     for file in sorted(unchecked, key=lambda file: file not in changed):
         batches[compilation.batch(file)].append(file)
