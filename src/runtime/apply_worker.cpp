@@ -19,7 +19,7 @@ ApplyWorker::ApplyWorker(ApplyPool& pool,
       steps_(state_machine, kind, snapshots),
       metrics_(metrics),
       reports_(reports),
-      saved_(std::make_shared<SavedReport>(reports)) {}
+      saved_(std::make_shared<SavedReport>(reports, metrics)) {}
 
 void ApplyWorker::stop() {
   pool_.close(*this);
@@ -74,7 +74,9 @@ void ApplyWorker::run(driver::ApplyQueue::Restore& job) {
 void ApplyWorker::run(driver::ApplyQueue::Save& job) {
   if (!queue_.state()) return (*saved_)(std::move(job.snapshot), queue_.state());
   if (kind_ == StateMachineKind::on_disk) {
-    steps_.sync(job.snapshot, [saved = saved_, meta = job.snapshot](Result<void> outcome) {
+    const auto begin = std::chrono::steady_clock::now();
+    steps_.sync(job.snapshot, [saved = saved_, meta = job.snapshot, begin](Result<void> outcome) {
+      if (outcome) saved->measure(begin);
       (*saved)(meta, std::move(outcome));
     });
     return;
@@ -86,8 +88,7 @@ void ApplyWorker::run(driver::ApplyQueue::Save& job) {
               [this, meta = std::move(job.snapshot), held = std::shared_ptr(std::move(*source))] {
                 const auto begin = std::chrono::steady_clock::now();
                 auto outcome = steps_.write(*held, meta);
-                const std::chrono::duration<double> took = std::chrono::steady_clock::now() - begin;
-                metrics_.observe(HistogramMetric::snapshot_save, took.count());
+                if (outcome) saved_->measure(begin);
                 (*saved_)(meta, std::move(outcome));
               });
 }

@@ -1,6 +1,7 @@
 // One group's state machine, as the apply threads run it.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -78,11 +79,17 @@ class ApplyWorker final : private ApplyPool::Lane {
   /// hears of it. Thread-safe.
   class SavedReport {
    public:
-    explicit SavedReport(Reports& reports) : reports_(&reports) {}
+    SavedReport(Reports& reports, MetricsSink& metrics) : reports_(&reports), metrics_(metrics) {}
 
     void operator()(SnapshotMeta snapshot, Result<void> outcome) {
       const std::lock_guard lock(mutex_);
       if (reports_ != nullptr) reports_->on_saved(std::move(snapshot), std::move(outcome));
+    }
+    /// Records how long a snapshot took that was begun at `begin` and is now saved.
+    void measure(std::chrono::steady_clock::time_point begin) {
+      const std::chrono::duration<double> took = std::chrono::steady_clock::now() - begin;
+      const std::lock_guard lock(mutex_);
+      if (reports_ != nullptr) metrics_.observe(HistogramMetric::snapshot_save, took.count());
     }
     void close() {
       const std::lock_guard lock(mutex_);
@@ -92,6 +99,7 @@ class ApplyWorker final : private ApplyPool::Lane {
    private:
     std::mutex mutex_;  // guards reports_; held while it posts to the strand
     Reports* reports_;
+    MetricsSink& metrics_;  // may be gone once reports_ is null
   };
 
   void work(std::vector<ApplyPool::Job>& jobs) override;

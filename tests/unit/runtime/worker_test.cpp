@@ -256,6 +256,50 @@ TEST_CASE("Writes that arrive during a compaction share the sync of those that w
         std::vector<std::string>{"wrote 2", "compacted at 1", "wrote 3", "wrote 4", "wrote 5"});
 }
 
+TEST_CASE("The sync of a state machine on disk is measured as the saving of a snapshot",
+          "[runtime]") {
+  class OnDisk final : public StateMachine {
+   public:
+    void apply(std::span<const Command>, EntryId, std::span<Bytes>) override {}
+    void async_sync(std::function<void(Result<Index>)> done) override {
+      complete = std::move(done);
+    }
+    std::function<void(Result<Index>)> complete;
+  } machine;
+  class Saves final : public MetricsSink {
+   public:
+    void add(CounterMetric, std::uint64_t) override {}
+    void set(GaugeMetric, std::uint64_t) override {}
+    void observe(HistogramMetric histogram, double) override {
+      if (histogram == HistogramMetric::snapshot_save) ++count;
+    }
+    int count = 0;
+  } saves;
+  NullStore store;
+  Bench reports(store);
+  runtime::ApplyWorker worker(
+      reports.pool, machine, StateMachineKind::on_disk, store, saves, reports);
+  worker.save(snapshot(1, 5));
+  std::promise<void> asked;
+  worker.when_drained([&] { asked.set_value(); });
+  asked.get_future().wait();
+  REQUIRE(saves.count == 0);
+
+  SECTION("when it completes") {
+    machine.complete(Index{5});
+    CHECK(saves.count == 1);
+  }
+  SECTION("but not if it saves nothing") {
+    machine.complete(Error(Errc::not_supported));
+    CHECK(saves.count == 0);
+  }
+  SECTION("and not after the stop, when the sink may be gone") {
+    worker.stop();
+    machine.complete(Index{5});
+    CHECK(saves.count == 0);
+  }
+}
+
 TEST_CASE("A state machine that has failed is left alone", "[runtime]") {
   const auto store = storage::make_memory_snapshot_store();
   Bench bench(*store);
