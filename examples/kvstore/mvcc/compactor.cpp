@@ -44,7 +44,7 @@ void Compactor::stop() {
     const std::lock_guard lock(mutex_);
     is_stopping_ = true;
   }
-  stopping_.notify_all();
+  pause_ends_.notify_all();
   boost::asio::post(pool_, [this] {
     collection_timer_.cancel();
     deletion_timer_.cancel();
@@ -69,6 +69,7 @@ void Compactor::wait(std::int64_t revision, Done done) {
     const bool is_done = reached_ >= revision && !is_running_;
     if (!is_done && !has_stopped_waiting_) {
       waiting_.emplace(revision, std::move(done));
+      pause_ends_.notify_all();
       return;
     }
     if (!is_done) outcome = Errc::stopped;
@@ -81,6 +82,7 @@ void Compactor::defragment(Done done) {
     const std::lock_guard lock(mutex_);
     if (!has_stopped_waiting_) defragmenting_.push_back(std::exchange(done, nullptr));
   }
+  pause_ends_.notify_all();
   done ? done(Errc::stopped) : start(0);
 }
 
@@ -180,7 +182,10 @@ void Compactor::pause_after(const raftkit::Error& failure) {
                     {{"error", failure.message()}});
   tell_all(failure);
   std::unique_lock lock(mutex_);
-  stopping_.wait_for(lock, options_.retry_after, [this] { return is_stopping_.load(); });
+  // A caller that waits for the outcome gets a new attempt at once.
+  pause_ends_.wait_for(lock, options_.retry_after, [this] {
+    return is_stopping_ || !waiting_.empty() || !defragmenting_.empty();
+  });
 }
 
 void Compactor::reach(std::int64_t revision) {

@@ -107,7 +107,7 @@ class Compactor {
   std::atomic<bool> is_stopping_ = false;
   ValueCollector value_collector_;
   std::mutex mutex_;  // guards everything down to defragmenting_
-  std::condition_variable stopping_;
+  std::condition_variable pause_ends_;
   bool is_running_ = false;
   bool has_more_to_do_ = false;
   bool has_stopped_waiting_ = false;

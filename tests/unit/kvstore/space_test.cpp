@@ -198,7 +198,8 @@ TEST_CASE("A compaction that fails is logged, tried again, and succeeds when it 
   options.directory = "store";
   options.disk = &disk;
   options.log = log;
-  options.retry_after = std::chrono::milliseconds(1);
+  // A caller that waits ends the pause between two attempts.
+  options.retry_after = std::chrono::milliseconds(GENERATE(1, 86'400'000));
   const auto store = mvcc::Store::open(options).value();
   mvcc::Writer writer = store->begin();
   writer.put("k", std::nullopt, "1", 0);
@@ -219,6 +220,10 @@ TEST_CASE("A compaction that fails is logged, tried again, and succeeds when it 
   CHECK_FALSE(wait());
   CHECK_FALSE(wait());
   CHECK(log->failures >= 2);
+  std::promise<bool> defragmented;
+  store->async_defragment(
+      [&](const raftkit::Result<void>& outcome) { defragmented.set_value(outcome.has_value()); });
+  CHECK_FALSE(defragmented.get_future().get());
 
   batch.Delete(mvcc::change_key(2, 7));
   write_past_the_store(database, batch);
