@@ -14,7 +14,6 @@
 using namespace raftkit;        // NOLINT(google-build-using-namespace): domain words of the test
 using namespace raftkit::test;  // NOLINT(google-build-using-namespace): as above
 using std::chrono::milliseconds;
-using std::chrono::steady_clock;
 using Strings = std::vector<std::string>;
 
 namespace {
@@ -212,7 +211,10 @@ TEST_CASE("A leader that stops hands over instead of letting the others time out
 
 TEST_CASE("A node restarts with what it has stored, and is heard again at once", "[runtime]") {
   // The same jitter each time must not make it look like its own past.
-  Cluster cluster(3, [](NodeOptions& options) { options.seed = 1; });
+  Cluster cluster(3, [](NodeOptions& options) {
+    options.seed = 1;
+    options.request_timeout = std::chrono::hours(1);  // No timeout can bring the answer.
+  });
   cluster.start_all();
   std::uint64_t leader = cluster.await_leader();
   const std::uint64_t follower = cluster.somebody_else(leader);
@@ -224,9 +226,7 @@ TEST_CASE("A node restarts with what it has stored, and is heard again at once",
   leader = cluster.await_leader();
   REQUIRE(leader != follower);
 
-  const auto begin = steady_clock::now();
   CHECK_FALSE(get(cluster.propose(follower, "after")).code);
-  CHECK(steady_clock::now() - begin < milliseconds(4000));  // not by waiting for a timeout
 }
 
 TEST_CASE("A follower that was away too long gets a snapshot", "[runtime]") {
@@ -286,15 +286,13 @@ TEST_CASE("What is applied is what the state machine holds, also while it is bei
 TEST_CASE("Nodes that may shorten their first wait elect before the least timeout is over",
           "[runtime]") {
   Cluster cluster(3, [](NodeOptions& options) {
-    options.heartbeat_interval = std::chrono::milliseconds(20);
-    options.election_timeout = std::chrono::seconds(9);
+    options.heartbeat_interval = std::chrono::milliseconds(100);
+    options.election_timeout = std::chrono::seconds(45);  // longer than the test waits
     options.shorten_first_wait = true;
     options.seed = 801;  // with which chance adds at most a second to what node 1 has to wait
   });
-  const auto begin = std::chrono::steady_clock::now();
   cluster.start_all();
   CHECK_FALSE(get(cluster.propose(1, "a")).code);
-  CHECK(std::chrono::steady_clock::now() - begin < std::chrono::seconds(9));
 }
 
 TEST_CASE("A node may be destroyed as soon as its stop has completed", "[runtime]") {
