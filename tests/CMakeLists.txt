@@ -1,4 +1,10 @@
-# Every test program has one label: unit, conformance, property, scenario, tidy, package or cluster. `ctest -L unit`.
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+set(RAFTKIT_SHARED_DIR "" CACHE PATH "Optional test data from outside the repository; see docs/testing.md")
+if(RAFTKIT_SHARED_DIR AND NOT IS_DIRECTORY "${RAFTKIT_SHARED_DIR}")
+  message(WARNING "RAFTKIT_SHARED_DIR is ${RAFTKIT_SHARED_DIR}, which is not a directory. The tests that need it are skipped.")
+endif()
+include(Lanes.cmake)
+
 find_package(Catch2 CONFIG REQUIRED)
 if(Catch2_VERSION VERSION_LESS 2.13)
   message(FATAL_ERROR "The tests need Catch2 2.13 or newer, but CMake found ${Catch2_VERSION}.")
@@ -7,7 +13,7 @@ elseif(Catch2_VERSION VERSION_GREATER_EQUAL 3)
 endif()
 
 # Not among those that the system gives to clients.
-set(RAFTKIT_TEST_PORT 24790 CACHE STRING "The first of 1200 ports on the loopback device for tests with real servers")
+set(RAFTKIT_TEST_PORT 24790 CACHE STRING "The first of 2000 ports on the loopback device for tests with real servers")
 
 # raftkit_test_ports(<variable>): the first of 24 ports that no other test uses.
 function(raftkit_test_ports variable)
@@ -40,17 +46,22 @@ function(raftkit_waiting_tests)
   set_tests_properties(${ARGN} PROPERTIES COST 500)
 endfunction()
 
-# What has to be fast is what the tests call. Compiling them takes half of the time like this, and a tenth of the room.
-if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo" AND NOT RAFTKIT_SANITIZE)
+# Only the code under test has to be fast. g++ compiles tests fastest with -Og, and the presets dev and release share them in
+# the compiler cache.
+if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
+  set(CMAKE_CXX_FLAGS_RELWITHDEBINFO -DNDEBUG)
   add_compile_options(-Og -g0)
-  add_link_options(LINKER:--strip-debug)
   include(CheckLinkerFlag)
   check_linker_flag(CXX -fuse-ld=gold RAFTKIT_CAN_USE_GOLD)
   add_link_options($<$<BOOL:${RAFTKIT_CAN_USE_GOLD}>:-fuse-ld=gold>)
-  set(RAFTKIT_BUSY_TEST_OPTIONS -O1)  # for tests whose own code runs long
-elseif(RAFTKIT_SANITIZE)
-  add_compile_options(-Og)
+  if(NOT RAFTKIT_SANITIZE)
+    add_link_options(LINKER:--strip-debug)
+  endif()
 endif()
+if("$CACHE{CMAKE_CXX_FLAGS_RELWITHDEBINFO}" MATCHES "-O2" AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
+  set(RAFTKIT_BUSY_TEST_OPTIONS -O1)  # for tests whose own code runs long
+endif()
+add_compile_options(-DCATCH_CONFIG_FAST_COMPILE)  # An exception in an assertion ends its test case.
 
 raftkit_precompile(raftkit_precompiled_for_tests catch2/catch.hpp)
 # raftkit_test_code(<target>...): targets that are compiled with the options above and no others.
@@ -75,7 +86,7 @@ find_library(RAFTKIT_CATCH_MAIN Catch2WithMain DOC "Catch2's main as the system 
 if(Catch2_VERSION VERSION_GREATER_EQUAL 3 AND NOT RAFTKIT_CATCH_MAIN STREQUAL "OFF")
   add_library(raftkit_test_main INTERFACE)
   target_link_libraries(raftkit_test_main INTERFACE Catch2::Catch2WithMain)
-elseif(RAFTKIT_CATCH_MAIN AND NOT RAFTKIT_SANITIZE)
+elseif(RAFTKIT_CATCH_MAIN)
   add_library(raftkit_test_main INTERFACE)
   target_link_libraries(raftkit_test_main INTERFACE ${RAFTKIT_CATCH_MAIN} Catch2::Catch2)
 else()
@@ -118,60 +129,51 @@ if(RAFTKIT_BUILD_EXAMPLES)
   raftkit_test_code(kvstore_client)
 endif()
 
-# raftkit_unit_test(<layer> SOURCES ... LIBRARIES ...): one program per layer, unit_<layer>.
+# raftkit_unit_test(<layer> SOURCES ... LIBRARIES ... [CASES <filter>]): one program per layer, unit_<layer>.
 function(raftkit_unit_test layer)
-  cmake_parse_arguments(ARG "" "" "SOURCES;LIBRARIES" ${ARGN})
+  cmake_parse_arguments(ARG "" "CASES" "SOURCES;LIBRARIES" ${ARGN})
   add_executable(unit_${layer} ${ARG_SOURCES})
   target_include_directories(unit_${layer} PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
   target_link_libraries(unit_${layer} PRIVATE raftkit_test_main raftkit_warnings ${ARG_LIBRARIES})
   raftkit_test_code(unit_${layer})
-  add_test(NAME unit/${layer} COMMAND unit_${layer})
-  set_tests_properties(unit/${layer} PROPERTIES LABELS unit TIMEOUT 600)
-  if(RAFTKIT_SANITIZE AND layer STREQUAL "testing")  # 22 minutes under ThreadSanitizer
-    set_tests_properties(unit/${layer} PROPERTIES TIMEOUT 3600)
-  endif()
+  raftkit_test(unit/${layer} COMMAND $<TARGET_FILE:unit_${layer}> ${ARG_CASES})
 endfunction()
+
+# The released versions, which the tests take from the Git history.
+set(RAFTKIT_RELEASE_0.1.0 249cfec)
+set(RAFTKIT_RELEASE_0.2.0 a66942f)
+set(RAFTKIT_RELEASE_0.3.0 3c76560)
+# raftkit_released_programs(<version> <program>...): the target released_<version>. A test that NEEDS it has the programs built
+# beforehand, so that no compiler starves the servers of other tests.
+function(raftkit_released_programs version)
+  add_custom_target(released_${version} VERBATIM USES_TERMINAL
+    COMMAND sh -c [["$0" "$@" || test $? -eq 77]] ${CMAKE_CURRENT_SOURCE_DIR}/scenario/released.sh ${RAFTKIT_RELEASE_${version}} ${ARGN})
+endfunction()
+raftkit_released_programs(0.1.0 kvstore)
+raftkit_released_programs(0.2.0 kvstore counter)
+raftkit_released_programs(0.3.0 kvstore shards replicated_sql)
 
 add_subdirectory(unit)
 add_subdirectory(conformance)
 add_subdirectory(property)
 add_subdirectory(fuzz)
 add_subdirectory(tidy)
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_subdirectory(model)
-# raftkit_cluster_test(<name> TIMEOUT <seconds> COMMAND ...): a test that starts servers.
-# Status 77 means that something it needs is not installed.
-function(raftkit_cluster_test name)
-  cmake_parse_arguments(ARG "" "TIMEOUT" "COMMAND" ${ARGN})
-  if(RAFTKIT_SANITIZE)
-    set(judge ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/scenario/judge_sanitizers.py
-              ${CMAKE_CURRENT_BINARY_DIR}/${name}.reports)
-  endif()
-  add_test(NAME cluster/${name} COMMAND ${judge} ${ARG_COMMAND})
-  set_tests_properties(cluster/${name} PROPERTIES
-    LABELS cluster TIMEOUT ${ARG_TIMEOUT} SKIP_RETURN_CODE 77 COST 50)
-  if(RAFTKIT_SANITIZE)  # slow enough alone
-    set_tests_properties(cluster/${name} PROPERTIES RUN_SERIAL ON)
-  endif()
-endfunction()
+add_subdirectory(runner)
 
 if(RAFTKIT_BUILD_EXAMPLES)
-  add_test(NAME unit/raw_node_example
-           COMMAND sh -c "'$<TARGET_FILE:raw_node>' >raw_node.txt && \
+  raftkit_test(unit/raw_node_example
+    COMMAND sh -c "'$<TARGET_FILE:raw_node>' >raw_node.txt && \
                           diff '${PROJECT_SOURCE_DIR}/examples/raw_node/expected.txt' raw_node.txt")
-  set_tests_properties(unit/raw_node_example PROPERTIES LABELS unit TIMEOUT 20)
   # Nothing to find, and two mistakes that must be found.
-  add_test(NAME unit/simulated_example
-           COMMAND sh -c "'$<TARGET_FILE:simulated>' && \
+  raftkit_test(unit/simulated_example
+    COMMAND sh -c "'$<TARGET_FILE:simulated>' && \
                           ! '$<TARGET_FILE:simulated>' --bug chance && \
                           ! '$<TARGET_FILE:simulated>' --bug snapshot")
-  set_tests_properties(unit/simulated_example PROPERTIES LABELS unit TIMEOUT 600)
-  add_test(NAME unit/jobs_example COMMAND jobs_simulated)
-  set_tests_properties(unit/jobs_example PROPERTIES LABELS unit TIMEOUT 600)
+  raftkit_test(unit/jobs_example COMMAND $<TARGET_FILE:jobs_simulated>)
   raftkit_busy_tests(unit/simulated_example unit/jobs_example)
   if(TARGET replicated_sql_simulated)
-    add_test(NAME unit/sqlite_example COMMAND replicated_sql_simulated)
-    set_tests_properties(unit/sqlite_example PROPERTIES LABELS unit TIMEOUT 600)
+    raftkit_test(unit/sqlite_example COMMAND $<TARGET_FILE:replicated_sql_simulated>)
   endif()
   add_subdirectory(jepsen-lite)
   add_subdirectory(clients/go)
@@ -185,16 +187,27 @@ endif()
 add_executable(consumer_node EXCLUDE_FROM_ALL consumer/node/main.cpp)
 target_link_libraries(consumer_node PRIVATE raftkit::runtime raftkit::transport raftkit::wal)
 if(NOT RAFTKIT_SANITIZE)  # who uses the package would have to sanitize, too
-  raftkit_test_ports(port)
-  add_test(NAME package/consumer
-           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/consumer/run.sh ${PROJECT_BINARY_DIR}
-                   ${CMAKE_CURRENT_BINARY_DIR}/consumer ${port})
-  set_tests_properties(package/consumer PROPERTIES LABELS package TIMEOUT 600 COST 2000)
+  get_property(installed GLOBAL PROPERTY RAFTKIT_LAYERS)
+  list(TRANSFORM installed PREPEND raftkit_)
+  list(APPEND installed raftkit-inspect $<TARGET_NAME_IF_EXISTS:kvstore>)
+  # package_test(<name> <script> <argument>...): the script also gets the build directory, a scratch directory and a port.
+  function(package_test name script)
+    raftkit_test_ports(port)
+    raftkit_test(package/${name} TIMEOUT 1800 NEEDS ${installed}
+      COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${PROJECT_BINARY_DIR} ${CMAKE_CURRENT_BINARY_DIR}/${name}.data ${port} ${ARGN})
+    raftkit_busy_tests(package/${name})
+  endfunction()
+  package_test(consumer consumer/run.sh)
+  foreach(version IN ITEMS 0.1.0 0.2.0 0.3.0)
+    package_test(examples_of_${version} consumer/released.sh examples ${RAFTKIT_RELEASE_${version}})
+  endforeach()
+  package_test(outside_queue consumer/released.sh queue {shared}/findings/embedding/src)
+  package_test(outside_sqlite consumer/released.sh sqlite {shared}/released/programs/sqlite)
+  package_test(outside_ledger consumer/released.sh ledger {shared}/released/programs/ledger)
   if(RAFTKIT_BUILD_EXAMPLES)
-    add_test(NAME package/debian
-             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packages/check.sh ${PROJECT_BINARY_DIR}
-                     ${CMAKE_CURRENT_BINARY_DIR}/packages)
-    set_tests_properties(package/debian PROPERTIES LABELS package TIMEOUT 300 COST 40)
+    package_test(debian packages/check.sh)
+    raftkit_test(package/on_bare_debian TIMEOUT 3600 NEEDS ${installed}
+      COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/packages/try.py ${PROJECT_BINARY_DIR})
   endif()
 endif()
 if(RAFTKIT_BUILD_BENCHMARKS)

@@ -58,11 +58,11 @@ measure() {
 }
 measure unit unit_core
 measure conformance-own raftkit-conformance tests/conformance/scenarios
-given=../shared/conformance/data
+given=${RAFTKIT_SHARED_DIR:-}/conformance/data
 if [ -d "$given" ]; then
   measure conformance-given raftkit-conformance "$given"
 else
-  echo "SKIPPED: there is no $given"
+  echo "SKIPPED: needs conformance/data in RAFTKIT_SHARED_DIR"
 fi
 # Always the same cases, so that two measurements can be compared.
 RC_PARAMS="max_success=300 seed=1" measure property property_cores

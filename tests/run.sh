@@ -1,9 +1,13 @@
 #!/usr/bin/env bash
-# Installs what is missing (Debian 12 or 13, as root) and says what, builds raftkit, and runs its tests.
+# Installs what is missing (Debian 12 or 13, as root) and says what, builds what the chosen tests need, and runs them.
 #
-# usage: tests/run.sh [PRESET [CTEST-ARGUMENT...]]
-#   PRESET  release (default), debug, asan or tsan
-# example: tests/run.sh asan -L unit
+# usage: tests/run.sh                              the quick lane; the same as: dev -L quick
+#        tests/run.sh PRESET [CTEST-ARGUMENT...]   the chosen tests, or all but the long ones
+#   PRESET  dev (builds fastest, and installs only the quick lane's packages), release, debug, asan or tsan
+# examples: tests/run.sh dev -R unit/core
+#           tests/run.sh asan -L unit
+# environment: RAFTKIT_SEED        the seed of all generated cases (default: derived from the commit)
+#              RAFTKIT_SHARED_DIR  sets the CMake variable that names optional test data; see docs/testing.md
 # shellcheck disable=SC1091,SC2154 # what debian_packages.sh defines
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -15,19 +19,33 @@ case "${1:-}" in
     exit 0
     ;;
 esac
-preset=${1:-release}
-[ $# -eq 0 ] || shift
+[ $# -gt 0 ] || set -- dev -L quick
+preset=$1
+shift
 case $preset in
-  release | debug | asan | tsan) ;;
-  *) fail "unknown preset '$preset'; one of: release, debug, asan, tsan" ;;
+  dev) ensure_packages "${build_packages[@]}" "${kvstore_packages[@]}" "${quick_test_packages[@]}" ;;
+  release | debug | asan | tsan)
+    ensure_packages "${build_packages[@]}" "${kvstore_packages[@]}" "${test_packages[@]}"
+    ensure_etcd
+    ensure_clang_format
+    ;;
+  *) fail "unknown preset '$preset'; one of: dev, release, debug, asan, tsan" ;;
 esac
+RAFTKIT_SEED=$(python3 tests/runner/selection.py seed)
+export RAFTKIT_SEED
 
-ensure_packages "${build_packages[@]}" "${kvstore_packages[@]}" "${test_packages[@]}"
-ensure_etcd
-ensure_clang_format
 lock_build "$preset"
-configure_build "$preset" -DRAFTKIT_BUILD_TESTS=ON -DRAFTKIT_BUILD_EXAMPLES=ON
+configure_build "$preset" -DRAFTKIT_BUILD_TESTS=ON -DRAFTKIT_BUILD_EXAMPLES=ON \
+  ${RAFTKIT_SHARED_DIR+"-DRAFTKIT_SHARED_DIR=$RAFTKIT_SHARED_DIR"}
+targets=$(python3 tests/runner/selection.py targets "$preset" "$@")
+[ $# -gt 0 ] || targets+=" all"
 echo "building (progress in brackets; the first time takes minutes)"
-cmake --build --preset "$preset" --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" || fail "building failed; see the messages above"
+xargs --no-run-if-empty cmake --build --preset "$preset" --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" --target <<<"$targets" ||
+  fail "building failed; see the messages above"
 unlock_build
-exec ctest --preset "$preset" --parallel $((2 * $(nproc) + 1)) "$@"
+
+echo "testing with RAFTKIT_SEED=$RAFTKIT_SEED"
+status=0
+ctest --preset "$preset" --parallel $((2 * $(nproc) + 1)) "$@" || status=$?
+python3 tests/runner/selection.py skips "$preset" "$@"
+exit "$status"

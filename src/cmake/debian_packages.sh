@@ -10,14 +10,15 @@ build_packages=(
 )
 # examples/kvstore, and etcd's client to talk to it.
 kvstore_packages=(libcrypt-dev libnghttp2-dev zlib1g-dev etcd-client)
-# The tests. gRPC's own client and etcd's judge kvstore's server.
+# The quick lane of the tests. gRPC's own client judges kvstore's server.
+quick_test_packages=(catch2 librapidcheck-dev libgrpc++-dev protobuf-compiler-grpc libsqlite3-dev python3 git patch curl)
+# All tests.
 test_packages=(
-  libgrpc++-dev protobuf-compiler-grpc golang-go golang-etcd-server-dev
-  catch2 librapidcheck-dev clang-format clang-tidy python3 systemd systemd-container git curl jq shellcheck e2fsprogs iproute2
-  faketime nftables strace patch make file dpkg-dev mount openssl
+  "${quick_test_packages[@]}" golang-go golang-etcd-server-dev
+  clang-format clang-tidy systemd systemd-container jq shellcheck e2fsprogs iproute2
+  faketime nftables strace make file dpkg-dev mount openssl
   spin # for tests/model
-  libsqlite3-dev # for examples/sqlite
-  libisal-dev # for the last release, which tests/scenario/released.sh builds
+  libisal-dev # for the releases that tests/scenario/released.sh builds
 )
 
 fail() {
@@ -54,17 +55,29 @@ ensure_packages() {
   rm -f "$log"
 }
 
-# ensure_etcd: real etcd, to compare kvstore with. Its package would also start a server, so that it is only unpacked.
+# ensure_etcd: puts the etcd that kvstore is compared with on the PATH, together with its etcdctl and etcdutl. It is the newest
+# 3.5 of Debian's that runs here, or else 3.4. RAFTKIT_ETCD_SUITE names one suite instead, such as bookworm for 3.4.
+# Installing the package would start a server, so it is only unpacked.
 ensure_etcd() {
-  ! command -v etcd >/dev/null || return 0
-  local folder=${XDG_CACHE_HOME:-$HOME/.cache}/raftkit/etcd-server
-  if [ ! -x "$folder/usr/bin/etcd" ] && command -v apt-get >/dev/null; then
-    echo "unpacking the Debian package etcd-server in $folder"
-    mkdir -p "$folder"
-    (cd "$folder" && apt-get download etcd-server && dpkg --extract etcd-server_*.deb . && rm etcd-server_*.deb) \
-      >"$folder/log" 2>&1 || echo "that failed, see $folder/log; what compares kvstore with etcd is skipped"
-  fi
-  PATH=$PATH:$folder/usr/bin
+  command -v apt-get >/dev/null || return 0
+  local suite folder version
+  for suite in ${RAFTKIT_ETCD_SUITE:-sid trixie bookworm}; do
+    folder=${XDG_CACHE_HOME:-$HOME/.cache}/raftkit/etcd-$suite
+    if [ ! -e "$folder/unpacked" ]; then
+      echo "unpacking etcd of Debian $suite in $folder"
+      mkdir -p "$folder"
+      if ! (cd "$folder" && unpack_from_debian "$suite" etcd-server etcd-client && touch unpacked) >"$folder/log" 2>&1; then
+        echo "that failed, see $folder/log"
+        continue
+      fi
+    fi
+    if version=$("$folder/usr/bin/etcd" --version 2>&1) && [[ $version =~ ^etcd\ Version:\ (3\.[45]\.[0-9]+) ]]; then
+      echo "the tests compare kvstore with etcd ${BASH_REMATCH[1]}"
+      PATH=$folder/usr/bin:$PATH
+      return 0
+    fi
+  done
+  echo "no etcd 3.4 or 3.5 could be unpacked; the tests that need etcd use the one on the PATH, or are skipped"
 }
 
 # ensure_promtool: puts promtool, which checks the alert rules, on the PATH. Debian 13 has a package of that name. Debian 12
@@ -92,7 +105,7 @@ ensure_clang_format() {
   fi
   echo "unpacking clang-format 14 of Debian 12 in $folder"
   mkdir -p "$folder"
-  if ! (cd "$folder" && unpack_from_debian_12 clang-format-14 libclang-cpp14 libllvm14) >"$folder/log" 2>&1; then
+  if ! (cd "$folder" && unpack_from_debian bookworm clang-format-14 libclang-cpp14 libllvm14) >"$folder/log" 2>&1; then
     echo "that failed, see $folder/log; the test tidy/format will fail"
     return 0
   fi
@@ -104,10 +117,11 @@ END
   chmod +x "$folder/clang-format-14"
 }
 
-# unpack_from_debian_12 PACKAGE...: unpacks packages in the working directory. They come from the machine's Debian mirror,
+# unpack_from_debian SUITE PACKAGE...: unpacks packages in the working directory. They come from the machine's Debian mirror,
 # through package lists of their own, so that the machine's sources and lists stay as they are.
-unpack_from_debian_12() {
-  local mirror package apt=$PWD/apt
+unpack_from_debian() {
+  local suite=$1 mirror package apt=$PWD/apt
+  shift
   # shellcheck disable=SC2016 # apt expands it
   mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' 'Identifier: Packages' | sed -n 1p)
   if [ -z "$mirror" ]; then
@@ -115,7 +129,7 @@ unpack_from_debian_12() {
     return 1
   fi
   mkdir -p "$apt/lists/partial"
-  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror bookworm main" \
+  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $suite main" \
     >"$apt/sources.list"
   local options=(-o "Dir::Etc::SourceList=$apt/sources.list" -o Dir::Etc::SourceParts=- -o "Dir::State::Lists=$apt/lists"
     -o "Dir::Cache=$apt" -o Acquire::Languages=none -o Acquire::Retries=2)

@@ -59,23 +59,6 @@ done
 echo "--- docs/embedding.md, step by step"
 "$here/guide.sh" "$scratch/guide" "$port"
 
-echo "--- a program that was written for 0.1.0"
-released=$root/../shared/findings/embedding/src
-if [ -d "$released" ]; then
-  configure released "$released"
-  cmake --build "$scratch/released" --target jobq
-  python3 "$root/tests/scenario/jobs.py" --program "$scratch/released/jobq" --directory "$scratch/jobs" --port "$port"
-else
-  echo "SKIPPED: there is no $released"
-fi
-echo "--- a SQLite service that was written for 0.2.0"
-released=$root/../shared/released/programs/sqlite
-if [ -d "$released" ] && pkg-config --exists sqlite3; then
-  configure released_sqlite "$released"
-  cmake --build "$scratch/released_sqlite"
-else
-  echo "SKIPPED: SQLite or $released is missing"
-fi
 # Each layer asks for no more than it needs.
 for layer in "driver Threads;Protobuf;PkgConfig;leveldb;spdlog;yaml-cpp;OpenSSL" "storage spdlog;yaml-cpp;OpenSSL" \
   "wal leveldb;spdlog;yaml-cpp;OpenSSL;PkgConfig" "transport leveldb;spdlog;yaml-cpp" \

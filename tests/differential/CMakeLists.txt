@@ -9,10 +9,14 @@ target_link_libraries(differential PRIVATE kvstore_client kvstore_state_machine 
 raftkit_test_code(differential)
 
 raftkit_test_ports(port)
-raftkit_cluster_test(differential TIMEOUT 200
+raftkit_test(cluster/differential TIMEOUT 200
   COMMAND $<TARGET_FILE:differential> --server $<TARGET_FILE:kvstore> --seconds 12
           --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/data)
 math(EXPR port "${port} + 4")
-raftkit_cluster_test(differential_auth TIMEOUT 200
+raftkit_test(cluster/differential_auth TIMEOUT 200
   COMMAND $<TARGET_FILE:differential> --server $<TARGET_FILE:kvstore> --auth ${PROJECT_SOURCE_DIR}/docs/auth.md
           --operations 3000 --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/auth.data)
+math(EXPR port "${port} + 4")
+raftkit_test(cluster/differential_long TIMEOUT 3600
+  COMMAND $<TARGET_FILE:differential> --server $<TARGET_FILE:kvstore> --operations 100000
+          --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/long.data)

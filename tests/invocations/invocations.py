@@ -14,6 +14,7 @@ import concurrent.futures
 import os
 import queue
 import re
+import shutil
 import subprocess
 import sys
 import time
@@ -30,13 +31,6 @@ NOT_INSTALLED = 77
 HERE = os.path.dirname(os.path.abspath(__file__))
 PAGE = os.path.join(HERE, "../../docs/configuration.md")
 PORTS_PER_JOB = 4
-
-
-def find_etcd():
-    cache = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
-    places = os.environ.get("PATH", "").split(":") + [f"{cache}/raftkit/etcd-server/usr/bin"]
-    found = (f"{place}/etcd" for place in places if os.access(f"{place}/etcd", os.X_OK))
-    return next(found, None)
 
 
 class Reason:
@@ -122,7 +116,7 @@ def show_table(counts, reasons):
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--kvstore", required=True, help="the program")
-    parser.add_argument("--etcd", default=find_etcd(), help="the program; otherwise found as tests/run.sh puts it there")
+    parser.add_argument("--etcd", default=shutil.which("etcd"), help="the program (default: the one on the PATH)")
     parser.add_argument("--directory", default="invocations.data", help="for data; removed afterwards")
     parser.add_argument("--port", type=int, default=24300, help=f"the first of {PORTS_PER_JOB} per job on 127.0.0.1")
     parser.add_argument("--jobs", type=int, default=4, help="at a time")

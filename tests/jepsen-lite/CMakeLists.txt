@@ -18,12 +18,13 @@ raftkit_test_code(jepsen-lite)
 if(NOT RAFTKIT_SANITIZE)  # a sanitizer wants to be loaded first
   add_library(slow_disk MODULE slow_disk.cpp)
   add_dependencies(jepsen-lite slow_disk)
-  target_compile_definitions(jepsen-lite PRIVATE JEPSEN_SLOW_DISK="$<TARGET_FILE:slow_disk>")
+  # The path is relative to the program, so that all builds share the program's objects in the compiler cache.
+  set_target_properties(slow_disk PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+  target_compile_definitions(jepsen-lite PRIVATE JEPSEN_SLOW_DISK="$<TARGET_FILE_NAME:slow_disk>")
 endif()
 
 raftkit_unit_test(rights_check SOURCES rights_check.cpp rights_check_test.cpp)
 
-# A long lane, built and run by hand: see docs/testing.md.
 add_executable(kill-leaders EXCLUDE_FROM_ALL cluster.cpp kill_leaders.cpp metrics.cpp program.cpp)
 target_include_directories(kill-leaders PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(kill-leaders PRIVATE kvstore_client raftkit_warnings)
@@ -48,13 +49,23 @@ target_link_libraries(kvstore_wrong_watches PRIVATE kvstore_server raftkit_warni
 raftkit_uses_asio(kvstore_wrong_watches)
 raftkit_test_code(kvstore_wrong_watches)
 
-# jepsen_test(<name> <server> <verdict> <option>...): as root, if it asks for faults.
+set(jepsen_lite COMMAND $<TARGET_FILE:jepsen-lite>)
+if(RAFTKIT_SANITIZE)  # Only the servers are instrumented. The clients come from the preset dev, which is usually built already.
+  add_custom_target(plain_jepsen_lite USES_TERMINAL VERBATIM WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
+    COMMAND ${CMAKE_COMMAND} --preset dev --log-level=WARNING
+    COMMAND ${CMAKE_COMMAND} --build --preset dev --target jepsen-lite)
+  set_target_properties(jepsen-lite PROPERTIES EXCLUDE_FROM_ALL ON)
+  set(jepsen_lite NEEDS plain_jepsen_lite COMMAND ${PROJECT_SOURCE_DIR}/build/dev/bin/jepsen-lite)
+endif()
+
+# jepsen_test(<name> <server> <verdict> <option>...): as root, if it asks for faults or power cuts.
 function(jepsen_test name server verdict)
   raftkit_test_ports(port)
-  raftkit_cluster_test(${name} TIMEOUT 150
-    COMMAND $<TARGET_FILE:jepsen-lite> --server $<TARGET_FILE:${server}> --expect ${verdict} ${ARGN}
-            --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/${name}.data)
+  raftkit_test(cluster/${name}
+    ${jepsen_lite} --server $<TARGET_FILE:${server}> --expect ${verdict} --seed {seed} ${ARGN}
+    --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/${name}.data)
 endfunction()
+jepsen_test(linearizable_brief kvstore linearizable --seconds 8)
 jepsen_test(linearizable kvstore linearizable --seconds 20)
 jepsen_test(faults kvstore linearizable --seconds 15 --faults all --members 3)
 # One round each. The first disk that hangs is the leader's.
@@ -77,37 +88,24 @@ jepsen_test(notices_late_members kvstore_wrong_local_reads lists,transfers,lease
 jepsen_test(notices_torn_transactions kvstore_wrong_torn_transactions transfers --seconds 2)
 jepsen_test(notices_wrong_watches kvstore_wrong_watches watches --seconds 6)
 
-# Only `ctest -C long` runs these.
+jepsen_test(faults_long kvstore linearizable --faults all --seconds 120)
+jepsen_test(rights_under_faults kvstore linearizable --workloads rights --faults all --members 3 --seconds 90)
 foreach(members IN ITEMS 3 5)
-  set(with_witness $<TARGET_FILE:jepsen-lite> --server $<TARGET_FILE:kvstore> --witness yes --members ${members})
-  raftkit_test_ports(port)
-  raftkit_cluster_test(site_loss_${members} TIMEOUT 600  # 3000 ms are three election timeouts.
-    COMMAND ${with_witness} --faults site --longest-gap 3000 --seconds 120
-            --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/site_loss_${members}.data
-    CONFIGURATIONS long)
+  set(with_witness kvstore linearizable --witness yes --members ${members})
+  # 3000 ms are three election timeouts.
+  jepsen_test(site_loss_${members} ${with_witness} --faults site --longest-gap 3000 --seconds 120)
   set_tests_properties(cluster/site_loss_${members} PROPERTIES RUN_SERIAL ON)
-  raftkit_test_ports(port)
-  raftkit_cluster_test(witness_under_faults_${members} TIMEOUT 600
-    COMMAND ${with_witness} --faults all --seconds 90
-            --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/witness_under_faults_${members}.data
-    CONFIGURATIONS long)
+  jepsen_test(witness_under_faults_${members} ${with_witness} --faults all --seconds 90)
 endforeach()
 raftkit_test_ports(port)
-raftkit_cluster_test(rights_under_faults TIMEOUT 600
-  COMMAND $<TARGET_FILE:jepsen-lite> --server $<TARGET_FILE:kvstore> --workloads rights --faults all --members 3 --seconds 90
-          --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/rights_under_faults.data
-  CONFIGURATIONS long)
+raftkit_test(cluster/kill_leaders TIMEOUT 1800
+  COMMAND $<TARGET_FILE:kill-leaders> --server $<TARGET_FILE:kvstore>
+          --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/kill_leaders.data)
 
-# power_cut(<name> <cuts> <verdict>): as root, where there are loop devices.
-function(power_cut name cuts verdict)
-  raftkit_test_ports(port)
-  raftkit_cluster_test(${name} TIMEOUT 150
-    COMMAND $<TARGET_FILE:jepsen-lite> --server $<TARGET_FILE:kvstore> --power-cuts ${cuts} --expect ${verdict}
-            --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/${name}.data)
-endfunction()
-power_cut(power_cut 6 linearizable)
+jepsen_test(power_cut kvstore linearizable --power-cuts 6)
 if(NOT RAFTKIT_SANITIZE)  # a sanitizer wants to be loaded first
   add_library(no_sync MODULE no_sync.cpp)
-  power_cut(power_cut_notices_no_sync 6 violation)
+  jepsen_test(power_cut_notices_no_sync kvstore violation --power-cuts 6)
+  add_dependencies(jepsen-lite no_sync)
   set_tests_properties(cluster/power_cut_notices_no_sync PROPERTIES ENVIRONMENT LD_PRELOAD=$<TARGET_FILE:no_sync>)
 endif()

@@ -28,7 +28,7 @@ std::string find_libfaketime() {
 
 std::string find_slow_disk() {
 #ifdef JEPSEN_SLOW_DISK
-  return JEPSEN_SLOW_DISK;
+  return std::filesystem::read_symlink("/proc/self/exe").replace_filename(JEPSEN_SLOW_DISK);
 #else
   throw Unavailable("a sanitizer wants to be loaded before other libraries");
 #endif

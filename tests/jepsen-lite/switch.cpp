@@ -70,7 +70,6 @@ void send(int device, std::span<const std::uint8_t> frame) {
 Switch::Switch(std::vector<int> devices)
     : devices_(std::move(devices)),
       links_(devices_.size(), std::vector<Link>(devices_.size())),
-      random_(std::random_device{}()),
       thread_([this] { run(); }) {}
 
 Switch::~Switch() {

@@ -149,7 +149,7 @@ def main():
     options = parser.parse_args()
     compiler = next(filter(shutil.which, ("cc", "gcc", "clang")), None)
     if not compiler or not shutil.which("spin"):
-        print("skipped: the model check needs spin and a C compiler (Debian packages spin and gcc)")
+        print("SKIPPED: the model check needs spin and a C compiler (Debian packages spin and gcc)")
         return 77
     cases = [case for case in (LONG if options.long else SHORT) if options.case in str(case)]
     if not cases:

@@ -44,7 +44,7 @@ TREE = WORK / "tree"
 BIN = TREE / "build/release/bin"
 RESULTS = WORK / "results"
 PAGE = WORK / "score.md"
-GIVEN_SCENARIOS = ROOT.parent / "shared/conformance/data"
+GIVEN_SCENARIOS = ROOT / (os.environ.get("RAFTKIT_SHARED_DIR", "") + "/conformance/data")
 
 # Those with threads and clocks of their own come last: most often another one has noticed by then.
 UNIT = ["unit_core", "unit_driver", "unit_hub", "unit_wire", "unit_base", "unit_sessions", "unit_assembly", "unit_kvstore_rpc",
@@ -106,6 +106,7 @@ def conformance_lane(changed, _):
     folders = [TREE / "tests/conformance/scenarios", GIVEN_SCENARIOS]
     for folder in folders if "raftkit-conformance" in changed else []:
         if not folder.is_dir():
+            print("SKIPPED: needs conformance/data in RAFTKIT_SHARED_DIR")
             continue
         run = Run([BIN / "raftkit-conformance", folder], CONFORMANCE_LIMIT)
         result["cpu"] += run.cpu

@@ -7,24 +7,23 @@ add_executable(property_cores core_world.cpp cores_test.cpp hostile_test.cpp log
 target_include_directories(property_cores PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(property_cores PRIVATE raftkit_test_main raftkit_test_support raftkit::sessions raftkit_warnings rapidcheck)
 target_compile_options(property_cores PRIVATE ${RAFTKIT_BUSY_TEST_OPTIONS})
-add_test(NAME property/cores COMMAND property_cores)
-set_tests_properties(property/cores PROPERTIES LABELS property TIMEOUT 600)
+raftkit_test(property/cores COMMAND $<TARGET_FILE:property_cores>)
 
 # Whole clusters under plans that rapidcheck shrinks.
 add_executable(property_plans simulated_plans_test.cpp)
 target_link_libraries(property_plans PRIVATE raftkit_test_main raftkit::testing raftkit_warnings rapidcheck)
 raftkit_test_code(property_plans)
-add_test(NAME property/plans COMMAND property_plans)
-set_tests_properties(property/plans PROPERTIES LABELS property TIMEOUT 600)
+raftkit_test(property/plans COMMAND $<TARGET_FILE:property_plans>)
 
 # The hooks for an embedder's test, against bugs that are planted in a small state machine.
 add_executable(property_hooks simulation_hooks_test.cpp)
 target_link_libraries(property_hooks PRIVATE raftkit_test_main raftkit::testing raftkit::storage raftkit_warnings)
 raftkit_test_code(property_hooks)
-add_test(NAME property/hooks COMMAND property_hooks)
-set_tests_properties(property/hooks PROPERTIES LABELS property TIMEOUT 600)
+raftkit_test(property/hooks COMMAND $<TARGET_FILE:property_hooks>)
 
 set(simulation_seeds 300)
+set_tests_properties(property/cores PROPERTIES ENVIRONMENT RC_PARAMS=max_success=800)
+set_tests_properties(property/plans PROPERTIES ENVIRONMENT RC_PARAMS=max_success=300)
 # Ten times as slow, so a part of it.
 if(RAFTKIT_SANITIZE)
   set(simulation_seeds 100)
@@ -42,43 +41,55 @@ target_include_directories(raftkit_host_simulation PRIVATE ${PROJECT_SOURCE_DIR}
 target_link_libraries(raftkit_host_simulation PUBLIC raftkit::testing PRIVATE raftkit::hub raftkit::storage raftkit_warnings)
 target_compile_options(raftkit_host_simulation PRIVATE ${RAFTKIT_BUSY_TEST_OPTIONS})
 
-# Whole clusters under faults, other ones each time: the first line says which. To replay: raftkit-sim --help.
+# Whole clusters under faults, from the seed of the run. To replay: raftkit-sim --help.
 add_library(raftkit_sim_main OBJECT raftkit_sim.cpp host_runs.cpp)
 target_include_directories(raftkit_sim_main PRIVATE ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(raftkit_sim_main PRIVATE raftkit::testing raftkit_warnings)
 target_compile_options(raftkit_sim_main PRIVATE ${RAFTKIT_BUSY_TEST_OPTIONS})
+if(NOT RAFTKIT_BUSY_TEST_OPTIONS)
+  raftkit_test_code(property_cores raftkit_host_simulation raftkit_sim_main)
+endif()
 add_executable(raftkit-sim $<TARGET_OBJECTS:raftkit_sim_main>)
 target_link_libraries(raftkit-sim PRIVATE raftkit_host_simulation raftkit_warnings)
-add_test(NAME property/simulation COMMAND raftkit-sim --fresh --seeds ${simulation_seeds} --jobs 2)
-set_tests_properties(property/simulation PROPERTIES LABELS property TIMEOUT 600)
+raftkit_test(property/simulation COMMAND $<TARGET_FILE:raftkit-sim> --first {seed} --seeds ${simulation_seeds} --jobs 2)
 
 # Hosts with several groups.
-add_test(NAME property/simulated_hosts COMMAND raftkit-sim --groups --fresh --seeds ${simulation_seeds} --jobs 2)
-set_tests_properties(property/simulated_hosts PROPERTIES LABELS property TIMEOUT 600)
+raftkit_test(property/simulated_hosts COMMAND $<TARGET_FILE:raftkit-sim> --groups --first {seed} --seeds ${simulation_seeds} --jobs 2)
 # The disk loses the header of the log's first segment of version 2.
-add_test(NAME property/lost_segment_header COMMAND raftkit-sim --groups --seed 5578)
-set_tests_properties(property/lost_segment_header PROPERTIES LABELS property)
+raftkit_test(property/lost_segment_header COMMAND $<TARGET_FILE:raftkit-sim> --groups --seed 5578)
 
 # Two sites and a witness.
-add_test(NAME property/simulated_witness COMMAND raftkit-sim --witness --fresh --seeds 100 --jobs 2)
-set_tests_properties(property/simulated_witness PROPERTIES LABELS property TIMEOUT 600)
+raftkit_test(property/simulated_witness COMMAND $<TARGET_FILE:raftkit-sim> --witness --first {seed} --seeds 100 --jobs 2)
 
 # Single clusters with a backup, and a second cluster that starts from it.
-add_test(NAME property/simulated_restores COMMAND raftkit-sim --fresh --seeds 60 --seconds 30 --restore --jobs 2)
-set_tests_properties(property/simulated_restores PROPERTIES LABELS property TIMEOUT 600)
+raftkit_test(property/simulated_restores COMMAND $<TARGET_FILE:raftkit-sim> --first {seed} --seeds 60 --seconds 30 --restore --jobs 2)
+
+# A few seeds of each simulation for the quick lane, and many for the long one.
+function(simulation_lanes name few many)
+  set(command $<TARGET_FILE:raftkit-sim> ${ARGN} --first {seed})
+  raftkit_test(property/${name}_brief COMMAND ${command} --seeds ${few} --jobs 1)
+  raftkit_test(property/${name}_many TIMEOUT 7200 COMMAND ${command} --seeds ${many} --jobs 2)
+  raftkit_busy_tests(property/${name}_brief property/${name}_many)
+endfunction()
+simulation_lanes(simulation 20 5000)
+simulation_lanes(simulated_hosts 30 20000 --groups)
+simulation_lanes(simulated_witness 30 20000 --witness)
+foreach(name IN ITEMS cores plans)
+  raftkit_test(property/${name}_brief COMMAND $<TARGET_FILE:property_${name}>)
+  set_tests_properties(property/${name}_brief PROPERTIES ENVIRONMENT RC_PARAMS=max_success=50)
+  raftkit_test(property/${name}_many TIMEOUT 3600 COMMAND $<TARGET_FILE:property_${name}>)
+  set_tests_properties(property/${name}_many PROPERTIES ENVIRONMENT RC_PARAMS=max_success=2500)
+endforeach()
 
 # Plans that once showed something, or that say what a fault must do.
-add_test(NAME property/pinned_plans COMMAND raftkit-sim --plan ${CMAKE_CURRENT_SOURCE_DIR}/scenarios)
-set_tests_properties(property/pinned_plans PROPERTIES LABELS property TIMEOUT 300)
+raftkit_test(property/pinned_plans COMMAND $<TARGET_FILE:raftkit-sim> --plan ${CMAKE_CURRENT_SOURCE_DIR}/scenarios)
 
 # Leaders stay: a simulated hour, some seconds of CPU.
-add_test(NAME property/quiet_hour COMMAND raftkit-sim --plan ${CMAKE_CURRENT_SOURCE_DIR}/quiet_hour.plan)
-set_tests_properties(property/quiet_hour PROPERTIES LABELS property TIMEOUT 300)
+raftkit_test(property/quiet_hour COMMAND $<TARGET_FILE:raftkit-sim> --plan ${CMAKE_CURRENT_SOURCE_DIR}/quiet_hour.plan)
 
 # What raftkit-sim writes it must be able to read.
-add_test(NAME property/simulation_files
-         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation_files.sh $<TARGET_FILE:raftkit-sim>)
-set_tests_properties(property/simulation_files PROPERTIES LABELS property TIMEOUT 300)
+raftkit_test(property/simulation_files
+  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation_files.sh $<TARGET_FILE:raftkit-sim>)
 
 raftkit_busy_tests(property/cores property/plans property/simulation property/quiet_hour property/pinned_plans
                    property/simulation_files property/simulated_restores property/simulated_hosts property/hooks
@@ -114,9 +125,8 @@ function(wrong_simulator name mutant property)
   add_executable(raftkit-sim-wrong-${name}
     $<TARGET_OBJECTS:raftkit_sim_main> $<TARGET_OBJECTS:raftkit_core_wrong_${name}>)
   target_link_libraries(raftkit-sim-wrong-${name} PRIVATE raftkit_host_simulation raftkit_warnings)
-  add_test(NAME property/simulation_notices_${name}
-           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation_notices.sh $<TARGET_FILE:raftkit-sim-wrong-${name}> ${property})
-  set_tests_properties(property/simulation_notices_${name} PROPERTIES LABELS property TIMEOUT 300)
+  raftkit_test(property/simulation_notices_${name}
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation_notices.sh $<TARGET_FILE:raftkit-sim-wrong-${name}> ${property})
   raftkit_busy_tests(property/simulation_notices_${name})
 endfunction()
 wrong_simulator(unconfirmed_reads M21-read-without-a-quorum "linearizable reads")

@@ -4,7 +4,6 @@
 Exit status: 0 all cases pass, 1 one fails, 77 etcdctl or go-calls is missing.
 """
 import contextlib
-import os
 import signal
 import sys
 
@@ -12,6 +11,7 @@ from api_client import (DENIED, FAILED_PRECONDITION, INVALID_TOKEN, NO_IDENTITY,
                         expect_equal, prefix, verdict_of)
 from auth_cluster import permission, run_with_auth
 from members import wait_until
+from seeds import RANDOM
 
 OWN = permission("READWRITE", **prefix(b"own/"))
 KEY = b"own/key"
@@ -193,7 +193,7 @@ def server_compacts_and_raises_alarms_without_a_user(auth):
     lengthen_log(auth, 2)
     wait_until("the history is compacted", lambda: auth.root.verdict("Range", key=b"filler", revision=2).code == OUT_OF_RANGE)
     app = auth.client(auth.follower, protocol="JSON", token=auth.add_user("app", OWN))
-    wait_until("the store is full", lambda: app.verdict("Put", key=b"own/" + os.urandom(8), value=os.urandom(1 << 20)) != OK)
+    wait_until("the store is full", lambda: app.verdict("Put", key=b"own/" + RANDOM.randbytes(8), value=RANDOM.randbytes(1 << 20)) != OK)
     wait_until("the alarm is raised", lambda: "NOSPACE" in str(auth.root.must("Alarm")))
     auth.root.must("UserDelete", name="app")  # An operator can still lock out the user who filled the store.
     auth.login("root")

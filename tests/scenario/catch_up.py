@@ -22,6 +22,7 @@ import time
 import urllib.request
 
 from members import NAMES, START_SECONDS, Cluster, etcdctl, wait_until
+from seeds import RANDOM
 from steps import member_status
 
 NOT_INSTALLED = 77
@@ -130,7 +131,7 @@ def write(cluster, member, keys):
     """As JSON: etcdctl takes ten times as long to read so much. Again while it is refused: on a machine that stands still
     for a second, the leader changes."""
     puts = [{"request_put": {"key": base64.b64encode(key.encode()).decode(),
-                             "value": base64.b64encode(os.urandom(VALUE_BYTES)).decode()}} for key in keys]
+                             "value": base64.b64encode(RANDOM.randbytes(VALUE_BYTES)).decode()}} for key in keys]
     deadline = time.monotonic() + START_SECONDS
     while True:
         try:
@@ -217,7 +218,7 @@ def main():
         return NOT_INSTALLED
 
     if options.cuts > 0 and not can_cut():
-        print("connections are not cut: that takes root and ss (Debian package iproute2)")
+        print("SKIPPED: connections are not cut: that takes root and ss (Debian package iproute2)")
         options.cuts = 0
     cluster = Cluster(os.path.abspath(options.kvstore), os.path.abspath(options.directory), options.port, FLAGS)
     try:

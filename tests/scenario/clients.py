@@ -17,6 +17,7 @@ import urllib.request
 from cases import Failed, Skipped, expect, run
 from http2_frames import GREETING, request_everything
 from members import environment, etcdctl, wait_until
+from seeds import RANDOM
 from steps import start_alone
 
 STOP_SECONDS = 15
@@ -83,7 +84,7 @@ def more_tables_than_descriptors(cluster):
     behind(cluster, "ulimit -n 100; exec")
     process = start_alone(cluster)
     for i in range(200):
-        if etcdctl(["put", f"k{i}"], cluster.client(0), os.urandom(1 << 19).hex().encode()).returncode != 0:
+        if etcdctl(["put", f"k{i}"], cluster.client(0), RANDOM.randbytes(1 << 19).hex().encode()).returncode != 0:
             raise Failed(f"cannot put k{i}")
     read = etcdctl(["get", "k", "--prefix", "--keys-only"], cluster.client(0))
     if len(read.stdout.split()) != 200 or process.poll() is not None:

@@ -17,11 +17,11 @@ import socket
 import subprocess
 import sys
 import threading
-import time
 
 from cases import NOT_INSTALLED, Failed
 from http2_frames import GREETING, request_everything
 from members import NAMES, Cluster, etcdctl, wait_until
+from seeds import SEED
 from steps import hashes
 
 KEYS = 2000
@@ -170,7 +170,7 @@ def main():
     parser.add_argument("--directory", default="hardship.data", help="for data and logs; removed first, and after success")
     parser.add_argument("--port", type=int, default=24300, help="the first of six on 127.0.0.1")
     parser.add_argument("--seconds", type=int, default=600)
-    parser.add_argument("--seed", type=int, default=time.time_ns())
+    parser.add_argument("--seed", type=int, default=SEED)
     options = parser.parse_args()
     if shutil.which("etcdctl") is None:
         print("SKIPPED: etcdctl is not installed (Debian package etcd-client)")

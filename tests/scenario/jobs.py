@@ -10,7 +10,6 @@ import argparse
 import collections
 import http.client
 import os
-import random
 import re
 import shutil
 import sys
@@ -18,6 +17,7 @@ import threading
 import time
 
 import members
+from seeds import RANDOM
 
 CLIENTS = 4
 WORKERS = 2
@@ -79,7 +79,7 @@ class Load:
         """Asks members by chance until one answers anything but 503."""
         deadline = self.end + members.START_SECONDS
         while time.monotonic() < deadline:
-            answer = self.cluster.ask(random.randrange(len(self.cluster.names)), method, path, body, headers)
+            answer = self.cluster.ask(RANDOM.randrange(len(self.cluster.names)), method, path, body, headers)
             if answer is not None and answer[0] != 503:
                 return answer
             time.sleep(0.02)

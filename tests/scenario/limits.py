@@ -3,11 +3,11 @@
 
 Exit status: 0 all cases hold, 1 not, 77 etcdctl is not installed.
 """
-import os
 import sys
 
 from cases import Failed, expect, run
 from members import NAMES, etcdctl, wait_until
+from seeds import RANDOM
 from steps import http_status, must, refusal, start_alone, status
 
 MIB = 1 << 20
@@ -40,7 +40,7 @@ def history_by_time(cluster):
 
 def fill(cluster):
     for i in range(200):
-        done = etcdctl(["put", f"k{i}"], cluster.client(i % 3), os.urandom(MIB // 2).hex().encode())
+        done = etcdctl(["put", f"k{i}"], cluster.client(i % 3), RANDOM.randbytes(MIB // 2).hex().encode())
         if done.returncode != 0:
             return done.stderr.decode()
     raise Failed("200 MiB have found room")

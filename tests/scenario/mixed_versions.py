@@ -9,7 +9,7 @@ phase. After each step, every member must return them and their history byte for
 refused while an older member runs. Once authentication is enabled, there is no way back.
 
 The older program is built from its commit, which takes minutes the first time; or say where it is. With the first
-release there are no leases, no watch and no way back.
+release there are no leases, no watch and no way back. 0.3.0 has the newest feature level, so nothing is refused to it.
 
 Exit status: 0 all holds, 1 not, 77 etcdctl is not installed, or this clone lacks the commit.
 """
@@ -26,9 +26,10 @@ from cases import NOT_INSTALLED, Failed
 from large_values import ValueWatcher
 from members import NAMES, START_SECONDS, Cluster, environment, etcdctl, wait_until
 from mixed_cluster import KEYS, SMALL_LOG, TRIES, MixedCluster, check_hashes, check_writes
+from releases import released_program
 from traffic import ABANDONED, Services, Writers
 
-PREVIOUS_RELEASE = "a66942f"
+PREVIOUS_RELEASE = "3c76560"
 RUNBOOK = pages.blocks("docs/upgrade.md")
 IDLE_TTL = 3000
 NEWEST_LEVEL = 5
@@ -45,6 +46,7 @@ class Upgrade(MixedCluster):
         self.newer = newer
         help_text = subprocess.run([older, "--help"], capture_output=True, check=False)
         self.is_first_release = b"--max-learners" not in help_text.stdout + help_text.stderr
+        self.has_newest_level = b"--initial-witnesses" in help_text.stdout + help_text.stderr
         self.watcher = None
         self.login = []  # etcdctl's flags
 
@@ -121,7 +123,8 @@ class Upgrade(MixedCluster):
         self.refuse_rollback()
         self.ask(0, "auth", "enable")
         self.login = [f"--user={ROOT}"]
-        self.keep_older_out()
+        if not self.has_newest_level:
+            self.keep_older_out()
         self.compare("authentication enabled")
         self.ask(0, "auth", "disable")
         self.login = []
@@ -138,7 +141,8 @@ class Upgrade(MixedCluster):
         full = self.compare("keys written")
         if self.is_first_release and etcdctl(["lease", "grant", "600"], self.cluster.client(newer)).returncode == 0:
             raise Failed(f"{NAMES[newer]} grants a lease, which older members do not know")
-        self.refuse_auth(newer)
+        if not self.has_newest_level:
+            self.refuse_auth(newer)
         self.delete(newer, "a/", KEYS)
         self.delete(older, "b/", KEYS, "--prev-kv")
         deleted = self.compare("prefixes deleted", full)
@@ -199,17 +203,20 @@ class Upgrade(MixedCluster):
             time.sleep(2)
         raise Failed("each new leader gives a lease its whole TTL")
 
-    def go_back(self):
-        lease = self.checkpoint()
-        self.large.change(0)
-        self.carry_out("prepare a rollback")
-        self.refuse_auth(0)
+    def return_to_older(self):
         for member in range(len(NAMES)):
             self.replace(member, self.older)
             if member == 0:
                 self.send_snapshot(1, 0)
                 self.send_snapshot(0, 1)
         self.rewrite_large_values()
+
+    def go_back(self):
+        lease = self.checkpoint()
+        self.large.change(0)
+        self.carry_out("prepare a rollback")
+        self.refuse_auth(0)
+        self.return_to_older()
         before = time.monotonic()
         self.lead(1 if self.leader() == 0 else 0)
         if self.seconds_left(lease) < IDLE_TTL - 1 - (time.monotonic() - before):
@@ -234,8 +241,11 @@ def there_and_back(upgrade):
         with Writers(cluster) as writers, Services(cluster) as services:
             wait_until("a service has registered", services.is_holding.is_set)
             upgrade.go_forward()
-            upgrade.keep_older_out()
-            upgrade.go_back()
+            if upgrade.has_newest_level:
+                upgrade.return_to_older()
+            else:
+                upgrade.keep_older_out()
+                upgrade.go_back()
             if not upgrade.ask(0, "get", "held"):
                 raise Failed("the key of a service that renews its lease is gone")
         if services.has_lost_its_lease or not services.abandoned:
@@ -254,8 +264,9 @@ def there_and_back(upgrade):
     upgrade.watcher = None
     for member in range(len(NAMES)):
         upgrade.replace(member, upgrade.newer)
-    upgrade.wait_for_level(3)
-    upgrade.carry_out("end the hold")
+    if not upgrade.has_newest_level:
+        upgrade.wait_for_level(3)
+        upgrade.carry_out("end the hold")
     upgrade.wait_for_level(NEWEST_LEVEL)
     upgrade.rewrite_large_values()
     check_hashes(cluster)
@@ -281,13 +292,7 @@ def main():
         return NOT_INSTALLED
 
     newer = os.path.abspath(options.kvstore)
-    older = os.path.abspath(options.older)
-    if not os.path.isfile(older):
-        built = subprocess.run([pages.ROOT / "tests/scenario/released.sh", options.older], stdout=subprocess.PIPE, text=True,
-                               check=False)
-        if built.returncode != 0:
-            return built.returncode
-        older = built.stdout.strip()
+    older = released_program(options.older)
     cluster = Cluster(newer, os.path.abspath(options.directory), options.port)
     try:
         run(Upgrade(cluster, older, newer))

@@ -19,6 +19,7 @@ import time
 
 from cases import Failed, Skipped, expect, run
 from members import etcdctl, wait_until
+from seeds import RANDOM
 from steps import END_SECONDS, ended, http_status, refused
 
 LEVELDB = ["--log-storage=leveldb"]
@@ -284,7 +285,7 @@ def full_disk(cluster):
     # The log alone: the keys would need the room that it leaves to others, or give some back.
     with FileSystem(cluster.data(2) + "/member/wal", "size=176m") as place, Stopping(cluster):
         cluster.start()
-        value = os.urandom(512 * 1024).hex().encode()
+        value = RANDOM.randbytes(512 * 1024).hex().encode()
         acknowledged = 0
         while "log_full" not in cluster.log(2):
             if acknowledged > 192:

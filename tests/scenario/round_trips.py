@@ -27,7 +27,6 @@ from steps import refused
 ETCD = "etcd"
 BUMP = 1_000_000
 BUMP_OPTIONS = (f"--bump-revision={BUMP}", "--mark-compacted")
-SAMPLES = ROOT.parent / "shared/reference/data"
 
 
 class Site:
@@ -290,9 +289,10 @@ def a_damaged_file_is_refused_and_changes_nothing(site: Site) -> None:
 
 
 def sample(name: str) -> str:
-    if not (SAMPLES / name).exists():
-        raise Skipped(f"{SAMPLES / name} is missing")
-    return str(SAMPLES / name)
+    path = f"{os.environ.get('RAFTKIT_SHARED_DIR', '')}/reference/data/{name}"
+    if not os.path.exists(path):
+        raise Skipped(f"needs reference/data/{name} in RAFTKIT_SHARED_DIR")
+    return path
 
 
 def expect_sample_content(site: Site, oldest: int, newest: int) -> None:

@@ -20,6 +20,7 @@ import time
 from cases import NOT_INSTALLED
 from containers import NAMESPACES
 from registers import Operation, find_violation
+from seeds import SEED
 from shards_machines import HOSTS, Machines, Unavailable, demo
 
 CLIENTS = 24  # Most of them wait for a timeout during a fault.
@@ -255,7 +256,7 @@ def main():
     parser.add_argument("--groups", type=int, default=1000)
     parser.add_argument("--rounds", type=int, default=3, help="each has every fault once (default: 3)")
     parser.add_argument("--pause", type=float, default=2, help="mean seconds of a fault, and between two faults (default: 2)")
-    parser.add_argument("--seed", type=int, default=random.randrange(1 << 30), help="of the faults and the requests")
+    parser.add_argument("--seed", type=int, default=SEED, help="of the faults and the requests")
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     options, flags = parser.parse_known_args()
     if not options.inside:

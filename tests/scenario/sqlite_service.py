@@ -16,6 +16,7 @@ import sqlite3
 import sys
 
 import members
+from seeds import RANDOM
 
 ROWS = 400
 ROW_BYTES = 50_000
@@ -68,7 +69,7 @@ def start_from_existing_database(service):
     path = f"{service.directory}/existing.db"
     with contextlib.closing(sqlite3.connect(path, isolation_level=None)) as database:
         database.executescript("PRAGMA journal_mode = WAL; CREATE TABLE blobs (data); CREATE TABLE counter AS SELECT 0 AS value")
-        database.executemany("INSERT INTO blobs VALUES (?)", ((os.urandom(ROW_BYTES),) for _ in range(ROWS)))
+        database.executemany("INSERT INTO blobs VALUES (?)", ((RANDOM.randbytes(ROW_BYTES),) for _ in range(ROWS)))
         refused = service.start_member(0, initial_database=path)
         expect("the exit status with a database that is in use", refused.wait(members.START_SECONDS), 1)
         expect("the error names the remedy", "VACUUM INTO" in service.log(0), True)

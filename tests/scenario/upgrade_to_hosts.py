@@ -17,8 +17,8 @@ import threading
 import time
 
 import members
-import pages
 from cases import Failed
+from releases import released_program
 
 FLAGS = ["--heartbeat-interval=20", "--election-timeout=200", "--snapshot-count=10", "--snapshot-catchup-entries=2"]
 MISSED_WRITES = 30
@@ -168,13 +168,7 @@ def main():
     parser.add_argument("--directory", default="upgrade_to_hosts.data", help="for data and logs; removed first, and after success")
     parser.add_argument("--port", type=int, default=24300, help="the first of six on 127.0.0.1")
     options = parser.parse_args()
-    older = os.path.abspath(options.older)
-    if not os.path.isfile(older):
-        built = subprocess.run([pages.ROOT / "tests/scenario/released.sh", options.older, "counter"], stdout=subprocess.PIPE,
-                               text=True, check=False)
-        if built.returncode != 0:
-            return built.returncode
-        older = built.stdout.strip()
+    older = released_program(options.older, "counter")
     cluster = Counters(older, os.path.abspath(options.directory), options.port)
     try:
         run(cluster, os.path.abspath(options.host))

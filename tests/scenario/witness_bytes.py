@@ -21,6 +21,7 @@ import time
 from cases import NOT_INSTALLED, Failed
 from containers import NAMESPACES
 from members import NAMES, START_SECONDS, etcdctl, wait_until
+from seeds import RANDOM
 from steps import member_status
 from witness_meters import DATA_MEMBERS, WITNESS, MeteredCluster, Usage
 
@@ -50,8 +51,8 @@ def put_values(endpoint: str, count: int, pause: float) -> None:
     begin = time.monotonic()
     for number in range(count):
         time.sleep(max(0.0, begin + number * pause - time.monotonic()))
-        key = KEY_MARKER + os.urandom(8).hex().encode()
-        value = VALUE_MARKER + os.urandom(VALUE_BYTES - 2 * len(VALUE_MARKER)) + VALUE_MARKER
+        key = KEY_MARKER + RANDOM.randbytes(8).hex().encode()
+        value = VALUE_MARKER + RANDOM.randbytes(VALUE_BYTES - 2 * len(VALUE_MARKER)) + VALUE_MARKER
         body = json.dumps({"key": base64.b64encode(key).decode(), "value": base64.b64encode(value).decode()})
         wait_until(f"{endpoint} accepts a put", lambda: is_put(body))
     connection.close()

@@ -17,10 +17,10 @@ import sys
 import urllib.error
 import urllib.request
 
-import pages
 from cases import Failed, expect, run
 from certificates import CertificateAuthority
 from members import STEP_SECONDS, STOP_SECONDS, environment, etcdctl, wait_until
+from releases import released_program
 from steps import REMOVED, ended, must, refusal, refused, status
 
 WITNESS = 2
@@ -299,11 +299,7 @@ def main():
     parser = argparse.ArgumentParser(add_help=False)
     parser.add_argument("--older", help="kvstore 0.2.0: the program, or the commit to build it from")
     OLDER = parser.parse_known_args()[0].older
-    if OLDER and not os.path.isfile(OLDER):
-        built = subprocess.run([pages.ROOT / "tests/scenario/released.sh", OLDER], stdout=subprocess.PIPE, text=True, check=False)
-        if built.returncode != 0:
-            return built.returncode
-        OLDER = built.stdout.strip()
+    OLDER = OLDER and released_program(OLDER)
     return run(UPGRADE_CASES if OLDER else CASES, __doc__, "witnesses.data", parents=[parser])
 
 

@@ -1,13 +1,12 @@
 # Every method in every ordinary state, beside etcd. The whole table takes minutes, so that only `ctest -C long` runs it.
 set(table ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/table.py --kvstore $<TARGET_FILE:kvstore>)
 raftkit_test_ports(port)
-raftkit_cluster_test(methods TIMEOUT 300
+raftkit_test(cluster/methods TIMEOUT 300 NEEDS go-programs
   COMMAND ${table} --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/methods.data --state learner-not-started)
 raftkit_waiting_tests(cluster/methods)
 
-# The shell appends the path of the last release, which the script builds when it is first asked.
-raftkit_cluster_test(states TIMEOUT 3600
+# The shell appends the path of 0.2.0, which the script builds when it is first asked.
+raftkit_test(cluster/states TIMEOUT 3600 NEEDS go-programs released_0.2.0
   COMMAND sh -c [[older=$("$0" a66942f) && exec "$@" --older "$older"]] ${PROJECT_SOURCE_DIR}/tests/scenario/released.sh
-          ${table} --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/states.data
-  CONFIGURATIONS long)
+          ${table} --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/states.data)
 set_tests_properties(cluster/states PROPERTIES RUN_SERIAL ON)

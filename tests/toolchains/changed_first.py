@@ -3,17 +3,15 @@
 
 usage: changed_first.py ROOT PRESET MINUTES
 
-A source is always compiled if it, or a header of the project that it includes, differs from the commit CHECKED of
-tests/tidy/changes.py. The other sources are compiled until MINUTES have passed. Their order is random, so that machines which
-keep no compiler cache do not all leave out the same files. The programs are linked once no source is left. Without the commit
-CHECKED, every source counts as changed.
+A source is always compiled if it differs from the commit CHECKED of tests/tidy/changes.py. So is one source for each header
+that differs. The other sources are compiled until MINUTES have passed. The programs are linked once no source is left. Without
+the commit CHECKED, every source counts as changed.
 
 Exit status: 0 everything is built, 1 the build failed, 3 nothing failed but some sources wait for the next run.
 """
 import json
 import os
 import pathlib
-import random
 import shlex
 import subprocess
 import sys
@@ -34,7 +32,7 @@ def split_objects(root: pathlib.Path, preset: str) -> tuple[list[str], list[str]
     inputs = set(subprocess.run(["cmake", "--build", "--preset", preset, "--", "-t", "inputs"], cwd=root,
                                 stdout=subprocess.PIPE, text=True, check=True).stdout.splitlines())
     changed = changed_files(root)
-    affected, others = [], []
+    affected, others, covered = [], [], set()
     for entry in json.loads((directory / "compile_commands.json").read_text()):
         words = shlex.split(entry["command"])
         name = words[words.index("-o") + 1]
@@ -42,7 +40,9 @@ def split_objects(root: pathlib.Path, preset: str) -> tuple[list[str], list[str]
             continue
         source = pathlib.Path(entry["file"]).resolve()  # a generated one may not exist yet
         paths = [word for word in words if word.startswith("-I")]
-        is_affected = changed is None or (source.exists() and not changed.isdisjoint(with_includes(source, paths)))
+        reached = changed.intersection(with_includes(source, paths)) if changed and source.exists() else set()
+        is_affected = changed is None or not reached <= covered
+        covered |= reached
         (affected if is_affected else others).append(name)
     return affected, others
 
@@ -63,7 +63,6 @@ def main() -> int:
     print(f"changes affect {len(affected)} of {total} sources", flush=True)
     if affected:
         build(affected)
-    random.shuffle(others)
     while others and time.monotonic() < end:
         build(others[:OBJECTS_PER_STEP])
         del others[:OBJECTS_PER_STEP]

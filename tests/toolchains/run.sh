@@ -3,7 +3,7 @@
 # from a bare system. Needs root, a network and micromamba. On two cores all steps take about two hours the first time.
 #
 # usage: tests/toolchains/run.sh [STEP...]     (default: all, in this order)
-#   debian-12, debian-13  the README's two commands, and the guide by FetchContent
+#   debian-12, debian-13  the README's two commands, the other default tests, and the guide by FetchContent
 #   three-libraries       a program with Node, TCP and the write-ahead log, on a Debian 13 that has only their libraries
 #   conda-forge           today's g++ and libraries: all is built; the unit tests, the package and the guide are run
 #   libc++                today's clang with libc++: library and kvstore are compiled, and the core is run
@@ -28,7 +28,6 @@ clone() {
   checkout=$home/$1/raftkit
   rm -rf "$checkout"
   git clone --quiet "$root" "$checkout"
-  [ ! -d "$root/../shared" ] || ln -sfn "$(realpath "$root/../shared")" "$home/$1/shared"
 }
 
 # bare_debian STEP SUITE [MMDEBSTRAP-ARGUMENT...]: sets $tree and $checkout. Only the compiler cache is kept from before.
@@ -61,6 +60,7 @@ try_debian() { # STEP SUITE
   bare_debian "$1" "$2"
   inside examples/kvstore/quickstart.sh --once
   inside tests/run.sh
+  inside tests/run.sh release
   inside tests/toolchains/fetch_guide.sh
   local libraries=$tree/usr/lib/x86_64-linux-gnu
   offer "$1" "$checkout/build/release/bin" "$libraries/ld-linux-x86-64.so.2" --library-path "$libraries"
@@ -76,7 +76,7 @@ try_conda_forge() {
   clone conda-forge
   use_conda_forge "$home/conda" catch2 rapidcheck libgrpc clangxx libcxx-devel
   cd "$checkout"
-  cmake --preset release
+  cmake --preset release "-DRAFTKIT_SHARED_DIR=${RAFTKIT_SHARED_DIR:-}"
   cmake --build --preset release
   ctest --preset release --parallel 2 --label-regex '^(unit|conformance)$'
   ctest --preset release --tests-regex '^package/consumer$'

@@ -1,5 +1,6 @@
 # go-clients: one program with all judges that use etcd's Go client, from Debian's packages alone. Without them it is not
 # built, and the test that runs it says that it is skipped.
+add_custom_target(go-programs)
 find_program(GO go)
 set(go_path /usr/share/gocode)
 set(go_clients ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/go-clients)
@@ -43,3 +44,4 @@ endfunction()
 go_program(go-clients ${CMAKE_CURRENT_SOURCE_DIR})
 go_program(go-calls ${CMAKE_CURRENT_SOURCE_DIR}/calls)  # the client of tests/scenario/calls.py
 add_dependencies(go-calls go-clients)  # else both would compile etcd's client at the same time
+add_dependencies(go-programs go-calls)

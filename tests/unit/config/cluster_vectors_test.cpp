@@ -1,7 +1,6 @@
 // Compares with IDs that were read from running etcd servers. They are reference data beside the
 // project, not a part of it: where they are missing, the test says so and cluster_test.cpp stands
 // alone.
-#include <filesystem>
 #include <string>
 #include <vector>
 #include <yaml-cpp/yaml.h>
@@ -9,6 +8,8 @@
 #include <catch2/catch.hpp>
 
 #include "raftkit/config_cluster.hpp"
+
+#include "support/shared_data.hpp"
 
 using raftkit::ClusterId;
 using raftkit::NodeId;
@@ -35,13 +36,10 @@ InitialCluster expected_cluster(const YAML::Node& vector) {
 }  // namespace
 
 TEST_CASE("IDs equal those of the reference vectors", "[config][vectors]") {
-  const std::string file = RAFTKIT_SHARED_DIR "/reference/ids_vectors.json";
-  if (!std::filesystem::exists(file)) {
-    WARN("skipped: there is no " << file << "; set RAFTKIT_SHARED_DIR");
-    return;
-  }
+  const auto file = raftkit::test::shared_file("reference/ids_vectors.json");
+  if (!file) return;
 
-  const YAML::Node vectors = YAML::LoadFile(file);  // JSON is YAML
+  const YAML::Node vectors = YAML::LoadFile(*file);  // JSON is YAML
 
   REQUIRE(vectors.size() >= 45);
   for (const auto& vector : vectors) {

@@ -8,7 +8,7 @@ set(sources
   alarms_test.cpp feature_level_test.cpp key_cache_test.cpp staged_db_test.cpp
   value_collector_test.cpp value_files_test.cpp value_log_test.cpp)
 raftkit_unit_test(kvstore
-  SOURCES ${sources} ../../support/tsan_options.cpp
+  SOURCES ${sources}
   LIBRARIES kvstore_server raftkit::testing rapidcheck)
 raftkit_uses_asio(unit_kvstore)
-set_tests_properties(unit/kvstore PROPERTIES COST 45)  # not last: it takes long
+set_tests_properties(unit/kvstore PROPERTIES COST 900)  # not last: it takes long

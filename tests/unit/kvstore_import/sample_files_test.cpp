@@ -8,6 +8,7 @@
 #include "auth/rights.hpp"
 #include "etcd_file.hpp"
 #include "mvcc/leases.hpp"
+#include "support/shared_data.hpp"
 
 namespace kvstore::test::sample_files_test {
 
@@ -15,10 +16,10 @@ namespace {
 
 std::optional<backup::ImportOptions> sample(const std::string& name,
                                             backup::ImportOptions options = {}) {
-  options.path = RAFTKIT_SHARED_DIR "/reference/data/" + name;
-  if (options.disk->exists(options.path)) return options;
-  WARN("skipped: there is no " << options.path << "; set RAFTKIT_SHARED_DIR");
-  return std::nullopt;
+  const auto path = raftkit::test::shared_file("reference/data/" + name);
+  if (!path) return std::nullopt;
+  options.path = *path;
+  return options;
 }
 
 bool import_usual_sample(Machine& machine) {

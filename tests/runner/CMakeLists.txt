@@ -1,0 +1,16 @@
+# The tests of run_test.py, and of the settings that it gives to the sanitizers.
+set(check ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run_test_test.py)
+raftkit_test(tidy/runner COMMAND ${check})
+
+add_executable(planted_bugs planted_bugs.cpp)
+target_link_libraries(planted_bugs PRIVATE Threads::Threads)
+function(planted_bug sanitizer bug report)
+  if(RAFTKIT_SANITIZE MATCHES ${sanitizer})
+    raftkit_test(sanitizer/${bug} COMMAND ${check} $<TARGET_FILE:planted_bugs> ${bug} ${report})
+  endif()
+endfunction()
+planted_bug(thread racing_write "data race")
+planted_bug(thread racing_copy "data race")
+planted_bug(thread racing_free "data race")
+planted_bug(address use_after_free "heap-use-after-free")
+planted_bug(undefined overflow "signed integer overflow")
