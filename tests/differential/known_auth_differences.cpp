@@ -128,18 +128,21 @@ pb::TxnRequest as_txn(const AuthStep& step) {
   return txn;
 }
 
+bool has_reversed_range(const pb::TxnRequest& txn) {
+  const auto has_one = [](const pb::RequestOp& part) {
+    return is_reversed(part.request_range()) || is_reversed(part.request_delete_range()) ||
+           has_reversed_range(part.request_txn());
+  };
+  return std::any_of(txn.compare().begin(), txn.compare().end(), &is_reversed<pb::Compare>) ||
+         std::any_of(txn.success().begin(), txn.success().end(), has_one) ||
+         std::any_of(txn.failure().begin(), txn.failure().end(), has_one);
+}
+
 /// Whether etcd's search finds the permission depends on the shape of its interval tree.
 bool may_use_a_reversed_range(const Situation& at) {
   if (!is_restricted(at)) return false;
   const pb::TxnRequest txn = as_txn(at.step);
-  const auto has_one = [](const pb::RequestOp& part) {
-    return is_reversed(part.request_range()) || is_reversed(part.request_delete_range());
-  };
-  const bool is_met =
-      std::any_of(txn.compare().begin(), txn.compare().end(), &is_reversed<pb::Compare>) ||
-      std::any_of(txn.success().begin(), txn.success().end(), has_one) ||
-      std::any_of(txn.failure().begin(), txn.failure().end(), has_one);
-  return is_met && !failures_of(at, txn).any();
+  return has_reversed_range(txn) && !failures_of(at, txn).any();
 }
 
 bool watches_beyond_its_rights(const Situation& at) {
@@ -182,8 +185,16 @@ bool inspects_without_identity(const Situation& at) {
   return at.step.is<pb::StatusRequest>() && lacks_identity(at);
 }
 
+bool asks_for_status_without_root(const Situation& at) {
+  return at.step.is<pb::StatusRequest>() && is_restricted(at) && !lacks_identity(at);
+}
+
 bool lists_members_with_an_ended_token(const Situation& at) {
   return at.step.is<pb::MemberListRequest>() && lacks_identity(at) && !is_anonymous(at);
+}
+
+bool lists_members_anonymously(const Situation& at) {
+  return at.step.is<pb::MemberListRequest>() && is_anonymous(at);
 }
 
 bool maintains_without_root(const Situation& at) {
@@ -267,6 +278,12 @@ constexpr std::array kDifferences = {
     Known{"etcd tells an anonymous client the member's status and the alarms.",
           Treatment::refused,
           &inspects_without_identity},
+    Known{"etcd 3.5.30 requires root for the status.",
+          Treatment::etcd_gets_the_token_of_root,
+          &asks_for_status_without_root},
+    Known{"etcd 3.5.30 refuses an anonymous client.",
+          Treatment::etcd_gets_the_token_of_root,
+          &lists_members_anonymously},
     Known{"etcd lists the members in full to any client, even if the token is invalid.",
           Treatment::refused,
           &lists_members_with_an_ended_token},

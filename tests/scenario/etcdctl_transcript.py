@@ -377,6 +377,7 @@ BLANKS = [
         (r'("keys":\[)([^\]]*)', lambda found: found[1] + ",".join(sorted(found[2].split(",")))),
         (r"endpoint://client-[0-9a-f-]+/[0-9.:]+", "endpoint://client-X"),
         (r"etcd-endpoints://0x[0-9a-f]+/[0-9.:]+", "etcd-endpoints://X"),  # as etcdctl 3.5 says it
+        (r"Addr: '[0-9.:]+'", "Addr: X"),
         (r"passthrough:///", ""),
         (r"took = [0-9.]+(µs|ms|s)", "took = T"),
         (r'"took":"[^"]*"', '"took":"T"'),
@@ -388,12 +389,12 @@ BLANKS = [
 
 
 def normalised(output, step):
-    text = output.decode("utf-8", "backslashreplace")
+    text = output.decode("utf-8", "backslashreplace").replace("│", "|")
     lines = []
     for line in text.splitlines():
         for pattern, replacement in BLANKS:
             line = pattern.sub(replacement, line)
-        if line.startswith("+-"):
+        if line.startswith(("+-", "┌", "├", "└")):
             continue  # a table's frame: as wide as what was blanked out
         if line.startswith("|"):
             line = normalised_row([cell.strip() for cell in line.strip("|").split("|")])
