@@ -12,6 +12,8 @@ namespace {
 raftkit::jepsen::ClusterOptions with_auth_flags(raftkit::jepsen::ClusterOptions options) {
   options.equip = [](std::size_t /*member*/, raftkit::jepsen::Launch& launch) {
     launch.flags["bcrypt-cost"] = "4";
+    // Otherwise etcd 3.5.30 can still find a user that was just deleted.
+    launch.flags["backend-batch-limit"] = "1";
   };
   return options;
 }
