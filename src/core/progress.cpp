@@ -13,6 +13,7 @@ void Progress::enter(ProgressState state) {
   state_ = state;
   paused_ = false;
   pending_snapshot_ = Index{0};
+  probe_bytes_ = 0;
   inflights_.clear();
 }
 
@@ -67,8 +68,9 @@ void Progress::sent(Index last, std::size_t count, std::size_t bytes) {
       inflights_.add(last, bytes);
     }
     paused_ = inflights_.full();
-  } else if (count > 0) {
+  } else if (count > 0 || !has_room()) {
     RAFTKIT_ASSERT(state_ == ProgressState::probe, "INV-PROGRESS-SNAPSHOT-SILENT", node_);
+    probe_bytes_ += bytes;
     paused_ = true;
   }
 }

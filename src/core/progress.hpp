@@ -77,6 +77,10 @@ class Progress {
   [[nodiscard]] bool recently_active() const { return recently_active_; }
   [[nodiscard]] bool is_paused() const { return state_ == ProgressState::snapshot || paused_; }
   [[nodiscard]] bool window_full() const { return inflights_.full(); }
+  /// Returns whether the next append may carry entries.
+  [[nodiscard]] bool has_room() const {
+    return state_ == ProgressState::replicate ? !window_full() : probe_bytes_ < kMostProbeBytes;
+  }
   [[nodiscard]] ProgressStatus status() const;
 
   /// The newest read round that this member confirmed.
@@ -86,6 +90,10 @@ class Progress {
   std::uint32_t silent_ticks = 0;
 
  private:
+  /// Each heartbeat's answer repeats a probe, and heartbeats overtake appends. On a thin link the
+  /// copies would queue up ahead of all further entries. After so many bytes, probes are empty.
+  static constexpr std::size_t kMostProbeBytes = 4096;
+
   void enter(ProgressState state);
 
   NodeId node_;
@@ -93,6 +101,7 @@ class Progress {
   Index next_;
   Index sent_commit_;  // the highest commit index it was told
   Index pending_snapshot_;
+  std::size_t probe_bytes_ = 0;  // sent since the probing began
   ProgressState state_ = ProgressState::probe;
   bool paused_ = false;
   bool recently_active_ = false;

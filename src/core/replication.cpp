@@ -29,8 +29,7 @@ bool Raft::send_append(Progress& progress, IfEmpty if_empty) {
   const Index last = last_for(progress);
   if (next > last && if_empty == IfEmpty::skip) return false;
   if (!log_.knows_term_at(next - 1)) return send_snapshot(progress);
-  const bool window_full = progress.state() == ProgressState::replicate && progress.window_full();
-  const bool has_entries = next <= last && !window_full;
+  const bool has_entries = next <= last && progress.has_room();
   if (!has_entries && if_empty == IfEmpty::skip) return false;
   if (has_entries && !(progress.is_witness() ? log_.can_hollow(next) : log_.in_memory(next))) {
     const FetchId id{next_fetch_++};
@@ -198,8 +197,7 @@ void Raft::fetched(FetchId id, std::vector<Entry> entries) {
                   [&](const Entry& entry) { return entry.id.index > last_for(*progress); });
     std::transform(entries.begin(), entries.end(), entries.begin(), hollowed);
   }
-  const bool window_full = progress->state() == ProgressState::replicate && progress->window_full();
-  const bool is_wanted = !progress->is_paused() && !window_full &&
+  const bool is_wanted = !progress->is_paused() && progress->has_room() &&
                          log_.knows_term_at(progress->next() - 1) && !entries.empty() &&
                          entries.front().id.index == progress->next() &&
                          log_.matches(entries.back().id);
