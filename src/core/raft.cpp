@@ -218,9 +218,10 @@ void Raft::answer_stale(const Envelope& envelope) {
     return;
   }
   const auto* vote = std::get_if<VoteRequest>(&envelope.message);
-  if (vote != nullptr && vote->kind == VoteKind::pre_vote) {
-    // Silence would leave a group without progress whose members are in different terms.
-    refuse_vote(envelope.from, VoteKind::pre_vote);
+  if (vote != nullptr && (vote->kind == VoteKind::pre_vote || options_.is_witness)) {
+    // Silence would leave a group without progress whose members are in different terms. A witness
+    // never campaigns, so only its answers can tell a candidate its term. (W10)
+    refuse_vote(envelope.from, vote->kind);
   }
 }
 

@@ -107,6 +107,11 @@ Index Tracker::best_data_match(const Membership& membership) const {
   return best;
 }
 
+bool Tracker::hears_quorum(NodeId self, std::uint32_t ticks) const {
+  return core::is_quorum(
+      *membership_, [&](NodeId node) { return node == self || at(node).silent_ticks < ticks; });
+}
+
 bool Tracker::hears_data_quorum(NodeId self, std::uint32_t ticks) const {
   return core::is_quorum(*membership_, [&](NodeId node) {
     return node == self || (!at(node).is_witness() && at(node).silent_ticks < ticks);

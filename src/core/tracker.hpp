@@ -54,6 +54,8 @@ class Tracker {
   [[nodiscard]] Index best_data_match(const Membership& membership) const;
   /// Returns whether `self` and the data voters that have answered within `ticks` are a quorum.
   [[nodiscard]] bool hears_data_quorum(NodeId self, std::uint32_t ticks) const;
+  /// The same for all voters, witnesses included.
+  [[nodiscard]] bool hears_quorum(NodeId self, std::uint32_t ticks) const;
 
  private:
   [[nodiscard]] const Progress& at(NodeId node) const;

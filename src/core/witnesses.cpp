@@ -40,7 +40,10 @@ void Raft::report_disconnected(NodeId peer) {
 }
 
 void Raft::feed_witnesses(Leader& self) {
-  if (self.reliance.is_leaning()) {
+  // A firewall lets node 1 send but not receive. Entries that it gave to the witness could not be
+  // committed, and would make the witness refuse its vote to node 2. (W6)
+  const std::uint32_t recently = std::max(options_.election_timeout_ticks / 2, 2U);
+  if (self.reliance.is_leaning() && self.tracker.hears_quorum(options_.id, recently)) {
     // Node 2 acknowledges an entry and is lost. Node 1 leads, and restarts before it has synced the
     // entry. A witness that had the entry would never vote for node 1 again.
     const Progress* own = self.tracker.find(options_.id);
