@@ -141,6 +141,7 @@ void Driver::tick() {
   if (state.role == Role::leader || may_campaign) node_.tick();
   if (is_log_full()) tick_without_room();
   watch_stalls();
+  watch_slow_leader();
   follow_departure();
   retry_awaited_snapshot();
   if (is_witness()) ask_for_conversion();

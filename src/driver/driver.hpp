@@ -297,6 +297,7 @@ class Driver {
 
   // giving_way.cpp
   void watch_stalls();
+  void watch_slow_leader();
   [[nodiscard]] bool declines_to_lead() const;
   void note_departure(const Membership& before);
   [[nodiscard]] bool follows_departed_leader() const;
@@ -376,6 +377,7 @@ class Driver {
   StallWatch log_watch_{options_.stall_timeout_ticks};
   StallWatch state_machine_watch_{options_.stall_timeout_ticks};
   Succession succession_{options_.raft.election_timeout_ticks};
+  SlowLeaderWatch slow_leader_;
   std::optional<Departure> departure_;
   std::vector<Resignation> resignations_;
   std::vector<Promotion> promotions_;

@@ -39,6 +39,19 @@ void Driver::watch_stalls() {
   node_.transfer_leadership(*successor);
 }
 
+void Driver::watch_slow_leader() {
+  if (soft_state().role != Role::leader || !membership()->has_witness() || refusal()) {
+    slow_leader_ = {};
+    return;
+  }
+  const std::uint32_t timeout = options_.raft.election_timeout_ticks;
+  const auto successor = slow_leader_.tick(status(), contacts_.connected(), timeout);
+  if (!successor) return;
+  ports_.observe_stall(
+      {StallReport::Part::log, StallReport::Stage::handing_over, timeout, *successor});
+  node_.transfer_leadership(*successor);
+}
+
 /// The leader cannot see the state machines of the others. If a long command keeps all of them
 /// busy, each successor declines and the leader stays.
 bool Driver::declines_to_lead() const {

@@ -102,4 +102,19 @@ void Succession::reset() {
   tried_.clear();
 }
 
+std::optional<NodeId> SlowLeaderWatch::tick(const RaftStatus& status,
+                                            const std::set<NodeId>& connected,
+                                            std::uint32_t election_timeout_ticks) {
+  if (status.stable >= goal_) {
+    if (waited_ > 0) was_slow_ = std::exchange(waited_, 0) >= election_timeout_ticks;
+    for (const ProgressStatus& member : status.progress)
+      goal_ = std::max(goal_, member.match);
+    if (status.stable >= goal_) return std::nullopt;
+  }
+  if (++waited_ != election_timeout_ticks || !was_slow_ || status.transfer_target)
+    return std::nullopt;
+  const auto successors = possible_successors(status, connected, true);
+  return successors.empty() ? std::nullopt : std::optional(successors.front());
+}
+
 }  // namespace raftkit::driver

@@ -73,4 +73,22 @@ class Succession {
   std::set<NodeId> tried_;             // in this round
 };
 
+/// Notices a leader whose disk is always slow in a group with a witness. The witness gets only what
+/// the leader has synced, so the healthy site cannot commit without that disk. (W11)
+///
+/// Owner: driver.
+class SlowLeaderWatch {
+ public:
+  /// Call it on each of the leader's ticks. Returns a successor when two writes in a row have been
+  /// on a follower's disk for an election timeout, but not on the leader's.
+  [[nodiscard]] std::optional<NodeId> tick(const RaftStatus& status,
+                                           const std::set<NodeId>& connected,
+                                           std::uint32_t election_timeout_ticks);
+
+ private:
+  Index goal_;  // what a follower had stored when the wait began
+  std::uint32_t waited_ = 0;
+  bool was_slow_ = false;  // in the previous wait
+};
+
 }  // namespace raftkit::driver
