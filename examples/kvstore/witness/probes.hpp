@@ -9,8 +9,8 @@
 
 namespace kvstore::witness {
 
-/// A witness is alive if it answers. It is healthy and ready if the cluster has accepted it, it
-/// knows a leader, and it can write its log. `replica` must outlive the endpoints.
-void add_probes(std::map<std::string, HttpPage>& pages, const Replica& replica);
+/// A witness is alive if it answers. It is healthy and ready if the cluster has accepted it, the
+/// leader answers it, and it can write its log. `replica` must outlive the endpoints.
+void add_probes(std::map<std::string, HttpPage>& pages, Replica& replica);
 
 }  // namespace kvstore::witness
