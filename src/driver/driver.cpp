@@ -4,6 +4,7 @@
 
 #include "base/random.hpp"
 #include "core/membership_changer.hpp"
+#include "driver/data_loss.hpp"
 #include "driver/peer_urls.hpp"
 #include "driver/recovery.hpp"
 
@@ -31,6 +32,7 @@ Driver::Driver(const DriverOptions& options,
       node_(std::move(node)),
       ports_(ports),
       metrics_(metrics),
+      written_(recovered.initial.hard_state),
       seen_{recovered.initial.hard_state.term, {}, 0},
       dispatched_{recovered.applied_id, recovered.initial.membership},
       applied_(recovered.restore ? Index{0} : dispatched_.last.index),
@@ -130,6 +132,7 @@ void Driver::end_stop() {
 
 void Driver::tick() {
   ++now_;
+  if (life_.must_reveal_failure(now_)) reveal_failure();
   outgoing_.tick();
   const SoftState state = soft_state();
   // While its term and vote are being written this node can tell nobody that it campaigns, and an
@@ -172,12 +175,25 @@ void Driver::alarm() {
 }
 
 bool Driver::step(Envelope envelope) {
+  const bool is_heartbeat = std::holds_alternative<HeartbeatRequest>(envelope.message);
   const auto stepped = node_.step(std::move(envelope));
   if (stepped) return true;
   // Anything else is noise: a message from a node that is no member, or one that came too late.
   const Error& error = stepped.error();
-  if (error == Errc::invariant_violated || error == Errc::corrupt_data || error == Errc::is_witness)
+  if (error == Errc::corrupt_data && is_heartbeat) {
+    // An append shows that other members have lost entries, and a heartbeat that this one has.
+    fail_for_good({error.code(),
+                   error.message() + ". It cannot continue: " + how_to_replace(options_.is_hosted)},
+                  kLostEntries);
+  } else if (error == Errc::is_witness && options_.is_hosted) {
+    fail({error.code(),
+          "member " + to_string(options_.raft.id) +
+              " was added as a witness, but was started as a data member. Start the group with "
+              "self.is_witness"});
+  } else if (error == Errc::invariant_violated || error == Errc::corrupt_data ||
+             error == Errc::is_witness) {
     fail(error);
+  }
   return false;
 }
 
@@ -231,6 +247,7 @@ void Driver::on_forwarded(const Envelope& envelope, ProposeRequest& request) {
 }
 
 void Driver::persisted(PersistId id, const Result<void>& outcome) {
+  if (id == kLossRecord) return reveal_failure();
   if (life_.is_over()) return;
   if (!outcome) return fail(outcome.error());
   log_watch_.on_progress();
@@ -306,6 +323,23 @@ void Driver::fail(Error error) {
   ports_.failed(*life_.failure());
 }
 
+void Driver::fail_for_good(Error error, NodeId record) {
+  constexpr std::uint64_t timeouts_for_the_disk = 5;
+  if (life_.is_over()) return;
+  life_.fail(std::move(error));
+  life_.hide_failure(now_ + timeouts_for_the_disk * options_.raft.election_timeout_ticks);
+  writes_.drop_withheld();
+  PersistBatch batch;
+  batch.id = kLossRecord;
+  batch.hard_state = HardState{written_.term, record, written_.commit};
+  batch.sync_hard_state = true;
+  ports_.write(std::move(batch));
+}
+
+void Driver::reveal_failure() {
+  if (life_.reveal_failure()) ports_.failed(*life_.failure());
+}
+
 // --- effects
 
 void Driver::publish() {
@@ -326,9 +360,10 @@ void Driver::publish() {
     if (code) return;
     const Member* self = membership()->find(options_.self.id);
     if (self != nullptr && self->store != options_.self.store) {
-      fail({Errc::store_mismatch,
-            "member " + to_string(self->id) + " is registered with data directory ID " +
-                to_hex(self->store.value) + ", not " + to_hex(options_.self.store.value)});
+      fail_for_good({Errc::store_mismatch,
+                     "member " + to_string(self->id) + " is registered with data directory ID " +
+                         to_hex(self->store.value) + ", not " + to_hex(options_.self.store.value)},
+                    kLostDirectory);
       return;
     }
     ports_.status_changed();
@@ -423,6 +458,7 @@ void Driver::write(PersistBatch batch, std::optional<SnapshotMeta> restore) {
     snapshotter_.installed(snapshot);
     proposals_.on_skipped(snapshot);
   }
+  if (batch.hard_state) written_ = *batch.hard_state;
   if (writes_.add(batch, std::move(restore))) return ports_.write(std::move(batch));
   if (batch.hard_state) {
     // A commit index alone is not synced, so no message can rely on it: it goes to the disk with

@@ -204,7 +204,7 @@ class Driver {
   [[nodiscard]] bool is_connected(NodeId peer) const {
     return contacts_.connected().contains(peer);
   }
-  [[nodiscard]] const std::optional<Error>& failure() const { return life_.failure(); }
+  [[nodiscard]] std::optional<Error> failure() const { return life_.revealed_failure(); }
   /// What is committed of the members up to here, this node knows or is about to apply: after a
   /// restart it calls the others before it has.
   [[nodiscard]] Index knows_up_to() const {
@@ -265,6 +265,9 @@ class Driver {
   /// Whether the core took it in.
   bool step(Envelope envelope);
   void on_forwarded(const Envelope& envelope, ProposeRequest& request);
+  /// As fail(), and stores `record` of data_loss.hpp first.
+  void fail_for_good(Error error, NodeId record);
+  void reveal_failure();
   void publish();
   void offer_snapshot(const SnapshotMeta& snapshot);
   /// Why no request is taken that ends in the log, if so.
@@ -351,6 +354,7 @@ class Driver {
 
   std::uint64_t now_ = 0;  // in ticks
   Life life_;
+  HardState written_;  // the newest that was given to the log
   Seen seen_;
   SnapshotMeta dispatched_;  // the state after the last entry handed to the state machine
   Index applied_;            // what the state machine has reported

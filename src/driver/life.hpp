@@ -38,6 +38,17 @@ class Life {
   void settle() { handed_over_(); }
 
   void fail(Error error) { failure_ = std::move(error); }
+  /// The embedder may exit as soon as it sees a failure, so one that is still being written to the
+  /// log stays hidden, at most until `deadline`.
+  void hide_failure(std::uint64_t deadline) { hidden_until_ = deadline; }
+  /// Returns whether the failure was hidden.
+  [[nodiscard]] bool reveal_failure() { return std::exchange(hidden_until_, 0) != 0; }
+  [[nodiscard]] bool must_reveal_failure(std::uint64_t now) const {
+    return hidden_until_ != 0 && now >= hidden_until_;
+  }
+  [[nodiscard]] std::optional<Error> revealed_failure() const {
+    return hidden_until_ != 0 && !has_ended() ? std::nullopt : failure_;
+  }
 
   [[nodiscard]] bool is_started() const { return is_started_; }
   /// Returns true if the driver is neither stopping nor failed.
@@ -56,6 +67,7 @@ class Life {
   base::UniqueFunction<void()> handed_over_;
   std::uint64_t deadline_ = 0;  // in ticks
   std::optional<Error> failure_;
+  std::uint64_t hidden_until_ = 0;  // in ticks; 0: the failure is not hidden
 };
 
 }  // namespace raftkit::driver

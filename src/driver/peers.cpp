@@ -3,6 +3,7 @@
 #include <span>
 #include <utility>
 
+#include "driver/data_loss.hpp"
 #include "driver/driver.hpp"
 
 namespace raftkit::driver {
@@ -85,15 +86,22 @@ void Driver::on_rejected(const PeerReport& report) {
   if (report.error == Errc::peer_not_found && contacts_.dismissed(report.peer, *membership())) {
     fail({Errc::removed,
           "member " + to_string(options_.raft.id) +
-              " was removed from the cluster. To bring it back, add it again and start it with an "
-              "empty data directory"});
+              (options_.is_hosted
+                   ? " was removed from its group. Erase it with Host::async_erase_group()"
+                   : " was removed from the cluster. To bring it back, add it again and start it "
+                     "with an "
+                     "empty data directory")});
   }
   if (report.error == Errc::store_mismatch) {
-    fail({Errc::store_mismatch,
-          report.error.message() +
-              ". If that member runs on another host, give this one a name, addresses and a data "
-              "directory of its own. Otherwise start it with its original data directory. If that "
-              "is lost, remove the member from the cluster and add it again"});
+    fail_for_good(
+        {Errc::store_mismatch,
+         report.error.message() +
+             ". If that member runs on another host, give this one a name, addresses and a data "
+             "directory of its own. Otherwise start it with its original data directory. If that "
+             "is lost, " +
+             (options_.is_hosted ? how_to_replace(true)
+                                 : "remove the member from the cluster and add it again")},
+        kLostDirectory);
   }
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/membership_changer.hpp"
+#include "driver/data_loss.hpp"
 #include "driver/snapshot_steps.hpp"
 
 namespace raftkit::driver {
@@ -11,12 +12,25 @@ namespace {
 
 constexpr std::size_t kReadBytes = std::size_t{4} << 20;
 
-Error does_not_fit(const std::string& what) {
-  return {
-      Errc::corrupt_data,
-      what +
-          ". If a directory was deleted or replaced by an older copy, this member cannot continue: "
-          "remove it from the cluster and add it again with an empty data directory"};
+Error does_not_fit(const std::string& what, bool is_hosted) {
+  return {Errc::corrupt_data,
+          what +
+              ". If a directory was deleted or replaced by an older copy, this member cannot "
+              "continue: " +
+              how_to_replace(is_hosted)};
+}
+
+Result<void> check_no_loss(const InitialState& initial, bool is_hosted) {
+  const NodeId vote = initial.hard_state.voted_for.value_or(NodeId{});
+  if ((vote != kLostEntries && vote != kLostDirectory) || initial.membership->contains(vote))
+    return {};
+  const bool is_directory = vote == kLostDirectory;
+  return Error(is_directory ? Errc::store_mismatch : Errc::corrupt_data,
+               std::string("an earlier run of this member found that ") +
+                   (is_directory ? "it is registered with another data directory"
+                                 : "acknowledged entries were lost from its log") +
+                   ", so it must not vote. Start it with its original data, or " +
+                   how_to_replace(is_hosted));
 }
 
 std::optional<Term> term_of(const LoadedLog& loaded, Index index) {
@@ -66,7 +80,8 @@ Result<Start> find_start(const LoadedLog& loaded,
   const Index applied = on_disk ? options.state_machine_applied : Index{0};
   if (applied > loaded.last) {
     return does_not_fit("the state machine has applied index " + to_string(applied) +
-                        ", but the log ends at " + to_string(loaded.last));
+                            ", but the log ends at " + to_string(loaded.last),
+                        options.is_hosted);
   }
   if (applied >= snapshot) return Start{applied, std::nullopt};
   if (loaded.snapshot.last == kBootstrap) return Start{snapshot, std::nullopt};  // it holds nothing
@@ -78,8 +93,9 @@ Result<Start> find_start(const LoadedLog& loaded,
   }
   return does_not_fit(
       "the log starts from the snapshot at index " + to_string(snapshot) + ", but " +
-      (on_disk ? "the state machine has applied only up to index " + to_string(applied)
-               : "there is no such snapshot"));
+          (on_disk ? "the state machine has applied only up to index " + to_string(applied)
+                   : "there is no such snapshot"),
+      options.is_hosted);
 }
 
 /// Calls `visit` for the entries [first, last].
@@ -90,7 +106,7 @@ Result<void> for_each_entry(
     auto entries = log.read({group, first, last, kReadBytes});
     if (!entries) return std::move(entries).error();
     if (entries->empty() || entries->front().id.index != first) {
-      return does_not_fit("the log has no entry " + to_string(first));
+      return does_not_fit("the log has no entry " + to_string(first), group != GroupId{0});
     }
     first = entries->back().id.index + 1;
     for (Entry& entry : *entries) {
@@ -297,6 +313,7 @@ Result<Recovered> recover(LogStorage& log,
     return {};
   };
   walked = for_each_entry(log, options.group, first_in_memory, found.last, keep);
+  if (walked) walked = check_no_loss(initial, options.is_hosted);
   if (walked) walked = check_published_role(initial, options.role);
   if (!walked) return std::move(walked).error();
   initial.older_terms = older_terms(found.terms, first_in_memory);
@@ -304,8 +321,9 @@ Result<Recovered> recover(LogStorage& log,
   const auto applied_term = term_of(found, start->applied);
   if (!applied_term) {
     return does_not_fit("the log begins after index " + to_string(found.base.index) +
-                        ", but the state machine has applied only up to index " +
-                        to_string(start->applied));
+                            ", but the state machine has applied only up to index " +
+                            to_string(start->applied),
+                        options.is_hosted);
   }
   recovered.applied_id = {*applied_term, start->applied};
   remove_others(snapshots, recovered.restore);

@@ -15,6 +15,7 @@ struct RecoverOptions {
   StateMachineKind kind = StateMachineKind::in_memory;
   Index state_machine_applied;  ///< on_disk: what it says it includes
   core::WitnessRole role = {};
+  bool is_hosted = false;  ///< selects the remedy that errors name
 };
 
 /// What a new log begins behind.
@@ -71,7 +72,8 @@ inline constexpr EntryId kBootstrap{Term{1}, Index{1}};
 /// installed is due. Stored snapshots that nobody needs any more are removed. Errors: those of the
 /// stores · not_found: the log was never written · not_supported: it was written by a newer version
 /// · corrupt_data: the parts do not fit, e.g. because one of the directories was deleted or
-/// replaced by an older copy · invalid_option: the log belongs to a member of the other role.
+/// replaced by an older copy · invalid_option: the log belongs to a member of the other role ·
+/// corrupt_data or store_mismatch: the log has a record of data_loss.hpp.
 [[nodiscard]] Result<Recovered> recover(LogStorage& log,
                                         SnapshotStore& snapshots,
                                         const RecoverOptions& options);

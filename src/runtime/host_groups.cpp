@@ -189,8 +189,7 @@ void Host::Impl::recover(Start& start) {
     });
   }
   engine_->in_background([this, &start] {
-    auto recovered =
-        runtime::recover(engine_->log(), start.group, start.options.node.self, start.parts);
+    auto recovered = runtime::recover(*engine_, start.group, start.options.node.self, start.parts);
     if (!recovered) return then(start, std::move(recovered).error(), nullptr);
     start.recovered = *std::move(recovered);
     then(start, {}, &Impl::run);
@@ -219,6 +218,8 @@ void Host::Impl::end_start(Start& start, Result<std::unique_ptr<Node>> result) {
     });
   }
   const GroupId group = start.group;
+  if (!result && result.error().message().find(name_of(group)) == std::string::npos)
+    result = Error(result.error().code(), name_of(group) + ": " + result.error().message());
   StartCompletion done = std::move(start.done);
   starts_.erase(group);
   result ? publish_status() : unreserve(group);

@@ -76,9 +76,8 @@ Result<std::unique_ptr<Node>> Node::create(boost::asio::any_io_executor executor
                                                                std::move(parts.metrics)});
     if (auto whole = engine->check(); !whole) return std::move(whole).error();
     runtime::GroupParts own{std::move(parts.snapshots), machine, *kind};
-    auto recovered = runtime::recover(engine->log(), {}, options.self, own, [&] {
-      return begin_if_empty(engine->log(), options);
-    });
+    auto recovered = runtime::recover(
+        *engine, {}, options.self, own, [&] { return begin_if_empty(engine->log(), options); });
     if (!recovered) return std::move(recovered).error();
     const auto impl = Impl::create(engine, {}, options, std::move(own), *std::move(recovered));
     if (!impl) return impl.error();

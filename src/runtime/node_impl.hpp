@@ -42,7 +42,7 @@ struct GroupParts {
 /// Reads a group's log, and fits its state machine to it. Calls `prepare_log` first, unless the
 /// state machine fails. Blocks. Errors: those of driver::recover() · state_machine_failed.
 [[nodiscard]] Result<driver::Recovered> recover(
-    LogStorage& log,
+    Engine& engine,
     GroupId group,
     const Member& self,
     GroupParts& parts,

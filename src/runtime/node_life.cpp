@@ -12,7 +12,7 @@ namespace raftkit {
 
 // --- starting
 
-Result<driver::Recovered> runtime::recover(LogStorage& log,
+Result<driver::Recovered> runtime::recover(Engine& engine,
                                            GroupId group,
                                            const Member& self,
                                            GroupParts& parts,
@@ -24,7 +24,9 @@ Result<driver::Recovered> runtime::recover(LogStorage& log,
     if (auto prepared = prepare_log ? prepare_log() : Result<void>(); !prepared)
       return std::move(prepared).error();
     return driver::recover(
-        log, *parts.snapshots, {group, parts.kind, *applied, {self.id, self.is_witness}});
+        engine.log(),
+        *parts.snapshots,
+        {group, parts.kind, *applied, {self.id, self.is_witness}, engine.is_shared()});
   });
 }
 

@@ -325,7 +325,6 @@ void SimNode::failed(const Error& error) {
     return;
   }
   if (options_.on_refused && (error == Errc::store_mismatch || error == Errc::removed)) {
-    life_->is_refused = true;
     world_.clock.after(milliseconds(10), [this, door = life_->process.door()] {
       if (door.is_alive()) options_.on_refused(id());
     });
@@ -371,7 +370,7 @@ void SimNode::on_peer(PeerReport report) {
   const bool is_told = options_.on_refused && report.by == PeerReport::By::peer &&
                        report.error == Errc::store_mismatch &&
                        driver().membership()->contains(report.peer);
-  require(!is_told || life_->is_refused,
+  require(!is_told || !driver().takes_requests(),
           "identity: ",
           id(),
           " keeps running with a data directory that differs from the one that ",

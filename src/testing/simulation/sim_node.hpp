@@ -203,7 +203,6 @@ class SimNode final : private driver::Ports, private driver::DiskPorts, private 
     bool is_applying = false;
     bool is_restoring = false;
     bool is_flush_planned = false;
-    bool is_refused = false;  // as on_refused has it
     std::uint64_t alarm = 0;  // the newest one
     std::map<SimMoment, Trap> traps;
     std::unique_ptr<driver::Driver> driver;

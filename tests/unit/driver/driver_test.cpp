@@ -556,6 +556,9 @@ TEST_CASE("A member that others know with another data directory stops", "[drive
   group.node(2).on_peer(
       {NodeId{1}, PeerState::rejected, Error(Errc::store_mismatch, "wiped"), PeerReport::By::peer});
 
+  CHECK_FALSE(group.node(2).takes_requests());
+  CHECK(group.ports(2).failures.empty());  // The verdict is written first.
+  group.settle();
   REQUIRE(group.ports(2).failures.size() == 1);
   CHECK(group.ports(2).failures[0] == Errc::store_mismatch);
 }
