@@ -33,7 +33,8 @@ struct HostLaunchOptions {
   /// As in WalLogOptions. Keep it well below HostOptions::max_log_bytes, because the host frees
   /// whole segments.
   std::uint64_t segment_bytes = storage::WalLogOptions{}.segment_bytes;
-  /// The default for all groups. The transport is sized for it, so no group may set more.
+  /// The default for all groups. The transport is sized for it, and a group's limit is lowered to
+  /// what it carries.
   std::size_t max_command_bytes = NodeOptions{}.max_command_bytes;
 
   std::map<std::string, std::string> attributes = {};  ///< as in LaunchOptions

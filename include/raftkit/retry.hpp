@@ -19,12 +19,49 @@ enum class Idempotent : std::uint8_t { no, yes };
 /// that are idempotent. Session::async_propose() takes a new sequence number for each call, so it
 /// is not idempotent. Threads: any.
 [[nodiscard]] inline bool may_retry(error_code code, Idempotent idempotent = Idempotent::no) {
-  const bool has_unknown_outcome =
-      code == Errc::commit_unknown || code == Errc::timed_out || code == Errc::peer_unreachable;
-  if (has_unknown_outcome) return idempotent == Idempotent::yes;
-  return code == Errc::not_leader || code == Errc::no_leader || code == Errc::proposal_dropped ||
-         code == Errc::overloaded || code == Errc::out_of_space || code == Errc::not_caught_up ||
-         code == Errc::transfer_aborted || code == Errc::stopped || code == Errc::removed;
+  if (code.category() != error_category()) return false;
+  switch (static_cast<Errc>(code.value())) {
+    case Errc::commit_unknown:
+    case Errc::timed_out:
+    case Errc::peer_unreachable:
+      return idempotent == Idempotent::yes;
+    case Errc::not_leader:
+    case Errc::no_leader:
+    case Errc::proposal_dropped:
+    case Errc::overloaded:
+    case Errc::out_of_space:
+    case Errc::not_caught_up:
+    case Errc::transfer_aborted:
+    case Errc::stopped:
+    case Errc::removed:
+    case Errc::is_witness:
+      return true;
+    case Errc::command_too_large:
+    case Errc::peer_not_found:
+    case Errc::invalid_argument:
+    case Errc::not_supported:
+    case Errc::session_expired:
+    case Errc::storage_failed:
+    case Errc::state_machine_failed:
+    case Errc::invariant_violated:
+    case Errc::corrupt_data:
+    case Errc::already_locked:
+    case Errc::io_error:
+    case Errc::not_found:
+    case Errc::already_exists:
+    case Errc::invalid_option:
+    case Errc::address_unavailable:
+    case Errc::compacted:
+    case Errc::unavailable:
+    case Errc::cluster_mismatch:
+    case Errc::member_mismatch:
+    case Errc::store_mismatch:
+    case Errc::protocol_mismatch:
+    case Errc::malformed:
+    case Errc::message_too_large:
+      return false;
+  }
+  return false;
 }
 
 /// Returns true if the client should propose the same request again, with the same session and

@@ -55,6 +55,7 @@ class StateMachine {
   [[nodiscard]] virtual StateMachineKind kind() const { return StateMachineKind::in_memory; }
 
   /// on_disk: the index this state includes, or 0 if empty. Called only before the node starts.
+  /// The node does not start if this contradicts kind().
   [[nodiscard]] virtual Result<Index> applied_index();
 
   /// on_disk: makes everything applied so far durable; completes, on any thread, with an index up

@@ -174,6 +174,10 @@ class Transport {
   /// Where to report on each peer, with MetricsSink::open_peer(). At most once, before start(), on
   /// any thread. A transport that measures nothing ignores it.
   virtual void set_metrics(const std::shared_ptr<MetricsSink>& /*metrics*/) {}
+
+  /// Returns the size of the largest encoded message that can be sent, or 0 if there is no limit.
+  /// A node refuses commands that would not fit. Any thread.
+  [[nodiscard]] virtual std::size_t max_message_bytes() const { return 0; }
 };
 
 }  // namespace raftkit

@@ -4,6 +4,7 @@
 
 #include "base/no_throw.hpp"
 #include "config/digest.hpp"
+#include "driver/recovery.hpp"
 
 namespace raftkit::assembly {
 
@@ -17,17 +18,6 @@ Result<ClusterId> derive_cluster_id(ClusterId unseeded, EntryId last, const std:
                                         config::big_endian(last.index.value) + digest);
 }
 
-Result<void> check_installed(StateMachine& state_machine, Index expected) {
-  if (state_machine.kind() != StateMachineKind::on_disk) return {};
-  const auto applied = state_machine.applied_index();
-  if (!applied) return applied.error();
-  if (*applied == expected) return {};
-  return Error(Errc::state_machine_failed,
-               "after Seed::install the state machine is at index " + to_string(*applied) +
-                   ", but it must store the index of the SnapshotMeta, which is " +
-                   to_string(expected));
-}
-
 }  // namespace
 
 Result<ClusterId> install_seed(const Seed& seed,
@@ -37,7 +27,7 @@ Result<ClusterId> install_seed(const Seed& seed,
   return base::no_throw(Errc::state_machine_failed, [&]() -> Result<ClusterId> {
     const auto digest = seed.install(state_machine, {seed.last, founders});
     if (!digest) return digest.error();
-    if (auto at_index = check_installed(state_machine, seed.last.index); !at_index)
+    if (auto at_index = driver::check_installed(state_machine, seed.last.index); !at_index)
       return at_index.error();
     return derive_cluster_id(unseeded, seed.last, *digest);
   });

@@ -44,7 +44,11 @@ class CollectingSink final : public SnapshotSink {
 }  // namespace
 
 Result<Index> StateMachine::applied_index() {
-  return Index{0};
+  if (kind() == StateMachineKind::in_memory) return Index{0};
+  return Error(
+      Errc::state_machine_failed,
+      "StateMachine::kind() is on_disk, so the state machine must implement applied_index(). "
+      "Otherwise each restart would apply its commands again");
 }
 
 void StateMachine::async_sync(std::function<void(Result<Index>)> done) {

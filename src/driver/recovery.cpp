@@ -253,6 +253,26 @@ Result<void> check_seed(const SnapshotMeta& seed) {
   return core::check_growth({}, *seed.membership);
 }
 
+Result<void> check_installed(StateMachine& state_machine, Index expected) {
+  if (state_machine.kind() != StateMachineKind::on_disk) return {};
+  const auto applied = state_machine.applied_index();
+  if (!applied) return applied.error();
+  if (*applied == expected) return {};
+  return Error(Errc::state_machine_failed,
+               "after Seed::install the state machine is at index " + to_string(*applied) +
+                   ", but it must store the index of the SnapshotMeta, which is " +
+                   to_string(expected));
+}
+
+Result<void> check_empty(StateMachine& state_machine) {
+  const auto applied = state_machine.applied_index();
+  if (!applied) return applied.error();
+  if (state_machine.kind() != StateMachineKind::on_disk || *applied <= kBootstrap.index) return {};
+  return Error(Errc::corrupt_data,
+               "the state machine has applied index " + to_string(*applied) +
+                   ", but the log is new. A new member needs an empty state machine, or a seed");
+}
+
 Result<void> bootstrap_from_seed(LogStorage& log,
                                  SnapshotStore& snapshots,
                                  StateMachine& state_machine,
@@ -280,6 +300,13 @@ Result<Recovered> recover(LogStorage& log,
     return std::move(fits).error();
   const auto start = find_start(found, snapshots, options);
   if (!start) return start.error();
+
+  if (!start->restore && options.state_machine_applied > start->applied) {
+    return Error(Errc::state_machine_failed,
+                 "StateMachine::applied_index() is " + to_string(options.state_machine_applied) +
+                     ", but kind() is in_memory, so these commands would be applied again. Return "
+                     "StateMachineKind::on_disk from kind(), or start with an empty state machine");
+  }
 
   Recovered recovered;
   recovered.snapshot = start->restore ? *start->restore : found.snapshot;

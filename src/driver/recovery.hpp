@@ -41,6 +41,11 @@ inline constexpr EntryId kBootstrap{Term{1}, Index{1}};
 /// Errors: invalid_argument · command_too_large: as bootstrap().
 [[nodiscard]] Result<void> check_seed(const SnapshotMeta& seed);
 
+/// These check a state machine before a new log is begun for it, with a seed that ends at
+/// `expected` or without one. Errors: state_machine_failed · corrupt_data.
+[[nodiscard]] Result<void> check_installed(StateMachine& state_machine, Index expected);
+[[nodiscard]] Result<void> check_empty(StateMachine& state_machine);
+
 /// Begins the log of a new group whose members all start from the same data. `state_machine` must
 /// hold those data already, as of `seed.last`. If it is in memory, its state is first saved in
 /// `snapshots`. The call can be repeated after a crash.

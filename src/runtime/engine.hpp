@@ -106,6 +106,7 @@ class Engine final : private hub::HostPorts,
   [[nodiscard]] std::vector<std::shared_ptr<Group>> groups() const;
   /// Gives the group's unreplicated requests ticks until none is pending.
   void watch_requests(GroupId group) { asking_.insert(group); }
+  [[nodiscard]] std::size_t max_message_bytes() const { return transport_->max_message_bytes(); }
   /// `source` is for the slot that hub::Hub::begin_transfer() has confirmed.
   void send_snapshot(Envelope request,
                      std::unique_ptr<SnapshotSource> source,

@@ -30,6 +30,22 @@ Result<void> resolve_stored(GroupId group, GroupOptions& options, NodeId host, N
   return {};
 }
 
+/// A program may pass the same options at each start, so these are not refused.
+void warn_of_ignored(
+    GroupId group, const GroupOptions& options, NodeId host, NodeId stored, LogSink& log) {
+  if (!options.seed) {
+    if (options.generation == 0 || options.node.bootstrap == nullptr || options.node.join) return;
+    const auto founders = hub::derive_founders(options.node.bootstrap, options.generation, {});
+    const Member* founder = hub::member_on(*founders, host);
+    if (founder == nullptr || founder->id == stored) return;
+  }
+  log.log(LogLevel::warn,
+          "founding_ignored",
+          "the group is stored on this host and keeps its data, so its seed and generation are "
+          "ignored; to restore it or found it again, erase it first",
+          {{"group", std::to_string(group.value)}});
+}
+
 Result<void> resolve_new(GroupId group, GroupOptions& options, NodeId host) {
   NodeOptions& node = options.node;
   if (options.force_new_group || (node.bootstrap == nullptr && !node.join)) {
@@ -54,11 +70,14 @@ Result<SnapshotMeta> prepare_beginning(GroupOptions& options,
                                        runtime::GroupParts& parts,
                                        NodeId host) {
   NodeOptions& node = options.node;
+  const bool has_seed = options.seed && !node.join;
+  if (auto empty = has_seed ? Result<void>() : driver::check_empty(parts.state_machine); !empty)
+    return std::move(empty).error();
   if (node.bootstrap == nullptr) return SnapshotMeta{{}, std::make_shared<const Membership>()};
   if (auto fits = core::check_growth({}, *node.bootstrap); !fits) return std::move(fits).error();
   SnapshotMeta beginning{driver::kBootstrap, node.bootstrap};
   std::string digest;
-  if (options.seed && !node.join) {
+  if (has_seed) {
     const auto seed = options.seed();
     if (!seed) return seed.error();
     if (!seed->install) return Error(Errc::invalid_argument, "Seed::install must be set");
@@ -66,6 +85,8 @@ Result<SnapshotMeta> prepare_beginning(GroupOptions& options,
     if (auto valid = driver::check_seed(beginning); !valid) return std::move(valid).error();
     const auto installed = seed->install(parts.state_machine, beginning);
     if (!installed) return installed.error();
+    if (auto fits = driver::check_installed(parts.state_machine, seed->last.index); !fits)
+      return std::move(fits).error();
     digest = to_string(seed->last) + "/" + *installed;
   }
   beginning.membership = hub::derive_founders(node.bootstrap, options.generation, digest);
@@ -125,6 +146,7 @@ void Host::Impl::start_group(GroupId group,
 void Host::Impl::begin_start(Start& start) {
   const NodeId host = options_.self.id;
   const auto stored = engine_->hub().catalog().member_of(start.group);
+  if (stored) warn_of_ignored(start.group, start.options, host, *stored, engine_->log_sink());
   auto valid = stored ? resolve_stored(start.group, start.options, host, *stored)
                       : resolve_new(start.group, start.options, host);
   if (valid) valid = runtime::check_group_options(start.options.node, options_);

@@ -230,6 +230,14 @@ Result<void> Node::Impl::check_hosts(const MembershipChange& change) const {
 void Node::Impl::add_member(Member member, detail::Completion<error_code, NodeId> done) {
   // It would never be reached, and count as one that is down once it votes.
   if (member.peer_urls.empty()) return done(make_error_code(Errc::invalid_argument), {});
+  // Only group 0 can have members that run on no host.
+  if (member.host == NodeId{0} && group_ != GroupId{0}) {
+    log_.log(LogLevel::warn,
+             "member_needs_host",
+             "a peer URL does not identify a host; pass the host's Member to async_add_learner() "
+             "or async_add_witness()");
+    return done(make_error_code(Errc::invalid_argument), {});
+  }
   const NodeId id{runtime::draw_number() | 1U};
   member.id = id;
   const auto operation =

@@ -1,4 +1,5 @@
 // How a group starts and stops.
+#include <algorithm>
 #include <future>
 #include <memory>
 #include <utility>
@@ -9,6 +10,32 @@
 #include "runtime/node_impl.hpp"
 
 namespace raftkit {
+
+namespace {
+
+/// An entry that is appended but cannot be sent would stop the group for good.
+void fit_to_transport(NodeOptions& options, runtime::Engine& engine, GroupId group) {
+  constexpr std::size_t envelope_bytes = 1024;
+  const std::size_t carried = engine.max_message_bytes();
+  if (carried == 0) return;
+  const std::size_t most = carried - std::min(envelope_bytes, carried / 2);
+  for (const auto& [name, limit] : {std::pair("max_command_bytes", &options.max_command_bytes),
+                                    std::pair("max_append_bytes", &options.max_append_bytes)}) {
+    if (*limit <= most) continue;
+    engine.log_sink().log(
+        LogLevel::warn,
+        "limit_lowered",
+        "an option exceeds what the transport carries, and is lowered; raise "
+        "HostLaunchOptions::max_command_bytes or the transport's max_message_bytes",
+        {{"group", std::to_string(group.value)},
+         {"option", name},
+         {"given", std::to_string(*limit)},
+         {"used", std::to_string(most)}});
+    *limit = most;
+  }
+}
+
+}  // namespace
 
 // --- starting
 
@@ -37,6 +64,7 @@ Result<std::shared_ptr<Node::Impl>> Node::Impl::create(
     runtime::GroupParts parts,
     driver::Recovered recovered) {
   const StateMachineKind kind = parts.kind;
+  fit_to_transport(options, *engine, group);
   auto node = std::make_shared<Impl>(engine, group, options, std::move(parts));
   auto replica =
       engine->hub().add(group, runtime::driver_options(options, kind), std::move(recovered), *node);

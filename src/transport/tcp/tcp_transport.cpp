@@ -84,6 +84,10 @@ class TcpTransport final : public Transport, public RequestTransport, public Gro
 
   void set_metrics(const std::shared_ptr<MetricsSink>& metrics) override { metrics_ = metrics; }
 
+  [[nodiscard]] std::size_t max_message_bytes() const override {
+    return context_->options.max_message_bytes;
+  }
+
   void send(std::span<Envelope> envelopes) override { peers_.send(envelopes); }
 
   void send_snapshot(Envelope envelope,

@@ -16,7 +16,8 @@ TEST_CASE("Any operation may be retried if it did nothing and the cause can pass
                              Errc::not_caught_up,
                              Errc::transfer_aborted,
                              Errc::stopped,
-                             Errc::removed);
+                             Errc::removed,
+                             Errc::is_witness);
   CHECK(may_retry(code));
   CHECK(may_retry(code, Idempotent::yes));
 }

@@ -27,6 +27,7 @@ const std::vector<Log> kLogs = {{config::LogStorageKind::wal, ""},
 class OnDisk final : public Machine {
  public:
   [[nodiscard]] StateMachineKind kind() const override { return StateMachineKind::on_disk; }
+  Result<Index> applied_index() override { return Index{0}; }
 };
 
 /// Member `self` of the cluster that has `urls`, with all its data on `disk`.
