@@ -21,8 +21,8 @@
 namespace raftkit {
 
 /// Ranks a host as the leader of a group. The voter with the highest rank is preferred. The
-/// function must give the same results on all hosts. It runs on the host's strand, and must neither
-/// block nor throw.
+/// function must give the same results on all hosts. It runs on the host's strand, and must not
+/// block. An exception counts as the rank 0.
 using LeaderRank = std::function<std::uint64_t(GroupId group, NodeId host)>;
 
 /// The settings that all groups of a host share.

@@ -36,13 +36,11 @@ class LogSink {
   [[nodiscard]] virtual bool enabled(LogLevel level) const = 0;
   virtual void write(const LogRecord& record) = 0;
 
-  /// Convenience: write if enabled.
+  /// Convenience: write if enabled. If the sink throws, the line is lost.
   void log(LogLevel level,
            std::string_view event,
            std::string_view text,
-           std::initializer_list<LogField> fields = {}) {
-    if (enabled(level)) write({level, event, text, {fields.begin(), fields.size()}});
-  }
+           std::initializer_list<LogField> fields = {});
 };
 
 /// A sink that drops everything.

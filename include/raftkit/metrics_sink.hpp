@@ -82,7 +82,7 @@ class PeerMetricsSink {
 };
 
 /// Implement it to receive measurements. Thread-safe: called from all of raftkit's threads. Must
-/// not block and must not call back.
+/// not block and must not call back. If a method throws, that measurement is lost.
 class MetricsSink {
  public:
   virtual ~MetricsSink() = default;

@@ -40,7 +40,7 @@ class Engine;
 
 /// Answers a request that is not in the log. `from` may be this node itself. `reply` is called at
 /// most once, on any thread, as late as it likes: the caller waits for one election timeout. After
-/// the node's end it does nothing.
+/// the node's end it does nothing. An exception answers with state_machine_failed.
 using RequestAnswer =
     std::function<void(NodeId from, Bytes request, std::function<void(Result<Bytes>)> reply)>;
 

@@ -340,7 +340,11 @@ class Launcher {
     node.self.is_witness = is_witness();
     if (is_witness()) assembly::shrink_for_witness(node);
     const NodeOptions untuned = node;
-    if (options_.tune) options_.tune(node);
+    const auto tuned = base::no_throw(Errc::invalid_option, [&]() -> Result<void> {
+      if (options_.tune) options_.tune(node);
+      return {};
+    });
+    if (!tuned) return assembly::in_context("tune", tuned.error());
     if (node.self.is_witness != is_witness()) {
       return Error(Errc::invalid_option,
                    "LaunchOptions::tune must not change self.is_witness: set "

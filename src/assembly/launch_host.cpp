@@ -10,6 +10,7 @@
 #include "assembly/host_directory.hpp"
 #include "assembly/member_settings.hpp"
 #include "assembly/peer_port.hpp"
+#include "base/no_throw.hpp"
 #include "base/text/text.hpp"
 #include "storage/snapshots/group_directory.hpp"
 
@@ -148,7 +149,11 @@ class HostLauncher {
   }
 
   Result<void> tune() {
-    if (options_.tune) options_.tune(host_options_);
+    const auto tuned = base::no_throw(Errc::invalid_option, [&]() -> Result<void> {
+      if (options_.tune) options_.tune(host_options_);
+      return {};
+    });
+    if (!tuned) return assembly::in_context("tune", tuned.error());
     if (host_options_.cluster == identity_.cluster && host_options_.self.id == identity_.member &&
         host_options_.self.store == identity_.store)
       return host_options_.validate();

@@ -23,6 +23,16 @@ std::invoke_result_t<Call> no_throw(Errc code, Call&& call) {
   }
 }
 
+/// For a call that only reports something, and whose failure must not disturb the node.
+template <class Call>
+void ignore_exceptions(Call&& call) {
+  try {
+    call();
+  } catch (...) {
+    return;
+  }
+}
+
 /// Returns `made`, or an error with `code` if it holds a null pointer. `from` names the function
 /// that returned it.
 template <class Made>

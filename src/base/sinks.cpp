@@ -2,6 +2,8 @@
 #include "raftkit/metrics_sink.hpp"
 #include "raftkit/status.hpp"
 
+#include "base/no_throw.hpp"
+
 namespace raftkit {
 
 namespace {
@@ -13,6 +15,15 @@ class NullLogSink final : public LogSink {
 };
 
 }  // namespace
+
+void LogSink::log(LogLevel level,
+                  std::string_view event,
+                  std::string_view text,
+                  std::initializer_list<LogField> fields) {
+  base::ignore_exceptions([&] {
+    if (enabled(level)) write({level, event, text, {fields.begin(), fields.size()}});
+  });
+}
 
 std::shared_ptr<LogSink> null_log_sink() {
   return std::make_shared<NullLogSink>();

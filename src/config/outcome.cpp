@@ -1,5 +1,7 @@
 #include "raftkit/config_parse.hpp"
 
+#include "base/no_throw.hpp"
+
 namespace raftkit::config {
 
 std::string_view to_string(ValueSource source) {
@@ -18,8 +20,10 @@ std::string_view to_string(ValueSource source) {
 
 void log_notices(LogSink& sink, std::span<const Notice> notices) {
   for (const Notice& notice : notices) {
-    if (sink.enabled(notice.level))
-      sink.write({notice.level, notice.event, notice.text, notice.fields});
+    base::ignore_exceptions([&] {
+      if (sink.enabled(notice.level))
+        sink.write({notice.level, notice.event, notice.text, notice.fields});
+    });
   }
 }
 

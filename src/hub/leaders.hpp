@@ -10,6 +10,7 @@
 
 #include "raftkit/types.hpp"
 
+#include "base/no_throw.hpp"
 #include "base/random.hpp"
 #include "hub/options.hpp"
 
@@ -57,7 +58,10 @@ class Leaders {
 
  private:
   [[nodiscard]] std::uint64_t rank(GroupId group, NodeId host) const {
-    return options_.rank ? options_.rank(group, host) : default_rank(group, host);
+    if (!options_.rank) return default_rank(group, host);
+    std::uint64_t given = 0;
+    base::ignore_exceptions([&] { given = options_.rank(group, host); });
+    return given;
   }
 
   const HubOptions& options_;

@@ -3,6 +3,8 @@
 #include <mutex>
 #include <utility>
 
+#include "base/no_throw.hpp"
+
 namespace raftkit::runtime {
 
 /// The embedder may reply on any thread, also when the node and its executor are gone: then the
@@ -49,13 +51,17 @@ Answers::Answers(boost::asio::any_io_executor strand,
 
 Result<void> Answers::ask(NodeId from, std::uint64_t id, Bytes request) {
   if (answer_ == nullptr) return Errc::not_supported;
-  boost::asio::post(turns_,
-                    [answer = answer_, back = way_back_, from, id, request = std::move(request)] {
-                      if (!back->is_open()) return;
-                      (*answer)(from, request, [back, from, id](Result<Bytes> reply) {
-                        back->reply(from, id, std::move(reply));
-                      });
-                    });
+  boost::asio::post(
+      turns_, [answer = answer_, back = way_back_, from, id, request = std::move(request)] {
+        if (!back->is_open()) return;
+        const auto called = base::no_throw(Errc::state_machine_failed, [&]() -> Result<void> {
+          (*answer)(from, request, [back, from, id](Result<Bytes> reply) {
+            back->reply(from, id, std::move(reply));
+          });
+          return {};
+        });
+        if (!called) back->reply(from, id, called.error());
+      });
   return {};
 }
 

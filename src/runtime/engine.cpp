@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "runtime/guarded_metrics.hpp"
 #include "runtime/node_impl.hpp"
 
 namespace raftkit::runtime {
@@ -18,13 +19,6 @@ constexpr std::size_t kWorkPerTurn = 256;
 /// are busy, the executor therefore polls its sockets and runs callers' handlers a few more times.
 constexpr unsigned kTurnDelays = 8;
 
-class NullMetrics final : public MetricsSink {
- public:
-  void add(CounterMetric /*counter*/, std::uint64_t /*amount*/) override {}
-  void set(GaugeMetric /*gauge*/, std::uint64_t /*value*/) override {}
-  void observe(HistogramMetric /*histogram*/, double /*seconds*/) override {}
-};
-
 hub::StoredLog stored_in(SharedLog* log) {
   return log == nullptr ? hub::StoredLog() : hub::StoredLog{log->catalog(), log->used_bytes()};
 }
@@ -36,7 +30,7 @@ Engine::Engine(boost::asio::any_io_executor executor, EngineOptions options, Eng
       executor_(std::move(executor)),
       strand_(boost::asio::make_strand(executor_)),
       log_sink_(parts.log_sink ? std::move(parts.log_sink) : null_log_sink()),
-      metrics_(parts.metrics ? std::move(parts.metrics) : std::make_shared<NullMetrics>()),
+      metrics_(guard_metrics(std::move(parts.metrics))),
       log_(std::move(parts.log)),
       shared_log_(is_shared() ? dynamic_cast<SharedLog*>(log_.get()) : nullptr),
       transport_(parts.transport(strand_)),

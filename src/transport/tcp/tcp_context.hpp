@@ -9,6 +9,7 @@
 #include "raftkit/stream.hpp"
 #include "raftkit/tcp_transport.hpp"
 
+#include "base/no_throw.hpp"
 #include "base/random.hpp"
 #include "transport/context.hpp"
 #include "transport/http/handshake.hpp"
@@ -31,7 +32,8 @@ struct TcpContext : TransportContext {
 
   /// TcpTransportOptions::admit_program.
   [[nodiscard]] Result<void> admit_program(const PeerProgram& peer) const {
-    return options.admit_program ? options.admit_program(peer) : Result<void>();
+    if (!options.admit_program) return {};
+    return base::no_throw(Errc::protocol_mismatch, [&] { return options.admit_program(peer); });
   }
 
   TcpTransportOptions options;
