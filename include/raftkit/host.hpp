@@ -89,7 +89,8 @@ struct GroupOptions {
   /// `bootstrap` set needs the same number, because it replays the log from these founders.
   std::uint64_t generation = 0;
   /// Makes a stored replica the only member of its group, for when most members are gone for good.
-  /// Everything in its log is then committed. The other replicas must never run again.
+  /// Everything in its log is then committed. The group ignores its old replicas from then on, but
+  /// these can still serve old data until they are erased.
   bool force_new_group = false;
 };
 

@@ -202,6 +202,7 @@ void Driver::receive(Envelope envelope, StoreId store) {
   // The sender uses this member's ID with another data directory, and was let in before this node
   // knew better. It has forgotten the votes that the real member gave, so it must not count.
   if (store != StoreId{0} && is_another(envelope.from, store)) return;
+  if (is_fenced(envelope.from, envelope.term)) return;
   metrics_.add(CounterMetric::messages_received, 1);
   if (is_refused_by_promise(envelope)) return;
   // Each would only add to what is held.

@@ -129,6 +129,8 @@ class Driver {
   void on_peer(const PeerReport& report);
   /// May `peer` join the conversation? Errors: peer_not_found, store_mismatch, protocol_mismatch.
   [[nodiscard]] Result<void> admit(const Introduction& peer);
+  /// Returns whether a forced recovery has left `sender` behind.
+  [[nodiscard]] bool is_fenced(NodeId sender, Term term) const;
   void persisted(PersistId id, const Result<void>& outcome);
   void log_is_full(const Error& error);
   void log_has_room();
@@ -278,6 +280,7 @@ class Driver {
   void announce(const MembershipPtr& membership);
   /// Whether this is not the data directory that the node's ID stands for.
   [[nodiscard]] bool is_another(NodeId node, StoreId store) const;
+  [[nodiscard]] bool is_replaying_era() const;
   void settle_strangers();
   void on_rejected(const PeerReport& report);
   void send_now(std::vector<Envelope>& envelopes);

@@ -5,6 +5,7 @@
 
 #include "driver/data_loss.hpp"
 #include "driver/driver.hpp"
+#include "driver/era.hpp"
 
 namespace raftkit::driver {
 
@@ -37,6 +38,17 @@ Result<void> Driver::admit(const Introduction& peer) {
   if (membership()->contains(peer.node) || strangers_.contains(peer.node)) return {};
   return Error(Errc::peer_not_found,
                "member " + to_string(peer.node) + " does not belong to this cluster");
+}
+
+bool Driver::is_fenced(NodeId sender, Term term) const {
+  return era_of(term) < era_of(node_.term()) &&
+         (!membership()->contains(sender) || is_replaying_era());
+}
+
+/// Until the survivor has replayed its log, its membership still lists the old replicas.
+bool Driver::is_replaying_era() const {
+  return era_of(dispatched_.last.term) < era_of(node_.term()) &&
+         dispatched_.last.index < status().commit;
 }
 
 bool Driver::is_another(NodeId node, StoreId store) const {

@@ -4,6 +4,7 @@
 
 #include "core/membership_changer.hpp"
 #include "driver/data_loss.hpp"
+#include "driver/era.hpp"
 #include "driver/snapshot_steps.hpp"
 
 namespace raftkit::driver {
@@ -359,7 +360,8 @@ Result<Recovered> recover(LogStorage& log,
 
 Result<std::optional<PersistBatch>> plan_to_survive(LogStorage& log,
                                                     GroupId group,
-                                                    const Member& self) {
+                                                    const Member& self,
+                                                    Fence fence) {
   const NodeId survivor = self.id;
   const auto loaded = log.load(group);
   if (!loaded) return loaded.error();
@@ -381,7 +383,9 @@ Result<std::optional<PersistBatch>> plan_to_survive(LogStorage& log,
   if (newest->is_committed && members.all() == std::vector{survivor} && members.is_voter(survivor))
     return std::optional<PersistBatch>();
 
-  Decree decree(group, {(*loaded)->hard_state.term, (*loaded)->last}, newest->members);
+  const Term term = (*loaded)->hard_state.term;
+  Decree decree(
+      group, {fence == Fence::by_era ? next_era(term) : term, (*loaded)->last}, newest->members);
   Result<void> added;
   if (decree.members().is_joint()) added = decree.add(MembershipChange{});
   if (added && !decree.members().is_voter(survivor)) {

@@ -62,15 +62,18 @@ inline constexpr EntryId kBootstrap{Term{1}, Index{1}};
 /// it.
 [[nodiscard]] Result<void> begin_to_join(LogStorage& log, GroupId group);
 
+/// What keeps the other members out after a forced recovery: the caller's new cluster ID, or
+/// era.hpp.
+enum class Fence : std::uint8_t { by_cluster_id, by_era };
+
 /// What to write to `log` so that `self` is the only member of its group: for when most members
 /// are gone for good. All that the log holds is committed then, since any of it may have been
 /// acknowledged. A member that the log removes is added again, at the peer URLs of `self` unless
 /// the log still knows its own. Nothing if the committed log leaves it the only one already.
 /// Errors: those of the log · corrupt_data · invalid_argument: it was added and has no data yet ·
 /// is_witness.
-[[nodiscard]] Result<std::optional<PersistBatch>> plan_to_survive(LogStorage& log,
-                                                                  GroupId group,
-                                                                  const Member& self);
+[[nodiscard]] Result<std::optional<PersistBatch>> plan_to_survive(
+    LogStorage& log, GroupId group, const Member& self, Fence fence = Fence::by_cluster_id);
 
 /// Reads the log back and fits the state machine to it: the commit index is at least what was
 /// applied, the membership is as of the applied index, and a snapshot that was received but not

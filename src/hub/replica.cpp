@@ -144,7 +144,8 @@ void Replica::tick() {
 
 void Replica::receive(Envelope envelope, StoreId store) {
   const NodeId sender = sender_of(envelope);
-  if (!peers_.note_sender(sender, envelope.from)) return;
+  if (driver_->is_fenced(sender, envelope.term) || !peers_.note_sender(sender, envelope.from))
+    return;
   envelope.from = sender;
   envelope.to = member();
   envelope.from_member = envelope.to_member = {};

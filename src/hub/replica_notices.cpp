@@ -28,6 +28,8 @@ void Replica::introduce() {
 }
 
 void Replica::on_notice(NodeId host, StoreId store, const Notice& notice) {
+  // A host says `absent` without a term.
+  if (notice.kind != NoticeKind::absent && driver_->is_fenced(notice.from, notice.term)) return;
   if (!peers_.note_sender(notice.from, host)) return;
   if (notice.kind == NoticeKind::introduce) return on_introduce(store, notice);
   Peer* peer = peers_.find(notice.from);

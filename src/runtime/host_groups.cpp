@@ -99,7 +99,7 @@ Result<SnapshotMeta> prepare_beginning(GroupOptions& options,
 }
 
 Result<void> survive(LogStorage& log, GroupId group, const Member& self) {
-  const auto plan = driver::plan_to_survive(log, group, self);
+  const auto plan = driver::plan_to_survive(log, group, self, driver::Fence::by_era);
   if (!plan) return plan.error();
   return *plan ? log.write({&**plan, 1}) : Result<void>();
 }
