@@ -49,6 +49,11 @@ struct Membership {
       learners_next;            ///< outgoing voters that become learners when the joint phase ends
   bool auto_leave = false;      ///< the leader ends the joint phase by itself
   std::vector<Member> members;  ///< descriptions of all of the above, ascending by id
+  /// The members with which the group began, and a digest of their IDs and roles. Node::create()
+  /// and Host set both, so that founders with different lists refuse each other. They are empty in
+  /// groups from before 0.4.0, and with launch(), whose cluster ID serves that purpose.
+  std::vector<NodeId> founders = {};
+  std::uint64_t founding_digest = 0;
 
   [[nodiscard]] bool is_joint() const { return !voters_outgoing.empty(); }
   /// In either half.
@@ -64,7 +69,12 @@ struct Membership {
   /// Everybody in any of the four lists, ascending, each once.
   [[nodiscard]] std::vector<NodeId> all() const;
 
-  friend bool operator==(const Membership&, const Membership&) = default;
+  /// Compares who takes part now, and not how the group began.
+  friend bool operator==(const Membership& left, const Membership& right) {
+    return left.voters == right.voters && left.voters_outgoing == right.voters_outgoing &&
+           left.learners == right.learners && left.learners_next == right.learners_next &&
+           left.auto_leave == right.auto_leave && left.members == right.members;
+  }
 };
 
 /// What an encoded Membership may have at most: every snapshot carries one. A change, or what a

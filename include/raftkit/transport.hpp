@@ -36,6 +36,8 @@ struct Introduction {
   bool is_host = false;  ///< the connection carries groups; see GroupTransport
   /// The node runs a version before 0.3.0, which does not know witnesses.
   bool predates_witnesses = false;
+  /// The caller's Membership::founding_digest if it counts the callee among its founders; else 0.
+  std::uint64_t founding_digest = 0;
 
   friend bool operator==(const Introduction&, const Introduction&) = default;
 };

@@ -147,6 +147,9 @@ Bytes encode(const Membership& membership) {
   writer.varint(5, membership.auto_leave ? 1 : 0);
   for (const Member& member : membership.members)
     writer.always_text(6, encoded(member));
+  for (const NodeId node : membership.founders)
+    writer.always_varint(7, node.value);
+  writer.varint(8, membership.founding_digest);
   return Bytes::copy_of(writer.bytes());
 }
 
@@ -180,6 +183,12 @@ Result<Membership> decode_membership(const Bytes& bytes) {
         membership.members.push_back(*std::move(member));
         break;
       }
+      case 7:
+        membership.founders.emplace_back(reader.number());
+        break;
+      case 8:
+        membership.founding_digest = reader.number();
+        break;
       default:
         break;  // from a newer version
     }

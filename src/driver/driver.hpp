@@ -127,7 +127,8 @@ class Driver {
   /// `store`: what the sender introduced itself with; 0: it did not.
   void receive(Envelope envelope, StoreId store = {});
   void on_peer(const PeerReport& report);
-  /// May `peer` join the conversation? Errors: peer_not_found, store_mismatch, protocol_mismatch.
+  /// May `peer` join the conversation? Errors: peer_not_found, store_mismatch, protocol_mismatch,
+  /// cluster_mismatch.
   [[nodiscard]] Result<void> admit(const Introduction& peer);
   /// Returns whether a forced recovery has left `sender` behind.
   [[nodiscard]] bool is_fenced(NodeId sender, Term term) const;

@@ -3,6 +3,7 @@
 #include <span>
 #include <utility>
 
+#include "base/founders.hpp"
 #include "driver/data_loss.hpp"
 #include "driver/driver.hpp"
 #include "driver/era.hpp"
@@ -17,6 +18,13 @@ Result<void> Driver::admit(const Introduction& peer) {
                  "member " + to_string(peer.node) + " is registered with data directory ID " +
                      to_hex(membership()->find(peer.node)->store.value) + ", not " +
                      to_hex(peer.store.value));
+  }
+  if (peer.founding_digest != 0 && peer.founding_digest != membership()->founding_digest &&
+      base::may_be_rival(*membership(), peer.node)) {
+    return Error(Errc::cluster_mismatch,
+                 "members " + to_string(peer.node) + " and " + to_string(options_.raft.id) +
+                     " were founded with different members or roles, and refuse each other. Give "
+                     "all founders the same bootstrap, and replace those that had a wrong one");
   }
   contacts_.introduced(peer);
   // As a leader it would send commands to the witness, and take it for a copy of the data. It would

@@ -128,7 +128,8 @@ Replica* Hub::find_or_deny(NodeId host, const Notice& notice) {
   constexpr std::size_t most_denied = 1'000'000;
   Replica* replica = find(notice.group);
   if (replica != nullptr && replica->member() == notice.to) return replica;
-  const bool is_answer = notice.kind == NoticeKind::absent || notice.kind == NoticeKind::refused;
+  const bool is_answer = notice.kind == NoticeKind::absent || notice.kind == NoticeKind::refused ||
+                         notice.kind == NoticeKind::welcome;
   if (!is_answer && catalog_.member_of(notice.group) == notice.to)
     early_callers_[notice.group][host] = notice.from;
   if (!is_answer && denied_.size() < most_denied &&

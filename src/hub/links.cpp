@@ -130,6 +130,7 @@ Links::Arrival Links::on_notices(NodeId host, const Notices& notices) {
   link.expected_number = notices.number + 1;
   link.wants_beats = notices.wants_beats;
   link.cannot_write = notices.cannot_write;
+  link.is_older = notices.version == 0;
   if (notices.wants_beats) keep(link);
   return is_in_order ? Arrival::in_order : Arrival::after_gap;
 }
@@ -178,7 +179,8 @@ void Links::send(NodeId host, Link& link) {
                           link.next_number++,
                           {part.begin(), part.end()},
                           link.users > 0,
-                          cannot_write_};
+                          cannot_write_,
+                          Notices::kVersion};
     if (link.connection && link.carries_groups) ports_.queue_notices(host, encode(notices));
   } while (!rest.empty());
 }
@@ -193,6 +195,11 @@ const PeerReport* Links::connection(NodeId host) const {
 bool Links::is_single_node(NodeId host) const {
   const Link* link = find(host);
   return link != nullptr && link->connection && !link->carries_groups;
+}
+
+bool Links::is_older(NodeId host) const {
+  const Link* link = find(host);
+  return is_single_node(host) || (link != nullptr && link->is_older);
 }
 
 bool Links::is_heard(NodeId host) const {

@@ -65,6 +65,8 @@ class Links {
   [[nodiscard]] const PeerReport* connection(NodeId host) const;
   /// The host is connected, but runs a single Node or an older version.
   [[nodiscard]] bool is_single_node(NodeId host) const;
+  /// The host is known to send no notices, or those of version 0.
+  [[nodiscard]] bool is_older(NodeId host) const;
   [[nodiscard]] bool is_heard(NodeId host) const;
   [[nodiscard]] bool cannot_write(NodeId host) const;
   [[nodiscard]] bool says_cannot_write() const { return cannot_write_; }
@@ -93,6 +95,7 @@ class Links {
     std::uint64_t expected_number = 0;
     bool wants_beats = false;
     bool cannot_write = false;
+    bool is_older = false;
   };
 
   [[nodiscard]] const Link* find(NodeId host) const;

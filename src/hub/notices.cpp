@@ -23,9 +23,11 @@ Result<std::optional<Notice>> notice_from(std::string_view bytes) {
     if (*field == 5) notice.term = Term{number};
     if (*field == 6) notice.index = Index{number};
     if (*field == 7) notice.error = static_cast<Errc>(number & 0xffffU);
+    if (*field == 8) notice.founding_digest = number;
+    if (*field == 9) notice.wants_welcome = number != 0;
   }
   if (reader.failed()) return Error(Errc::malformed, "malformed notice");
-  if (kind == 0 || kind > static_cast<std::uint64_t>(NoticeKind::claim))
+  if (kind == 0 || kind > static_cast<std::uint64_t>(NoticeKind::welcome))
     return std::optional<Notice>();
   notice.kind = static_cast<NoticeKind>(kind);
   return std::optional(notice);
@@ -39,6 +41,7 @@ Bytes encode(const Notices& notices) {
   writer.varint(2, notices.number);
   writer.varint(4, notices.wants_beats ? 1 : 0);
   writer.varint(5, notices.cannot_write ? 1 : 0);
+  writer.varint(6, notices.version);
   for (const Notice& notice : notices.notices) {
     base::ProtoWriter one;
     one.varint(1, static_cast<std::uint64_t>(notice.kind));
@@ -48,6 +51,8 @@ Bytes encode(const Notices& notices) {
     one.varint(5, notice.term.value);
     one.varint(6, notice.index.value);
     one.varint(7, static_cast<std::uint64_t>(notice.error));
+    one.varint(8, notice.founding_digest);
+    one.varint(9, notice.wants_welcome ? 1 : 0);
     writer.always_text(3, one.bytes());
   }
   return Bytes::copy_of(writer.bytes());
@@ -61,6 +66,7 @@ Result<Notices> decode_notices(const Bytes& bytes) {
     if (*field == 2) notices.number = reader.number();
     if (*field == 4) notices.wants_beats = reader.number() != 0;
     if (*field == 5) notices.cannot_write = reader.number() != 0;
+    if (*field == 6) notices.version = static_cast<std::uint32_t>(reader.number());
     if (*field != 3) continue;
     const auto notice = notice_from(reader.text());
     if (!notice) return notice.error();

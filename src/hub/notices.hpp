@@ -25,6 +25,8 @@ enum class NoticeKind : std::uint8_t {
   absent = 5,
   /// The sender outranks its leader and asks to take over.
   claim = 6,
+  /// Answers an `introduce` that asks for it: the sender accepts that replica.
+  welcome = 7,
 };
 
 /// A notice from one member of a group to another.
@@ -36,6 +38,8 @@ struct Notice {
   Term term = {};
   Index index = {};
   Errc error = {};
+  std::uint64_t founding_digest = 0;  ///< of `introduce` and `welcome`; as in Introduction
+  bool wants_welcome = false;         ///< of `introduce`
 
   friend bool operator==(const Notice&, const Notice&) = default;
 };
@@ -45,12 +49,15 @@ struct Notice {
 struct Notices {
   /// So many fit into the 256 KiB that a transport carries.
   static constexpr std::size_t kMost = 3'000;
+  /// 0 up to raftkit 0.3.0. From 1 on, a host sends `welcome` and grants snapshot tickets.
+  static constexpr std::uint32_t kVersion = 1;
 
   std::uint64_t epoch = 0;
   std::uint64_t number = 0;
   std::vector<Notice> notices;
   bool wants_beats = false;   ///< the sender has a group with a member on the receiving host
   bool cannot_write = false;  ///< the sender's disk is full or hangs
+  std::uint32_t version = 0;  ///< kVersion of the sender
 
   friend bool operator==(const Notices&, const Notices&) = default;
 };

@@ -24,6 +24,7 @@ struct HostEvent {
     disk_hung,    ///< the host hands its leaderships over
     peer_silent,  ///< nothing has come from `peer` for an election timeout
     peer_heard,
+    founders_differ,  ///< `peer` has founded the group that `detail` names with another list
   };
 
   Kind kind = Kind::log_full;

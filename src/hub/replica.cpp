@@ -15,6 +15,7 @@ namespace raftkit::hub {
 void Replica::start() {
   set_state(context_.options.is_shared ? State::waiting : State::awake);
   is_founding_ = driver_->is_new() && driver_->has_been_member();
+  first_term_ = driver_->term();
   input().start();
   if (const auto& full = context_.log.full()) driver_->log_is_full(*full);
   // Its turn to wake may come before the first flush, and depends on which members are available.
@@ -137,6 +138,7 @@ void Replica::tick() {
   if (context_.options.is_shared) {
     if (std::exchange(is_quiet_, true) && try_to_sleep()) return;
     if (!driver_->soft_state().leader && context_.now >= next_introduction_) introduce();
+    tick_founding();
     if (must_give_way()) give_way();
   }
   input().tick();
@@ -146,6 +148,7 @@ void Replica::receive(Envelope envelope, StoreId store) {
   const NodeId sender = sender_of(envelope);
   if (driver_->is_fenced(sender, envelope.term) || !peers_.note_sender(sender, envelope.from))
     return;
+  if (is_unchecked(sender)) return ask_for_welcome(sender);
   envelope.from = sender;
   envelope.to = member();
   envelope.from_member = envelope.to_member = {};

@@ -12,6 +12,7 @@
 #include "base/unique_function.hpp"
 #include "driver/driver.hpp"
 #include "hub/context.hpp"
+#include "hub/introductions.hpp"
 #include "hub/notices.hpp"
 #include "hub/peers.hpp"
 
@@ -137,8 +138,20 @@ class Replica final : private driver::Ports {
   void on_notice(NodeId host, StoreId store, const Notice& notice);
   void on_sleep(const Notice& notice);
   void on_wake(const Notice& notice);
+  /// Checks the sender of `introduce` or `welcome`, and tells it if it is refused.
+  [[nodiscard]] bool admits(StoreId store, const Notice& notice);
   void on_introduce(StoreId store, const Notice& notice);
   void on_absent(Peer& peer);
+
+  // replica_founding.cpp
+  [[nodiscard]] bool is_founder() const;
+  /// Returns whether `sender` must show that it has the same founders before its messages count.
+  [[nodiscard]] bool is_unchecked(NodeId sender);
+  [[nodiscard]] bool awaits_welcome(const Peer& peer);
+  void ask_for_welcome(NodeId peer);
+  void tick_founding();
+  void on_welcome(NodeId sender);
+  void report_rival(NodeId rival);
 
   // replica_leaders.cpp
   [[nodiscard]] bool may_lead(NodeId node) const;
@@ -178,6 +191,9 @@ class Replica final : private driver::Ports {
   std::uint64_t next_introduction_ = 0;
 
   bool is_founding_ = false;  // it is new, has not published itself, and has had no request
+  bool is_campaign_postponed_ = false;  // until the other founders have welcomed it
+  Term first_term_;                     // of this run
+  Introductions introductions_;
 
   bool is_claimant_ = false;
   Index claim_goal_;  // what was committed at the last look

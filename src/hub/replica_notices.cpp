@@ -2,13 +2,20 @@
 #include <optional>
 #include <string>
 
+#include "base/founders.hpp"
 #include "hub/replica.hpp"
 
 namespace raftkit::hub {
 
 void Replica::notify(NodeId member, NoticeKind kind, Index index, Errc error) {
-  context_.links.notify(peers_.host_of(member),
-                        {kind, group_, this->member(), member, driver_->term(), index, error});
+  Notice notice{kind, group_, this->member(), member, driver_->term(), index, error};
+  if (kind == NoticeKind::introduce || kind == NoticeKind::welcome)
+    notice.founding_digest = base::founding_digest_for(driver_->membership(), member);
+  if (kind == NoticeKind::introduce) {
+    const Peer* peer = peers_.find(member);
+    notice.wants_welcome = is_unchecked(member) || (peer != nullptr && awaits_welcome(*peer));
+  }
+  context_.links.notify(peers_.host_of(member), notice);
 }
 
 void Replica::notify_all(NoticeKind kind, Index index) {
@@ -44,7 +51,11 @@ void Replica::on_notice(NodeId host, StoreId store, const Notice& notice) {
       return;
     case NoticeKind::claim:
       return on_claim(notice);
+    case NoticeKind::welcome:
+      if (admits(store, notice)) on_welcome(notice.from);
+      return;
     case NoticeKind::refused: {
+      if (notice.error == Errc::cluster_mismatch) report_rival(notice.from);
       if (peer != nullptr) peer->has_refused = true;
       const std::string why = "member " + to_string(notice.from) +
                               " refuses this replica: " + make_error_code(notice.error).message();
@@ -79,15 +90,29 @@ void Replica::on_wake(const Notice& notice) {
   wake(driver_->soft_state().leader == notice.from ? Cause::leader : Cause::peer);
 }
 
-void Replica::on_introduce(StoreId store, const Notice& notice) {
-  if (const auto admitted = input().admit({notice.from, store, notice.index}); !admitted) {
-    const bool is_another_store = admitted.error() == Errc::store_mismatch;
-    return notify(notice.from,
-                  NoticeKind::refused,
-                  {},
-                  is_another_store ? Errc::store_mismatch : Errc::peer_not_found);
+bool Replica::admits(StoreId store, const Notice& notice) {
+  const auto admitted = input().admit({.node = notice.from,
+                                       .store = store,
+                                       .knows_up_to = notice.index,
+                                       .founding_digest = notice.founding_digest});
+  if (admitted) return true;
+  Errc reason = Errc::peer_not_found;
+  if (admitted.error() == Errc::store_mismatch) reason = Errc::store_mismatch;
+  if (admitted.error() == Errc::cluster_mismatch) {
+    reason = Errc::cluster_mismatch;
+    report_rival(notice.from);
   }
+  notify(notice.from, NoticeKind::refused, {}, reason);
+  return false;
+}
+
+void Replica::on_introduce(StoreId store, const Notice& notice) {
+  if (!admits(store, notice)) return;
+  if (is_unchecked(notice.from)) introductions_.of(notice.from).is_accepted = true;
+  if (notice.wants_welcome) notify(notice.from, NoticeKind::welcome, driver_->knows_up_to());
   Peer* peer = peers_.find(notice.from);
+  if (peer != nullptr && state_ == State::awake && awaits_welcome(*peer))
+    ask_for_welcome(notice.from);
   const bool is_news = state_ != State::awake || (peer != nullptr && peer->is_absent);
   if (peer != nullptr) set_absent(*peer, false);
   if (state_ == State::asleep && !leads() && may_stay_asleep()) {

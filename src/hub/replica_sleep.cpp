@@ -175,6 +175,9 @@ void Replica::wake_as_follower(NodeId leader, Cause cause) {
 /// The available voter with the highest rank campaigns at once, and the others only vote. So each
 /// group holds one election. If that fails, the election timeout remains.
 void Replica::seek_leader() {
+  is_campaign_postponed_ =
+      std::ranges::any_of(peers_.all(), [this](const Peer& peer) { return awaits_welcome(peer); });
+  if (is_campaign_postponed_) return;
   // Only pre-votes that loyal voters ignore cannot disturb a leader that this replica has missed.
   const RaftOptions& options = driver_->options().raft;
   if (options.pre_vote && options.check_quorum && ranks_first() && has_quorum(Self::included))

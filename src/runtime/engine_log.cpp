@@ -52,6 +52,14 @@ void Engine::observe(const hub::HostEvent& event) {
                             "host_silent",
                             "another host has been silent for an election timeout",
                             {{"peer", to_string(event.peer)}});
+    case Kind::founders_differ:
+      return log_sink_->log(
+          LogLevel::error,
+          "founders_differ",
+          "another host has founded the group with different members or roles, so "
+          "the replicas refuse each other; erase those with the wrong bootstrap, "
+          "and add their hosts as new members",
+          {{"group", event.detail}, {"peer", to_string(event.peer)}});
     case Kind::peer_heard:
       return log_sink_->log(LogLevel::info,
                             "host_heard",

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "base/founders.hpp"
 #include "base/no_throw.hpp"
 #include "core/membership_changer.hpp"
 #include "driver/recovery.hpp"
@@ -89,7 +90,8 @@ Result<SnapshotMeta> prepare_beginning(GroupOptions& options,
       return std::move(fits).error();
     digest = to_string(seed->last) + "/" + *installed;
   }
-  beginning.membership = hub::derive_founders(node.bootstrap, options.generation, digest);
+  beginning.membership =
+      base::with_founders(*hub::derive_founders(node.bootstrap, options.generation, digest));
   if (node.join) return beginning;
   node.self.id = hub::member_on(*beginning.membership, host)->id;
   if (!options.seed || parts.kind != StateMachineKind::in_memory) return beginning;

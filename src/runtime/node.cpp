@@ -4,6 +4,7 @@
 #include <limits>
 #include <sstream>
 
+#include "base/founders.hpp"
 #include "base/no_throw.hpp"
 #include "driver/recovery.hpp"
 #include "runtime/driver_options.hpp"
@@ -32,7 +33,8 @@ Result<void> begin_if_empty(LogStorage& log, const NodeOptions& options) {
   const auto loaded = log.load({});
   if (!loaded) return loaded.error();
   if (*loaded) return {};
-  if (options.bootstrap != nullptr) return driver::bootstrap(log, {}, options.bootstrap);
+  if (options.bootstrap != nullptr)
+    return driver::bootstrap(log, {}, base::with_founders(*options.bootstrap));
   if (options.join) return driver::begin_to_join(log, {});
   return Error(Errc::not_found, "the log is empty, and no initial membership was given");
 }

@@ -3,6 +3,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/founders.hpp"
+
 namespace raftkit::testing {
 
 namespace {
@@ -55,7 +57,7 @@ void add_group(HostWorld& world, GroupId id, const std::set<NodeId>& hosts) {
     founders.members.push_back({host, {}, {SimTransport::url_of(host)}});
     founders.members.back().is_witness = world.runs_witnesses(host);
   }
-  const auto members = std::make_shared<const Membership>(std::move(founders));
+  const auto members = base::with_founders(founders);
   SimGroup& group = world.groups.try_emplace(id, members).first->second;
   group.wanted = hosts;
   if (world.has_sites()) group.checks.expect_witnesses();

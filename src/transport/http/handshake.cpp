@@ -23,6 +23,7 @@ constexpr const char* kVersion = "X-Raftkit-Version";
 constexpr const char* kNonce = "X-Raftkit-Nonce";
 constexpr const char* kProgram = "X-Raftkit-Program";
 constexpr const char* kWitnesses = "X-Raftkit-Witnesses";
+constexpr const char* kFounders = "X-Raftkit-Founders";
 constexpr const char* kKnowsUpTo = "X-Raftkit-Knows-Up-To";
 constexpr const char* kPeerUrls = "X-PeerURLs";
 constexpr const char* kRecorded = "X-Raftkit-Recorded";
@@ -145,6 +146,7 @@ HttpRequest to_request(const Hello& hello, const std::string& host) {
            {kNonce, to_hex(hello.nonce)},
            {kProgram, std::to_string(hello.program_version)},
            {kWitnesses, hello.predates_witnesses ? "0" : "1"},
+           {kFounders, to_hex(hello.founding_digest)},
            {kKnowsUpTo, to_hex(hello.knows_up_to.value)},
            {kPeerUrls, joined(hello.peer_urls)},
            {kRecorded, hello.are_urls_recorded ? "1" : "0"},
@@ -171,6 +173,7 @@ Result<Hello> read_hello(const HttpRequest& request) {
   hello.nonce = reader.id(kNonce);
   hello.program_version = reader.optional_number(kProgram);
   hello.predates_witnesses = request.headers.find(kWitnesses) != "1";
+  if (!request.headers.find(kFounders).empty()) hello.founding_digest = reader.id(kFounders);
   hello.knows_up_to = Index{reader.id(kKnowsUpTo)};
   if (auto read = reader.result(); !read) return std::move(read).error();
   auto peer_urls = read_urls(request, kPeerUrls);

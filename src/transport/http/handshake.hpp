@@ -54,10 +54,17 @@ struct Hello {
   std::vector<std::string> fallback_urls = {};
   std::uint32_t program_version = 0;
   bool predates_witnesses = false;
+  std::uint64_t founding_digest = 0;  ///< as in Introduction
 
   /// `version`: the one that check() has chosen.
   [[nodiscard]] Introduction introduction(std::uint32_t version = kSupportedVersions.max) const {
-    return {from, store, knows_up_to, peer_urls, version >= kGroupVersion, predates_witnesses};
+    return {from,
+            store,
+            knows_up_to,
+            peer_urls,
+            version >= kGroupVersion,
+            predates_witnesses,
+            founding_digest};
   }
 
   friend bool operator==(const Hello&, const Hello&) = default;

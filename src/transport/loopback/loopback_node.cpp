@@ -1,5 +1,6 @@
 #include "transport/loopback/loopback_node.hpp"
 
+#include "base/founders.hpp"
 #include "transport/loopback/socket_pair.hpp"
 #include "wire/codec.hpp"
 
@@ -177,6 +178,8 @@ void greet(const LoopbackNodePtr& caller, NodeId to, StreamKind kind, OnGreeted 
   const TransportHandler* handler = caller->context()->handler;
   const Index known = handler == nullptr ? Index{} : handler->knows_up_to();
   Hello hello = make_hello(self, to, kind, known, 0);
+  if (handler != nullptr)
+    hello.founding_digest = base::founding_digest_for(handler->membership(), to);
   hello.versions = caller->context()->versions();
   const auto& hub = caller->hub();
   const auto question = std::make_shared<Question>(hub, caller, std::move(answered));

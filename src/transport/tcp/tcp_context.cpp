@@ -1,11 +1,17 @@
 #include "transport/tcp/tcp_context.hpp"
 
+#include "base/founders.hpp"
+
 namespace raftkit::transport {
 
 Hello hello_to(TcpContext& context, NodeId peer, StreamKind kind) {
   const Index known = context.handler == nullptr ? Index{} : context.handler->knows_up_to();
   Hello hello = make_hello(context.identity, peer, kind, known, context.random.next());
-  if (context.handler != nullptr) context.own_urls.update(context.handler->membership());
+  if (context.handler != nullptr) {
+    const MembershipPtr membership = context.handler->membership();
+    context.own_urls.update(membership);
+    hello.founding_digest = base::founding_digest_for(membership, peer);
+  }
   context.own_urls.advertise(hello);
   hello.versions = context.versions();
   hello.program_version = context.options.program_version;
