@@ -102,6 +102,9 @@ bool Hub::turn() {
     if (Replica* replica = find(group)) replica->flush();
   }
   flushing_.clear();
+  if (context_.options.is_shared)
+    context_.links.keep_tickets(
+        [this](NodeId host) { return context_.snapshots.needs_place_at(host); });
   // A member that is removed learns of it from these messages, before its connection ends.
   for (const auto& [group, host] : context_.outbox.send(context_.links.send())) {
     if (Replica* replica = find(group)) replica->on_report({host, PeerState::dropping});
@@ -117,7 +120,8 @@ bool Hub::turn() {
 void Hub::serve_queues() {
   while (const auto wish = context_.fetches.take_next(context_.outbox))
     replicas_.at(wish->group)->start_fetch(wish->request);
-  while (const auto wish = context_.snapshots.take_next())
+  const auto admits = [this](NodeId host) { return context_.links.admits_snapshot(host); };
+  while (const auto wish = context_.snapshots.take_next(admits))
     replicas_.at(wish->group)->start_transfer(*wish);
 }
 
@@ -187,6 +191,7 @@ bool Hub::begin_transfer(GroupId group, NodeId host) {
 }
 
 void Hub::end_transfer(NodeId host, const Result<void>& outcome) {
+  context_.links.give_ticket_back(host);
   if (const auto wish = context_.snapshots.end(host))
     replicas_.at(wish->group)->input().snapshot_sent(wish->member, outcome);
 }

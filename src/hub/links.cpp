@@ -79,7 +79,10 @@ Result<void> Links::note_caller(const Introduction& host) {
 void Links::announce() {
   if (std::exchange(is_announced_, true)) return;
   std::erase_if(links_, [this](const auto& each) {
-    return each.second.users == 0 && each.second.keep_until <= now_;
+    if (each.second.users > 0 || each.second.keep_until > now_) return false;
+    tickets_.give_back(each.first);
+    tickets_.on_ticket(each.first, 0);
+    return true;
   });
   std::vector<PeerAddress> peers;
   peers.reserve(links_.size());
@@ -131,6 +134,9 @@ Links::Arrival Links::on_notices(NodeId host, const Notices& notices) {
   link.wants_beats = notices.wants_beats;
   link.cannot_write = notices.cannot_write;
   link.is_older = notices.version == 0;
+  tickets_.on_grant(host, notices.granted_ticket);
+  // A host that cannot hear the grant must not hold a place.
+  set_ticket_of(host, link.connection ? notices.ticket : 0);
   if (notices.wants_beats) keep(link);
   return is_in_order ? Arrival::in_order : Arrival::after_gap;
 }
@@ -142,6 +148,7 @@ std::vector<NodeId> Links::tick() {
     if (link.users == 0 && link.keep_until <= now_) is_announced_ = false;
     if (options_.is_shared && (link.users > 0 || link.wants_beats))
       link.is_beat_due = has_output_ = true;
+    if (!link.heard_since) set_ticket_of(host, 0);
     if (!link.heard_since || now_ - link.heard_at < options_.election_timeout_ticks) continue;
     link.heard_since.reset();
     link.wants_beats = false;
@@ -149,6 +156,31 @@ std::vector<NodeId> Links::tick() {
     silent.push_back(host);
   }
   return silent;
+}
+
+// --- tickets for snapshots
+
+void Links::set_ticket_of(NodeId host, std::uint64_t ticket) {
+  if (!tickets_.on_ticket(host, ticket)) return;
+  for (auto& [each, link] : links_) {
+    if (tickets_.granted_to(each) != 0) link.is_beat_due = has_output_ = true;
+  }
+}
+
+void Links::keep_tickets(const std::function<bool(NodeId)>& is_wanted) {
+  for (auto& [host, link] : links_) {
+    if (is_wanted(host) ? tickets_.ask(host) : tickets_.give_back(host))
+      link.is_beat_due = has_output_ = true;
+  }
+}
+
+void Links::give_ticket_back(NodeId host) {
+  if (tickets_.give_back(host)) links_.at(host).is_beat_due = has_output_ = true;
+}
+
+bool Links::admits_snapshot(NodeId host) const {
+  return !is_heard(host) || connection(host) == nullptr || is_older(host) ||
+         tickets_.is_granted_by(host);
 }
 
 // --- outputs
@@ -180,7 +212,9 @@ void Links::send(NodeId host, Link& link) {
                           {part.begin(), part.end()},
                           link.users > 0,
                           cannot_write_,
-                          Notices::kVersion};
+                          Notices::kVersion,
+                          tickets_.asked_of(host),
+                          tickets_.granted_to(host)};
     if (link.connection && link.carries_groups) ports_.queue_notices(host, encode(notices));
   } while (!rest.empty());
 }

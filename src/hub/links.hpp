@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -14,6 +15,7 @@
 #include "hub/notices.hpp"
 #include "hub/options.hpp"
 #include "hub/ports.hpp"
+#include "hub/snapshot_tickets.hpp"
 
 namespace raftkit::hub {
 
@@ -56,6 +58,10 @@ class Links {
   void notify(NodeId host, const Notice& notice);
   /// Sets what the next notices say about this host's disk.
   void set_cannot_write(bool cannot_write) { cannot_write_ = cannot_write; }
+  /// Keeps a ticket at each host for which `is_wanted` holds, and at no other.
+  void keep_tickets(const std::function<bool(NodeId)>& is_wanted);
+  /// The host's next snapshot waits behind those of other senders.
+  void give_ticket_back(NodeId host);
   /// Hands the notices and beats that are due to the transport. Returns whether there were any.
   bool send();
 
@@ -67,6 +73,8 @@ class Links {
   [[nodiscard]] bool is_single_node(NodeId host) const;
   /// The host is known to send no notices, or those of version 0.
   [[nodiscard]] bool is_older(NodeId host) const;
+  /// The host has granted a ticket, or cannot be asked for one.
+  [[nodiscard]] bool admits_snapshot(NodeId host) const;
   [[nodiscard]] bool is_heard(NodeId host) const;
   [[nodiscard]] bool cannot_write(NodeId host) const;
   [[nodiscard]] bool says_cannot_write() const { return cannot_write_; }
@@ -100,6 +108,7 @@ class Links {
 
   [[nodiscard]] const Link* find(NodeId host) const;
   Link& find_or_add(NodeId host);
+  void set_ticket_of(NodeId host, std::uint64_t ticket);
   void keep(Link& link) const;
   void send(NodeId host, Link& link);
 
@@ -107,6 +116,7 @@ class Links {
   HostPorts& ports_;
   std::uint64_t now_ = 0;  // in ticks
   std::map<NodeId, Link> links_;
+  SnapshotTickets tickets_{options_.max_snapshots};
   bool is_announced_ = true;
   bool has_output_ = false;
   bool cannot_write_ = false;

@@ -42,6 +42,8 @@ Bytes encode(const Notices& notices) {
   writer.varint(4, notices.wants_beats ? 1 : 0);
   writer.varint(5, notices.cannot_write ? 1 : 0);
   writer.varint(6, notices.version);
+  writer.varint(7, notices.ticket);
+  writer.varint(8, notices.granted_ticket);
   for (const Notice& notice : notices.notices) {
     base::ProtoWriter one;
     one.varint(1, static_cast<std::uint64_t>(notice.kind));
@@ -67,6 +69,8 @@ Result<Notices> decode_notices(const Bytes& bytes) {
     if (*field == 4) notices.wants_beats = reader.number() != 0;
     if (*field == 5) notices.cannot_write = reader.number() != 0;
     if (*field == 6) notices.version = static_cast<std::uint32_t>(reader.number());
+    if (*field == 7) notices.ticket = reader.number();
+    if (*field == 8) notices.granted_ticket = reader.number();
     if (*field != 3) continue;
     const auto notice = notice_from(reader.text());
     if (!notice) return notice.error();

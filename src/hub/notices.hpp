@@ -55,9 +55,11 @@ struct Notices {
   std::uint64_t epoch = 0;
   std::uint64_t number = 0;
   std::vector<Notice> notices;
-  bool wants_beats = false;   ///< the sender has a group with a member on the receiving host
-  bool cannot_write = false;  ///< the sender's disk is full or hangs
-  std::uint32_t version = 0;  ///< kVersion of the sender
+  bool wants_beats = false;          ///< the sender has a group with a member on the receiving host
+  bool cannot_write = false;         ///< the sender's disk is full or hangs
+  std::uint32_t version = 0;         ///< kVersion of the sender
+  std::uint64_t ticket = 0;          ///< the sender wants to send a snapshot; see SnapshotTickets
+  std::uint64_t granted_ticket = 0;  ///< the receiver may send one
 
   friend bool operator==(const Notices&, const Notices&) = default;
 };

@@ -14,13 +14,15 @@ void SnapshotSlots::add(const Wish& wish) {
   (wish.is_for_voter ? queues.voters : queues.learners).push_back({wish, next_number_++});
 }
 
-std::optional<SnapshotSlots::Wish> SnapshotSlots::take_next() {
+std::optional<SnapshotSlots::Wish> SnapshotSlots::take_next(
+    const std::function<bool(NodeId)>& admits) {
   if (slots_.size() >= options_.max_snapshots) return std::nullopt;
   const auto order = [](const std::list<Waiting>& queue) {
     return std::pair(!queue.front().wish.is_for_voter, queue.front().number);
   };
   std::list<Waiting>* first = nullptr;
   for (auto& [host, queues] : waiting_) {
+    if (admits && !admits(host)) continue;
     auto& queue = queues.voters.empty() ? queues.learners : queues.voters;
     if (!slots_.contains(host) && (first == nullptr || order(queue) < order(*first)))
       first = &queue;
@@ -32,6 +34,13 @@ std::optional<SnapshotSlots::Wish> SnapshotSlots::take_next() {
     waiting_.erase(wish.host);
   slots_.emplace(wish.host, Slot{wish});
   return wish;
+}
+
+bool SnapshotSlots::needs_place_at(NodeId host) const {
+  const auto at = slots_.find(host);
+  if (at == slots_.end()) return waiting_.contains(host) && slots_.size() < options_.max_snapshots;
+  return at->second.has_begun ||
+         at->second.ticks <= std::uint64_t{2} * options_.election_timeout_ticks;
 }
 
 bool SnapshotSlots::begin(GroupId group, NodeId host) {

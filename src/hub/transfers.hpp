@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <map>
 #include <optional>
@@ -34,8 +35,11 @@ class SnapshotSlots {
   };
 
   void add(const Wish& wish);
-  /// Returns a wish that has just got a slot.
-  [[nodiscard]] std::optional<Wish> take_next();
+  /// Returns a wish that has just got a slot, for a host for which `admits` holds.
+  [[nodiscard]] std::optional<Wish> take_next(const std::function<bool(NodeId)>& admits = {});
+  /// Returns whether this host could use a place at `host` now. A capture that takes long does not
+  /// keep other senders waiting.
+  [[nodiscard]] bool needs_place_at(NodeId host) const;
   /// The snapshot is captured. Returns false if the group has lost the slot meanwhile.
   [[nodiscard]] bool begin(GroupId group, NodeId host);
   /// Frees the host's slot. Returns its wish, unless that group has ended.
