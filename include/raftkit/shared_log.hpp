@@ -44,6 +44,9 @@ struct LogCompaction {
 struct LogHolder {
   GroupId group;
   std::uint64_t live_bytes = 0;  ///< about what SharedLog::move() would write for the group
+  /// The first entry that the group can keep without holding the oldest part. 0: it is not known,
+  /// and the host drops all that a snapshot covers.
+  Index keep_from = {};
 
   friend bool operator==(const LogHolder&, const LogHolder&) = default;
 };

@@ -104,8 +104,7 @@ void Driver::cut_log(const SnapshotMeta& newest) {
   if (is_log_full()) snapshotter_.forget_all();
   follow_transfers(snapshot);
   snapshot_files_.compacting(newest.last);
-  const auto tail = std::exchange(next_tail_, Snapshotter::Tail::retained);
-  ports_.compact(newest, snapshotter_.keep_from(snapshot, tail));
+  ports_.compact(newest, snapshotter_.keep_from(snapshot, std::exchange(next_cut_, {})));
 }
 
 void Driver::follow_transfers(Index snapshot) {
@@ -121,7 +120,7 @@ void Driver::follow_transfers(Index snapshot) {
     } else {
       // A host whose log is over its limit does not wait long for a follower that makes no
       // progress.
-      const bool is_patient = next_tail_ == Snapshotter::Tail::retained;
+      const bool is_patient = next_cut_ == Index{0};
       snapshotter_.follow(peer, at->second, is_patient && contacts_.connected().contains(peer));
     }
   }
@@ -132,6 +131,7 @@ void Driver::compacted(Index keep_from, const Result<void>& outcome) {
   if (!outcome) return fail(outcome.error());
   snapshot_files_.compacted();
   node_.compact(keep_from - 1);
+  if (next_cut_ > keep_from) shrink_log(next_cut_);  // It was asked for during this compaction.
 }
 
 void Driver::drop_unneeded_files() {

@@ -171,8 +171,9 @@ class Driver {
   /// While this is set, the node refuses proposals with `overloaded`, and takes no more entries
   /// before it has applied the committed ones.
   void set_short_of_memory(bool is_short) { is_short_of_memory_ = is_short; }
-  /// Takes a snapshot if there is anything new, and compacts the log without retaining entries.
-  void shrink_log();
+  /// Drops the entries before `keep_from`, even retained ones, and takes a snapshot first if it
+  /// must. With 0 it drops all that it can.
+  void shrink_log(Index keep_from = {});
   /// The leader is known to be gone, so the node may vote for another at once. With leases it
   /// keeps waiting for the election timeout.
   void abandon_leader() { node_.forget_leader(); }
@@ -392,8 +393,8 @@ class Driver {
   AppliedWaits applied_waits_{options_.max_pending_reads};
   std::list<SnapshotWaiter> snapshot_waiters_;  // in ascending order of their goals
   SnapshotMeta offered_;
-  Snapshotter::Tail next_tail_ = Snapshotter::Tail::retained;  // of the next compaction
-  std::uint64_t next_conversion_ = 0;                          // in ticks; 0: none was asked for
+  Index next_cut_;                     // the next compaction retains nothing before it
+  std::uint64_t next_conversion_ = 0;  // in ticks; 0: none was asked for
   bool is_short_of_memory_ = false;
   bool is_new_ = seen_.term <= Term{1};
 };

@@ -1,5 +1,6 @@
 // The parts of the driver that only a host of many groups uses.
 #include <algorithm>
+#include <limits>
 
 #include "driver/driver.hpp"
 
@@ -25,10 +26,11 @@ void Driver::release_memory() {
   ready_.reset();
 }
 
-void Driver::shrink_log() {
+void Driver::shrink_log(Index keep_from) {
   if (!life_.takes_requests() || snapshot_files_.is_restoring()) return;
-  next_tail_ = Snapshotter::Tail::none;
-  if (snapshotter_.can_begin(dispatched_.last.index)) return save_snapshot();
+  next_cut_ = keep_from == Index{0} ? Index{std::numeric_limits<std::uint64_t>::max()} : keep_from;
+  const bool is_covered = next_cut_ <= offered_.last.index + 1;
+  if (!is_covered && snapshotter_.can_begin(dispatched_.last.index)) return save_snapshot();
   // The snapshot is recent enough, but entries before it may have been retained.
   if (!snapshot_files_.is_busy() && status().first <= offered_.last.index) cut_log(offered_);
 }

@@ -64,7 +64,7 @@ void Snapshotter::follow(NodeId peer, Index match, bool is_connected) {
   if (transfer.idle_cuts >= kMostIdleCuts) forget(peer);
 }
 
-Index Snapshotter::keep_from(Index snapshot, Tail tail) const {
+Index Snapshotter::keep_from(Index snapshot, Index cut) const {
   const auto before = [](Index index, std::uint64_t count) {
     return Index{index.value - std::min(index.value - 1, count)};
   };
@@ -76,7 +76,7 @@ Index Snapshotter::keep_from(Index snapshot, Tail tail) const {
                              ? marks_.front().index
                              : before(snapshot + 1, kUnknownFactor * limits_.retained_entries);
   Index keep = std::min(before(snapshot + 1, limits_.retained_entries), by_bytes);
-  if (tail == Tail::none) keep = snapshot + 1;
+  keep = std::max(keep, cut);
   const Index bound = before(snapshot + 1, limits_.transfer_retained_entries);
   for (const auto& [peer, transfer] : transfers_)
     keep = std::min(keep, std::max(transfer.held + 1, bound));

@@ -60,10 +60,9 @@ class Snapshotter {
   /// A snapshot from the leader takes the place of an own one.
   void installed(Index snapshot);
 
-  /// Whether entries are retained for slow followers. Transfers hold the log back in either case.
-  enum class Tail : std::uint8_t { retained, none };
-  /// The first entry to keep, given a snapshot at `snapshot`.
-  [[nodiscard]] Index keep_from(Index snapshot, Tail tail = Tail::retained) const;
+  /// The first entry to keep, given a snapshot at `snapshot`. Only a transfer keeps entries before
+  /// `cut`.
+  [[nodiscard]] Index keep_from(Index snapshot, Index cut = {}) const;
 
   /// A snapshot goes to `peer`, and at `snapshot` the log has to go on for it.
   void transfer_started(NodeId peer, Index snapshot) { transfers_[peer] = {snapshot}; }

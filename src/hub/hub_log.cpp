@@ -111,8 +111,12 @@ void Hub::free_log(const std::vector<LogHolder>& oldest, const Result<void>& mov
         return find(group) != nullptr;
       });
   context_.log.move(plan.move);
-  for (const GroupId group : plan.shrink)
-    replicas_.at(group)->input().shrink_log();
+  for (const GroupId group : plan.shrink) {
+    const Index keep_from =
+        std::ranges::lower_bound(oldest, group, {}, &LogHolder::group)->keep_from;
+    // On a full disk, room is more urgent than the followers.
+    replicas_.at(group)->input().shrink_log(context_.log.full() ? Index{0} : keep_from);
+  }
   if (plan.has_new_holders) {
     context_.ports.observe(
         {HostEvent::Kind::log_held, {}, moved ? std::string() : moved.error().message()});

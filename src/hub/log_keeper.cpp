@@ -47,13 +47,13 @@ bool LogKeeper::can_afford(std::uint64_t bytes, std::size_t groups, bool is_urge
   return bytes <= options_.max_move_bytes && bytes + kept <= budget_;
 }
 
-bool LogKeeper::take_snapshot(GroupId group, std::size_t& pending) {
+bool LogKeeper::take_snapshot(GroupId group, Index keep_from, std::size_t& pending) {
   const auto at = asked_.find(group);
   const std::uint64_t pause = kTimeoutsBetweenSnapshots * options_.election_timeout_ticks;
   if (pending >= kMostPendingSnapshots || (at != asked_.end() && now_ - at->second.last < pause))
     return false;
   ++pending;
-  asked_.try_emplace(group, Asked{now_, now_}).first->second.last = now_;
+  asked_.try_emplace(group, Asked{now_, now_, keep_from}).first->second.last = now_;
   return true;
 }
 
@@ -65,13 +65,15 @@ LogKeeper::Plan LogKeeper::plan(const std::vector<LogHolder>& oldest,
   Plan plan;
   if (!is_over()) return plan;
   std::erase_if(asked_, [&](const auto& each) {
-    return !std::ranges::binary_search(oldest, each.first, {}, &LogHolder::group);
+    // A group that has let go of one segment may hold the next one.
+    const auto at = std::ranges::lower_bound(oldest, each.first, {}, &LogHolder::group);
+    return at == oldest.end() || at->group != each.first || at->keep_from != each.second.keep_from;
   });
   auto pending = static_cast<std::size_t>(std::count_if(
       asked_.begin(), asked_.end(), [this](const auto& each) { return !is_overdue(each.first); }));
   std::vector<GroupId> holders;
   std::uint64_t moved = 0;
-  for (const auto& [group, bytes] : oldest) {
+  for (const auto& [group, bytes, keep_from] : oldest) {
     const bool is_stuck = !is_running(group) || is_overdue(group);
     if (can_move && !is_full_ && can_afford(bytes, groups, is_stuck)) {
       if (moved + bytes > options_.max_move_bytes) continue;  // in the next write
@@ -82,7 +84,7 @@ LogKeeper::Plan LogKeeper::plan(const std::vector<LogHolder>& oldest,
       continue;
     }
     if (is_stuck) holders.push_back(group);
-    if (is_running(group) && take_snapshot(group, pending)) plan.shrink.push_back(group);
+    if (is_running(group) && take_snapshot(group, keep_from, pending)) plan.shrink.push_back(group);
   }
   plan.has_new_holders =
       !std::includes(holders_.begin(), holders_.end(), holders.begin(), holders.end());

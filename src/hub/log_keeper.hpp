@@ -56,13 +56,14 @@ class LogKeeper {
   struct Asked {
     std::uint64_t first = 0;
     std::uint64_t last = 0;
+    Index keep_from;
   };
 
   [[nodiscard]] bool is_over() const { return is_full_ || log_bytes_ > options_.max_log_bytes; }
   [[nodiscard]] bool is_overdue(GroupId group) const;
   [[nodiscard]] bool can_afford(std::uint64_t bytes, std::size_t groups, bool is_urgent) const;
   /// Returns whether to ask the group for a snapshot now. `pending` counts those under way.
-  [[nodiscard]] bool take_snapshot(GroupId group, std::size_t& pending);
+  [[nodiscard]] bool take_snapshot(GroupId group, Index keep_from, std::size_t& pending);
 
   const HubOptions& options_;
   std::uint64_t now_ = 0;  // in ticks

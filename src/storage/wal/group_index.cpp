@@ -77,8 +77,11 @@ std::vector<LogHolder> GroupIndex::holders_of(std::uint64_t sequence) const {
   const auto found = holders_.find(sequence);
   if (found == holders_.end()) return holders;
   holders.reserve(found->second.size());
-  for (const GroupId id : found->second)
-    holders.push_back({id, groups_.at(id).live_bytes()});
+  for (const GroupId id : found->second) {
+    const Group& group = groups_.at(id);
+    holders.push_back(
+        {id, group.live_bytes(), group.places.first_after(sequence).value_or(group.log.last + 1)});
+  }
   return holders;
 }
 

@@ -65,6 +65,12 @@ std::optional<Place> Places::place_of(Index index) const {
   return at == points_.size() ? std::nullopt : std::optional(points_[at].place);
 }
 
+std::optional<Index> Places::first_after(std::uint64_t sequence) const {
+  const auto at = std::ranges::partition_point(
+      points_, [sequence](const Point& point) { return point.place.sequence <= sequence; });
+  return at == points_.end() ? std::nullopt : std::optional(at->first);
+}
+
 std::uint64_t Places::live_bytes(Index first, Index last) const {
   if (points_.empty() || first <= points_.front().first) return bytes_;
   // A compaction has removed the front of the first batch, which is large after a move.

@@ -53,6 +53,8 @@ class Places {
   /// `first` is not known.
   [[nodiscard]] std::vector<Piece> find(Index first, Index last, std::size_t bytes) const;
   [[nodiscard]] std::optional<Place> place_of(Index index) const;
+  /// Returns the first entry in a later segment than `sequence`.
+  [[nodiscard]] std::optional<Index> first_after(std::uint64_t sequence) const;
   /// Estimates the size on disk of the entries [first, last], which are all that the group holds.
   [[nodiscard]] std::uint64_t live_bytes(Index first, Index last) const;
 
