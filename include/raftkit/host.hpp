@@ -36,7 +36,8 @@ struct HostOptions {
   std::chrono::milliseconds election_timeout{1000};
 
   /// The threads that run the state machines, from 1 to 256. A state machine that blocks holds one
-  /// of them. Snapshots are restored on all but one.
+  /// of them. Snapshots are restored on all but one. Unless this is 1, up to 16 spare threads stand
+  /// in for those that are held for an election timeout.
   std::size_t apply_threads = 2;
   std::chrono::microseconds worker_spin{0};  ///< as in NodeOptions
 

@@ -1,17 +1,57 @@
 #include "runtime/apply_pool.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace raftkit::runtime {
 
+namespace {
+
+bool is_restore(const ApplyPool::Job& job) {
+  const auto* of_the_state = std::get_if<driver::ApplyQueue::Job>(&job);
+  return of_the_state != nullptr &&
+         std::holds_alternative<driver::ApplyQueue::Restore>(*of_the_state);
+}
+
+/// Takes one restore, or the jobs before the next one. A blocked apply() must not count as a
+/// restore.
+std::vector<ApplyPool::Job> take_batch(std::vector<ApplyPool::Job>& jobs) {
+  const auto end = std::max(std::ranges::find_if(jobs, is_restore), jobs.begin() + 1);
+  if (end == jobs.end()) return std::exchange(jobs, {});
+  std::vector<ApplyPool::Job> batch(std::make_move_iterator(jobs.begin()),
+                                    std::make_move_iterator(end));
+  jobs.erase(jobs.begin(), end);
+  return batch;
+}
+
+}  // namespace
+
 ApplyPool::ApplyPool(std::size_t threads, std::chrono::microseconds spin)
-    : max_restores_(std::max<std::size_t>(threads, 2) - 1) {
-  for (std::size_t thread = 0; thread < threads; ++thread) {
-    idle_threads_.push_back(thread);
-    threads_.push_back(std::make_unique<base::Worker<Nudge>>(
-        "raftkit-apply", [this, thread](std::vector<Nudge>&) { serve(thread); }, spin));
+    : width_(threads), spin_(spin), max_restores_(std::max<std::size_t>(threads, 2) - 1) {
+  while (threads_.size() < threads)
+    add_thread();
+}
+
+void ApplyPool::add_thread() {
+  const std::size_t thread = threads_.size();
+  threads_.push_back(std::make_unique<Thread>(
+      "raftkit-apply", [this, thread](std::vector<Nudge>&) { serve(thread); }, spin_));
+  if (threads_.back()->started()) idle_threads_.push_back(thread);
+}
+
+void ApplyPool::tick(std::uint32_t overdue_ticks) {
+  if (width_ == 1) return;
+  const std::lock_guard lock(mutex_);
+  for (Lane* const lane : running_) {
+    if (lane->is_overdue_ || ++lane->ticks_ < overdue_ticks) continue;
+    if (overdue_ == kMostSpareThreads) break;
+    lane->is_overdue_ = true;
+    ++overdue_;
+    if (std::exchange(lane->is_restoring_, false)) --restores_;
   }
+  admit_restore();
+  if (!ready_.empty() && threads_.size() < width_ + overdue_) add_thread();
 }
 
 Result<void> ApplyPool::started() const {
@@ -22,13 +62,9 @@ Result<void> ApplyPool::started() const {
 }
 
 void ApplyPool::add(Lane& lane, Job job) {
-  const auto* of_the_state = std::get_if<driver::ApplyQueue::Job>(&job);
-  const bool is_restore =
-      of_the_state != nullptr && std::holds_alternative<driver::ApplyQueue::Restore>(*of_the_state);
   const std::lock_guard lock(mutex_);
   if (lane.is_closed_) return;
   lane.jobs_.push_back(std::move(job));
-  lane.has_restore_ = lane.has_restore_ || is_restore;
   if (lane.state_ != Lane::State::idle) return;
   lane.state_ = Lane::State::ready;
   ready_.push_back(&lane);
@@ -36,18 +72,18 @@ void ApplyPool::add(Lane& lane, Job job) {
 
 /// One thread usually keeps up. If it does not, lanes are still waiting at the next call.
 bool ApplyPool::wake() {
-  std::size_t thread = 0;
+  Thread* thread = nullptr;
   bool could_use_more = false;
   {
     const std::lock_guard lock(mutex_);
-    if (ready_.empty() || idle_threads_.empty()) return false;
+    if (ready_.empty() || idle_threads_.empty() || !may_run_more()) return false;
     if (is_waking_) return true;
     is_waking_ = true;
-    thread = idle_threads_.back();
+    thread = threads_[idle_threads_.back()].get();
     idle_threads_.pop_back();
     could_use_more = ready_.size() > 1 && !idle_threads_.empty();
   }
-  threads_[thread]->add({});
+  thread->add({});
   return could_use_more;
 }
 
@@ -62,15 +98,18 @@ void ApplyPool::run_here(Lane& lane, Job job) {
   run(lane, jobs, lock);
 }
 
+void ApplyPool::admit_restore() {
+  if (restores_ >= max_restores_ || waiting_restores_.empty()) return;
+  ready_.push_front(waiting_restores_.front());
+  waiting_restores_.pop_front();
+}
+
 ApplyPool::Lane* ApplyPool::take_next() {
-  if (restores_ < max_restores_ && !waiting_restores_.empty()) {
-    ready_.push_front(waiting_restores_.front());
-    waiting_restores_.pop_front();
-  }
-  while (!ready_.empty()) {
+  admit_restore();
+  while (!ready_.empty() && may_run_more()) {
     Lane* const lane = ready_.front();
     ready_.pop_front();
-    if (!lane->has_restore_ || restores_ < max_restores_) return lane;
+    if (!is_restore(lane->jobs_.front()) || restores_ < max_restores_) return lane;
     waiting_restores_.push_back(lane);
   }
   return nullptr;
@@ -80,21 +119,25 @@ void ApplyPool::serve(std::size_t thread) {
   std::unique_lock lock(mutex_);
   is_waking_ = false;
   while (Lane* const lane = take_next()) {
-    std::vector<Job> jobs = std::exchange(lane->jobs_, {});
+    std::vector<Job> jobs = take_batch(lane->jobs_);
+    lane->ticks_ = 0;
+    lane->is_restoring_ = is_restore(jobs.front());
+    if (lane->is_restoring_) ++restores_;
+    running_.push_back(lane);
     run(*lane, jobs, lock);
+    std::erase(running_, lane);
+    if (std::exchange(lane->is_restoring_, false)) --restores_;
+    if (std::exchange(lane->is_overdue_, false)) --overdue_;
   }
   idle_threads_.push_back(thread);
 }
 
 void ApplyPool::run(Lane& lane, std::vector<Job>& jobs, std::unique_lock<std::mutex>& lock) {
-  const std::size_t restores = std::exchange(lane.has_restore_, false) ? 1 : 0;
-  restores_ += restores;
   lane.state_ = Lane::State::running;
   lock.unlock();
   lane.work(jobs);
   jobs.clear();
   lock.lock();
-  restores_ -= restores;
   lane.state_ = lane.jobs_.empty() ? Lane::State::idle : Lane::State::ready;
   if (!lane.jobs_.empty()) ready_.push_back(&lane);
   if (lane.is_closed_) lane_rests_.notify_all();

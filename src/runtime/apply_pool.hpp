@@ -21,6 +21,10 @@ namespace raftkit::runtime {
 /// at a time, so a state machine that blocks holds only that thread. A restore may take long, so
 /// restores leave one thread to the other lanes.
 ///
+/// A lane that has held its thread for long is *overdue*. It then no longer counts as a restore,
+/// and a spare thread takes its place if other lanes are waiting. A pool of one thread has no
+/// spares, because its embedder may rely on one call at a time.
+///
 /// Thread-safe.
 class ApplyPool {
  public:
@@ -45,7 +49,9 @@ class ApplyPool {
     std::vector<Job> jobs_;
     std::size_t writes_ = 0;  // on the writer's thread, or queued for it
     State state_ = State::idle;
-    bool has_restore_ = false;
+    std::uint32_t ticks_ = 0;  // for which it has been running
+    bool is_restoring_ = false;
+    bool is_overdue_ = false;
     bool is_closed_ = false;
   };
 
@@ -60,6 +66,8 @@ class ApplyPool {
   /// Wakes one thread if a lane is waiting for one. Returns true if further lanes and threads are
   /// waiting: call it again soon, in case that thread blocks.
   bool wake();
+  /// Lanes become overdue after `overdue_ticks` calls. wake() must follow.
+  void tick(std::uint32_t overdue_ticks);
   /// Runs `job` on the caller's thread if the lane has nothing else to do, and otherwise queues it.
   void run_here(Lane& lane, Job job);
 
@@ -79,22 +87,32 @@ class ApplyPool {
  private:
   struct Nudge {};
 
+  using Thread = base::Worker<Nudge>;
+  static constexpr std::size_t kMostSpareThreads = 16;
+
+  void add_thread();
+  void admit_restore();
   void serve(std::size_t thread);
+  [[nodiscard]] bool may_run_more() const { return running_.size() - overdue_ < width_; }
   [[nodiscard]] Lane* take_next();
   /// The caller holds `lock` before and afterwards.
   void run(Lane& lane, std::vector<Job>& jobs, std::unique_lock<std::mutex>& lock);
 
+  std::size_t width_;  // so many lanes run at a time, apart from the overdue ones
+  std::chrono::microseconds spin_;
   std::size_t max_restores_;
   std::mutex mutex_;  // guards the lanes and what follows, up to the workers
   std::condition_variable lane_rests_;
   std::deque<Lane*> ready_;
   std::deque<Lane*> waiting_restores_;
+  std::vector<Lane*> running_;  // on the pool's threads
+  std::size_t overdue_ = 0;
   std::size_t restores_ = 0;
   std::vector<std::size_t> idle_threads_;
   bool is_waking_ = false;  // a thread has been woken, and has not looked for a lane yet
 
   base::FunctionWorker writer_{"raftkit-save"};
-  std::vector<std::unique_ptr<base::Worker<Nudge>>> threads_;  // last: they use the others
+  std::vector<std::unique_ptr<Thread>> threads_;  // last: they use the others
 };
 
 }  // namespace raftkit::runtime

@@ -176,6 +176,7 @@ void Engine::on_tick() {
     next_tick_ = now;
   }
   hub_.tick();
+  apply_pool_.tick(options_.hub.election_timeout_ticks);
   std::erase_if(asking_, [this](GroupId group) {
     const auto node = find(group);
     return node == nullptr || !node->tick_requests();
