@@ -191,6 +191,10 @@ void Node::Impl::read_state(std::function<void()> read, std::function<void(error
   as_request([this, asked] {
     driver().read_index([this, asked](error_code failed, Index) {
       if (failed) return asked->end(failed);
+      const driver::DriverOptions& limits = replica_->driver().options();
+      if (waiting_reads_.count() >= limits.max_pending_reads) return asked->end(Errc::overloaded);
+      waiting_reads_.add(asked, limits.request_timeout_ticks);
+      engine_->watch_requests(group_);
       apply_.look([asked](const Result<void>& state) { asked->carry_out(state); });
     });
   });

@@ -22,6 +22,7 @@
 #include "runtime/request_route.hpp"
 #include "runtime/requests.hpp"
 #include "runtime/snapshot_gate.hpp"
+#include "runtime/state_read.hpp"
 
 namespace raftkit {
 
@@ -115,7 +116,7 @@ class Node::Impl final : private hub::GroupPorts,
   [[nodiscard]] bool on_request(NodeId from, std::uint64_t id, Bytes request);
   void on_reply(NodeId from, std::uint64_t id, Result<Bytes> reply);
   void fail_requests(PeerReport report);
-  /// Returns whether requests are still pending.
+  /// Returns whether requests or reads are still pending.
   [[nodiscard]] bool tick_requests();
 
  private:
@@ -193,6 +194,7 @@ class Node::Impl final : private hub::GroupPorts,
   std::unique_ptr<Exchanges> exchanges_;
   std::unique_ptr<runtime::FirstWait> first_wait_;  // null unless it is shortened
 
+  runtime::WaitingReads waiting_reads_;
   bool notify_due_ = false;
   std::size_t pending_captures_ = 0;  // calls of async_capture() that the apply worker has not run
   Life life_ = Life::running;

@@ -40,9 +40,10 @@ void Node::Impl::fail_requests(PeerReport report) {
 }
 
 bool Node::Impl::tick_requests() {
-  if (exchanges_ == nullptr) return false;
-  exchanges_->requests.tick();
-  return exchanges_->requests.has_pending();
+  waiting_reads_.tick();
+  if (exchanges_ != nullptr) exchanges_->requests.tick();
+  return waiting_reads_.count() > 0 ||
+         (exchanges_ != nullptr && exchanges_->requests.has_pending());
 }
 
 }  // namespace raftkit

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -25,12 +26,25 @@ class Observer : public std::enable_shared_from_this<Observer> {
     {
       const std::lock_guard lock(mutex_);
       waiting_.push_back(status);
+      if (waiting_.size() > most_waiting_) drop_outdated();
       if (std::exchange(is_busy_, true)) return;
     }
     call_next();
   }
 
  private:
+  static constexpr std::size_t kMostOutdated = 65'536;
+
+  /// An observer that is far behind gets only the newest status of each group.
+  void drop_outdated() {
+    std::set<GroupId> seen;
+    std::deque<NodeStatus> newest;
+    for (auto at = waiting_.rbegin(); at != waiting_.rend(); ++at) {
+      if (seen.insert(at->group).second) newest.push_front(std::move(*at));
+    }
+    waiting_ = std::move(newest);
+    most_waiting_ = waiting_.size() + kMostOutdated;
+  }
   void call_next() {
     boost::asio::post(executor_, [weak = weak_from_this()] {
       const auto self = weak.lock();
@@ -65,6 +79,7 @@ class Observer : public std::enable_shared_from_this<Observer> {
   const std::function<void(const NodeStatus&)> call_;
   std::mutex mutex_;  // guards what follows
   std::deque<NodeStatus> waiting_;
+  std::size_t most_waiting_ = kMostOutdated;
   bool is_busy_ = false;  // a call is planned, or runs
 };
 

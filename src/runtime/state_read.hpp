@@ -1,7 +1,11 @@
 // A job that lets the application read its state machine on the thread that applies commands.
 #pragma once
 
+#include <atomic>
+#include <cstdint>
 #include <functional>
+#include <list>
+#include <memory>
 #include <utility>
 
 #include "raftkit/result.hpp"
@@ -10,8 +14,8 @@
 
 namespace raftkit::runtime {
 
-/// Calls `done` exactly once, with `stopped` if the job is destroyed before it has run. Owner: one
-/// thread at a time.
+/// Calls `done` exactly once, with `stopped` if the job is destroyed before it has run.
+/// Thread-safe: the first call of carry_out() or end() decides.
 class StateRead {
  public:
   StateRead(std::function<void()> read, std::function<void(error_code)> done)
@@ -24,21 +28,69 @@ class StateRead {
 
   /// Runs the read, unless `state` says that the state machine has failed.
   void carry_out(const Result<void>& state) {
+    is_reached_ = true;
+    if (is_taken_.exchange(true)) return;
     const auto looked = state ? base::no_throw(Errc::state_machine_failed,
                                                [this]() -> Result<void> {
                                                  read_();
                                                  return {};
                                                })
                               : state;
-    end(looked ? error_code() : make_error_code(Errc::state_machine_failed));
+    std::exchange(done_,
+                  nullptr)(looked ? error_code() : make_error_code(Errc::state_machine_failed));
   }
+  /// Returns whether the state machine's thread has come to this job.
+  [[nodiscard]] bool is_reached() const { return is_reached_; }
   void end(error_code failed) {
-    if (const auto done = std::exchange(done_, nullptr)) done(failed);
+    if (!is_taken_.exchange(true)) std::exchange(done_, nullptr)(failed);
   }
 
  private:
   std::function<void()> read_;
   std::function<void(error_code)> done_;
+  std::atomic<bool> is_taken_ = false;
+  std::atomic<bool> is_reached_ = false;
+};
+
+/// The reads whose index is confirmed, and whose jobs wait for the state machine. A read that has
+/// timed out counts until its job is gone, so a blocked state machine holds a bounded number.
+/// Owner: node strand.
+class WaitingReads {
+ public:
+  void add(const std::shared_ptr<StateRead>& read, std::uint64_t timeout_ticks) {
+    waiting_.push_back({read, now_ + timeout_ticks + 1});
+  }
+  void tick() {
+    ++now_;
+    while (!waiting_.empty() && waiting_.front().deadline <= now_) {
+      if (const auto read = waiting_.front().read.lock())
+        read->end(make_error_code(Errc::timed_out));
+      timed_out_.splice(timed_out_.end(), waiting_, waiting_.begin());
+    }
+  }
+  /// Forgets the jobs that are gone, and returns the number of the others.
+  [[nodiscard]] std::size_t count() {
+    for (auto* reads : {&timed_out_, &waiting_}) {
+      while (!reads->empty() && reads->front().is_gone())
+        reads->pop_front();
+    }
+    return timed_out_.size() + waiting_.size();
+  }
+
+ private:
+  struct Waiting {
+    std::weak_ptr<StateRead> read;
+    std::uint64_t deadline = 0;
+
+    [[nodiscard]] bool is_gone() const {
+      const auto job = read.lock();
+      return job == nullptr || job->is_reached();
+    }
+  };
+
+  std::uint64_t now_ = 0;  // in ticks
+  std::list<Waiting> waiting_;
+  std::list<Waiting> timed_out_;
 };
 
 }  // namespace raftkit::runtime
