@@ -95,6 +95,15 @@ struct GroupOptions {
   bool force_new_group = false;
 };
 
+/// A stored replica that has stopped with an error, or could not start.
+struct FailedReplica {
+  GroupId group;
+  /// The first entry that it has not applied; 0 if it could not start. If apply() has thrown, the
+  /// error names the entries of that call.
+  Index index;
+  Error error;
+};
+
 /// The state of a host as a whole. It is at most one heartbeat interval old.
 struct HostStatus {
   NodeId id;
@@ -110,6 +119,9 @@ struct HostStatus {
   /// cannot take snapshots or have stalled. Ascending.
   std::vector<GroupId> holding_log = {};
   std::optional<Error> failure = {};  ///< why the host stopped by itself, with all its groups
+  /// Ascending by group. A replica stays listed until it is started again or erased. One that its
+  /// group has removed is not listed.
+  std::vector<FailedReplica> failed = {};
 };
 
 /// Returns the membership of a new group with one voter on each of `hosts`, of which only `id`,

@@ -47,6 +47,7 @@ enum class HostGaugeMetric : std::uint8_t {
   held_bytes,
   log_bytes,
   holding_log,  ///< the number of such groups
+  failed,       ///< the number of such replicas
 };
 
 /// Durations in seconds.
@@ -136,6 +137,7 @@ inline constexpr std::array kHostGaugeMetrics = {
     HostGaugeMetric::held_bytes,
     HostGaugeMetric::log_bytes,
     HostGaugeMetric::holding_log,
+    HostGaugeMetric::failed,
 };
 inline constexpr std::array kHistogramMetrics = {
     HistogramMetric::log_write,

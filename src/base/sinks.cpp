@@ -97,6 +97,8 @@ std::string_view to_string(HostGaugeMetric gauge) {
       return "log_bytes";
     case HostGaugeMetric::holding_log:
       return "holding_log";
+    case HostGaugeMetric::failed:
+      return "failed";
   }
   return "unknown";
 }

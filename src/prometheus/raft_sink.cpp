@@ -151,6 +151,8 @@ std::string help(HostGaugeMetric gauge) {
       return "Disk space that the shared log uses, without spare segments, in bytes.";
     case HostGaugeMetric::holding_log:
       return "Groups that keep the shared log above its size limit.";
+    case HostGaugeMetric::failed:
+      return "Stored replicas that have stopped with an error, or could not start.";
   }
   return {};
 }

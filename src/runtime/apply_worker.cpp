@@ -7,6 +7,18 @@
 
 namespace raftkit::runtime {
 
+namespace {
+
+Error with_entries(const Error& error, const driver::ApplyBatch& batch) {
+  const Index first = batch.commands.empty() ? batch.last.index : batch.commands.front().id.index;
+  const Index last = batch.commands.empty() ? first : batch.commands.back().id.index;
+  return {error.code(),
+          error.message() + " (in apply() of index " + to_string(first) +
+              (last == first ? "" : " to " + to_string(last)) + ")"};
+}
+
+}  // namespace
+
 ApplyWorker::ApplyWorker(ApplyPool& pool,
                          StateMachine& state_machine,
                          StateMachineKind kind,
@@ -56,10 +68,11 @@ void ApplyWorker::run(driver::ApplyBatch& batch) {
   batch.results.resize(batch.commands.size());
   const auto begin = std::chrono::steady_clock::now();
   if (queue_.state()) {
-    queue_.ended(base::no_throw(Errc::state_machine_failed, [&]() -> Result<void> {
+    const auto applied = base::no_throw(Errc::state_machine_failed, [&]() -> Result<void> {
       state_machine_.apply(batch.commands, batch.last, batch.results);
       return {};
-    }));
+    });
+    queue_.ended(applied ? applied : with_entries(applied.error(), batch));
   }
   const std::chrono::duration<double> took = std::chrono::steady_clock::now() - begin;
   if (!batch.commands.empty()) metrics_.observe(HistogramMetric::apply, took.count());

@@ -20,7 +20,8 @@ std::array<std::uint64_t, kHostGaugeMetrics.size()> gauges_of(const HostStatus& 
           status.waiting,
           status.held_bytes,
           status.log_bytes,
-          status.holding_log.size()};
+          status.holding_log.size(),
+          status.failed.size()};
 }
 
 }  // namespace
@@ -131,6 +132,16 @@ HostStatus Host::Impl::status() const {
   return status_;
 }
 
+void Host::Impl::on_status(const NodeStatus& status) {
+  if (status.failure && *status.failure != Errc::removed) {
+    failed_.insert_or_assign(status.group,
+                             FailedReplica{status.group, status.applied + 1, *status.failure});
+  } else {
+    failed_.erase(status.group);
+  }
+  observers_.notify(status);
+}
+
 void Host::Impl::publish_status() {
   hub::HubStatus hub = engine_->hub().status();
   HostStatus status{.id = options_.self.id,
@@ -144,6 +155,8 @@ void Host::Impl::publish_status() {
                     .log_full = hub.log_full,
                     .holding_log = std::move(hub.holding_log),
                     .failure = engine_->hub().failure()};
+  for (const auto& [group, replica] : failed_)
+    status.failed.push_back(replica);
   const auto now = gauges_of(status);
   {
     const std::lock_guard lock(mutex_);

@@ -126,6 +126,7 @@ void Host::Impl::note_stored(GroupId group) {
     stored_.insert(group);
   } else {
     stored_.erase(group);
+    failed_.erase(group);
   }
 }
 
@@ -244,6 +245,8 @@ void Host::Impl::end_start(Start& start, Result<std::unique_ptr<Node>> result) {
   const GroupId group = start.group;
   if (!result && result.error().message().find(name_of(group)) == std::string::npos)
     result = Error(result.error().code(), name_of(group) + ": " + result.error().message());
+  if (!result && result.error() != Errc::stopped && is_stored(group))
+    failed_.insert_or_assign(group, FailedReplica{group, {}, result.error()});
   StartCompletion done = std::move(start.done);
   starts_.erase(group);
   result ? publish_status() : unreserve(group);

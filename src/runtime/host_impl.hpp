@@ -73,7 +73,7 @@ class Host::Impl final : private runtime::EngineListener,
 
   // runtime::EngineListener
   void on_tick() override { publish_status(); }
-  void on_status(const NodeStatus& status) override { observers_.notify(status); }
+  void on_status(const NodeStatus& status) override;
   void on_stopped(GroupId group) override;
   void on_failed() override;
 
@@ -105,6 +105,7 @@ class Host::Impl final : private runtime::EngineListener,
 
   std::map<GroupId, Start> starts_;
   std::map<GroupId, EraseCompletion> erasures_;
+  std::map<GroupId, FailedReplica> failed_;
   runtime::Observers observers_;
 
   bool is_stopping_ = false;
