@@ -26,8 +26,9 @@ struct LoggingOptions {
   std::string format = "capnslog";
 };
 
-/// A sink for these options. Every line is handed to the operating system before write() returns.
-/// One that cannot be written (full disk, closed pipe, a pipe that is not read) is lost, with a
+/// A sink for these options. Every line is handed to the operating system before write() returns,
+/// unless a file is slow: then up to 4 MiB of lines wait for a thread of the sink's.
+/// A line that cannot be written (full disk, closed pipe, a pipe that is not read) is lost, with a
 /// word about it on standard error and a line as soon as there is room again: never an exception, a
 /// signal, or a wait of more than a moment. Errors: invalid_option, naming flag and value ·
 /// io_error: an output cannot be opened.

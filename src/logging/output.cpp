@@ -1,11 +1,13 @@
 #include "logging/output.hpp"
 
+#include <algorithm>
 #include <cerrno>
 #include <climits>
 #include <fcntl.h>
 #include <filesystem>
 #include <poll.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <system_error>
 #include <unistd.h>
 #include <utility>
@@ -67,20 +69,27 @@ Output::~Output() {
   if (descriptor_ > STDERR_FILENO) ::close(descriptor_);
 }
 
+bool Output::is_file() const {
+  struct stat status {};
+  return ::fstat(descriptor_, &status) == 0 && S_ISREG(status.st_mode);
+}
+
 void Output::write(std::string_view line) {
   if (descriptor_ < 0) return;
   const std::string whole = (is_torn_ ? "\n" : "") + std::string(line);
   std::string_view rest = whole;
   while (!rest.empty()) {
     // A pipe that is ready takes so much without waiting.
-    const std::string_view piece = rest.substr(0, PIPE_BUF);
+    const std::string_view piece =
+        rest.size() > PIPE_BUF && is_file() ? rest : rest.substr(0, PIPE_BUF);
     errno = EAGAIN;
     const bool may_write = is_ready(descriptor_, lost_ == 0 ? kPatienceMilliseconds : 0);
     const ssize_t count = may_write ? write_some(descriptor_, piece) : -1;
     if (count < 0 && errno == EINTR) continue;
     if (count <= 0) {
       reason_ = errno;
-      ++lost_;
+      const auto lines = std::ranges::count(rest.substr(rest.size() > line.size() ? 1 : 0), '\n');
+      lost_ += std::max<std::size_t>(1, static_cast<std::size_t>(lines));
       return;
     }
     rest.remove_prefix(static_cast<std::size_t>(count));

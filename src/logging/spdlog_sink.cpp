@@ -1,4 +1,6 @@
+#include <atomic>
 #include <mutex>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -9,6 +11,7 @@
 
 #include "raftkit/logging.hpp"
 
+#include "logging/file_writer.hpp"
 #include "logging/format.hpp"
 #include "logging/output.hpp"
 #include "logging/settings.hpp"
@@ -90,27 +93,35 @@ std::unique_ptr<spdlog::formatter> make_formatter(Format format) {
 // Thread-safe: the base takes turns.
 class OutputSink final : public spdlog::sinks::base_sink<std::mutex> {
  public:
-  explicit OutputSink(Output output) : output_(std::move(output)) {}
+  explicit OutputSink(Output output) : output_(std::move(output)) {
+    if (output_.is_file()) writer_.emplace([this](std::string_view lines) { write(lines); });
+  }
 
   [[nodiscard]] const std::string& name() const { return output_.name(); }
   /// Lines that were lost, as soon as others are written again; counts each once.
-  [[nodiscard]] std::size_t take_gap() {
-    const std::lock_guard lock(mutex_);
-    return std::exchange(gap_, 0);
-  }
+  [[nodiscard]] std::size_t take_gap() { return gap_.exchange(0); }
 
  protected:
   void sink_it_(const spdlog::details::log_msg& message) override {
     spdlog::memory_buf_t line;
     formatter_->format(message, line);
-    const std::size_t lost_before = output_.lost();
-    output_.write({line.data(), line.size()});
-    if (output_.lost() == 0) gap_ += lost_before;
-    if (lost_before == 0 && output_.lost() > 0) complain();
+    if (!writer_) return write({line.data(), line.size()});
+    if (writer_->add({line.data(), line.size()})) {
+      gap_ += std::exchange(dropped_, 0);
+    } else {
+      ++dropped_;
+    }
   }
   void flush_() override {}
 
  private:
+  void write(std::string_view lines) {
+    const std::size_t lost_before = output_.lost();
+    output_.write(lines);
+    if (output_.lost() == 0) gap_ += lost_before;
+    if (lost_before == 0 && output_.lost() > 0) complain();
+  }
+
   void complain() const {
     if (name() == "stderr") return;
     auto standard_error = Output::open("stderr");
@@ -119,7 +130,9 @@ class OutputSink final : public spdlog::sinks::base_sink<std::mutex> {
   }
 
   Output output_;
-  std::size_t gap_ = 0;
+  std::atomic<std::size_t> gap_ = 0;
+  std::size_t dropped_ = 0;           // because the writer was too far behind
+  std::optional<FileWriter> writer_;  // last: its thread uses the others
 };
 
 using OutputSinks = std::vector<std::shared_ptr<OutputSink>>;

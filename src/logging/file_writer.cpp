@@ -1,0 +1,59 @@
+#include "logging/file_writer.hpp"
+
+#include <algorithm>
+#include <csignal>
+#include <unistd.h>
+#include <utility>
+
+namespace raftkit::logging {
+
+FileWriter::FileWriter(std::function<void(std::string_view)> write)
+    : write_(std::move(write)), process_(::getpid()) {
+  using Worker = base::Worker<std::string>;
+  // A program may block its signals only after it has made its log, and then wait for them.
+  sigset_t all;
+  sigset_t before;
+  sigfillset(&all);
+  ::pthread_sigmask(SIG_BLOCK, &all, &before);
+  auto worker =
+      std::make_unique<Worker>("raftkit-log", [this](const auto& lines) { write_all(lines); });
+  ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  worker_.reset(worker.release(), [process = process_](Worker* ended) {
+    if (::getpid() == process) std::default_delete<Worker>()(ended);
+  });
+}
+
+bool FileWriter::add(std::string line) {
+  constexpr std::size_t most_waiting_bytes = std::size_t{4} << 20;
+  constexpr std::chrono::milliseconds longest_wait{50};
+  constexpr int time_per_wait = 20;
+  if (!worker_->started() || ::getpid() != process_) {
+    write_(line);
+    return true;
+  }
+  std::unique_lock lock(mutex_);
+  if (waiting_bytes_ >= most_waiting_bytes) return false;
+  const bool is_behind = waiting_bytes_ > 0;
+  waiting_bytes_ += line.size();
+  worker_->add(std::move(line));
+  if (is_behind) return true;
+  const auto begin = Clock::now();
+  paid_until_ = std::max(paid_until_, begin - time_per_wait * longest_wait);
+  if (paid_until_ >= begin) return true;
+  written_.wait_for(
+      lock, (begin - paid_until_) / time_per_wait, [this] { return waiting_bytes_ == 0; });
+  paid_until_ += time_per_wait * (Clock::now() - begin);
+  return true;
+}
+
+void FileWriter::write_all(const std::vector<std::string>& lines) {
+  std::string text;
+  for (const std::string& line : lines)
+    text += line;
+  write_(text);
+  const std::lock_guard lock(mutex_);
+  waiting_bytes_ -= text.size();
+  written_.notify_one();
+}
+
+}  // namespace raftkit::logging
