@@ -71,6 +71,8 @@ Resolver::Resolver(asio::any_io_executor executor, NameLookup look_up)
       desk_(std::make_shared<Desk>(this, std::move(executor))) {}
 
 void Resolver::close() {
+  for (auto& [host, name] : names_)
+    name.patience.reset();
   const std::lock_guard lock(desk_->mutex);
   desk_->resolver = nullptr;
   desk_->executor = {};
@@ -87,11 +89,20 @@ Resolver::Query Resolver::resolve(const std::string& host, OnResolved on_resolve
   Result<void> begun;
   if (!name.is_looked_up) begun = look_up(host);
   if (begun) name.is_looked_up = true;
-  if (!name.last_found.empty()) return answer_later(std::move(on_resolved), name.last_found);
+  if (!name.last_found.empty() && !begun)
+    return answer_later(std::move(on_resolved), name.last_found);
   if (!begun) return answer_later(std::move(on_resolved), begun.error());
   auto query = std::make_shared<const OnResolved>(std::move(on_resolved));
   std::erase_if(name.waiting, [](const auto& waiting) { return waiting.expired(); });
   name.waiting.push_back(query);
+  if (!name.last_found.empty() && name.waiting.size() == 1) {
+    name.patience = std::make_shared<asio::steady_timer>(desk_->executor, kPatience);
+    name.patience->async_wait(
+        [desk = desk_, host, timer = std::weak_ptr(name.patience)](error_code) {
+          if (desk->resolver != nullptr && !timer.expired())
+            desk->resolver->answer(host, Errc::timed_out);
+        });
+  }
   return query;
 }
 
@@ -117,6 +128,13 @@ void Resolver::on_found(const std::string& host, const Result<Addresses>& found)
   Name& name = names_[host];
   name.is_looked_up = false;
   if (found) name.last_found = *found;
+  answer(host, found);
+}
+
+void Resolver::answer(const std::string& host, Result<Addresses> found) {
+  Name& name = names_[host];
+  name.patience.reset();
+  if (!name.last_found.empty()) found = name.last_found;
   for (const auto& waiting : std::exchange(name.waiting, {})) {
     if (const Query query = waiting.lock()) (*query)(found);
   }

@@ -1,6 +1,7 @@
 // An asynchronous DNS resolver with a cache.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <map>
 #include <memory>
@@ -18,7 +19,7 @@ using Addresses = std::vector<asio::ip::address>;
 /// Resolves each host name on its own thread, because an unresponsive name server blocks the caller
 /// for many seconds and cannot be interrupted. Neither the caller nor the shutdown of the
 /// executor's context waits for such a thread. A name that was resolved before is answered from the
-/// cache immediately, and is refreshed in the background. Owner: the executor.
+/// cache if its new lookup fails or is slow. Owner: the executor.
 class Resolver {
  public:
   using OnResolved = std::function<void(const Result<Addresses>&)>;
@@ -49,11 +50,16 @@ class Resolver {
     Addresses last_found;
     bool is_looked_up = false;  ///< a lookup thread is running
     std::vector<std::weak_ptr<const OnResolved>> waiting;
+    std::shared_ptr<asio::steady_timer> patience;  ///< until the cache answers
   };
+  /// A peer may have moved, and an attempt at its old address costs the whole dial timeout.
+  static constexpr std::chrono::milliseconds kPatience{50};
   struct Desk;
 
   [[nodiscard]] Result<void> look_up(const std::string& host);
   void on_found(const std::string& host, const Result<Addresses>& found);
+  /// Answers those that wait with the cached addresses, or with `found` if there are none.
+  void answer(const std::string& host, Result<Addresses> found);
   Query answer_later(OnResolved on_resolved, Result<Addresses> answer);
 
   NameLookup look_up_;

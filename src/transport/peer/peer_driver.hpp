@@ -31,6 +31,10 @@ class PeerDriver : public std::enable_shared_from_this<PeerDriver> {
   void set_address(PeerAddress address);
   void remove();
   void nudge(const CallbackUrls& callback);
+  void peer_reconnected() {
+    link_.peer_reconnected(Clock::now());
+    drive();
+  }
   /// Nothing follows, not even a report. To be called before destruction.
   void close();
 

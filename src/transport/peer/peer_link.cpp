@@ -120,6 +120,15 @@ void PeerLink::nudge(TimePoint now, const CallbackUrls& callback) {
   }
 }
 
+void PeerLink::peer_reconnected(TimePoint now) {
+  // A young connection stays, or two nodes could keep replacing each other's.
+  const auto* established = std::get_if<Established>(&state_);
+  if (established == nullptr || now - established->since < options_.stable_after) return;
+  failed(
+      PeerState::disconnected, Error(Errc::peer_unreachable, "the peer has connected anew"), now);
+  hang_up_ = true;
+}
+
 void PeerLink::address_failed() {
   if (!std::holds_alternative<Established>(state_) || is_at_its_address()) return;
   if (!callback_.is_move) return;

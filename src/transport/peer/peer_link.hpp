@@ -85,6 +85,9 @@ class PeerLink {
   /// The peer has just called us: it is there, so there is no point in waiting. `callback` is
   /// tried after the URLs of its address, but never with http if one of those is https.
   void nudge(TimePoint now, const CallbackUrls& callback = {});
+  /// The peer has replaced a connection to us whose end we had not seen. Its host may have vanished
+  /// with our connection, too.
+  void peer_reconnected(TimePoint now);
   /// No URL of the peer's address has answered although the peer is connected at another one. If
   /// the peer has announced a move, this reports it.
   void address_failed();

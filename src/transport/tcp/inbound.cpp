@@ -212,7 +212,8 @@ void Inbound::open_stream(Stream connection,
   auto& slot = streams_[hello.from];
   // The peer has given up the older connection, even if its end has not arrived yet: nothing that
   // it sent there may come after what it sends here.
-  if (slot != nullptr) {
+  const bool replaces = slot != nullptr;
+  if (replaces) {
     slot->close();
     lost(hello.from);
   }
@@ -236,7 +237,7 @@ void Inbound::open_stream(Stream connection,
   stream->set_program(program_of(hello));
   stream->set_version(welcome.version);
   if (PeerMeter* const meter = context_->meter(hello.from)) meter->set_inbound(true);
-  on_called_(hello.from, callback);
+  on_called_(hello.from, callback, replaces);
   stream->start(received);
 }
 

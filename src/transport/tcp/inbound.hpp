@@ -23,8 +23,9 @@ namespace raftkit::transport {
 /// those who may: one per peer, the newest. Owner: the executor.
 class Inbound {
  public:
-  /// This peer has just opened a connection; where it may be reached.
-  using OnCalled = std::function<void(NodeId, const CallbackUrls&)>;
+  /// This peer has just opened a connection; where it may be reached, and whether its previous
+  /// connection was still open.
+  using OnCalled = std::function<void(NodeId, const CallbackUrls&, bool replaces)>;
 
   Inbound(TcpContextPtr context, SnapshotTransfers& transfers, OnCalled on_called);
   ~Inbound() { close(); }

@@ -42,9 +42,12 @@ class TcpTransport final : public Transport, public RequestTransport, public Gro
                    snapshot_limits(context->options),
                    std::make_unique<TcpSnapshotConnector>(
                        context, [this](NodeId peer) { return url_of(peer); })),
-        inbound_(context, transfers_, [this](NodeId peer, const CallbackUrls& callback) {
-          on_called(peer, callback);
-        }) {}
+        inbound_(
+            context, transfers_, [this](NodeId peer, const CallbackUrls& callback, bool replaces) {
+              if (PeerDriver* driver = replaces ? peers_.driver(peer) : nullptr)
+                driver->peer_reconnected();
+              on_called(peer, callback);
+            }) {}
 
   ~TcpTransport() override { close(); }
   TcpTransport(const TcpTransport&) = delete;
