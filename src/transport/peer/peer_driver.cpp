@@ -71,6 +71,7 @@ void PeerDriver::nudge(const CallbackUrls& callback) {
 void PeerDriver::close() {
   hang_up();
   timer_.cancel();
+  on_closed();
 }
 
 void PeerDriver::fail(PeerState why, const Error& error, PeerReport::By by) {

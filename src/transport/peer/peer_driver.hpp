@@ -49,6 +49,7 @@ class PeerDriver : public std::enable_shared_from_this<PeerDriver> {
   virtual void push() = 0;
   /// The state or the address of the link may have changed.
   virtual void on_link_changed() {}
+  virtual void on_closed() {}
 
   [[nodiscard]] PeerLink& own_link() { return link_; }
   [[nodiscard]] const ContextPtr& context() const { return context_; }

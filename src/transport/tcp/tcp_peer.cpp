@@ -22,11 +22,13 @@ PeerLinkOptions link_options(const TcpTransportOptions& options) {
 
 }  // namespace
 
-TcpPeer::TcpPeer(TcpContextPtr context, PeerAddress address)
+TcpPeer::TcpPeer(TcpContextPtr context, PeerAddress address, std::function<bool()> calls_us)
     : PeerDriver(
           context, std::move(address), link_options(context->options), context->random.next()),
       tcp_(std::move(context)),
-      exchanges_(tcp_->options.max_queue_bytes) {}
+      exchanges_(tcp_->options.max_queue_bytes),
+      calls_us_(std::move(calls_us)),
+      directions_timer_(tcp_->executor) {}
 
 Result<void> TcpPeer::takes_exchanges() const {
   if (stream_ == nullptr || !link().is_established())
@@ -46,18 +48,46 @@ Result<void> TcpPeer::send_exchange(wire::Exchange exchange) {
   return {};
 }
 
-void TcpPeer::call(const std::string& url) {
-  if (link().is_one_way() && !std::exchange(has_complained_, true)) {
-    tcp_->log->log(
+/// Each connection carries messages one way, so a peer with only one of the two takes no part.
+void TcpPeer::watch_directions() {
+  constexpr unsigned checks_until_report = 4;
+  directions_timer_.expires_after(tcp_->options.dial_timeout / 2);
+  directions_timer_.async_wait([this, weak = weak_from_this()](error_code cancelled) {
+    if (cancelled || weak.expired() || tcp_->handler == nullptr || link().is_done()) return;
+    const bool is_one_way = !link().is_removed() && link().is_established() != calls_us_();
+    one_way_checks_ = is_one_way ? one_way_checks_ + 1 : 0;
+    if (one_way_checks_ == checks_until_report) report_one_way();
+    if (!is_one_way && link().is_established()) has_complained_ = false;
+    watch_directions();
+  });
+}
+
+void TcpPeer::report_one_way() {
+  if (std::exchange(has_complained_, true)) return;
+  const std::string peer = to_string(link().address().node);
+  if (link().is_established()) {
+    return tcp_->log->log(
         LogLevel::warn,
-        "peer_not_reached",
-        "a peer connects to this member, but this member cannot connect to it: if the peer has a "
-        "new address, or has changed from https to http, update its peer URLs in the membership" +
-            base::admin_command(
-                tcp_->options.admin_tool,
-                "member update " + to_string(link().address().node) + " --peer-urls=URL"),
-        {{"peer", to_string(link().address().node)}, {"tried", joined(link().urls())}});
+        "peer_does_not_connect",
+        "this member connects to a peer, but the peer does not connect to this member: both "
+        "directions are needed, so check that no firewall blocks this member's peer port, and that "
+        "its peer URLs in the membership are right",
+        {{"peer", peer}, {"own_urls", joined(tcp_->identity.peer_urls)}});
   }
+  tcp_->log->log(
+      LogLevel::warn,
+      "peer_not_reached",
+      "a peer connects to this member, but this member cannot connect to it: both directions are "
+      "needed, so check that no firewall blocks the peer's port; if the peer has a "
+      "new address, or has changed from https to http, update its peer URLs in the membership" +
+          base::admin_command(tcp_->options.admin_tool,
+                              "member update " + peer + " --peer-urls=URL"),
+      {{"peer", peer}, {"tried", joined(link().urls())}});
+}
+
+void TcpPeer::call(const std::string& url) {
+  if (!std::exchange(is_watching_, true)) watch_directions();
+  if (link().is_one_way()) report_one_way();
   auto parsed = parse_url(url);
   if (!parsed)
     return own_link().failed(PeerState::disconnected, std::move(parsed).error(), Clock::now());

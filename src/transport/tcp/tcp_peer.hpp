@@ -1,6 +1,7 @@
 // One peer that messages go to over TCP.
 #pragma once
 
+#include <functional>
 #include <memory>
 
 #include "transport/http/handshake.hpp"
@@ -16,7 +17,8 @@ namespace raftkit::transport {
 /// Owner: the executor.
 class TcpPeer final : public PeerDriver, public OutboundStream::Owner {
  public:
-  TcpPeer(TcpContextPtr context, PeerAddress address);
+  /// `calls_us` returns whether the peer has a connection to this node.
+  TcpPeer(TcpContextPtr context, PeerAddress address, std::function<bool()> calls_us);
 
   /// Whether requests and replies can be sent now. Errors: peer_unreachable · not_supported.
   [[nodiscard]] Result<void> takes_exchanges() const;
@@ -28,6 +30,7 @@ class TcpPeer final : public PeerDriver, public OutboundStream::Owner {
   void hang_up() override;
   void push() override;
   void on_link_changed() override;
+  void on_closed() override { directions_timer_.cancel(); }
 
   [[nodiscard]] std::optional<Envelope> next(MessageClass message_class) override;
   [[nodiscard]] std::optional<wire::Notices> next_notices() override;
@@ -37,6 +40,8 @@ class TcpPeer final : public PeerDriver, public OutboundStream::Owner {
   void on_broken(Error error) override;
 
   void on_answer(const Hello& hello, HttpExchange exchange);
+  void watch_directions();
+  void report_one_way();
   void end_probe();
   void on_address_answered(const std::string& url);
   void on_address_failed(std::size_t rounds);
@@ -47,7 +52,11 @@ class TcpPeer final : public PeerDriver, public OutboundStream::Owner {
   std::shared_ptr<AddressProbe> probe_;  ///< while the stream is not at the recorded address
   PeerProgram program_;                  ///< at the other end of the stream
   ExchangeQueue exchanges_;              ///< for the stream, and dropped with it
-  bool has_complained_ = false;          ///< that the peer is not reached, though it calls
+  std::function<bool()> calls_us_;
+  asio::steady_timer directions_timer_;
+  bool is_watching_ = false;
+  unsigned one_way_checks_ = 0;  ///< in a row
+  bool has_complained_ = false;  ///< that only one direction works
 };
 
 }  // namespace raftkit::transport

@@ -35,8 +35,10 @@ class TcpTransport final : public Transport, public RequestTransport, public Gro
   explicit TcpTransport(const TcpContextPtr& context)
       : context_(context),
         peers_(context,
-               [context](PeerAddress address) {
-                 return std::make_shared<TcpPeer>(context, std::move(address));
+               [this](PeerAddress address) {
+                 const NodeId node = address.node;
+                 return std::make_shared<TcpPeer>(
+                     context_, std::move(address), [this, node] { return inbound_.is_open(node); });
                }),
         transfers_(context,
                    snapshot_limits(context->options),
