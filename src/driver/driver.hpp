@@ -201,6 +201,8 @@ class Driver {
   [[nodiscard]] bool is_published() const { return publication_ == Publication::done; }
   [[nodiscard]] bool is_witness() const { return options_.self.is_witness; }
   [[nodiscard]] bool relies_on_witness() const { return node_.relies_on_witness(); }
+  /// A follower cannot catch up until a snapshot has been saved.
+  [[nodiscard]] bool is_snapshot_awaited() const { return snapshotter_.is_awaited(); }
   [[nodiscard]] bool is_log_full() const { return log_room_.is_full(); }
   [[nodiscard]] bool is_stalled() const {
     return log_watch_.is_stalled() || state_machine_watch_.is_stalled();

@@ -137,8 +137,10 @@ Replica* Hub::find_or_deny(NodeId host, const Notice& notice) {
   if (!is_answer && catalog_.member_of(notice.group) == notice.to)
     early_callers_[notice.group][host] = notice.from;
   if (!is_answer && denied_.size() < most_denied &&
-      denied_.emplace(notice.group, notice.from).second)
+      denied_.emplace(notice.group, notice.from).second) {
     context_.links.notify(host, {NoticeKind::absent, notice.group, notice.to, notice.from});
+    if (replica != nullptr) replica->on_called_as(notice.to, host);
+  }
   return nullptr;
 }
 

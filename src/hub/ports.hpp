@@ -24,12 +24,14 @@ struct HostEvent {
     disk_hung,    ///< the host hands its leaderships over
     peer_silent,  ///< nothing has come from `peer` for an election timeout
     peer_heard,
-    founders_differ,  ///< `peer` has founded the group that `detail` names with another list
+    founders_differ,  ///< `peer` has founded `group` with another list
+    member_differs,   ///< `peer` expects the member `detail` of `group` here
   };
 
   Kind kind = Kind::log_full;
   NodeId peer = {};
   std::string detail = {};
+  GroupId group = {};
 };
 
 /// What all groups share. Every call returns at once, and never calls the hub from inside. Nodes

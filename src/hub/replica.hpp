@@ -152,6 +152,8 @@ class Replica final : private driver::Ports {
   void tick_founding();
   void on_welcome(NodeId sender);
   void report_rival(NodeId rival);
+  /// `host` has sent something for `other`, which is another member of this group on this host.
+  void on_called_as(NodeId other, NodeId host);
 
   // replica_leaders.cpp
   [[nodiscard]] bool may_lead(NodeId node) const;

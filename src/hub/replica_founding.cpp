@@ -1,6 +1,5 @@
 // How a founder makes sure that the others found the same group, and that it is not founded twice.
 #include <algorithm>
-#include <string>
 #include <utility>
 
 #include "base/founders.hpp"
@@ -56,8 +55,14 @@ void Replica::on_welcome(NodeId sender) {
 
 void Replica::report_rival(NodeId rival) {
   if (std::exchange(introductions_.of(rival).is_rival, true)) return;
-  context_.ports.observe(
-      {HostEvent::Kind::founders_differ, peers_.host_of(rival), std::to_string(group_.value)});
+  context_.ports.observe({HostEvent::Kind::founders_differ, peers_.host_of(rival), {}, group_});
+}
+
+void Replica::on_called_as(NodeId other, NodeId host) {
+  // After a move, late messages for the erased replica are normal.
+  if (driver_->term() != first_term_ || !driver_->is_new() || !is_founder()) return;
+  if (std::exchange(introductions_.of(other).is_rival, true)) return;
+  context_.ports.observe({HostEvent::Kind::member_differs, host, to_string(other), group_});
 }
 
 }  // namespace raftkit::hub

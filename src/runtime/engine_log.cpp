@@ -59,7 +59,16 @@ void Engine::observe(const hub::HostEvent& event) {
           "another host has founded the group with different members or roles, so "
           "the replicas refuse each other; erase those with the wrong bootstrap, "
           "and add their hosts as new members",
-          {{"group", event.detail}, {"peer", to_string(event.peer)}});
+          {{"group", std::to_string(event.group.value)}, {"peer", to_string(event.peer)}});
+    case Kind::member_differs:
+      return log_sink_->log(LogLevel::warn,
+                            "member_differs",
+                            "another host expects a different member of the group here; a replica "
+                            "that joins needs the ID from async_add_learner() as self.id, and "
+                            "founders need the same seed and generation",
+                            {{"group", std::to_string(event.group.value)},
+                             {"expected", event.detail},
+                             {"peer", to_string(event.peer)}});
     case Kind::peer_heard:
       return log_sink_->log(LogLevel::info,
                             "host_heard",

@@ -136,7 +136,14 @@ void Node::Impl::log_reliance(const NodeStatus& now) {
 }
 
 void Node::Impl::log_saved(const SnapshotMeta& snapshot, const Result<void>& outcome) {
-  if (outcome || outcome.error() == Errc::not_supported) return;
+  if (outcome) return;
+  if (outcome.error() == Errc::not_supported) {
+    if (!replica_->driver().is_snapshot_awaited()) return;
+    return log_.log(LogLevel::warn,
+                    "snapshot_not_supported",
+                    "a new member cannot catch up, because the state machine takes no snapshots; "
+                    "implement capture() and restore(), and on disk also async_sync()");
+  }
   log_.log(LogLevel::warn,
            "snapshot_not_saved",
            "a snapshot could not be saved; the log grows until the next attempt succeeds",

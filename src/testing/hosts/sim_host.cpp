@@ -135,14 +135,29 @@ void SimHost::failed(const Error& error) {
 }
 
 void SimHost::observe(const hub::HostEvent& event) {
-  constexpr std::array<std::string_view, 6> names = {"log is full",
-                                                     "log has room",
-                                                     "log is held",
-                                                     "disk is hung",
-                                                     "host is silent",
-                                                     "host is heard"};
-  ++world_.counts[names.at(static_cast<std::size_t>(event.kind))];
-  world_.note(names.at(static_cast<std::size_t>(event.kind)), id_, std::nullopt, event.peer.value);
+  const auto name = [&]() -> std::string_view {
+    switch (event.kind) {
+      case hub::HostEvent::Kind::log_full:
+        return "log is full";
+      case hub::HostEvent::Kind::log_has_room:
+        return "log has room";
+      case hub::HostEvent::Kind::log_held:
+        return "log is held";
+      case hub::HostEvent::Kind::disk_hung:
+        return "disk is hung";
+      case hub::HostEvent::Kind::peer_silent:
+        return "host is silent";
+      case hub::HostEvent::Kind::peer_heard:
+        return "host is heard";
+      case hub::HostEvent::Kind::founders_differ:
+        return "founders differ";
+      case hub::HostEvent::Kind::member_differs:
+        return "member differs";
+    }
+    return {};
+  }();
+  ++world_.counts[name];
+  world_.note(name, id_, std::nullopt, event.peer.value);
 }
 
 // --- groups
