@@ -224,6 +224,8 @@ def member_behind_a_relay_that_is_down(cluster):
         cluster.start_member(member, initial_cluster=founders)
     cluster.start_member(2, initial_cluster=founders, initial_advertise_peer_urls=relay)
     await_line(cluster, "peer_not_reached")
+    wait_until("the unreachable member names the direction",
+               lambda: any("peer_does_not_connect" in cluster.log(member) for member in range(3)))
     await_line(cluster, "in the membership: etcdctl member update ")
     if cluster.peer(2) in cluster.log(0):
         raise Failed(f"alpha has tried {cluster.peer(2)}")

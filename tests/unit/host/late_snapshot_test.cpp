@@ -14,6 +14,7 @@
 
 #include "raftkit/group_transport.hpp"
 
+#include "hub/notices.hpp"
 #include "support/printing.hpp"
 #include "unit/host/hosts.hpp"
 
@@ -22,8 +23,10 @@ namespace raftkit::test::late_snapshot_test {
 /// This transport drops all messages. It gives the test the host's handler, to call it directly.
 class ManualTransport final : public Transport, public GroupTransport {
  public:
-  ManualTransport(boost::asio::any_io_executor strand, TransportHandler*& handler)
-      : strand_(std::move(strand)), handler_(handler) {}
+  ManualTransport(boost::asio::any_io_executor strand,
+                  TransportHandler*& handler,
+                  GroupHandler*& groups)
+      : strand_(std::move(strand)), handler_(handler), groups_(groups) {}
 
   Result<void> start(TransportHandler& handler, LocalIdentity /*identity*/) override {
     handler_ = &handler;
@@ -36,7 +39,7 @@ class ManualTransport final : public Transport, public GroupTransport {
                      std::function<void(Result<void>)> /*done*/) override {}
   void stop(std::function<void()> done) override { boost::asio::post(strand_, std::move(done)); }
 
-  void set_group_handler(GroupHandler& /*handler*/) override {}
+  void set_group_handler(GroupHandler& handler) override { groups_ = &handler; }
   [[nodiscard]] bool carries_groups(NodeId /*peer*/) const override { return true; }
   void queue_notices(NodeId /*to*/, Bytes /*notices*/) override {}
   [[nodiscard]] std::size_t queued_bytes(NodeId /*peer*/) const override { return 0; }
@@ -57,6 +60,7 @@ class ManualTransport final : public Transport, public GroupTransport {
  private:
   boost::asio::any_io_executor strand_;
   TransportHandler*& handler_;
+  GroupHandler*& groups_;
 };
 
 /// Host 2 runs a follower of group 1, and the test plays its leader.
@@ -67,7 +71,7 @@ struct Follower {
     HostParts parts = hosts.parts(2);
     parts.transport = [this](const boost::asio::any_io_executor& its) {
       strand = its;
-      return std::make_unique<ManualTransport>(its, handler);
+      return std::make_unique<ManualTransport>(its, handler, groups);
     };
     hosts.host(2) =
         Host::create(hosts.context().get_executor(), hosts.options(2), std::move(parts)).value();
@@ -84,11 +88,17 @@ struct Follower {
     REQUIRE(sink->commit());
   }
   void deliver(const Envelope& envelope) {
-    boost::asio::post(strand, [this, envelope] { handler->on_message(envelope, StoreId{101}); });
+    boost::asio::post(strand, [this, envelope] {
+      const hub::Notice introduction{
+          hub::NoticeKind::introduce, envelope.group, envelope.from, envelope.to};
+      groups->on_notices(envelope.from, StoreId{101}, hub::encode({.notices = {introduction}}));
+      handler->on_message(envelope, StoreId{101});
+    });
     hosts.pass_ticks(3);
   }
 
   TransportHandler* handler = nullptr;
+  GroupHandler* groups = nullptr;
   Hosts hosts{2};
   boost::asio::any_io_executor strand;
 };

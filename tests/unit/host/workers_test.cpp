@@ -94,6 +94,30 @@ TEST_CASE_METHOD(Pool, "Restores leave one thread to the other lanes", "[host][p
   CHECK(drains(1));
 }
 
+TEST_CASE_METHOD(Pool, "A lane that blocks after its restore lets others restore", "[host][pool]") {
+  lanes[0].barrier.open();
+  lanes[1].barrier.open();
+  pool.add(lanes[0], driver::ApplyQueue::Restore{});
+  add(0, [this] { lanes[2].barrier.pass(); });
+  lanes[2].barrier.await_waiting(1);
+
+  restore(1);
+
+  CHECK(drains(1));
+}
+
+TEST_CASE_METHOD(Pool, "Spare threads stand in for lanes that block for long", "[host][pool]") {
+  lanes[2].barrier.open();
+  for (const std::size_t lane : {0U, 1U, 2U}) {
+    restore(lane);
+    pool.tick(1);
+    pool.wake();
+    if (lane < 2) lanes.at(lane).barrier.await_waiting(1);
+  }
+
+  CHECK(drains(2));
+}
+
 TEST_CASE_METHOD(Pool, "An idle lane runs a job on the caller's thread", "[host][pool]") {
   std::thread::id thread;
 

@@ -3,6 +3,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "base/founders.hpp"
 #include "driver/recovery.hpp"
 #include "support/core_group.hpp"
 #include "support/printing.hpp"
@@ -388,6 +389,67 @@ TEST_CASE("A snapshot is captured only with a slot, which a hung state machine l
   CHECK(hubs.at(1, 2).captures == 0);
   CHECK(hubs.within(2 * kTimeoutTicks, [&] { return hubs.raft(4, 2).commit > Index{1}; }));
   CHECK(hubs.at(1, 2).captures == 1);
+}
+
+TEST_CASE("A snapshot is captured only when its receiver has a place for it", "[hub][snapshots]") {
+  Hubs hubs({.hosts = 4, .groups = 2, .tune_hub = [](hub::HubOptions& options) {
+               options.max_snapshots = 1;
+               options.rank = [](GroupId group, NodeId host) {
+                 return group.value == host.value ? 1U : 0U;
+               };
+             }});
+  for (const std::uint64_t group : {1U, 2U}) {
+    REQUIRE(hubs.leads(group, group));
+    REQUIRE(hubs.succeeds(
+        hubs.change(group, MemberOperation::make_learner, {.id = NodeId{44}, .host = NodeId{4}})));
+    hubs.at(group, group).replica->input().shrink_log();
+    hubs.settle();
+  }
+  hubs.at(1, 1).is_blocked = true;
+  hubs.join(4, 1, 44);
+  REQUIRE(hubs.within(kTimeoutTicks, [&] { return hubs.at(1, 1).captures == 1; }));
+
+  hubs.join(4, 2, 44);
+  hubs.tick(kTimeoutTicks);
+
+  CHECK(hubs.at(2, 2).captures == 0);
+  hubs.at(1, 1).is_blocked = GENERATE(false, true);  // A capture that hangs loses its place.
+  CHECK(hubs.within(10 * kTimeoutTicks, [&] { return hubs.raft(4, 2).commit > Index{1}; }));
+  CHECK(hubs.at(2, 2).captures == 1);
+}
+
+TEST_CASE("Freeing a segment cuts only its entries, and one snapshot serves several",
+          "[hub][log]") {
+  Hubs hubs(
+      {.tune_hub = [](hub::HubOptions& options) { options.max_log_bytes = 1 << 30; },
+       .tune_group =
+           [](driver::DriverOptions& options) { options.snapshots.retained_entries = 1'000; }});
+  for (int count = 0; count < 30; ++count)
+    REQUIRE(hubs.succeeds(hubs.propose(1, 1, "a")));
+  hubs.host(1).log_bytes = (1 << 30) + 1;
+
+  for (const Index keep_from : {Index{10}, Index{20}}) {
+    hubs.host(1).oldest = {{GroupId{1}, hubs.host(1).log_bytes, keep_from}};
+    REQUIRE(hubs.succeeds(hubs.propose(1, 1, "b")));
+    hubs.tick(2);
+    CHECK(hubs.raft(1, 1).first == keep_from);
+  }
+  CHECK(hubs.at(1, 1).saves == 1);
+}
+
+// --- founding
+
+TEST_CASE("A new founder campaigns early only when each running host has welcomed it",
+          "[hub][founding]") {
+  Hubs hubs({.groups = 0, .founders = base::with_founders(*voters(3))});
+  hubs.start(1, 1);
+  hubs.start(2, 1);
+
+  hubs.tick(kTimeoutTicks / 2);
+  CHECK(hubs.raft(1, 1).term == Term{1});
+
+  hubs.start(3, 1);
+  CHECK(hubs.within(3, [&] { return hubs.leads(1, 1); }));
 }
 
 // --- balancing

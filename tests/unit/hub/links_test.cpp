@@ -48,7 +48,7 @@ TEST_CASE("The largest message of notices fits a transport and is decoded unchan
 
 TEST_CASE("Unknown kinds and fields of notices are skipped", "[hub][notices]") {
   Notice unknown = kSleep;
-  unknown.kind = static_cast<NoticeKind>(GENERATE(0, 7, 255));
+  unknown.kind = static_cast<NoticeKind>(GENERATE(0, 8, 255));
   base::ProtoWriter more;
   more.always_text(15, "a field of a newer version");
   const std::string bytes(hub::encode(Notices{1, 2, {unknown, kSleep}}).view());
@@ -95,8 +95,8 @@ TEST_CASE_METHOD(Linked, "A host sends each peer one numbered beat per tick", "[
   tick(3);
 
   REQUIRE(ports.packets.size() == 3);
-  CHECK(sent(0) == Notices{77, 0, {}, true});
-  CHECK(sent(2) == Notices{77, 2, {}, true});
+  CHECK(sent(0) == Notices{77, 0, {}, true, false, Notices::kVersion});
+  CHECK(sent(2) == Notices{77, 2, {}, true, false, Notices::kVersion});
 }
 
 TEST_CASE_METHOD(Linked, "Notices that cannot be sent leave a gap", "[hub][links]") {
@@ -118,7 +118,7 @@ TEST_CASE_METHOD(Linked, "Too many notices for one message are split", "[hub][li
   links.send();
 
   CHECK(sent(0).notices.size() == Notices::kMost);
-  CHECK(sent(1) == Notices{77, 1, {kSleep}, true});
+  CHECK(sent(1) == Notices{77, 1, {kSleep}, true, false, Notices::kVersion});
 }
 
 TEST_CASE_METHOD(Linked, "A single Node gets no notices", "[hub][links]") {

@@ -469,4 +469,18 @@ TEST_CASE("When the connection to a peer elsewhere breaks, its address comes fir
   CHECK(fixture.dial() == "http://a:1");
 }
 
+TEST_CASE("A peer's new connection ends an old one to it, but not a young one",
+          "[transport][link]") {
+  Fixture fixture;
+  fixture.connect();
+  fixture.link.peer_reconnected(fixture.now);
+  CHECK(fixture.link.is_established());
+
+  fixture.now += PeerLinkOptions().stable_after;
+  fixture.link.peer_reconnected(fixture.now);
+
+  CHECK(fixture.hangs_up());
+  CHECK(fixture.dial() == "http://a:1");
+}
+
 }  // namespace peer_link_test

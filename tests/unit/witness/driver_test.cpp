@@ -274,4 +274,22 @@ TEST_CASE("A leader with only the witness left tries no hand-over", "[witness][d
   CHECK(*is_stopped);
 }
 
+TEST_CASE("A leader hands over if its disk alone is always slow", "[witness][W11]") {
+  const bool are_both_slow = GENERATE(false, true);
+  Group group({2, 1});
+
+  for (int write = 0; write < 3; ++write) {
+    CHECK((write == 2 || group.successors().empty()));
+    group.hold(1, Port::disk);
+    if (are_both_slow) group.hold(2, Port::disk);
+    group.propose(1, "a");
+    group.tick_all(kTimeout + 2);
+    group.resume(1, Port::disk);
+    group.resume(2, Port::disk);
+    group.settle();
+  }
+
+  CHECK(group.leads(are_both_slow ? 1 : 2));
+}
+
 }  // namespace raftkit::test::witness::driver_test

@@ -395,4 +395,66 @@ TEST_CASE("A leader that has stepped down does not rely on a witness", "[witness
   CHECK_FALSE(cores.core(1).node.relies_on_witness());
 }
 
+TEST_CASE("A leader that hears no one does not strand the other site", "[witness][W6]") {
+  Cores cores({2, 1}, [](RaftOptions& options) { options.max_inflight_messages = 2; });
+  cores.loses = [](const Envelope& envelope) { return envelope.to == NodeId{1}; };
+
+  for (int tick = 0; tick < 2 * kTimeout && cores.leads(1); ++tick) {
+    cores.propose("never acknowledged");
+    cores.tick();
+  }
+
+  CHECK(cores.status(3).last <= cores.status(2).last);
+  CHECK(cores.within(5 * kTimeout, [&] { return cores.leads(2); }));
+}
+
+TEST_CASE("Without pre-vote, the site with all writes learns the witness's term",
+          "[witness][W10]") {
+  Cores cores({2, 1}, [](RaftOptions& options) { options.pre_vote = false; });
+  cores.loses = [](const Envelope& envelope) {
+    return envelope.from != NodeId{3} && envelope.to != NodeId{3};
+  };
+  cores.propose("a");
+  cores.tick(50 * kTimeout);
+  cores.lose({1});
+  cores.tick(4 * kTimeout);
+
+  cores.restart(1);
+  cores.mend({1});
+
+  CHECK(cores.within(10 * kTimeout, [&] { return cores.leads(1); }));
+}
+
+TEST_CASE("Under reads, a follower behind a thin link is sent what it lacks about once",
+          "[witness][replication]") {
+  constexpr std::size_t missing = 60;
+  constexpr int reads_per_append = 20;
+  Cores cores(GENERATE(Shape{3, 0}, Shape{2, 1}),
+              [](RaftOptions& options) { options.max_append_bytes = 100'000; });
+  cores.disconnect({2});
+  for (std::size_t count = 0; count < missing; ++count)
+    cores.propose(std::string(10'000, 'x'));
+  std::deque<Envelope> link;  // Heartbeats overtake the appends in it.
+  cores.loses = [&](const Envelope& envelope) {
+    const bool is_slow =
+        envelope.to == NodeId{2} && std::holds_alternative<AppendRequest>(envelope.message);
+    if (is_slow) link.push_back(envelope);
+    return is_slow;
+  };
+  cores.sent.clear();
+  cores.mend({2});
+
+  for (std::uint64_t read = 1; read <= 1'000; ++read) {
+    REQUIRE(cores.core(1).node.read_index(ReadId{read}));
+    cores.settle();
+    for (bool is_free = read % reads_per_append == 0; is_free && !link.empty(); link.pop_front()) {
+      is_free = std::get<AppendRequest>(link.front().message).entries.empty();
+      REQUIRE(cores.core(2).node.step(std::move(link.front())));
+    }
+  }
+
+  CHECK(cores.status(2).last == cores.status(1).last);
+  CHECK(cores.entries_sent_to(2).size() <= missing * 3 / 2);
+}
+
 }  // namespace raftkit::test::witness::replication_test
