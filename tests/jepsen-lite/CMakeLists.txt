@@ -77,6 +77,9 @@ jepsen_test(new_member_with_late_clock kvstore linearizable
 jepsen_test(rights kvstore linearizable --workloads rights --seconds 12)
 # Two sites and a witness. A busy machine can delay any write, so only the long runs limit the time for which writes stop.
 jepsen_test(site_loss kvstore linearizable --witness yes --members 3 --faults site --seconds 10)
+set(bad_links kvstore linearizable --faults bandwidth,firewall,slow-log --members 3 --seconds 12)
+jepsen_test(bad_links ${bad_links})
+jepsen_test(bad_links_with_witness ${bad_links} --witness yes)
 jepsen_test(notices_stolen_locks kvstore_wrong_stolen_locks locks --workloads locks --seconds 1)
 jepsen_test(notices_early_acknowledgement kvstore_wrong_early_acknowledgement registers --seconds 6)
 # Without a partition, a member is so rarely behind that one run in six saw no stale read.

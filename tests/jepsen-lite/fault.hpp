@@ -8,6 +8,9 @@
 // * loss: 3 to 32 % of the packets are lost, those of clients, too (root)
 // * delay: packets take 10 to 309 ms longer (root)
 // * reset: 1 to 50 of 1000 TCP segments end their connection (root)
+// * bandwidth: links carry 2 to 16 Mbit/s (root)
+// * firewall: the peer connections to one member, or those from it, are blocked (root)
+// * slow-log: each write of log output takes 1 to 4 s, on all members
 // * pause: SIGSTOP, and later SIGCONT
 // * kill: SIGKILL, and later a new start
 // * slow-disk: each sync takes 20 to 1519 ms longer
@@ -97,6 +100,9 @@ std::unique_ptr<Fault> make_partition(Scene scene);
 std::unique_ptr<Fault> make_loss(Scene scene);
 std::unique_ptr<Fault> make_delay(Scene scene);
 std::unique_ptr<Fault> make_reset(Scene scene);
+std::unique_ptr<Fault> make_bandwidth(Scene scene);
+std::unique_ptr<Fault> make_firewall(Scene scene);
+std::unique_ptr<Fault> make_slow_log(Scene scene);
 std::unique_ptr<Fault> make_pause(Scene scene);
 std::unique_ptr<Fault> make_kill(Scene scene);
 std::unique_ptr<Fault> make_slow_disk(Scene scene);

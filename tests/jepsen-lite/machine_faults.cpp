@@ -135,8 +135,24 @@ class ClockJump final : public MachineFault {
   }
 };
 
+/// It impairs no member.
+class SlowLog final : public MachineFault {
+ public:
+  using MachineFault::MachineFault;
+
+  std::string begin(Random& random) override {
+    const std::chrono::milliseconds write(1'000 + random() % 3'000);
+    scene().machines.slow_logs_down(write);
+    return "each write of log output takes " + std::to_string(write.count()) + " ms";
+  }
+  void end() override { scene().machines.slow_logs_down({}); }
+};
+
 }  // namespace
 
+std::unique_ptr<Fault> make_slow_log(Scene scene) {
+  return std::make_unique<SlowLog>(scene);
+}
 std::unique_ptr<Fault> make_slow_disk(Scene scene) {
   return std::make_unique<SlowDisk>(scene);
 }

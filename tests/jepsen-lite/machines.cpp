@@ -115,6 +115,7 @@ void Machines::equip(std::size_t member, Launch& launch) const {
   if (libraries.empty()) return;
   launch.environment = {"LD_PRELOAD=" + libraries,
                         "SLOW_DISK=" + path("sync", member),
+                        "SLOW_LOG=" + directory_ + "/slow-log",
                         "FAKETIME_TIMESTAMP_FILE=" + path("clock", member),
                         "FAKETIME_NO_CACHE=1",
                         "FAKETIME_DONT_FAKE_MONOTONIC=1"};
@@ -122,6 +123,10 @@ void Machines::equip(std::size_t member, Launch& launch) const {
 
 void Machines::slow_disk_down(std::size_t member, std::chrono::milliseconds sync) const {
   write(path("sync", member), std::to_string(sync.count()));
+}
+
+void Machines::slow_logs_down(std::chrono::milliseconds time) const {
+  write(directory_ + "/slow-log", std::to_string(time.count()));
 }
 
 void Machines::hang_disk(std::size_t member) const {

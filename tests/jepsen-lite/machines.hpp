@@ -52,6 +52,8 @@ class Machines {
   void slow_disk_down(std::size_t member, std::chrono::milliseconds sync) const;
   /// No sync returns until the next slow_disk_down().
   void hang_disk(std::size_t member) const;
+  /// How long each write to standard error takes at least, on all members.
+  void slow_logs_down(std::chrono::milliseconds time) const;
   /// How far the time of day is from the right one.
   void set_clock(std::size_t member, std::chrono::seconds offset) const;
 

@@ -156,8 +156,58 @@ class Reset final : public BadLinks {
   }
 };
 
+class Bandwidth final : public BadLinks {
+ public:
+  using BadLinks::BadLinks;
+
+  std::string begin(Random& random) override {
+    const std::uint64_t megabits = 2 + random() % 15;
+    const auto members = choose(random);
+    change(members, [&](Link& link) { link.bytes_per_second = megabits * 125'000; });
+    return std::to_string(megabits) + " Mbit/s to and from " + names_of(members);
+  }
+  void end() override {
+    change(all(), [](Link& link) { link.bytes_per_second = 0; });
+  }
+};
+
+/// Unlike a cut of all packets one way, it leaves the connections of the other direction working.
+class Firewall final : public Fault {
+ public:
+  explicit Firewall(Scene scene) : scene_(scene) {}
+
+  std::string begin(Random& random) override {
+    member_ = choose_members(scene_.cluster, random).front();
+    const bool is_inbound = random() % 2 == 0;
+    scene_.machines.links()->change_links([&](std::size_t from, std::size_t to, Link& link) {
+      if (to >= scene_.cluster.size() || (is_inbound ? to : from) != member_) return;
+      const std::string url = scene_.cluster.peer_url(to);
+      link.closed_port = static_cast<unsigned>(std::stoul(url.substr(url.rfind(':') + 1)));
+    });
+    return (is_inbound ? "no peer connection to " : "no peer connection from ") +
+           names_of({member_});
+  }
+  void end() override {
+    scene_.machines.links()->change_links(
+        [](std::size_t, std::size_t, Link& link) { link.closed_port = 0; });
+  }
+  [[nodiscard]] std::optional<std::vector<std::size_t>> impaired() const override {
+    return std::vector{member_};
+  }
+
+ private:
+  Scene scene_;
+  std::size_t member_ = 0;
+};
+
 }  // namespace
 
+std::unique_ptr<Fault> make_bandwidth(Scene scene) {
+  return std::make_unique<Bandwidth>(scene);
+}
+std::unique_ptr<Fault> make_firewall(Scene scene) {
+  return std::make_unique<Firewall>(scene);
+}
 std::unique_ptr<Fault> make_partition(Scene scene) {
   return std::make_unique<Partition>(scene);
 }

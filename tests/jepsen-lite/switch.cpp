@@ -43,6 +43,12 @@ std::optional<std::size_t> target_of(std::span<const std::uint8_t> frame) {
   return std::size_t{frame[address + kAddressBytes - 1]} - 1;
 }
 
+bool is_for_port(std::span<const std::uint8_t> frame, unsigned port) {
+  if (number_at(frame, kType) != kIp || frame[kIpProtocol] != kTcp) return false;
+  const std::size_t target = kPayload + 4 * std::size_t{frame[kPayload] & 0x0fU} + 2;
+  return frame.size() >= target + 2 && number_at(frame, target) == port;
+}
+
 /// Makes a TCP segment say that its connection is no more. The receiver believes it, since the
 /// sequence number is the one that it expects.
 void make_reset(std::span<std::uint8_t> frame) {
@@ -116,10 +122,18 @@ void Switch::carry(std::size_t from, std::span<std::uint8_t> frame) {
     const std::lock_guard lock(mutex_);
     return links_[from][*to];
   }();
-  if (link.is_cut || happens(link.loss)) return;
+  if (link.is_cut || is_for_port(frame, link.closed_port) || happens(link.loss)) return;
   if (happens(link.resets)) make_reset(frame);
-  if (link.delay.count() == 0) return send(devices_[*to], frame);
-  delayed_.emplace(Clock::now() + link.delay, Frame{*to, {frame.begin(), frame.end()}});
+  if (link.delay.count() == 0 && link.bytes_per_second == 0) return send(devices_[*to], frame);
+  Clock::time_point sent = Clock::now();
+  if (link.bytes_per_second != 0) {
+    constexpr std::chrono::milliseconds longest_queue{200};
+    Clock::time_point& busy_until = busy_until_[{from, *to}];
+    if (busy_until > sent + longest_queue) return;
+    sent = busy_until = std::max(sent, busy_until) +
+                        std::chrono::microseconds(frame.size() * 1'000'000 / link.bytes_per_second);
+  }
+  delayed_.emplace(sent + link.delay, Frame{*to, {frame.begin(), frame.end()}});
 }
 
 void Switch::deliver_delayed() {

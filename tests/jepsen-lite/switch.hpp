@@ -21,6 +21,8 @@ struct Link {
   double loss = 0;    ///< the share of packets
   double resets = 0;  ///< the share of TCP segments that become the end of their connection
   std::chrono::milliseconds delay{0};
+  std::uint64_t bytes_per_second = 0;  ///< 0: no limit
+  unsigned closed_port = 0;            ///< TCP segments to it are dropped; 0: none
 };
 
 /// Host n has the address that ends in n + 1. Thread-safe.
@@ -55,7 +57,8 @@ class Switch {
   std::mutex mutex_;  // guards links_
   std::vector<std::vector<Link>> links_;
   std::multimap<Clock::time_point, Frame> delayed_;  // the thread's, like what follows
-  std::mt19937_64 random_;
+  std::map<std::pair<std::size_t, std::size_t>, Clock::time_point> busy_until_;  // of thin links
+  std::mt19937_64 random_;  // NOLINT(cert-msc32-c, cert-msc51-cpp): the same for each run
   std::atomic<bool> is_stopping_ = false;
   std::thread thread_;  // last: it uses the others
 };
