@@ -282,7 +282,8 @@ class Node {
   /// have a default, which an error comes with. `read` runs on the thread that applies commands,
   /// between two batches: it needs no lock to look at the state machine, and keeps the next
   /// commands waiting. Errors: those of async_read_index() · state_machine_failed, also if `read`
-  /// throws.
+  /// throws. The wait for that thread has the same limits as the wait for the index, and ends with
+  /// overloaded or timed_out.
   template <class Read, class CompletionToken>
   auto async_read(Read read, CompletionToken&& token) {
     using Value = std::invoke_result_t<Read&>;

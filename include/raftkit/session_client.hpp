@@ -31,9 +31,9 @@ struct SessionClientOptions {
   [[nodiscard]] Result<void> validate() const;
 };
 
-/// An open session. Proposes through one node, whose state machine must be a SessionStateMachine on
-/// all members. What this node cannot take now, or may have taken, is proposed again under the same
-/// number until it is answered.
+/// An open session. Proposes through one node, whose state machine must be a SessionStateMachine,
+/// or use StoredSessions, on all members. What this node cannot take now, or may have taken, is
+/// proposed again under the same number until it is answered.
 ///
 /// A third of the session's timeout after its last use it is kept alive, with as many attempts as
 /// fit into another third. One attempt may take NodeOptions::request_timeout: let the session's

@@ -1,5 +1,5 @@
 // What leaders, candidates and followers do in a group with a witness. docs/protocol.md states the
-// rules W1 to W10.
+// rules W1 to W11.
 #include <algorithm>
 
 #include "core/raft.hpp"

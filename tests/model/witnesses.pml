@@ -229,6 +229,7 @@ inline commit() {
 
 #define UNRELEASED (MY.appended & OF_TERM(ME.term) & ~MY.released)
 
+/* The leader may postpone this step for ever, which covers W6's wait for a quorum that answers. */
 inline release() {
   entry = FIRST(UNRELEASED);
   find_holders(entry);
