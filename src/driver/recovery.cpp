@@ -21,17 +21,31 @@ Error does_not_fit(const std::string& what, bool is_hosted) {
               how_to_replace(is_hosted)};
 }
 
-Result<void> check_no_loss(const InitialState& initial, bool is_hosted) {
+MembershipPtr after_all_entries(const InitialState& initial) {
+  MembershipPtr members = initial.membership;
+  for (const Entry& entry : initial.entries) {
+    if (entry.id.index <= initial.applied || entry.type == EntryType::normal) continue;
+    if (auto after = core::after_entry(members, entry)) members = *std::move(after);
+  }
+  return members;
+}
+
+Result<void> check_no_loss(const InitialState& initial, const RecoverOptions& options) {
   const NodeId vote = initial.hard_state.voted_for.value_or(NodeId{});
   if ((vote != kLostEntries && vote != kLostDirectory) || initial.membership->contains(vote))
     return {};
   const bool is_directory = vote == kLostDirectory;
+  // The log was intact, and the earlier run had a wrong Member::store.
+  const MembershipPtr members = after_all_entries(initial);
+  const Member* self = members->find(options.role.id);
+  if (is_directory && self != nullptr && self->store != StoreId{0} && self->store == options.store)
+    return {};
   return Error(is_directory ? Errc::store_mismatch : Errc::corrupt_data,
                std::string("an earlier run of this member found that ") +
                    (is_directory ? "it is registered with another data directory"
                                  : "acknowledged entries were lost from its log") +
                    ", so it must not vote. Start it with its original data, or " +
-                   how_to_replace(is_hosted));
+                   how_to_replace(options.is_hosted));
 }
 
 std::optional<Term> term_of(const LoadedLog& loaded, Index index) {
@@ -194,13 +208,7 @@ Result<NewestMembers> newest_members(LogStorage& log,
 
 /// A data member's log need not hold a command yet. Then only its publication shows the role.
 Result<void> check_published_role(const InitialState& initial, const core::WitnessRole& role) {
-  if (!role.is_witness) return {};
-  MembershipPtr members = initial.membership;
-  for (const Entry& entry : initial.entries) {
-    if (entry.id.index <= initial.applied || entry.type == EntryType::normal) continue;
-    if (auto after = core::after_entry(members, entry)) members = *std::move(after);
-  }
-  return role.check(*members);
+  return role.is_witness ? role.check(*after_all_entries(initial)) : Result<void>();
 }
 
 Result<void> begin_after(LogStorage& log, GroupId group, const SnapshotMeta& snapshot) {
@@ -341,7 +349,7 @@ Result<Recovered> recover(LogStorage& log,
     return {};
   };
   walked = for_each_entry(log, options.group, first_in_memory, found.last, keep);
-  if (walked) walked = check_no_loss(initial, options.is_hosted);
+  if (walked && !options.is_forced) walked = check_no_loss(initial, options);
   if (walked) walked = check_published_role(initial, options.role);
   if (!walked) return std::move(walked).error();
   initial.older_terms = older_terms(found.terms, first_in_memory);

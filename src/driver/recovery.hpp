@@ -16,6 +16,8 @@ struct RecoverOptions {
   Index state_machine_applied;  ///< on_disk: what it says it includes
   core::WitnessRole role = {};
   bool is_hosted = false;  ///< selects the remedy that errors name
+  StoreId store = {};
+  bool is_forced = false;  ///< the operator accepts a loss of data
 };
 
 /// What a new log begins behind.

@@ -207,17 +207,20 @@ void Host::Impl::create_log(Start& start) {
 void Host::Impl::recover(Start& start) {
   Member& self = start.options.node.self;
   self.host = self.id == options_.self.id ? NodeId{} : options_.self.id;
-  if (std::exchange(start.options.force_new_group, false)) {
-    return engine_->after_writes([this, &start, &self] {
-      const auto call = [&] { return survive(engine_->log(), start.group, self); };
-      then(start, base::no_throw(Errc::storage_failed, call), &Impl::recover);
-    });
-  }
+  start.parts.is_forced = std::exchange(start.options.force_new_group, false);
   engine_->in_background([this, &start] {
     auto recovered = runtime::recover(*engine_, start.group, start.options.node.self, start.parts);
     if (!recovered) return then(start, std::move(recovered).error(), nullptr);
     start.recovered = *std::move(recovered);
-    then(start, {}, &Impl::run);
+    then(start, {}, start.parts.is_forced ? &Impl::force : &Impl::run);
+  });
+}
+
+/// Forcing cannot be undone, so it follows a first recovery that has checked the state machine.
+void Host::Impl::force(Start& start) {
+  engine_->after_writes([this, &start] {
+    const auto call = [&] { return survive(engine_->log(), start.group, start.options.node.self); };
+    then(start, base::no_throw(Errc::storage_failed, call), &Impl::recover);
   });
 }
 

@@ -93,6 +93,7 @@ class Host::Impl final : private runtime::EngineListener,
   void then(Start& start, Result<void> outcome, Step next);
   void create_log(Start& start);
   void recover(Start& start);
+  void force(Start& start);
   void run(Start& start);
   void end_start(Start& start, Result<std::unique_ptr<Node>> result);
   [[nodiscard]] Result<void> open_stores(Start& start);

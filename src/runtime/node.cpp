@@ -29,10 +29,11 @@ runtime::EngineOptions private_host(const NodeOptions& options) {
           .worker_spin = options.worker_spin};
 }
 
-Result<void> begin_if_empty(LogStorage& log, const NodeOptions& options) {
+Result<void> begin_if_empty(LogStorage& log, StateMachine& machine, const NodeOptions& options) {
   const auto loaded = log.load({});
   if (!loaded) return loaded.error();
   if (*loaded) return {};
+  if (auto empty = driver::check_empty(machine); !empty) return empty;
   if (options.bootstrap != nullptr)
     return driver::bootstrap(log, {}, base::with_founders(*options.bootstrap));
   if (options.join) return driver::begin_to_join(log, {});
@@ -78,8 +79,9 @@ Result<std::unique_ptr<Node>> Node::create(boost::asio::any_io_executor executor
                                                                std::move(parts.metrics)});
     if (auto whole = engine->check(); !whole) return std::move(whole).error();
     runtime::GroupParts own{std::move(parts.snapshots), machine, *kind};
-    auto recovered = runtime::recover(
-        *engine, {}, options.self, own, [&] { return begin_if_empty(engine->log(), options); });
+    auto recovered = runtime::recover(*engine, {}, options.self, own, [&] {
+      return begin_if_empty(engine->log(), machine, options);
+    });
     if (!recovered) return std::move(recovered).error();
     const auto impl = Impl::create(engine, {}, options, std::move(own), *std::move(recovered));
     if (!impl) return impl.error();

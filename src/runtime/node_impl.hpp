@@ -33,6 +33,7 @@ struct GroupParts {
   std::unique_ptr<SnapshotStore> snapshots;
   StateMachine& state_machine;
   StateMachineKind kind;
+  bool is_forced = false;  ///< as in driver::RecoverOptions
 };
 
 /// Returns the state machine that the member `self` runs.

@@ -50,10 +50,15 @@ Result<driver::Recovered> runtime::recover(Engine& engine,
   return base::no_throw(Errc::storage_failed, [&]() -> Result<driver::Recovered> {
     if (auto prepared = prepare_log ? prepare_log() : Result<void>(); !prepared)
       return std::move(prepared).error();
-    return driver::recover(
-        engine.log(),
-        *parts.snapshots,
-        {group, parts.kind, *applied, {self.id, self.is_witness}, engine.is_shared()});
+    return driver::recover(engine.log(),
+                           *parts.snapshots,
+                           {group,
+                            parts.kind,
+                            *applied,
+                            {self.id, self.is_witness},
+                            engine.is_shared(),
+                            self.store,
+                            parts.is_forced});
   });
 }
 

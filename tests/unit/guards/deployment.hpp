@@ -84,6 +84,8 @@ class Deployment {
   /// Starts all founders, and waits until each has published itself.
   void found(const Setup& setup);
   void stop(std::size_t member);
+  /// Selects Member::store for the next start on Path::node or Path::host. 0 is the original.
+  void use_store(std::size_t member, std::uint64_t number) { places_.at(member).wipes = number; }
   /// Stops the member, and deletes its data.
   void wipe(std::size_t member);
   [[nodiscard]] error_code propose(std::size_t member, const std::string& command);

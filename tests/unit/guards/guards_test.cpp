@@ -106,6 +106,32 @@ void founders_are_wiped(Deployment& group, Setup& setup) {
   check_refused(group, group.start(2, setup), Errc::store_mismatch, "must not vote");
 }
 
+void store_is_mistyped(Deployment& group, Setup& setup) {
+  group.found(setup);
+  group.use_store(2, 1);
+  REQUIRE(group.start(2, setup));
+  REQUIRE(group.failure(2) == Errc::store_mismatch);
+
+  group.use_store(2, 0);
+
+  REQUIRE(group.start(2, setup));
+  group.stop(1);
+  CHECK(group.commits(0, "a"));
+}
+
+void forcing_fails(Deployment& group, Setup& setup) {
+  group.found(setup);
+  Setup forced = setup;
+  forced.forces = true;
+  claim(forced, StateMachineKind::on_disk, Index{1'000});
+
+  check_refused(group, group.start(0, forced), Errc::corrupt_data, "the log ends at");
+
+  REQUIRE(group.start(0, setup));
+  REQUIRE(group.commits(0, "a"));
+  CHECK(group.node(0).status().membership->voters.size() == 3);
+}
+
 void old_copy_is_started(Deployment& group, Setup& setup) {
   // Only the leader that got the acknowledgement can notice the loss, so it must stay.
   setup.tune = [](NodeOptions& options) { options.check_quorum = false; };
@@ -292,6 +318,14 @@ TEST_CASE("Every guard holds on every path", "[guards]") {
   const std::vector<Row> rows = {
       {"founders that differ refuse each other", founders_differ, true},
       {"wiped founders stop for good", founders_are_wiped, true},
+      {"a wrong store ID can be corrected",
+       store_is_mistyped,
+       false,
+       {Path::launch, Path::launch_host}},
+      {"a replica that cannot start is not forced",
+       forcing_fails,
+       false,
+       {Path::node, Path::launch}},
       {"a member that has lost entries stops for good", old_copy_is_started, true},
       {"a forced group ignores its old members", old_members_return, true, {Path::node}},
       {"no callback's exception escapes", callbacks_throw, true},
