@@ -207,6 +207,8 @@ class Driver {
   [[nodiscard]] bool is_stalled() const {
     return log_watch_.is_stalled() || state_machine_watch_.is_stalled();
   }
+  /// Returns whether this member has recently handed over because its disk was slow.
+  [[nodiscard]] bool was_too_slow() const { return now_ < slow_until_; }
   [[nodiscard]] bool is_connected(NodeId peer) const {
     return contacts_.connected().contains(peer);
   }
@@ -389,6 +391,7 @@ class Driver {
   StallWatch state_machine_watch_{options_.stall_timeout_ticks};
   Succession succession_{options_.raft.election_timeout_ticks};
   SlowLeaderWatch slow_leader_;
+  std::uint64_t slow_until_ = 0;
   std::optional<Departure> departure_;
   std::vector<Resignation> resignations_;
   std::vector<Promotion> promotions_;

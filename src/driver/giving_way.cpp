@@ -47,6 +47,8 @@ void Driver::watch_slow_leader() {
   const std::uint32_t timeout = options_.raft.election_timeout_ticks;
   const auto successor = slow_leader_.tick(status(), contacts_.connected(), timeout);
   if (!successor) return;
+  constexpr std::uint64_t slow_timeouts = 300;
+  slow_until_ = now_ + slow_timeouts * timeout;
   ports_.observe_stall(
       {StallReport::Part::log, StallReport::Stage::handing_over, timeout, *successor});
   node_.transfer_leadership(*successor);

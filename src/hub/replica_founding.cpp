@@ -12,6 +12,8 @@ bool Replica::is_founder() const {
 }
 
 bool Replica::is_unchecked(NodeId sender) {
+  // A leader that has removed itself is no member, and has yet to name its successor.
+  if (driver_->soft_state().leader == sender) return false;
   return base::may_be_rival(*driver_->membership(), sender) && is_founder() &&
          !context_.links.is_older(peers_.host_of(sender)) && !introductions_.of(sender).is_accepted;
 }
