@@ -504,6 +504,7 @@ class Node {
   /// role, term, leader, membership, log_full, stalled, relies_on_witness, publication or failure;
   /// in order and one call at a time, also if several threads run `on`. For work that only the
   /// leader may do: act only while the latest status says leader, and fence with its term.
+  /// As with a completion handler, an exception leaves the run() function of `on`.
   Subscription subscribe(boost::asio::any_io_executor on,
                          std::function<void(const NodeStatus&)> observer);
 

@@ -39,8 +39,12 @@ std::optional<SnapshotSlots::Wish> SnapshotSlots::take_next(
 bool SnapshotSlots::needs_place_at(NodeId host) const {
   const auto at = slots_.find(host);
   if (at == slots_.end()) return waiting_.contains(host) && slots_.size() < options_.max_snapshots;
-  return at->second.has_begun ||
-         at->second.ticks <= std::uint64_t{2} * options_.election_timeout_ticks;
+  // Both stages run the embedder's code, which may never return.
+  constexpr std::uint64_t capture_timeouts = 10;
+  constexpr std::uint64_t transfer_timeouts = 300;
+  const Slot& slot = at->second;
+  return slot.ticks <=
+         (slot.has_begun ? transfer_timeouts : capture_timeouts) * options_.election_timeout_ticks;
 }
 
 bool SnapshotSlots::begin(GroupId group, NodeId host) {

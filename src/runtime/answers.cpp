@@ -1,5 +1,6 @@
 #include "runtime/answers.hpp"
 
+#include <atomic>
 #include <mutex>
 #include <utility>
 
@@ -35,6 +36,8 @@ class Answers::WayBack : public std::enable_shared_from_this<WayBack> {
     strand_ = {};
   }
 
+  std::atomic<std::size_t> waiting_bytes = 0;  ///< of the requests that the handler has yet to get
+
  private:
   mutable std::mutex mutex_;  // guards what follows; held while a reply is posted
   boost::asio::any_io_executor strand_;
@@ -51,8 +54,13 @@ Answers::Answers(boost::asio::any_io_executor strand,
 
 Result<void> Answers::ask(NodeId from, std::uint64_t id, Bytes request) {
   if (answer_ == nullptr) return Errc::not_supported;
+  constexpr std::size_t most_waiting_bytes = std::size_t{256} << 20;
+  constexpr std::size_t overhead_bytes = 256;
+  if (way_back_->waiting_bytes >= most_waiting_bytes) return Errc::overloaded;
+  way_back_->waiting_bytes += request.size() + overhead_bytes;
   boost::asio::post(
       turns_, [answer = answer_, back = way_back_, from, id, request = std::move(request)] {
+        back->waiting_bytes -= request.size() + overhead_bytes;
         if (!back->is_open()) return;
         const auto called = base::no_throw(Errc::state_machine_failed, [&]() -> Result<void> {
           (*answer)(from, request, [back, from, id](Result<Bytes> reply) {

@@ -23,7 +23,8 @@ class Answers {
           RequestAnswer answer,
           OnReply on_reply);
 
-  /// Queues a request for the handler. Errors: not_supported if the application has set no handler.
+  /// Queues a request for the handler. Errors: not_supported if the application has set no handler
+  /// · overloaded if 256 MiB are waiting.
   [[nodiscard]] Result<void> ask(NodeId from, std::uint64_t id, Bytes request);
 
   /// Starts no further calls and delivers no further replies.
