@@ -137,7 +137,9 @@ void Replica::flush() {
 void Replica::tick() {
   if (context_.options.is_shared) {
     if (std::exchange(is_quiet_, true) && try_to_sleep()) return;
-    if (!driver_->soft_state().leader && context_.now >= next_introduction_) introduce();
+    // A replica that the others ignore still hears their leader, and must learn the reason.
+    const bool takes_part = driver_->soft_state().leader && driver_->is_published();
+    if (!takes_part && context_.now >= next_introduction_) introduce();
     tick_founding();
     if (must_give_way()) give_way();
   }
