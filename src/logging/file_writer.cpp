@@ -1,6 +1,6 @@
 #include "logging/file_writer.hpp"
 
-#include <algorithm>
+#include <chrono>
 #include <csignal>
 #include <unistd.h>
 #include <utility>
@@ -25,8 +25,6 @@ FileWriter::FileWriter(std::function<void(std::string_view)> write)
 
 bool FileWriter::add(std::string line) {
   constexpr std::size_t most_waiting_bytes = std::size_t{4} << 20;
-  constexpr std::chrono::milliseconds longest_wait{50};
-  constexpr int time_per_wait = 20;
   if (!worker_->started() || ::getpid() != process_) {
     write_(line);
     return true;
@@ -37,12 +35,9 @@ bool FileWriter::add(std::string line) {
   waiting_bytes_ += line.size();
   worker_->add(std::move(line));
   if (is_behind) return true;
-  const auto begin = Clock::now();
-  paid_until_ = std::max(paid_until_, begin - time_per_wait * longest_wait);
-  if (paid_until_ >= begin) return true;
-  written_.wait_for(
-      lock, (begin - paid_until_) / time_per_wait, [this] { return waiting_bytes_ == 0; });
-  paid_until_ += time_per_wait * (Clock::now() - begin);
+  patience_.spend([&](std::chrono::milliseconds limit) {
+    return written_.wait_for(lock, limit, [this] { return waiting_bytes_ == 0; });
+  });
   return true;
 }
 

@@ -1,7 +1,6 @@
 // A thread that writes log lines to a regular file.
 #pragma once
 
-#include <chrono>
 #include <condition_variable>
 #include <cstddef>
 #include <functional>
@@ -13,12 +12,13 @@
 #include <vector>
 
 #include "base/worker.hpp"
+#include "logging/patience.hpp"
 
 namespace raftkit::logging {
 
 /// A write to a regular file cannot be made non-blocking, and a slow disk must not delay
 /// heartbeats. A caller still waits briefly for its line, so that a crash loses nothing while the
-/// disk is healthy. These waits take at most a twentieth of the time.
+/// disk is healthy.
 ///
 /// Owner: one thread at a time. The destructor writes what is left.
 class FileWriter {
@@ -30,14 +30,12 @@ class FileWriter {
   [[nodiscard]] bool add(std::string line);
 
  private:
-  using Clock = std::chrono::steady_clock;
-
   void write_all(const std::vector<std::string>& lines);
 
   std::function<void(std::string_view)> write_;
   pid_t process_;
-  Clock::time_point paid_until_;  // the waits so far have used up the allowance until then
-  std::mutex mutex_;              // guards waiting_bytes_
+  Patience patience_;
+  std::mutex mutex_;  // guards waiting_bytes_
   std::condition_variable written_;
   std::size_t waiting_bytes_ = 0;
   // Last: it uses the others. A child of fork() has no such thread, and must not join it.

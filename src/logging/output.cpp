@@ -18,18 +18,15 @@ namespace raftkit::logging {
 
 namespace {
 
-// Long enough for a reader that is merely slow, and short beside an election timeout.
-constexpr int kPatienceMilliseconds = 50;
-
 ssize_t write_some(int descriptor, std::string_view text) {
   const ssize_t sent =
       ::send(descriptor, text.data(), text.size(), MSG_DONTWAIT | MSG_NOSIGNAL);  // the journal's
   return sent < 0 && errno == ENOTSOCK ? write_without_signal(descriptor, text) : sent;
 }
 
-bool is_ready(int descriptor, int patience) {
+bool is_ready(int descriptor, std::chrono::milliseconds limit) {
   pollfd place{descriptor, POLLOUT, 0};
-  return ::poll(&place, 1, patience) > 0;
+  return ::poll(&place, 1, static_cast<int>(limit.count())) > 0;
 }
 
 int open_file(const std::string& path) {
@@ -83,7 +80,10 @@ void Output::write(std::string_view line) {
     const std::string_view piece =
         rest.size() > PIPE_BUF && is_file() ? rest : rest.substr(0, PIPE_BUF);
     errno = EAGAIN;
-    const bool may_write = is_ready(descriptor_, lost_ == 0 ? kPatienceMilliseconds : 0);
+    const auto wait = [this](std::chrono::milliseconds limit) {
+      return is_ready(descriptor_, limit);
+    };
+    const bool may_write = wait({}) || (lost_ == 0 && patience_.spend(wait));
     const ssize_t count = may_write ? write_some(descriptor_, piece) : -1;
     if (count < 0 && errno == EINTR) continue;
     if (count <= 0) {

@@ -7,6 +7,8 @@
 
 #include "raftkit/result.hpp"
 
+#include "logging/patience.hpp"
+
 namespace raftkit::logging {
 
 /// A standard stream or a file. Owner: one thread at a time.
@@ -40,6 +42,7 @@ class Output {
 
   std::string name_;
   int descriptor_;
+  Patience patience_;
   std::size_t lost_ = 0;
   int reason_ = 0;        // an errno
   bool is_torn_ = false;  // the output ends in a partial line

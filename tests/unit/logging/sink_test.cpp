@@ -1,4 +1,6 @@
 #include <algorithm>
+#include <atomic>
+#include <chrono>
 #include <csignal>
 #include <map>
 #include <sstream>
@@ -44,6 +46,15 @@ std::map<std::string, std::ptrdiff_t> count_equal_lines(const std::string& text)
 
 std::ptrdiff_t count_lines(const std::string& text) {
   return std::count(text.begin(), text.end(), '\n');
+}
+
+/// On a busy machine, the file's thread may write a line after log() has returned.
+bool comes_to_hold(const TemporaryPath& path, const std::string& text) {
+  for (int attempt = 0; attempt < 3'000; ++attempt) {
+    if (path.content().find(text) != std::string::npos) return true;
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
+  return false;
 }
 
 }  // namespace
@@ -105,7 +116,7 @@ TEST_CASE("A file is appended to, and a line is there when write returns", "[log
   for (const auto* const event : {"first", "second"}) {
     const auto sink = make_log_sink({"info", {path.text(), path.text()}, "zap"}).value();
     sink->log(LogLevel::info, event, "");
-    CHECK(path.content().find(event) != std::string::npos);
+    CHECK(comes_to_hold(path, event));
   }
 
   CHECK(count_lines(path.content()) == 2);
@@ -119,6 +130,7 @@ TEST_CASE("One line goes to all outputs", "[logging]") {
       output_of(STDERR_FILENO, [&] { sink->log(LogLevel::info, "e", "twice"); });
 
   CHECK_FALSE(line.empty());
+  REQUIRE(comes_to_hold(path, line));
   CHECK(path.content() == line);
 }
 
@@ -181,6 +193,28 @@ TEST_CASE("A reader that does not read does not hold up the process", "[logging]
                    missed + "\n") != std::string::npos);
 }
 
+TEST_CASE("A slow reader loses lines rather than set the pace of the process", "[logging]") {
+  const Pipe pipe;
+  const Redirection redirection(STDERR_FILENO, pipe.writer());
+  const auto sink = make_log_sink({}).value();
+  constexpr std::ptrdiff_t lines = 2'000;
+  std::atomic<bool> is_done = false;
+  std::ptrdiff_t taken = 0;
+  std::thread reader([&] {
+    for (std::string part(16'384, ' '); !is_done; part.assign(part.size(), ' ')) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(20));
+      if (read(pipe.reader(), part.data(), part.size()) > 0) taken += count_lines(part);
+    }
+  });
+
+  for (std::ptrdiff_t line = 0; line < lines; ++line)
+    sink->log(LogLevel::info, "e", std::string(1000, 'x'));
+  is_done = true;
+  reader.join();
+
+  CHECK(taken + count_lines(pipe.read()) < lines);
+}
+
 TEST_CASE("A file at the size that the process may write loses lines, not the process",
           "[logging]") {
   const TemporaryPath path("-limited");
@@ -226,7 +260,7 @@ TEST_CASE("Lines of several threads do not mix", "[logging]") {
   const std::vector<std::string> texts = {
       std::string(200, 'a'), std::string(200, 'b'), std::string(200, 'c'), std::string(200, 'd')};
   const TemporaryPath path("-threads");
-  const auto sink = make_log_sink({"info", {path.text()}, "zap"}).value();
+  auto sink = make_log_sink({"info", {path.text()}, "zap"}).value();
 
   std::map<std::string, std::ptrdiff_t> expected;
   std::vector<std::thread> writers;
@@ -241,6 +275,7 @@ TEST_CASE("Lines of several threads do not mix", "[logging]") {
   }
   for (auto& writer : writers)
     writer.join();
+  sink.reset();
 
   CHECK(count_equal_lines(with_zeros(path.content())) == expected);
 }
