@@ -31,6 +31,7 @@ ApplyPool::ApplyPool(std::size_t threads, std::chrono::microseconds spin)
     : width_(threads), spin_(spin), max_restores_(std::max<std::size_t>(threads, 2) - 1) {
   while (threads_.size() < threads)
     add_thread();
+  add_writer();
 }
 
 void ApplyPool::add_thread() {
@@ -52,13 +53,16 @@ void ApplyPool::tick(std::uint32_t overdue_ticks) {
   }
   admit_restore();
   if (!ready_.empty() && threads_.size() < width_ + overdue_) add_thread();
+  if (++write_ticks_ < overdue_ticks || next_write() == waiting_writes_.end()) return;
+  if (writing_.size() == writers_.size() && writers_.size() < kMostWriters) add_writer();
+  wake_writer();
 }
 
 Result<void> ApplyPool::started() const {
   for (const auto& thread : threads_) {
     if (!thread->started()) return thread->started();
   }
-  return writer_.started();
+  return writers_.front()->started();
 }
 
 void ApplyPool::add(Lane& lane, Job job) {
@@ -143,21 +147,53 @@ void ApplyPool::run(Lane& lane, std::vector<Job>& jobs, std::unique_lock<std::mu
   if (lane.is_closed_) lane_rests_.notify_all();
 }
 
+void ApplyPool::add_writer() {
+  const std::size_t writer = writers_.size();
+  writers_.push_back(std::make_unique<Thread>(
+      "raftkit-save", [this, writer](std::vector<Nudge>&) { serve_writes(writer); }));
+  if (writers_.back()->started()) idle_writers_.push_back(writer);
+}
+
 void ApplyPool::write(Lane& lane, std::function<void()> job) {
-  {
-    const std::lock_guard lock(mutex_);
-    ++lane.writes_;
-  }
-  writer_.add([this, &lane, job = std::move(job)]() mutable {
-    std::unique_lock lock(mutex_);
-    const bool is_wanted = !lane.is_closed_;
-    lock.unlock();
-    if (is_wanted) job();
-    job = nullptr;  // it holds a state of the state machine, which close() must outlast
-    lock.lock();
-    --lane.writes_;
-    lane_rests_.notify_all();
+  add_write({&lane, std::move(job)});
+}
+
+void ApplyPool::add_write(Write write) {
+  const std::lock_guard lock(mutex_);
+  if (write.lane != nullptr) ++write.lane->writes_;
+  waiting_writes_.push_back(std::move(write));
+  if (waiting_writes_.size() == 1 && writing_.empty()) wake_writer();
+}
+
+void ApplyPool::wake_writer() {
+  if (idle_writers_.empty()) return;
+  writers_[idle_writers_.back()]->add({});
+  idle_writers_.pop_back();
+}
+
+std::deque<ApplyPool::Write>::iterator ApplyPool::next_write() {
+  return std::ranges::find_if(waiting_writes_, [this](const Write& write) {
+    return std::ranges::find(writing_, write.lane) == writing_.end();
   });
+}
+
+void ApplyPool::serve_writes(std::size_t writer) {
+  std::unique_lock lock(mutex_);
+  for (auto next = next_write(); next != waiting_writes_.end(); next = next_write()) {
+    Write write = std::move(*next);
+    waiting_writes_.erase(next);
+    writing_.push_back(write.lane);
+    write_ticks_ = 0;
+    const bool is_wanted = write.lane == nullptr || !write.lane->is_closed_;
+    lock.unlock();
+    if (is_wanted) write.job();
+    write.job = nullptr;  // it holds a state of the state machine, which close() must outlast
+    lock.lock();
+    std::erase(writing_, write.lane);
+    if (write.lane != nullptr) --write.lane->writes_;
+    lane_rests_.notify_all();
+  }
+  idle_writers_.push_back(writer);
 }
 
 void ApplyPool::after_writes(Lane& lane, std::function<void()> done) {
@@ -183,7 +219,11 @@ void ApplyPool::close(Lane& lane) {
 void ApplyPool::stop() {
   for (const auto& thread : threads_)
     thread->stop();
-  writer_.stop();
+  std::unique_lock lock(mutex_);
+  const auto dropped = std::exchange(waiting_writes_, {});
+  lock.unlock();
+  for (const auto& writer : writers_)
+    writer->stop();
 }
 
 }  // namespace raftkit::runtime

@@ -23,7 +23,8 @@ namespace raftkit::runtime {
 ///
 /// A lane that has held its thread for long is *overdue*. It then no longer counts as a restore,
 /// and a spare thread takes its place if other lanes are waiting. A pool of one thread has no
-/// spares, because its embedder may rely on one call at a time.
+/// spares, because its embedder may rely on one call at a time. The thread that writes
+/// snapshots gets spares in the same way, because it reads the embedder's SnapshotSource.
 ///
 /// Thread-safe.
 class ApplyPool {
@@ -77,7 +78,7 @@ class ApplyPool {
   /// Calls `done` when the lane's earlier write() jobs have ended, or drops it like one of them.
   void after_writes(Lane& lane, std::function<void()> done);
   /// Runs a long job that belongs to no lane on the writer's thread.
-  void write(std::function<void()> job) { writer_.add(std::move(job)); }
+  void write(std::function<void()> job) { add_write({nullptr, std::move(job)}); }
 
   /// Drops the lane's jobs, and waits for those that are running. Not from one of those.
   void close(Lane& lane);
@@ -86,11 +87,22 @@ class ApplyPool {
 
  private:
   struct Nudge {};
+  struct Write {
+    Lane* lane = nullptr;
+    std::function<void()> job;
+  };
 
   using Thread = base::Worker<Nudge>;
   static constexpr std::size_t kMostSpareThreads = 16;
+  static constexpr std::size_t kMostWriters = 4;
 
   void add_thread();
+  void add_writer();
+  void add_write(Write write);
+  void wake_writer();
+  /// Returns the oldest write whose lane has none running.
+  [[nodiscard]] std::deque<Write>::iterator next_write();
+  void serve_writes(std::size_t writer);
   void admit_restore();
   void serve(std::size_t thread);
   [[nodiscard]] bool may_run_more() const { return running_.size() - overdue_ < width_; }
@@ -110,8 +122,12 @@ class ApplyPool {
   std::size_t restores_ = 0;
   std::vector<std::size_t> idle_threads_;
   bool is_waking_ = false;  // a thread has been woken, and has not looked for a lane yet
+  std::deque<Write> waiting_writes_;
+  std::vector<Lane*> writing_;
+  std::vector<std::size_t> idle_writers_;
+  std::uint32_t write_ticks_ = 0;  // since a write last began
 
-  base::FunctionWorker writer_{"raftkit-save"};
+  std::vector<std::unique_ptr<Thread>> writers_;
   std::vector<std::unique_ptr<Thread>> threads_;  // last: they use the others
 };
 

@@ -118,6 +118,21 @@ TEST_CASE_METHOD(Pool, "Spare threads stand in for lanes that block for long", "
   CHECK(drains(2));
 }
 
+TEST_CASE_METHOD(Pool,
+                 "A snapshot that blocks delays only the writes of its lane",
+                 "[host][pool]") {
+  pool.write(lanes[0], [this] { lanes[0].barrier.pass(); });
+  lanes[0].barrier.await_waiting(1);
+  pool.write(lanes[0], [this] { order.push_back(0); });
+  const auto written = std::make_shared<std::promise<void>>();
+  pool.write(lanes[1], [written] { written->set_value(); });
+
+  pool.tick(1);
+
+  CHECK(written->get_future().wait_for(std::chrono::seconds(30)) == std::future_status::ready);
+  CHECK(order.empty());
+}
+
 TEST_CASE_METHOD(Pool, "An idle lane runs a job on the caller's thread", "[host][pool]") {
   std::thread::id thread;
 
