@@ -136,6 +136,10 @@ def a_witness_serves_monitoring_and_refuses_clients(cluster):
     # The witness's applied index must follow, or KvstoreApplyBacklog would fire.
     committed = status(cluster.client(0))["raftIndex"]
     wait_until("the witness applies", lambda: metric(cluster, WITNESS, "etcd_server_proposals_applied_total") >= committed)
+    for member in (0, 1):
+        cluster.processes[member].send_signal(signal.SIGSTOP)
+        os.waitpid(cluster.processes[member].pid, os.WUNTRACED)
+    same(fetch(f"{url}/health")[0], 503)  # The witness still knows a leader, but gets no answer.
     cluster.kill(0)
     cluster.kill(1)
     wait_until("/health fails", lambda: fetch(f"{url}/health") == (503, '{"health":"false","reason":"RAFT NO LEADER"}'))

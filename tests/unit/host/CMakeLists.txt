@@ -1,5 +1,5 @@
 raftkit_unit_test(host
-  SOURCES faults_test.cpp group_test.cpp hosts.cpp late_snapshot_test.cpp parts.cpp start_test.cpp stop_test.cpp
+  SOURCES faults_test.cpp group_test.cpp hosts.cpp late_snapshot_test.cpp backlog_test.cpp parts.cpp start_test.cpp stop_test.cpp
           workers_test.cpp
   LIBRARIES raftkit_test_support raftkit::runtime raftkit::transport raftkit::storage)
 raftkit_uses_asio(unit_host)

@@ -111,7 +111,7 @@ TEST_CASE("A percent sign or a brace in a line means nothing", "[logging]") {
         }).ends_with("e: 100% {} {0} %s\n"));
 }
 
-TEST_CASE("A file is appended to, and a line is there when write returns", "[logging]") {
+TEST_CASE("A file is appended to, and no line waits in a buffer", "[logging]") {
   const TemporaryPath path("-file");
   for (const auto* const event : {"first", "second"}) {
     const auto sink = make_log_sink({"info", {path.text(), path.text()}, "zap"}).value();
