@@ -135,7 +135,7 @@ def main():
         sys.exit(f"CHECKED in tests/tidy/changes.py must name a commit of this history, but it is {CHECKED}")
     batches = collections.defaultdict(list)
     for file in sorted(unchecked, key=lambda file: file not in changed):
-        batches[compilation.batch(file)].append(file)
+        batches[compilation.batch(file), file in changed].append(file)
 
     def check(batch):
         """Most of the time goes into the headers that they have in common. None: there was no time."""
