@@ -73,6 +73,7 @@ void send(int device, std::span<const std::uint8_t> frame) {
 
 }  // namespace
 
+// NOLINTNEXTLINE(cert-msc51-cpp): each run is to lose the same packets
 Switch::Switch(std::vector<int> devices)
     : devices_(std::move(devices)),
       links_(devices_.size(), std::vector<Link>(devices_.size())),

@@ -58,7 +58,7 @@ class Switch {
   std::vector<std::vector<Link>> links_;
   std::multimap<Clock::time_point, Frame> delayed_;  // the thread's, like what follows
   std::map<std::pair<std::size_t, std::size_t>, Clock::time_point> busy_until_;  // of thin links
-  std::mt19937_64 random_;  // NOLINT(cert-msc32-c, cert-msc51-cpp): the same for each run
+  std::mt19937_64 random_;
   std::atomic<bool> is_stopping_ = false;
   std::thread thread_;  // last: it uses the others
 };
