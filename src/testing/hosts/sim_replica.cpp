@@ -287,9 +287,10 @@ void SimReplica::check_sleep() {
           member(),
           " has slept for two election timeouts under a leader that is none");
 
-  const bool may_campaign =
-      driver().membership()->is_voter(member()) && !driver().is_log_full() && driver().is_idle();
-  ticks_of_silence_ = is_silent && (is_asleep || may_campaign) ? ticks_of_silence_ + 1 : 0;
+  // The election timer stands still while the log is full, also for the ticks missed in sleep.
+  const bool may_campaign = driver().membership()->is_voter(member()) && driver().is_idle();
+  const bool is_counted = is_silent && !driver().is_log_full() && (is_asleep || may_campaign);
+  ticks_of_silence_ = is_counted ? ticks_of_silence_ + 1 : 0;
   require(ticks_of_silence_ <= limit + 1,
           "failover: ",
           member(),
