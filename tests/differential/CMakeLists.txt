@@ -13,7 +13,7 @@ raftkit_test(cluster/differential TIMEOUT 200
   COMMAND $<TARGET_FILE:differential> --server $<TARGET_FILE:kvstore> --seconds 12
           --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/data)
 math(EXPR port "${port} + 4")
-raftkit_test(cluster/differential_auth TIMEOUT 200
+raftkit_test(cluster/differential_auth
   COMMAND $<TARGET_FILE:differential> --server $<TARGET_FILE:kvstore> --auth ${PROJECT_SOURCE_DIR}/docs/auth.md
           --operations 3000 --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/auth.data)
 math(EXPR port "${port} + 4")
