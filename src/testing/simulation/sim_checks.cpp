@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "driver/data_loss.hpp"
 #include "testing/check.hpp"
 
 namespace raftkit::testing {
@@ -231,7 +232,8 @@ void SimChecks::became_durable(NodeId node, const PersistBatch& batch) {
     }
   }
   const auto& hard = batch.hard_state;
-  if (hard && hard->voted_for) oracle_.voted(node, hard->term, *hard->voted_for);
+  if (hard && hard->voted_for && hard->voted_for != driver::kLostDirectory)
+    oracle_.voted(node, hard->term, *hard->voted_for);
 }
 
 void SimChecks::compacted(NodeId id, const SnapshotMeta& snapshot, Index keep_from) {
