@@ -49,7 +49,15 @@ bool begins_at_the_compacted_revision(const Operation& operation, std::int64_t c
   return watch != nullptr && watch->start_revision() == compacted;
 }
 
+bool begins_at_a_negative_revision(const Operation& operation, std::int64_t /*compacted*/) {
+  const auto* watch = std::get_if<etcdserverpb::WatchCreateRequest>(&operation.request);
+  return watch != nullptr && watch->start_revision() < 0;
+}
+
 constexpr std::array kKnown = {
+    KnownDifference{"a watcher from a negative revision on",
+                    "etcd 3.5.30 refuses to create it; kvstore creates it, as etcd 3.4 does",
+                    &begins_at_a_negative_revision},
     KnownDifference{
         "a watcher from the compacted revision on",
         "etcd does not refuse it, and leaves out the deletions of that revision; kvstore "
