@@ -137,6 +137,12 @@ struct NodeOptions {
   /// waits up to five times as long. 0: twice the election timeout, and at least 1 s.
   std::chrono::milliseconds stall_timeout{0};
 
+  /// Large entries are retained only up to this size, or retained_bytes if that is more, even if
+  /// they are fewer than retained_entries. The log therefore holds about snapshot_bytes plus this
+  /// much. For a follower that receives a snapshot, the leader keeps up to 20 times as much while
+  /// it has the disk space.
+  std::uint64_t max_retained_bytes = std::uint64_t{128} << 20;
+
   /// Errors: invalid_option, naming the field, the value and the bound.
   [[nodiscard]] Result<void> validate() const;
 };
@@ -351,6 +357,11 @@ class Node {
         },
         token);
   }
+
+  /// Frees disk space in the background: takes a snapshot and drops the retained log, as the node
+  /// does when its disk is full. A leader keeps what connected followers lack, unless they have
+  /// made no progress since a call at least three election timeouts ago. Threads: any.
+  void shrink_log();
 
   /// Hands leadership to `target`, or to the voter whose log is furthest; completes with
   /// void(error_code) when the new leader is known here. Errors: not_leader · peer_not_found (no

@@ -29,6 +29,9 @@ struct LevelDbLogOptions {
   /// With less than this left on the device, entries are refused with out_of_space: then nothing
   /// has happened yet, and there is room to compact.
   std::uint64_t reserve_bytes = std::uint64_t{32} << 20;
+  /// The directory of the state machine, if it may be on another device. The reserve applies there
+  /// too.
+  std::string state_directory = {};
 };
 
 /// Opens or creates a log in a LevelDB database, on make_leveldb_env(). Every record carries a
@@ -53,8 +56,12 @@ struct WalLogOptions {
   std::size_t window_bytes = std::size_t{1} << 20;
   std::shared_ptr<LogSink> log_sink = null_log_sink();
   /// How many segments that are not needed any more are kept, to be used again: each takes up to
-  /// twice `segment_bytes`.
+  /// twice `segment_bytes`. With a reserve, they are kept only while the device has room for eight
+  /// more.
   std::size_t max_spare_segments = 4;
+  /// The directory of the state machine, if it may be on another device. The reserve applies there
+  /// too.
+  std::string state_directory = {};
 };
 
 /// Opens or creates a write-ahead log: segments that are reserved before they are used, one write

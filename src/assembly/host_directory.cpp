@@ -103,8 +103,9 @@ Result<void> HostDirectory::check_log(const Identity& identity) const {
 Result<HostParts> HostDirectory::open(const Identity& identity, std::uint64_t segment_bytes) const {
   if (auto made = log_place_.make(disk_); !made) return made.error();
   const LogFactory none;
-  auto log_store =
-      wal_.open(disk_, {log_place_.path(wal_), log_, options_.max_wals, none, segment_bytes});
+  LogSettings settings{log_place_.path(wal_), log_, options_.max_wals, none, segment_bytes};
+  if (!options_.wal_dir.empty()) settings.state_directory = options_.data_dir;
+  auto log_store = wal_.open(disk_, settings);
   if (!log_store) return with_remedy(log_store.error(), kReplaceHost);
   Result<void> done;
   if (!identity.is_host) {

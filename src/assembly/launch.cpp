@@ -269,6 +269,8 @@ class Launcher {
   Result<std::unique_ptr<LogStorage>> open_log() {
     assembly::LogSettings settings{
         path_of(*log_kind_), options_.log_sink, options_.member.max_wals, options_.log};
+    if (!options_.member.wal_dir.empty()) settings.state_directory = member_directory();
+    assembly::fit_segments_to_disk(disk_, settings);
     if (is_witness()) assembly::shrink_for_witness(settings);
     return base::no_throw(Errc::storage_failed, [&] {
       return base::not_null(

@@ -1,6 +1,8 @@
 #include "assembly/log_kinds.hpp"
 
+#include <algorithm>
 #include <array>
+#include <bit>
 #include <limits>
 
 #include "raftkit/storage.hpp"
@@ -16,14 +18,17 @@ Opened open_wal(storage::Disk& disk, const LogSettings& settings) {
   options.directory = settings.directory;
   options.log_sink = settings.log_sink;
   options.segment_bytes = settings.segment_bytes;
+  options.state_directory = settings.state_directory;
   options.max_spare_segments =
       settings.max_wals == 0 ? std::numeric_limits<std::size_t>::max() : settings.max_wals;
   return storage::open_wal_log_storage(disk, options);
 }
 
 Opened open_leveldb(storage::Disk& disk, const LogSettings& settings) {
-  return storage::open_leveldb_log_storage(
-      disk, {.directory = settings.directory, .write_buffer_bytes = settings.write_buffer_bytes});
+  return storage::open_leveldb_log_storage(disk,
+                                           {.directory = settings.directory,
+                                            .write_buffer_bytes = settings.write_buffer_bytes,
+                                            .state_directory = settings.state_directory});
 }
 
 Opened open_own(storage::Disk& disk, const LogSettings& settings) {
@@ -53,6 +58,15 @@ const LogKind* find_log_kind(config::LogStorageKind option, const LogFactory& ow
       return &kLogKinds[1];
   }
   return nullptr;
+}
+
+void fit_segments_to_disk(storage::Disk& disk, LogSettings& settings) {
+  constexpr std::uint64_t least_bytes = std::uint64_t{4} << 20;
+  constexpr std::uint64_t segments_per_disk = 16;
+  const auto free = disk.free_bytes(settings.directory.substr(0, settings.directory.rfind('/')));
+  if (!free) return;
+  settings.segment_bytes = std::min(
+      settings.segment_bytes, std::max(least_bytes, std::bit_floor(*free / segments_per_disk)));
 }
 
 }  // namespace raftkit::assembly

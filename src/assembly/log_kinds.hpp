@@ -21,6 +21,7 @@ struct LogSettings {
   const LogFactory& own;       ///< the embedder's; may be empty
   std::uint64_t segment_bytes = storage::WalLogOptions{}.segment_bytes;
   std::size_t write_buffer_bytes = storage::LevelDbLogOptions{}.write_buffer_bytes;
+  std::string state_directory = {};  ///< set only if the log is outside the data directory
 };
 
 struct LogKind {
@@ -32,5 +33,8 @@ struct LogKind {
 [[nodiscard]] std::span<const LogKind> log_kinds();
 /// Returns the type that the options select, or null if there is no such type.
 [[nodiscard]] const LogKind* find_log_kind(config::LogStorageKind option, const LogFactory& own);
+
+/// Chooses small segments for a small disk, because even an empty log occupies two.
+void fit_segments_to_disk(storage::Disk& disk, LogSettings& settings);
 
 }  // namespace raftkit::assembly

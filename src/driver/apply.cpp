@@ -97,6 +97,29 @@ void Driver::snapshot_saved(const SnapshotMeta& snapshot, const Result<void>& ou
   cut_log(snapshot);
 }
 
+void Driver::free_disk() {
+  if (!life_.takes_requests() || snapshot_files_.is_restoring()) return;
+  const RaftStatus now = status();
+  // Members with equal disks fill them together, and then have no room for a snapshot.
+  Index cut = dispatched_.last.index + 1;
+  for (const ProgressStatus& follower : now.progress) {
+    if (is_connected(follower.node) && follower.match + 1 >= now.first)
+      cut = std::min(cut, follower.match + 1);
+  }
+  if (cut <= dispatched_.last.index &&
+      !log_room_.may_spare(cut.value, now_, options_.raft.election_timeout_ticks))
+    cut = dispatched_.last.index + 1;
+  if (snapshotter_.can_begin(cut - 1) &&
+      log_room_.take_snapshot(now_, snapshotter_.bytes_since_attempt()))
+    save_snapshot();
+  if (snapshot_files_.is_saving()) {
+    next_cut_ = cut;
+  } else if (!snapshot_files_.is_busy() && now.first < std::min(cut, offered_.last.index + 1)) {
+    next_cut_ = cut;
+    cut_log(offered_);
+  }
+}
+
 /// Behind the newest snapshot.
 void Driver::cut_log(const SnapshotMeta& newest) {
   const Index snapshot = newest.last.index;

@@ -56,6 +56,9 @@ Driver::Driver(const DriverOptions& options,
       promise_(options.raft.election_timeout_ticks,
                recovered.initial.hard_state.term > kBootstrap.term) {
   writes_.note_changes(recovered.initial.entries, recovered.initial.hard_state.commit);
+  // Otherwise a node that restarts often would never reach snapshot_bytes.
+  if (recovered.applied_bytes > 0)
+    snapshotter_.on_dispatched(recovered.snapshot.last.index + 1, recovered.applied_bytes);
   offer_snapshot(recovered.snapshot);
 }
 
@@ -268,10 +271,7 @@ void Driver::log_is_full(const Error& error) {
   if (life_.is_over() || !log_room_.ran_out()) return;
   ports_.observe(event::LogFull{error.message()});
   ports_.status_changed();
-  if (options_.is_hosted || !log_room_.take_snapshot(now_)) return;
-  snapshotter_.want();
-  maybe_save_snapshot();
-  if (!snapshot_files_.is_saving() && snapshot_files_.newest()) cut_log(*snapshot_files_.newest());
+  if (!options_.is_hosted) free_disk();
 }
 
 void Driver::log_has_room() {

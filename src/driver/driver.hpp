@@ -64,6 +64,7 @@ struct Recovered {
   SnapshotMeta snapshot;  ///< the newest one; followers that are too far behind get it
   EntryId applied_id;     ///< of initial.applied
   std::optional<SnapshotMeta> restore;  ///< the state machine must be brought to this first
+  std::size_t applied_bytes = 0;        ///< of the entries between the snapshot and initial.applied
 };
 
 using TransferHandler = base::UniqueFunction<void(error_code)>;
@@ -99,6 +100,8 @@ class Driver {
   /// Answered with the index of a snapshot that includes state_to_capture(), once the log on disk
   /// starts from that snapshot. Errors: those of state_to_capture() and of saving · overloaded.
   void request_snapshot(SnapshotHandler handler);
+  /// As Node::shrink_log().
+  void free_disk();
   /// Answered when the change is applied here, with an empty result. Errors: those of propose() ·
   /// invalid_argument (it cannot be carried out on what this node knows of the membership) ·
   /// command_too_large (snapshots could not hold the result) ·

@@ -80,6 +80,7 @@ void Driver::settle_transfers() {
 void Driver::tick_without_room() {
   if (now_ % options_.raft.election_timeout_ticks != 0) return;
   if (log_room_.take_attempt()) ports_.try_held();
+  if (!options_.is_hosted) free_disk();
   if (soft_state().role != Role::leader || !life_.takes_requests()) return;
   const RaftStatus status = node_.status();
   const auto target = best_transfer_target();

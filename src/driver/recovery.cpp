@@ -329,6 +329,7 @@ Result<Recovered> recover(LogStorage& log,
   // What the state machine already holds still has to be walked over for the membership as of that
   // index.
   const auto activate = [&](const Entry& entry) -> Result<void> {
+    recovered.applied_bytes += entry.size_bytes();
     if (auto fits = options.role.check(entry); !fits) return fits;
     if (entry.type == EntryType::normal) return {};
     auto after = core::after_entry(initial.membership, entry);

@@ -10,8 +10,23 @@ void Snapshotter::on_dispatched(Index index, std::size_t bytes) {
     marks_.push_back({index, bytes_});
   bytes_ += bytes;
   // One mark beyond the retained bytes is enough to know where they begin.
-  while (marks_.size() > 1 && bytes_ - std::next(marks_.begin())->bytes >= limits_.retained_bytes)
+  constexpr std::size_t most_marks = 65'536;
+  const std::uint64_t needed = most_bytes(kTransferFactor);
+  const std::uint64_t covered =
+      std::max(limits_.retained_bytes, std::min(needed, most_marks * kMarkEvery));
+  while (marks_.size() > 1 && bytes_ - std::next(marks_.begin())->bytes >= covered)
     marks_.pop_front();
+}
+
+Index Snapshotter::begin_of_newest(std::uint64_t bytes) const {
+  const auto found = std::find_if(marks_.rbegin(), marks_.rend(), [&](const Mark& mark) {
+    return bytes_ - mark.bytes >= bytes;
+  });
+  return found == marks_.rend() ? Index{0} : found->index;
+}
+
+std::uint64_t Snapshotter::most_bytes(std::uint64_t factor) const {
+  return saturated_product(factor, std::max(limits_.max_retained_bytes, limits_.retained_bytes));
 }
 
 bool Snapshotter::should_begin(Index dispatched) const {
@@ -70,14 +85,15 @@ Index Snapshotter::keep_from(Index snapshot, Index cut) const {
   };
   // Before the first mark the sizes are not known. Keeping too much for a while is better than
   // sending a snapshot to a follower that misses a few entries.
-  const bool is_known = !marks_.empty() && bytes_ - marks_.front().bytes >= limits_.retained_bytes;
+  const Index marked = begin_of_newest(limits_.retained_bytes);
   const Index by_bytes = limits_.retained_bytes == 0 ? snapshot + 1
-                         : is_known
-                             ? marks_.front().index
+                         : marked != Index{0}
+                             ? marked
                              : before(snapshot + 1, kUnknownFactor * limits_.retained_entries);
   Index keep = std::min(before(snapshot + 1, limits_.retained_entries), by_bytes);
-  keep = std::max(keep, cut);
-  const Index bound = before(snapshot + 1, limits_.transfer_retained_entries);
+  keep = std::max({keep, cut, begin_of_newest(most_bytes(1))});
+  const Index bound = std::max(before(snapshot + 1, limits_.transfer_retained_entries),
+                               begin_of_newest(most_bytes(kTransferFactor)));
   for (const auto& [peer, transfer] : transfers_)
     keep = std::min(keep, std::max(transfer.held + 1, bound));
   return std::min(keep, snapshot + 1);

@@ -35,7 +35,11 @@ class Snapshotter {
     std::uint64_t retained_bytes = 0;
     /// How far a transfer may hold back compaction, until its follower has caught up.
     std::uint64_t transfer_retained_entries = 0;
+    /// Limits what `retained_entries` keeps. A transfer may keep kTransferFactor times as much.
+    std::uint64_t max_retained_bytes = std::uint64_t{128} << 20;
   };
+
+  static constexpr std::uint64_t kTransferFactor = 20;
 
   Snapshotter(Limits limits, Index last_snapshot)
       : limits_(limits), last_snapshot_(last_snapshot) {}
@@ -48,6 +52,7 @@ class Snapshotter {
   /// Whether a requested snapshot that reaches `goal` is needed and can begin now, even if the last
   /// attempt at the same index has failed.
   [[nodiscard]] bool can_begin(Index goal) const { return !is_saving_ && goal > last_snapshot_; }
+  [[nodiscard]] std::uint64_t bytes_since_attempt() const { return bytes_ - bytes_at_attempt_; }
   void begun(Index snapshot);
   /// The next one is due at once, if anything was dispatched since the last one.
   void want() { is_wanted_ = true; }
@@ -92,6 +97,10 @@ class Snapshotter {
   static constexpr std::uint64_t kUnknownFactor = 20;
   static constexpr std::uint32_t kMostIdleCuts = 10;
 
+  /// Returns where the newest `bytes` of the log begin, or 0 if the marks do not reach that far.
+  [[nodiscard]] Index begin_of_newest(std::uint64_t bytes) const;
+  [[nodiscard]] std::uint64_t most_bytes(std::uint64_t factor) const;
+
   Limits limits_;
   Index last_snapshot_;
   Index last_attempt_;
@@ -100,7 +109,7 @@ class Snapshotter {
   bool is_awaited_ = false;
   std::uint64_t bytes_ = 0;  // handed to the state machine since the start
   std::uint64_t bytes_at_attempt_ = 0;
-  std::list<Mark> marks_;  // about one per MiB, covering the retained bytes
+  std::list<Mark> marks_;  // about one per MiB, covering all that may be retained
   std::map<NodeId, Transfer> transfers_;
 };
 

@@ -79,6 +79,7 @@ class Node::Impl final : private hub::GroupPorts,
                     detail::Completion<error_code, Index> done);
   void capture(detail::Completion<error_code, std::unique_ptr<SnapshotSource>> done);
   void snapshot(detail::Completion<error_code, Index> done);
+  void shrink_log();
   void read_index(detail::Completion<error_code, Index> done);
   void transfer_leadership(std::optional<NodeId> target, detail::Completion<error_code> done);
   void read_state(std::function<void()> read, std::function<void(error_code)> done);

@@ -174,12 +174,13 @@ driver::DriverOptions driver_options(const NodeOptions& given, StateMachineKind 
   options.frequent_writes_per_tick =
       1 + static_cast<std::uint32_t>(given.heartbeat_interval.count()) /
               driver::Outgoing::kLongestWaitMilliseconds;
-  options.snapshots = {
-      .snapshot_count = given.snapshot_count,
-      .snapshot_bytes = given.snapshot_bytes,
-      .retained_entries = given.retained_entries,
-      .retained_bytes = given.retained_bytes,
-      .transfer_retained_entries = driver::saturated_product(20, given.snapshot_count)};
+  options.snapshots = {.snapshot_count = given.snapshot_count,
+                       .snapshot_bytes = given.snapshot_bytes,
+                       .retained_entries = given.retained_entries,
+                       .retained_bytes = given.retained_bytes,
+                       .transfer_retained_entries = driver::saturated_product(
+                           driver::Snapshotter::kTransferFactor, given.snapshot_count),
+                       .max_retained_bytes = given.max_retained_bytes};
   return options;
 }
 

@@ -54,6 +54,14 @@ void Node::snapshot(detail::Completion<error_code, Index> done) {
   impl_->snapshot(std::move(done));
 }
 
+void Node::shrink_log() {
+  impl_->shrink_log();
+}
+
+void Node::Impl::shrink_log() {
+  as_request([this] { driver().free_disk(); });
+}
+
 void Node::Impl::wait_applied(Index index,
                               std::chrono::milliseconds timeout,
                               detail::Completion<error_code, Index> done) {

@@ -29,9 +29,20 @@ namespace raftkit::storage {
   const auto room = disk.free_bytes(directory);
   if (!room || *room >= bytes + reserve) return {};
   return Error(Errc::out_of_space,
-               "log in " + directory + ": only " + std::to_string(*room) +
+               directory + ": only " + std::to_string(*room) +
                    " bytes of disk space are free, and " + std::to_string(reserve) +
                    " bytes are kept in reserve: free some disk space");
+}
+
+/// Does the same for the devices of the log and of the state machine. `options` are those of a log.
+/// Errors: as check_room().
+template <class Options>
+[[nodiscard]] Result<void> check_room_to_apply(Disk& disk,
+                                               const Options& options,
+                                               std::uint64_t bytes) {
+  auto room = check_room(disk, options.directory, bytes, options.reserve_bytes);
+  if (!room || options.state_directory.empty()) return room;
+  return check_room(disk, options.state_directory, bytes, options.reserve_bytes);
 }
 
 }  // namespace raftkit::storage

@@ -43,7 +43,7 @@ class LevelDbLogStorage final : public LogStorage {
     if (const auto failure = latch_.first()) return *failure;
     // The reserve is for compaction, which must work when the disk is full, and for LevelDB's own.
     if (const std::uint64_t bytes = entry_bytes(batches); bytes > 0) {
-      auto room = check_room(disk_, options_.directory, bytes, options_.reserve_bytes);
+      auto room = check_room_to_apply(disk_, options_, bytes);
       if (!room) return room;
     }
     Groups changed;

@@ -190,9 +190,7 @@ Result<void> SegmentChain::free_segments() {
 
 Result<void> SegmentChain::check_reserve() {
   if (options_.reserve_bytes == 0) return {};
-  const auto check = [this] {
-    return check_room(disk_, options_.directory, 0, options_.reserve_bytes);
-  };
+  const auto check = [this] { return check_room_to_apply(disk_, options_, 0); };
   if (auto room = check(); room) return room;
   supply_.give_up_spares();
   return check();

@@ -14,8 +14,9 @@ void Supply::retire(std::shared_ptr<const Segment> segment) {
   const bool is_read = segment.use_count() > 1;
   const bool is_usual = segment->size() >= segment_bytes_ && segment->size() / 2 <= usual_bytes_;
   const std::string spare = path + std::string(kUnfinished);
-  if (is_read || !is_usual || spares_.size() >= max_spares_ || !check_reserve(0) ||
-      !disk_.rename(path, spare)) {
+  constexpr std::uint64_t plenty = 8;
+  if (is_read || !is_usual || spares_.size() >= max_spares_ ||
+      !check_reserve(plenty * segment_bytes_) || !disk_.rename(path, spare)) {
     static_cast<void>(disk_.remove_file(path));
     return;
   }

@@ -187,6 +187,40 @@ TEST_CASE("The log is not cut behind a snapshot that is on its way to a follower
   CHECK(snapshotter.keep_from(Index{100}) == expected);
 }
 
+TEST_CASE("Large entries are retained only up to a size, also for a transfer", "[driver]") {
+  constexpr std::size_t kMiB = std::size_t{1} << 20;
+  driver::Snapshotter snapshotter({.snapshot_count = 10,
+                                   .snapshot_bytes = 1000 * kMiB,
+                                   .retained_entries = 5000,
+                                   .retained_bytes = kMiB,
+                                   .transfer_retained_entries = 5000,
+                                   .max_retained_bytes = 4 * kMiB},
+                                  Index{0});
+  for (std::uint64_t i = 1; i <= 100; ++i)
+    snapshotter.on_dispatched(Index{i}, kMiB);
+
+  CHECK(snapshotter.keep_from(Index{100}) == Index{97});
+  snapshotter.transfer_started(NodeId{2}, Index{1});
+  CHECK(snapshotter.keep_from(Index{100}) == Index{21});
+}
+
+TEST_CASE("A leader that frees its disk waits a little for a follower", "[driver]") {
+  DriverGroup group(every_ten_entries());
+  group.elect(1);
+  const Index held = group.node(1).status().last;
+  group.hold(3, Port::disk);
+  propose_many(group, 2);
+
+  group.node(1).free_disk();
+  group.settle();
+  CHECK(group.node(1).status().first == held + 1);
+
+  group.tick(1, 40);
+  group.node(1).free_disk();
+  group.settle();
+  CHECK(group.node(1).status().first == group.node(1).status().last + 1);
+}
+
 TEST_CASE("The tail that is kept is the larger of so many entries and so many bytes", "[driver]") {
   constexpr std::size_t kMiB = std::size_t{1} << 20;
   driver::Snapshotter snapshotter({.snapshot_count = 10,
@@ -503,7 +537,7 @@ TEST_CASE("A full log waits for nobody", "[driver]") {
   group.node(1).log_is_full(Errc::out_of_space);
   group.settle();
 
-  CHECK(group.node(1).status().last - group.node(1).status().first < 20);
+  CHECK(group.node(1).status().first == group.node(1).status().last + 1);
 }
 
 TEST_CASE("A follower that has gone after its snapshot does not hold the log", "[driver]") {
