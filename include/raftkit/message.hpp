@@ -94,6 +94,7 @@ struct HeartbeatResponse {
 /// "Install this state": the content travels beside the message, on its own connection.
 struct SnapshotRequest {
   SnapshotMeta snapshot;
+  std::uint64_t state_bytes = 0;  ///< SnapshotSource::state_bytes(); a transport may drop it
   friend bool operator==(const SnapshotRequest&, const SnapshotRequest&) = default;
 };
 

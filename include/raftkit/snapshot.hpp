@@ -38,6 +38,11 @@ class SnapshotSource {
   /// so that no timeout applies to it. read() reports its errors, and must also work without it.
   [[nodiscard]] virtual bool is_prepared() const { return true; }
   virtual void prepare() {}
+
+  /// An estimate of the disk space that the state takes, or 0 if it is unknown. With it, a follower
+  /// that lacks the space refuses the snapshot before the transfer instead of during it. It must
+  /// not block.
+  [[nodiscard]] virtual std::uint64_t state_bytes() const { return 0; }
 };
 
 /// Content to be written once, front to back; destroyed before commit() it leaves nothing behind.
@@ -81,6 +86,10 @@ class SnapshotStore {
 
   /// Removes it, if it is there; durable on return. Errors: io_error.
   [[nodiscard]] virtual Result<void> remove(EntryId last) = 0;
+
+  /// The free disk space for further snapshots. After an error, which is the default, the node
+  /// receives snapshots without checking that they fit.
+  [[nodiscard]] virtual Result<std::uint64_t> free_bytes() { return Errc::not_supported; }
 };
 
 }  // namespace raftkit

@@ -54,9 +54,8 @@ class Snapshotter {
   [[nodiscard]] bool can_begin(Index goal) const { return !is_saving_ && goal > last_snapshot_; }
   [[nodiscard]] std::uint64_t bytes_since_attempt() const { return bytes_ - bytes_at_attempt_; }
   void begun(Index snapshot);
-  /// The next one is due at once, if anything was dispatched since the last one.
-  void want() { is_wanted_ = true; }
-  /// As want(), for a follower that cannot catch up until a snapshot has been saved.
+  /// The next one is due at once, if anything was dispatched since the last one: a follower cannot
+  /// catch up without it.
   void await() { is_wanted_ = is_awaited_ = true; }
   [[nodiscard]] bool is_awaited() const { return is_awaited_; }
   /// The next attempt is due as far from this one as it would be from a success.

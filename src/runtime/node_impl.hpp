@@ -186,6 +186,7 @@ class Node::Impl final : private hub::GroupPorts,
   const std::size_t max_command_bytes_;
   const bool applies_on_strand_;
   const bool is_witness_;
+  const bool restores_by_copy_;  // the state machine writes a snapshot to the disk once more
   runtime::GroupLog log_;
   StateMachine& state_machine_;
   std::unique_ptr<SnapshotStore> snapshots_;

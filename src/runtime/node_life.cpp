@@ -8,6 +8,7 @@
 #include "driver/recovery.hpp"
 #include "runtime/driver_options.hpp"
 #include "runtime/node_impl.hpp"
+#include "runtime/snapshot_room.hpp"
 
 namespace raftkit {
 
@@ -89,6 +90,8 @@ Node::Impl::Impl(std::shared_ptr<runtime::Engine> engine,
       max_command_bytes_(options.max_command_bytes),
       applies_on_strand_(options.apply_on_strand),
       is_witness_(options.self.is_witness),
+      restores_by_copy_(parts.kind == StateMachineKind::on_disk &&
+                        (engine_->is_shared() || !runtime::takes_files_over(parts.state_machine))),
       log_(engine_->log_sink(), engine_->is_shared() ? std::optional(group) : std::nullopt),
       state_machine_(parts.state_machine),
       snapshots_(std::move(parts.snapshots)),

@@ -1,6 +1,7 @@
 // What the driver of a group asks for, and what its state machine and the transport report.
 #include "base/no_throw.hpp"
 #include "runtime/node_impl.hpp"
+#include "runtime/snapshot_room.hpp"
 
 namespace raftkit {
 
@@ -75,8 +76,10 @@ void Node::Impl::send_snapshot(Envelope request, const SnapshotMeta& current) {
 }
 
 void Node::Impl::on_captured(Envelope request, Result<std::unique_ptr<SnapshotSource>> source) {
-  auto guarded =
-      no_throw(Errc::state_machine_failed, [&] { return gate_->guard(std::move(source)); });
+  auto guarded = no_throw(Errc::state_machine_failed, [&] {
+    if (source) std::get<SnapshotRequest>(request.message).state_bytes = (*source)->state_bytes();
+    return gate_->guard(std::move(source));
+  });
   in_strand([this, request = std::move(request), guarded = std::move(guarded)]() mutable {
     send_captured(std::move(request), std::move(guarded));
   });
@@ -134,9 +137,17 @@ Result<std::unique_ptr<SnapshotSink>> Node::Impl::accept_snapshot(const Envelope
            "receiving a snapshot",
            {{"from", to_string(hub::sender_of(envelope))},
             {"index", to_string(request->snapshot.last.index)}});
+  const auto on_no_space = [this, weak = weak_from_this()](const Error& error) {
+    log_.log(LogLevel::error,
+             "snapshot_no_space",
+             "this member cannot catch up, and waits for disk space: " + error.message());
+    // The node must not end on a thread of the transport, so only the strand may own it.
+    engine_->in_strand({nullptr, [weak] {
+                          if (const auto self = weak.lock()) self->shrink_log();
+                        }});
+  };
   const auto create = [&] {
-    return base::not_null(
-        Errc::io_error, "SnapshotStore::create", snapshots_->create(request->snapshot));
+    return runtime::create_if_room(*snapshots_, *request, restores_by_copy_, on_no_space);
   };
   return no_throw(Errc::io_error,
                   [&] { return gate_->guard(request->snapshot.last, create, std::move(slot)); });

@@ -132,6 +132,7 @@ class SessionSource final : public SnapshotSource {
         table_(table.sessions(), table.cluster_time(), meta_.last.index) {}
 
   [[nodiscard]] const SnapshotMeta& meta() const override { return meta_; }
+  [[nodiscard]] std::uint64_t state_bytes() const override { return content_->state_bytes(); }
   [[nodiscard]] Result<std::size_t> read(std::span<std::byte> buffer) override {
     if (buffer.empty()) return std::size_t{0};
     if (const std::size_t count = table_.read(buffer); count > 0) return count;

@@ -170,7 +170,8 @@ class Reader {
     auto membership = decode_membership(Bytes::copy_of(in.membership()));
     if (!membership) return std::move(membership).error();
     return Message(SnapshotRequest{{entry_id(in.last_term(), in.last_index()),
-                                    std::make_shared<const Membership>(*std::move(membership))}});
+                                    std::make_shared<const Membership>(*std::move(membership))},
+                                   in.state_bytes()});
   }
 
   Result<Message> propose_request(const proto::ProposeRequest& in) const {

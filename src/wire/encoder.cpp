@@ -87,6 +87,7 @@ struct Filler {
     auto& message = *out.mutable_snapshot_request();
     message.set_last_term(request.snapshot.last.term.value);
     message.set_last_index(request.snapshot.last.index.value);
+    message.set_state_bytes(request.state_bytes);
     const Bytes membership = raftkit::encode(*request.snapshot.membership);
     message.set_membership(membership.data(), membership.size());
   }

@@ -46,6 +46,8 @@ class LazySnapshotStore final : public SnapshotStore {
                  root_.snapshots_of(group_) + " holds no snapshot " + to_string(last));
   }
 
+  Result<std::uint64_t> free_bytes() override { return root_.disk.free_bytes(root_.directory); }
+
   Result<void> remove(EntryId last) override {
     SnapshotStore* const store = files();
     return store == nullptr ? Result<void>() : store->remove(last);

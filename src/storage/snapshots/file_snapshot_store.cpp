@@ -15,6 +15,7 @@ class FileSource final : public SnapshotSource {
   explicit FileSource(SnapshotFileReader reader) : reader_(std::move(reader)) {}
 
   [[nodiscard]] const SnapshotMeta& meta() const override { return reader_.meta(); }
+  [[nodiscard]] std::uint64_t state_bytes() const override { return reader_.content_bytes(); }
   Result<std::size_t> read(std::span<std::byte> buffer) override { return reader_.read(buffer); }
 
  private:
@@ -118,6 +119,8 @@ class FileSnapshotStore final : public SnapshotStore {
     if (!reader) return std::move(reader).error();
     return std::make_unique<FileSource>(*std::move(reader));
   }
+
+  Result<std::uint64_t> free_bytes() override { return disk_.free_bytes(directory_); }
 
   Result<void> remove(EntryId last) override {
     auto removed = disk_.remove_file(path_of(snapshot_file_name(last)));

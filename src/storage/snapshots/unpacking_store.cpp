@@ -220,6 +220,8 @@ class UnpackingStore final : public SnapshotStore {
 
   Result<std::unique_ptr<SnapshotSource>> open(EntryId last) override { return trees_->open(last); }
 
+  Result<std::uint64_t> free_bytes() override { return trees_->index().free_bytes(); }
+
   Result<void> remove(EntryId last) override {
     auto removed = trees_->index().remove(last);
     if (removed) (void)trees_->remove_unused();  // A later call removes what this one leaves.

@@ -563,13 +563,13 @@ TEST_CASE("A snapshot that is wanted is due at once, and once", "[driver][snapsh
                                   Index{1});
   snapshotter.on_dispatched(Index{2}, 20);
   REQUIRE_FALSE(snapshotter.should_begin(Index{2}));
-  snapshotter.want();
+  snapshotter.await();
   CHECK(snapshotter.should_begin(Index{2}));
 
   snapshotter.begun(Index{2});
   // While one is being saved another one is asked for: it comes afterwards.
   snapshotter.on_dispatched(Index{3}, 20);
-  snapshotter.want();
+  snapshotter.await();
   CHECK_FALSE(snapshotter.should_begin(Index{3}));
   snapshotter.saved(Index{2});
   CHECK(snapshotter.should_begin(Index{3}));

@@ -189,6 +189,48 @@ void old_members_return(Deployment& group, Setup& setup) {
   CHECK(group.machine(0).text() == "new");
 }
 
+/// Its snapshots claim more space than any disk has.
+class HugeMachine final : public StateMachine {
+ public:
+  void apply(std::span<const Command> /*commands*/,
+             EntryId /*last*/,
+             std::span<Bytes> /*results*/) override {}
+  [[nodiscard]] StateMachineKind kind() const override { return StateMachineKind::on_disk; }
+  Result<Index> applied_index() override { return Index{0}; }
+  void async_sync(std::function<void(Result<Index>)> done) override { done(Index{1'000'000}); }
+  Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override {
+    return std::make_unique<Source>(meta);
+  }
+
+ private:
+  class Source final : public SnapshotSource {
+   public:
+    explicit Source(SnapshotMeta meta) : meta_(std::move(meta)) {}
+    [[nodiscard]] const SnapshotMeta& meta() const override { return meta_; }
+    [[nodiscard]] std::uint64_t state_bytes() const override { return ~std::uint64_t{0}; }
+    Result<std::size_t> read(std::span<std::byte> /*buffer*/) override { return std::size_t{0}; }
+
+   private:
+    SnapshotMeta meta_;
+  };
+};
+
+void snapshot_is_too_large(Deployment& group, Setup& setup) {
+  setup.machine = [] { return std::make_unique<HugeMachine>(); };
+  setup.tune = [](NodeOptions& options) { options.retained_entries = options.retained_bytes = 0; };
+  for (const std::size_t member : {0U, 1U})
+    REQUIRE(group.start(member, setup));
+  for (const std::size_t member : {0U, 1U}) {
+    REQUIRE(group.commits(member, "a"));
+    REQUIRE_FALSE(outcome_of([&](auto done) { group.node(member).async_snapshot(done); }));
+  }
+
+  REQUIRE(group.start(2, setup));
+
+  CHECK(eventually([&] { return group.events(2).has("snapshot_no_space"); }));
+  CHECK_FALSE(group.node(2).status().failure);
+}
+
 void callbacks_throw(Deployment& group, Setup& setup) {
   setup.log = std::make_shared<Throwing>();
   setup.metrics = std::make_shared<Throwing>();
@@ -328,6 +370,7 @@ TEST_CASE("Every guard holds on every path", "[guards]") {
        {Path::node, Path::launch}},
       {"a member that has lost entries stops for good", old_copy_is_started, true},
       {"a forced group ignores its old members", old_members_return, true, {Path::node}},
+      {"a snapshot that does not fit is refused", snapshot_is_too_large, false},
       {"no callback's exception escapes", callbacks_throw, true},
       {"kind() must agree with applied_index()", kind_contradicts_index, false},
       {"a seed is checked before it is stored", seed_is_corrected, false, {Path::node}},

@@ -1,5 +1,5 @@
 set(sources driver_options_test.cpp extremes_test.cpp first_start_test.cpp launch_test.cpp limits_test.cpp members_test.cpp node_requests_test.cpp node_test.cpp program_test.cpp requests_test.cpp session_test.cpp
-            slow_world_test.cpp transport_test.cpp worker_test.cpp)
+            slow_world_test.cpp snapshot_room_test.cpp transport_test.cpp worker_test.cpp)
 raftkit_unit_test(runtime
   SOURCES ${sources}
   LIBRARIES raftkit_test_support raftkit::assembly raftkit::prometheus raftkit::runtime raftkit::transport
