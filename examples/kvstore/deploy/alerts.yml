@@ -158,6 +158,28 @@ groups:
           summary: On {{ $labels.instance }}, {{ $value | printf "%.1f" }} proposals fail per second.
           description: Look for leader changes, a full disk or overload.
 
+      - alert: KvstoreAlarmRaised
+        expr: etcd_debugging_server_alarms{job=~"kvstore.*"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The member {{ $labels.instance }} has the alarm {{ $labels.alarm_type }}.
+          description: Its log names the cause, and troubleshooting.md has the remedy.
+
+      # A snapshot from the leader needs twice the size of the store.
+      - alert: KvstoreDiskSpaceLow
+        expr: |
+          kvstore_disk_free_bytes{job=~"kvstore.*"} < 256 * 1024 * 1024
+          or kvstore_disk_free_bytes{job=~"kvstore.*", directory="data"}
+            < ignoring (directory) group_left 2 * etcd_mvcc_db_total_size_in_use_in_bytes{job=~"kvstore.*"}
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The {{ $labels.directory }} disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left.
+          description: The member could not catch up from a snapshot, or will soon refuse puts. Compact, or enlarge the disk.
+
       - alert: KvstoreRequestsFailing
         expr: |
           sum by (job, instance) (rate(grpc_server_handled_total{job=~"kvstore.*", grpc_type="unary",

@@ -3,6 +3,8 @@
 #include <limits>
 #include <sstream>
 
+#include "rpc/alarms.hpp"
+
 namespace kvstore {
 
 namespace {
@@ -93,6 +95,18 @@ void add_identity_metrics(raftkit::Metrics& metrics,
 void add_member_metrics(raftkit::Metrics& metrics, const ServiceContext& context) {
   add_identity_metrics(metrics, context.replica, context.version);
   add_store(metrics, context);
+  const std::uint64_t self = context.replica.status().id.value;
+  for (const auto kind : {etcdserverpb::NOSPACE, etcdserverpb::CORRUPT}) {
+    metrics.gauge(
+        {"etcd_debugging_server_alarms",
+         "1 while an alarm names this member or no member, and 0 otherwise.",
+         {{"server_id", hexadecimal(self)}, {"alarm_type", etcdserverpb::AlarmType_Name(kind)}}},
+        [&context, self, kind] {
+          const mvcc::Alarms alarms = alarms_of(context);
+          return alarms.contains({self, kind}) || alarms.contains({kNoMemberNamed, kind}) ? 1.0
+                                                                                          : 0.0;
+        });
+  }
 }
 
 void add_metric_sources(raftkit::Metrics& metrics, const MetricSources& sources) {
@@ -132,6 +146,23 @@ void add_metric_sources(raftkit::Metrics& metrics, const MetricSources& sources)
                   sources.health_successes);
   metrics.counter({"etcd_server_health_failures", "The total number of failed health checks"},
                   sources.health_failures);
+}
+
+void add_disk_metrics(raftkit::Metrics& metrics,
+                      raftkit::storage::Disk& disk,
+                      const raftkit::config::MemberOptions& member) {
+  const auto add = [&](const char* label, const std::string& directory) {
+    metrics.gauge({"kvstore_disk_free_bytes",
+                   "The free space on the disk of a directory.",
+                   {{"directory", label}}},
+                  [&disk, directory] {
+                    const auto free = disk.free_bytes(directory);
+                    return free ? static_cast<double>(*free)
+                                : std::numeric_limits<double>::quiet_NaN();
+                  });
+  };
+  add("data", member.data_dir);
+  if (!member.wal_dir.empty()) add("wal", member.wal_dir);
 }
 
 }  // namespace kvstore

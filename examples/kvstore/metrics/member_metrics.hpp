@@ -3,6 +3,8 @@
 
 #include <string>
 
+#include "raftkit/config_member.hpp"
+#include "raftkit/disk.hpp"
 #include "raftkit/prometheus.hpp"
 
 #include "rpc/service_context.hpp"
@@ -44,5 +46,10 @@ void add_identity_metrics(raftkit::Metrics& metrics,
 /// Adds the identity and the metrics of the store. `context` must outlive the metrics.
 void add_member_metrics(raftkit::Metrics& metrics, const ServiceContext& context);
 void add_metric_sources(raftkit::Metrics& metrics, const MetricSources& sources);
+
+/// Adds the free disk space of the data directory and of --wal-dir. `disk` must outlive `metrics`.
+void add_disk_metrics(raftkit::Metrics& metrics,
+                      raftkit::storage::Disk& disk,
+                      const raftkit::config::MemberOptions& member);
 
 }  // namespace kvstore

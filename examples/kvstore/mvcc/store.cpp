@@ -289,6 +289,10 @@ Result<bool> Store::take_step() {
   const auto now = view();
   const bool has_deletions = !now->position().deletions.empty();
   if (!has_deletions && key_counts_->is_complete()) return false;
+  if (has_deletions && now->position().deletions.front().revision > now->compacted()) {
+    const auto free = disk_.free_bytes(options_.directory);
+    if (free && *free < options_.least_free_bytes) return false;
+  }
   if (auto usable = check_no_failed_writer(); !usable) return usable.error();
   Writer writer = begin();
   if (auto done = has_deletions ? writer.carry_out_deletion() : writer.count_more(); !done) {

@@ -39,6 +39,9 @@ struct StoreOptions {
   std::size_t key_cache_bytes = std::size_t{8} << 20;               ///< for KeyCache
   /// A store or snapshot at a higher feature level is refused.
   std::uint32_t newest_level = kFirstGuardedLevel;
+  /// With less free disk space, a large deletion is carried out only after it has been compacted.
+  /// Before that, it would copy its values into the history.
+  std::uint64_t least_free_bytes = 0;
 };
 
 /// The database lives in DIRECTORY/db-N; the file DIRECTORY/current names it, so that another one

@@ -26,11 +26,14 @@ void list(const ServiceContext& context, AlarmCall& call) {
   call.finish_without_header();
 }
 
-/// The alarm that this member reports while it has no disk space for its log. It is not replicated,
-/// because the log accepts no entries then.
-std::optional<Alarm> full_log_alarm(const raftkit::NodeStatus& status) {
-  if (!status.log_full) return std::nullopt;
-  return Alarm{status.id.value, etcdserverpb::NOSPACE};
+/// The alarms for full disks. They are not replicated, because the log may accept no entries.
+Alarms disk_alarms(const ServiceContext& context) {
+  Alarms alarms;
+  if (const raftkit::NodeStatus status = context.replica.status(); status.log_full)
+    alarms.insert({status.id.value, etcdserverpb::NOSPACE});
+  for (const std::uint64_t member : context.quota->full_disks())
+    alarms.insert({member, etcdserverpb::NOSPACE});
+  return alarms;
 }
 
 void change(const ServiceContext& context, const std::shared_ptr<AlarmCall>& call) {
@@ -42,8 +45,7 @@ void change(const ServiceContext& context, const std::shared_ptr<AlarmCall>& cal
   *command.mutable_alarm() = call->request;
   propose(context, command, call, [&context, call] {
     const AlarmRequest& request = call->request;
-    const bool is_found =
-        full_log_alarm(context.replica.status()) == Alarm{request.memberid(), request.alarm()};
+    const bool is_found = disk_alarms(context).contains({request.memberid(), request.alarm()});
     if (request.action() == AlarmRequest::DEACTIVATE && is_found)
       return call->finish({StatusCode::failed_precondition,
                            "kvstore: this NOSPACE alarm cannot be disarmed; it clears "
@@ -56,7 +58,7 @@ void change(const ServiceContext& context, const std::shared_ptr<AlarmCall>& cal
 
 Alarms alarms_of(const ServiceContext& context) {
   Alarms alarms = context.state_machine.alarms();
-  if (const auto full = full_log_alarm(context.replica.status())) alarms.insert(*full);
+  alarms.merge(disk_alarms(context));
   return alarms;
 }
 

@@ -16,7 +16,7 @@ using AlarmCall = UnaryCall<etcdserverpb::AlarmRequest, etcdserverpb::AlarmRespo
 /// The member ID of a CORRUPT alarm when no majority tells which member's data are wrong.
 inline constexpr std::uint64_t kNoMemberNamed = 0;
 
-/// Returns the replicated alarms, plus NOSPACE while this member has no disk space for its log.
+/// Returns the replicated alarms, plus those that this member derives from the state of the disks.
 [[nodiscard]] mvcc::Alarms alarms_of(const ServiceContext& context);
 /// Whether the CORRUPT alarm is raised for this member.
 [[nodiscard]] bool is_named_corrupt(const ServiceContext& context);

@@ -5,6 +5,7 @@
 
 #include "auth/permissions.hpp"
 #include "state_machine/features.hpp"
+#include "state_machine/space.hpp"
 
 namespace kvstore {
 
@@ -20,6 +21,12 @@ void submit(const ServiceContext& context,
             Replica::ProposeDone done) {
   auth::set_proposer(command, caller);
   Replica& replica = context.replica;
+  if (const auto full = context.quota->full_disks(); !full.empty() && takes_space(command)) {
+    const bool is_own = std::ranges::count(full, replica.status().id.value) > 0;
+    return done(is_own ? make_error_code(raftkit::Errc::out_of_space)
+                       : make_error(RequestError::no_space).code(),
+                {});
+  }
   const Level needed = level_needed(command);
   const bool has_limits = command.has_delete_range() || command.has_txn();
   if (needed == Level::first_release && !has_limits)

@@ -5,6 +5,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
+#include <mutex>
+#include <vector>
 
 namespace kvstore {
 
@@ -36,6 +38,17 @@ class Quota {
   [[nodiscard]] bool is_newly_full() { return !is_full_.exchange(true); }
   [[nodiscard]] std::uint64_t most_bytes() const { return most_bytes_; }
 
+  /// The IDs of the members whose full disks keep this member from taking puts. DiskGuard sets
+  /// them.
+  [[nodiscard]] std::vector<std::uint64_t> full_disks() const {
+    const std::lock_guard lock(mutex_);
+    return full_disks_;
+  }
+  void set_full_disks(std::vector<std::uint64_t> members) {
+    const std::lock_guard lock(mutex_);
+    full_disks_ = std::move(members);
+  }
+
  private:
   static constexpr std::uint64_t kParts = 8;
 
@@ -43,6 +56,8 @@ class Quota {
   std::atomic<bool> is_full_ = false;
   // Bytes that may be written before the next measurement.
   std::atomic<std::int64_t> allowance_ = 0;
+  mutable std::mutex mutex_;  // guards full_disks_
+  std::vector<std::uint64_t> full_disks_;
 };
 
 }  // namespace kvstore

@@ -41,6 +41,8 @@ class Replica {
     done(raftkit::Errc::not_supported, nullptr);
   }
   [[nodiscard]] virtual raftkit::NodeStatus status() const = 0;
+  /// Node::shrink_log.
+  virtual void shrink_log() {}
 };
 
 /// Hands everything to `node`, which must outlive it.
@@ -65,6 +67,7 @@ class NodeReplica final : public Replica {
     node_.async_change_membership(std::move(change), std::move(done));
   }
   [[nodiscard]] raftkit::NodeStatus status() const override { return node_.status(); }
+  void shrink_log() override { node_.shrink_log(); }
 
  private:
   raftkit::Node& node_;

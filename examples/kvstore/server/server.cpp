@@ -14,6 +14,7 @@
 #include "maintenance/hash_exchange.hpp"
 #include "maintenance/hash_page.hpp"
 #include "maintenance/peer_version.hpp"
+#include "metrics/member_metrics.hpp"
 #include "metrics/raft_metrics.hpp"
 #include "metrics/slow_operation_log.hpp"
 #include "platform/service_manager.hpp"
@@ -40,6 +41,8 @@ constexpr std::chrono::seconds kStopTimeout{10};
 
 // Some 10,000 puts. A follower that is further behind is served from the disk.
 constexpr std::size_t kLogWindowBytes = std::size_t{4} << 20;
+// Twice what the Raft log leaves free, so that it still takes the compaction.
+constexpr std::uint64_t kFreeBytesForHistory = std::uint64_t{64} << 20;
 
 std::shared_ptr<Quota> make_quota(const ServerOptions& options) {
   const std::int64_t bytes = options.quota_backend_bytes;
@@ -107,11 +110,13 @@ class Server {
   }
 
   Result<std::unique_ptr<raftkit::StateMachine>> open_state(const raftkit::StateMachineHome& home) {
+    disk_reserve().release_if_full();
     mvcc::StoreOptions options;
     options.directory = home.directory;
     options.database.values.convert_below_bytes = make_quota(options_)->most_bytes() / 4 * 3;
     options.disk = home.disk;
     options.must_exist = !home.is_first_start;
+    options.least_free_bytes = kFreeBytesForHistory;
     options.log = log_;
     auto opened = KvStateMachine::open(options);
     if (!opened) return std::move(opened).error();
@@ -120,6 +125,10 @@ class Server {
     if (!lessor) return std::move(lessor).error();
     lessor_ = *std::move(lessor);
     return std::unique_ptr<raftkit::StateMachine>(*std::move(opened));
+  }
+
+  [[nodiscard]] DiskReserve disk_reserve() const {
+    return {*disk_, options_.member.data_dir + "/member"};
   }
 
   lease::LessorOptions lessor_options() {
@@ -152,6 +161,8 @@ class Server {
     SnapshotScratch scratch = {instance_->data_directory() + "/member/backup.tmp", disk_.get()};
     services_ = std::make_unique<Services>(io_, std::move(context), lessor_, std::move(scratch));
     services_->methods().set_connection_rules(options_.connections);
+    services_->guard_disk(io_, disk_reserve());
+    add_disk_metrics(metrics_, *disk_, options_.member);
     monitoring_ = std::make_unique<Monitoring>(io_, metrics_, *services_);
     log_slow_calls(services_->methods(), options_.warning_request_duration, log_);
     const auto ask = [this](const raftkit::Member& member, std::int64_t revision, HashKvDone done) {
@@ -167,7 +178,11 @@ class Server {
       if (exit_status_ == 0) exit_status_ = report_failure(*log_, *status.failure);
       return stop(0);
     }
-    if (is_stopping_ || !status.published || std::exchange(is_ready_, true)) return;
+    // With a full disk the member cannot publish itself, but it can serve what it has.
+    const raftkit::Member* self = status.membership->find(status.id);
+    const bool serves_reads = status.log_full && self != nullptr && has_started(*self);
+    if (is_stopping_ || !(status.published || serves_reads) || std::exchange(is_ready_, true))
+      return;
     if (!options_.initial_corrupt_check) return serve();
     check_->compare([this](const Result<mvcc::Agreement>& agreement) {
       if (is_stopping_) return;

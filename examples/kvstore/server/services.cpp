@@ -92,6 +92,7 @@ void Services::on_status(const raftkit::NodeStatus& status) {
   lease_expiry_.on_status(status);
   if (is_stopped_) return;
   checkpointer_.on_status(status);
+  if (disk_guard_ && status.log_full) disk_guard_->check();
   // The others try at their next tick, if the leader runs a release that records no level.
   if (status.role == raftkit::Role::leader) level_raiser_.check();
 }
@@ -109,6 +110,7 @@ void Services::tick() {
     snapshots_.tick(now);
     level_raiser_.check();
     quota_check_.tick();
+    if (disk_guard_) disk_guard_->check();
     tick();
   });
 }
@@ -127,6 +129,9 @@ void Services::answer(raftkit::NodeId from,
       return reply(encode(hash_responder_.answer(from, asked.hash())));
     case MemberRequest::kProgress:
       return reply(answer_progress_poll(context_.replica));
+    case MemberRequest::kDiskFull:
+      if (disk_guard_) disk_guard_->on_notice(from);
+      return reply(raftkit::Bytes());
     case MemberRequest::REQUEST_NOT_SET:  // of a later version
       return reply(raftkit::Errc::not_supported);
   }

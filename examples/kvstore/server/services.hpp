@@ -2,8 +2,10 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "grpc/methods.hpp"
+#include "maintenance/disk_guard.hpp"
 #include "maintenance/feature_level.hpp"
 #include "maintenance/hash_exchange.hpp"
 #include "maintenance/quarantine.hpp"
@@ -34,6 +36,11 @@ class Services {
   [[nodiscard]] const Methods& methods() const { return methods_; }
   [[nodiscard]] Methods& methods() { return methods_; }
 
+  /// Starts the DiskGuard.
+  void guard_disk(boost::asio::io_context& io, DiskReserve reserve) {
+    disk_guard_.emplace(io, context_, std::move(reserve));
+  }
+
   /// To be called for each change of leader or membership.
   void on_status(const raftkit::NodeStatus& status);
   /// To be called when the lessor has a lease that expires earlier than all others.
@@ -56,6 +63,7 @@ class Services {
   AccessGuard access_guard_;
   LevelRaiser level_raiser_;
   QuotaCheck quota_check_;
+  std::optional<DiskGuard> disk_guard_;
   HashResponder hash_responder_;
   std::shared_ptr<lease::Lessor> lessor_;
   LeaseCheckpointer checkpointer_;

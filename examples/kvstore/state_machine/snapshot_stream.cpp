@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 #include <string>
+#include <utility>
 
 #include "mvcc/lease_records.hpp"
 #include "mvcc/records.hpp"
@@ -44,12 +45,13 @@ class Source final : public raftkit::SnapshotSource {
         records_(view_->raw()),
         text_(kFirstLine) {
     records_->SeekToFirst();
-    // Ahead of its place in the order, so that the receiver can write value files from the start.
-    if (view_->position().allows_value_files())
-      append(mvcc::kLevelKey, encode(view_->position().feature_level));
   }
 
   [[nodiscard]] const SnapshotMeta& meta() const override { return meta_; }
+
+  [[nodiscard]] std::uint64_t state_bytes() const override {
+    return view_->database().used_bytes() + view_->database().values().live_bytes();
+  }
 
   [[nodiscard]] Result<std::size_t> read(std::span<std::byte> buffer) override {
     std::size_t filled = 0;
@@ -91,10 +93,25 @@ class Source final : public raftkit::SnapshotSource {
       return std::string_view(record_);
     }
     const auto version = mvcc::is_version_key(key) ? mvcc::decode_version(stored) : std::nullopt;
+    if (version) announce_placement(*version);
     if (!version || !version->ref.is_set()) return stored;
     if (auto read = view_->values().read(version->ref, value_); !read) return read.error();
     encode(mvcc::StoredVersion{version->info, version->superseded_by, value_}, record_);
     return std::string_view(record_);
+  }
+
+  /// The receiver writes a large value to a value file if the last level that it has seen allows
+  /// that. LevelDB compresses values and value files do not, so each value must arrive where it is
+  /// here, or the receiver could exceed the quota. The real level follows all versions.
+  void announce_placement(const mvcc::StoredVersion& version) {
+    const bool is_in_file = version.ref.is_set();
+    const bool is_large =
+        is_in_file || version.value.size() >= view_->database().values().options().separate_bytes;
+    if (!is_large || !view_->position().allows_value_files() ||
+        std::exchange(goes_to_files_, is_in_file) == is_in_file)
+      return;
+    append(mvcc::kLevelKey,
+           encode(is_in_file ? view_->position().feature_level : mvcc::FeatureLevel{}));
   }
 
   /// Members of an older version may read this: they get the store as it will be when all deletions
@@ -131,6 +148,7 @@ class Source final : public raftkit::SnapshotSource {
   std::size_t offset_ = 0;
   std::string value_;  // these two are buffers
   std::string record_;
+  bool goes_to_files_ = false;
   bool is_ended_ = false;
 };
 

@@ -21,11 +21,6 @@ std::size_t space_of_all(const google::protobuf::RepeatedPtrField<RequestOp>& op
   return space;
 }
 
-bool takes_space(const Command& command) {
-  return command.has_put() || command.has_lease_grant() ||
-         (command.has_txn() && space_of(command.txn()) > 0);
-}
-
 }  // namespace
 
 std::size_t space_of(const etcdserverpb::PutRequest& request) {
@@ -34,6 +29,11 @@ std::size_t space_of(const etcdserverpb::PutRequest& request) {
 
 std::size_t space_of(const etcdserverpb::TxnRequest& request) {
   return std::max(space_of_all(request.success()), space_of_all(request.failure()));
+}
+
+bool takes_space(const Command& command) {
+  return command.has_put() || command.has_lease_grant() ||
+         (command.has_txn() && space_of(command.txn()) > 0);
 }
 
 bool is_out_of_space(const mvcc::View::Position& position, const Command& command) {

@@ -22,4 +22,7 @@ inline constexpr std::size_t kSpaceOfLease = 64;
 [[nodiscard]] etcdserverpb::AlarmResponse change_alarms(mvcc::Alarms& alarms,
                                                         const etcdserverpb::AlarmRequest& request);
 
+/// Whether `command` may put a key or grant a lease.
+[[nodiscard]] bool takes_space(const Command& command);
+
 }  // namespace kvstore

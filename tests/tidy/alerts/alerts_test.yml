@@ -293,3 +293,27 @@ tests:
       - expr: ALERTS
         eval_time: 20m
         exp_samples: []
+
+  - name: A disk is low if it is nearly full, or if a snapshot would not fit
+    interval: 1m
+    input_series:
+      - {series: 'kvstore_disk_free_bytes{job="kvstore", instance="a", directory="data"}', values: 3000000000x20}
+      - {series: 'kvstore_disk_free_bytes{job="kvstore", instance="a", directory="wal"}', values: 500000000x20}
+      - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="kvstore", instance="a"}', values: 1000000000x20}
+      - {series: 'kvstore_disk_free_bytes{job="kvstore-bad", instance="b", directory="data"}', values: 1500000000x20}
+      - {series: 'kvstore_disk_free_bytes{job="kvstore-bad", instance="b", directory="wal"}', values: 100000000x20}
+      - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="kvstore-bad", instance="b"}', values: 1000000000x20}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="KvstoreDiskSpaceLow", alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{job="kvstore-bad"}', value: 2}]
+
+  - name: An alarm raises an alert
+    interval: 1m
+    input_series:
+      - {series: 'etcd_debugging_server_alarms{job="kvstore", instance="a", alarm_type="CORRUPT"}', values: 0x20}
+      - {series: 'etcd_debugging_server_alarms{job="kvstore-bad", instance="b", alarm_type="CORRUPT"}', values: 1x20}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="KvstoreAlarmRaised", alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{job="kvstore-bad"}', value: 1}]

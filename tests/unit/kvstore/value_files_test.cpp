@@ -86,7 +86,7 @@ TEST_CASE("A store is converted to value files and back without a change", "[kvs
   CHECK(machine.read(everything(20)).value().SerializeAsString() == past);
 }
 
-TEST_CASE("A snapshot does not show where the sender keeps its values", "[kvstore][values]") {
+TEST_CASE("A snapshot puts the values where the sender keeps them", "[kvstore][values]") {
   Machine with_files = machine_with_value_files();
   Machine without;
   without.set_value_options({.separate_bytes = 2 * kLargeValueBytes});
@@ -95,7 +95,16 @@ TEST_CASE("A snapshot does not show where the sender keeps its values", "[kvstor
   fill_mixed(with_files);
   fill_mixed(without);
   const std::string snapshot = with_files.capture();
-  CHECK(snapshot == without.capture());
+  const auto replacement_format = [](Machine& sender) {
+    Machine other;
+    other.set_value_options({.convert_below_bytes = 0});
+    other.reopen();
+    must(other.restore(sender.capture(), sender.applied()));
+    CHECK(hash_of(other) == hash_of(sender));
+    return other.view()->position().format;
+  };
+  CHECK(replacement_format(with_files) == mvcc::kFormatWithValueFiles);
+  CHECK(replacement_format(without) == mvcc::kFormatWithLevel);
 
   Machine receiver;
   REQUIRE(receiver.restore(snapshot, with_files.applied()));

@@ -1,0 +1,81 @@
+#include "maintenance/disk_guard.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include <boost/asio/post.hpp>
+
+#include "rpc/propose.hpp"
+
+namespace kvstore {
+
+DiskGuard::DiskGuard(boost::asio::io_context& io,
+                     const ServiceContext& context,
+                     DiskReserve reserve)
+    : io_(io), context_(context), reserve_(std::move(reserve)) {
+  check();
+}
+
+void DiskGuard::check() {
+  const bool is_log_full = context_.replica.status().log_full;
+  is_full_ = is_full_ || is_log_full;
+  update_refusal();
+  if (std::exchange(is_checking_, true)) return;
+  context_.readers.async_read_for_server(
+      Readers::Kind::key,
+      [this, &io = io_, reserve = reserve_, is_log_full](raftkit::error_code stopped) {
+        if (stopped) return;
+        if (is_log_full) reserve.release();
+        const std::uint64_t missing = is_log_full ? 0 : reserve.refill();
+        boost::asio::post(
+            io, [this, is_log_full, missing] { on_checked(is_log_full || missing > 0, missing); });
+      });
+}
+
+void DiskGuard::on_checked(bool is_full, std::uint64_t missing_bytes) {
+  is_checking_ = false;
+  is_full_ = is_full;
+  update_refusal();
+  if (missing_bytes > 0 && !std::exchange(is_logged_, true)) {
+    context_.log->log(raftkit::LogLevel::error,
+                      "disk_full",
+                      "the disk is full, so this member refuses puts; delete keys, compact and "
+                      "defragment, or free disk space",
+                      {{"missing_bytes", std::to_string(missing_bytes)}});
+  } else if (!is_full && std::exchange(is_logged_, false)) {
+    context_.log->log(raftkit::LogLevel::info, "disk_has_room", "this member takes puts again");
+  }
+  if (!is_full) return;
+  context_.replica.shrink_log();
+  MemberRequest notice;
+  notice.mutable_disk_full();
+  const raftkit::NodeStatus status = context_.replica.status();
+  for (const raftkit::Member& member : status.membership->members) {
+    if (member.id != status.id && !member.is_witness)
+      context_.replica.request(
+          member.id, encode(notice), [](raftkit::error_code, const raftkit::Bytes&) {});
+  }
+}
+
+void DiskGuard::on_notice(raftkit::NodeId from) {
+  notices_[from] = Clock::now();
+  update_refusal();
+}
+
+void DiskGuard::update_refusal() {
+  static constexpr std::chrono::milliseconds notice_lasts{2500};
+  std::erase_if(notices_,
+                [](const auto& each) { return Clock::now() - each.second > notice_lasts; });
+  const raftkit::NodeStatus status = context_.replica.status();
+  const std::vector<raftkit::NodeId>& voters = status.membership->voters;
+  std::vector<std::uint64_t> full;
+  for (const raftkit::NodeId voter : voters) {
+    if (notices_.contains(voter)) full.push_back(voter.value);
+  }
+  if (2 * full.size() < voters.size()) full.clear();
+  if (is_full_) full.push_back(status.id.value);
+  context_.quota->set_full_disks(std::move(full));
+}
+
+}  // namespace kvstore
