@@ -34,10 +34,11 @@ std::string etcd_revision_key(std::int64_t main, std::int64_t sub) {
 /// Copies a value in pieces, so that its size does not matter. The checksum is verified only at the
 /// end, which is early enough because a failed export sends no hash.
 Result<void> copy_from_value_file(const mvcc::ValueFiles& files,
-                                  const mvcc::ValueRef& ref,
+                                  const mvcc::KeyValueView& version,
                                   const bolt::Output& output) {
+  const mvcc::ValueRef& ref = version.ref;
   const auto file = files.by_number.find(ref.file);
-  if (file == files.by_number.end()) return mvcc::missing_value_file(files.directory, ref.file);
+  if (file == files.by_number.end()) return files.missing(version.key, ref);
   std::string piece;
   std::uint32_t checksum = 0;
   std::size_t done = 0;
@@ -45,6 +46,7 @@ Result<void> copy_from_value_file(const mvcc::ValueFiles& files,
     piece.resize(std::min(kValuePieceBytes, ref.size - done));
     const auto bytes = std::as_writable_bytes(std::span(piece));
     const auto read = file->second->read_at(ref.offset + done, bytes);
+    if (!read && read.error() == Errc::not_found) return files.missing(version.key, ref);
     if (!read) return read.error();
     if (*read != piece.size()) break;
     checksum = raftkit::crc32c(bytes, checksum);
@@ -52,16 +54,16 @@ Result<void> copy_from_value_file(const mvcc::ValueFiles& files,
     if (auto written = output(piece); !written) return written;
   }
   if (done == ref.size && checksum == ref.checksum) return {};
-  return Error(Errc::corrupt_data,
-               "the value at offset " + std::to_string(ref.offset) + " of " +
-                   mvcc::value_file_path(files.directory, ref.file) + " is damaged");
+  return files.damage->report("the value at offset " + std::to_string(ref.offset) + " of " +
+                                  mvcc::value_file_path(files.directory, ref.file) + " is damaged",
+                              version.key);
 }
 
 Result<void> copy_exported_value(const mvcc::View& view,
                                  const ExportedChange& put,
                                  const bolt::Output& output) {
   const mvcc::KeyValueView& version = put.version;
-  if (version.ref.is_set()) return copy_from_value_file(view.values(), version.ref, output);
+  if (version.ref.is_set()) return copy_from_value_file(view.values(), version, output);
   if (version.value.size() == put.value_bytes) return output(version.value);
   const auto stored = view.version(version.key, put.revision);
   if (!stored) return stored.error();

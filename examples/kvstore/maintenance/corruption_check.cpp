@@ -5,6 +5,7 @@
 #include <boost/asio/post.hpp>
 
 #include "maintenance/hash_kv.hpp"
+#include "maintenance/quarantine.hpp"
 #include "rpc/alarms.hpp"
 #include "state_machine/features.hpp"
 
@@ -33,15 +34,6 @@ mvcc::HashReport report_of(const HashKVResponse& hash) {
 
 std::string name_of(const Member& member) {
   return member.name + " (" + to_string(member.id) + ")";
-}
-
-/// A witness, or a member that has never started, holds no data and does not count against a
-/// majority.
-std::size_t started_count(const raftkit::Membership& membership) {
-  const auto holds_data = [](const Member& member) {
-    return has_started(member) && !member.is_witness;
-  };
-  return static_cast<std::size_t>(std::ranges::count_if(membership.members, holds_data));
 }
 
 /// Returns the members whose data are known to match those of a majority.
@@ -162,7 +154,7 @@ Result<mvcc::Agreement> CorruptionCheck::judge(Round& round) {
     std::swap(*own, round.reports.front());
     agreement = mvcc::compare({.own = round.reports.front(),
                                .afterwards = context_.state_machine.view()->position(),
-                               .member_count = started_count(*round.status.membership)},
+                               .member_count = data_member_count(*round.status.membership)},
                               std::span(round.reports).subspan(1));
   }
   for (const std::uint64_t id : agreement.differing)
@@ -175,7 +167,7 @@ Result<mvcc::Agreement> CorruptionCheck::judge(Round& round) {
 }
 
 void CorruptionCheck::update_alarms(const Round& round, const mvcc::Agreement& agreement) {
-  const std::size_t members = started_count(*round.status.membership);
+  const std::size_t members = data_member_count(*round.status.membership);
   const std::set<std::uint64_t> sound = sound_members(round.reports, agreement);
   std::set<std::uint64_t> raised;
   for (const mvcc::Alarm& alarm : context_.state_machine.alarms()) {
@@ -188,12 +180,8 @@ void CorruptionCheck::update_alarms(const Round& round, const mvcc::Agreement& a
   std::set<std::uint64_t> wanted = standing;
   wanted.insert(round.unreadable.begin(), round.unreadable.end());
   if (agreement.is_majority) wanted.insert(agreement.differing.begin(), agreement.differing.end());
-  // The alarm takes the members that it names out of service: never half of the cluster or more,
-  // and never all data members. Witnesses count here, because they keep the others serving.
-  const auto witnesses = static_cast<std::size_t>(
-      std::ranges::count_if(round.status.membership->members, &Member::is_witness));
   const bool are_too_many =
-      wanted != standing && (2 * wanted.size() >= members + witnesses || wanted.size() >= members);
+      wanted != standing && !may_quarantine(wanted.size(), *round.status.membership);
   if (are_too_many) wanted = standing;
   const bool is_all_known = sound.size() + wanted.size() >= members;
   if (are_too_many || (!agreement.is_majority && !agreement.differing.empty()) ||

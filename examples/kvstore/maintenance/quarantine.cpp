@@ -1,9 +1,12 @@
 #include "maintenance/quarantine.hpp"
 
+#include <algorithm>
 #include <utility>
 
+#include "maintenance/hash_kv.hpp"
 #include "rpc/alarms.hpp"
 #include "rpc/watch_service.hpp"
+#include "state_machine/features.hpp"
 
 namespace kvstore {
 
@@ -48,6 +51,8 @@ bool Quarantine::admit(Call& call) const {
 void Quarantine::tick() {
   std::erase_if(lasting_calls_, [](const std::weak_ptr<Call>& call) { return call.expired(); });
   end_alarms_of_removed_members();
+  name_self();
+  verify_store();
   const bool is_named = is_named_corrupt(context_);
   if (std::exchange(is_logged_, is_named) != is_named) {
     context_.log->log(
@@ -88,6 +93,53 @@ void Quarantine::hand_over_leadership() {
   // In turns, since one of them may be down.
   context_.replica.transfer_leadership(sound[transfers_tried_++ % sound.size()],
                                        [](raftkit::error_code) {});
+}
+
+void Quarantine::name_self() {
+  const bool is_damaged = context_.state_machine.is_damaged();
+  if (!is_damaged && !has_named_self_) return;
+  const raftkit::NodeStatus status = context_.replica.status();
+  const mvcc::Alarm own = {status.id.value, etcdserverpb::CORRUPT};
+  const mvcc::Alarms alarms = context_.state_machine.alarms();
+  const bool is_named = alarms.contains(own);
+  // If too many members have named themselves at once, those with the higher IDs take it back.
+  const auto others = std::ranges::count_if(alarms, [&](const mvcc::Alarm& each) {
+    return each.kind == own.kind && each.member != kNoMemberNamed &&
+           (!is_named || each.member < own.member);
+  });
+  const bool is_wanted =
+      is_damaged && may_quarantine(static_cast<std::size_t>(others) + 1, *status.membership);
+  if (!is_named) has_named_self_ = is_wanted;
+  if (!has_named_self_ || is_wanted == is_named) return;
+  using etcdserverpb::AlarmRequest;
+  propose_alarm(
+      context_, is_wanted ? AlarmRequest::ACTIVATE : AlarmRequest::DEACTIVATE, own, [] {});
+}
+
+/// Finds the other damaged keys, and notices when all of them have been replaced and compacted.
+void Quarantine::verify_store() {
+  constexpr std::chrono::seconds pause{5};
+  const auto now = std::chrono::steady_clock::now();
+  if (!verification_.expired()) next_verification_ = now + pause;
+  if (!context_.state_machine.is_damaged() || now < next_verification_) return;
+  next_verification_ = now + pause;
+  const auto running = std::make_shared<char>();
+  verification_ = running;
+  async_hash_kv(context_, 0, mvcc::Hasher::Pace::gentle, [running](const auto&) {});
+}
+
+std::size_t data_member_count(const raftkit::Membership& membership) {
+  const auto holds_data = [](const raftkit::Member& member) {
+    return has_started(member) && !member.is_witness;
+  };
+  return static_cast<std::size_t>(std::ranges::count_if(membership.members, holds_data));
+}
+
+bool may_quarantine(std::size_t count, const raftkit::Membership& membership) {
+  const std::size_t members = data_member_count(membership);
+  const auto witnesses = static_cast<std::size_t>(
+      std::ranges::count_if(membership.members, &raftkit::Member::is_witness));
+  return 2 * count < members + witnesses && count < members;
 }
 
 }  // namespace kvstore

@@ -1,6 +1,7 @@
 // The quarantine of a member for which the CORRUPT alarm is raised.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <vector>
@@ -20,19 +21,32 @@ class Quarantine {
   /// Wraps those of `methods` that serve data, so that they refuse calls during a quarantine. This
   /// object must outlive their calls.
   void guard(Methods& methods);
-  /// Must be called about once a second. A leader also clears the alarms of removed members.
+  /// Must be called about once a second. A member that has met damage raises its own alarm. A
+  /// leader also clears the alarms of removed members.
   void tick();
 
  private:
   /// Returns false if it has refused the call.
   [[nodiscard]] bool admit(Call& call) const;
   void hand_over_leadership();
+  void name_self();
+  void verify_store();
   void end_alarms_of_removed_members() const;
 
   const ServiceContext& context_;
   std::vector<std::weak_ptr<Call>> lasting_calls_;
   bool is_logged_ = false;
+  bool has_named_self_ = false;
+  std::weak_ptr<void> verification_;  // alive while one runs
+  std::chrono::steady_clock::time_point next_verification_;
   std::size_t transfers_tried_ = 0;
 };
+
+/// A witness, or a member that has never started, holds no data.
+[[nodiscard]] std::size_t data_member_count(const raftkit::Membership& membership);
+
+/// Whether so many members may be out of service: never half of the cluster or more, and never all
+/// data members. Witnesses count, because they keep the others serving.
+[[nodiscard]] bool may_quarantine(std::size_t count, const raftkit::Membership& membership);
 
 }  // namespace kvstore

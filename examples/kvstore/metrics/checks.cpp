@@ -45,7 +45,9 @@ Check linearizable_read(const ServiceContext& context) {
 
 Check data_corruption(const ServiceContext& context) {
   return [&context](const CheckCallback& done) {
-    done(is_named_corrupt(context) ? "alarm activated: CORRUPT" : "");
+    done(is_named_corrupt(context) || context.state_machine.is_damaged()
+             ? "alarm activated: CORRUPT"
+             : "");
   };
 }
 

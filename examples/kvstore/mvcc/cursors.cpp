@@ -42,7 +42,7 @@ void PresentCursor::next() {
 void PresentCursor::read() {
   at_end_ = true;
   if (!iterator_->Valid()) {
-    if (!iterator_->status().ok()) outcome_ = database_.error(iterator_->status());
+    if (!iterator_->status().ok()) outcome_ = database_.error(iterator_->status(), range_.begin);
     return;
   }
   const std::string_view stored = view(iterator_->key());
@@ -51,7 +51,7 @@ void PresentCursor::read() {
   if (!range_.is_before_end(key)) return;
   const auto version = decode_version(view(iterator_->value()));
   if (!version) {
-    outcome_ = database_.corruption("a key's record is damaged");
+    outcome_ = database_.corruption("a key's record is damaged", key);
     return;
   }
   now_ = version->of(key);
@@ -102,7 +102,7 @@ void PastCursor::read() {
     }
     iterator_->Seek(history_after(view(iterator_->key())));
   }
-  if (!iterator_->status().ok()) return fail(database_.error(iterator_->status()));
+  if (!iterator_->status().ok()) return fail(database_.error(iterator_->status(), range_.begin));
   at_end_ = true;
 }
 

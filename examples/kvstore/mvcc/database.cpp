@@ -9,6 +9,7 @@
 #include "raftkit/storage.hpp"
 
 #include "mvcc/db/verified_db.hpp"
+#include "mvcc/records.hpp"
 
 namespace kvstore::mvcc {
 
@@ -46,6 +47,7 @@ Result<std::shared_ptr<Database>> Database::open(raftkit::storage::Disk& disk,
   auto values = ValueLog::open(disk, directory, options.values);
   if (!values) return std::move(values).error();
   database->values_ = *std::move(values);
+  database->damage_ = database->values_->files()->damage;
   // Whatever LevelDB gets may reach the disk at once, so the values that it refers to go first.
   const auto sync_values = [&log = *database->values_] {
     const auto synced = log.sync();
@@ -68,7 +70,8 @@ Result<std::optional<std::string>> Database::get(std::string_view key,
   std::string value;
   const leveldb::Status status = db_->Get(options, slice(key), &value);
   if (status.IsNotFound()) return std::optional<std::string>();
-  if (!status.ok()) return error(status);
+  if (!status.ok())
+    return error(status, is_version_key(key) ? key_of_version(key).value_or("") : "");
   return std::optional<std::string>(std::move(value));
 }
 
@@ -112,15 +115,14 @@ std::uint64_t Database::used_bytes() {
   return bytes + memory - std::min<std::uint64_t>(memory, cache_->TotalCharge());
 }
 
-Error Database::error(const leveldb::Status& status) const {
+Error Database::error(const leveldb::Status& status, std::string_view key) const {
   // Absent keys are no errors here: what else is not found is a file.
-  const bool is_damage = status.IsCorruption() || status.IsNotFound();
-  return {is_damage ? Errc::corrupt_data : Errc::io_error,
-          "store in " + directory_ + ": " + status.ToString()};
+  if (status.IsCorruption() || status.IsNotFound()) return corruption(status.ToString(), key);
+  return {Errc::io_error, "store in " + directory_ + ": " + status.ToString()};
 }
 
-Error Database::corruption(std::string_view what) const {
-  return {Errc::corrupt_data, "store in " + directory_ + ": " + std::string(what)};
+Error Database::corruption(std::string_view what, std::string_view key) const {
+  return damage_->report("store in " + directory_ + ": " + std::string(what), key);
 }
 
 }  // namespace kvstore::mvcc

@@ -75,15 +75,19 @@ class Database {
   /// Bytes in tables and of what waits to be written into some, roughly.
   [[nodiscard]] std::uint64_t used_bytes();
 
-  /// What LevelDB says, with the directory. `status` must not be ok.
-  [[nodiscard]] raftkit::Error error(const leveldb::Status& status) const;
+  /// What LevelDB says, with the directory. `status` must not be ok. Damage goes to damage(), with
+  /// the `key` at or after which it was met.
+  [[nodiscard]] raftkit::Error error(const leveldb::Status& status,
+                                     std::string_view key = {}) const;
   /// A record that makes no sense.
-  [[nodiscard]] raftkit::Error corruption(std::string_view what) const;
+  [[nodiscard]] raftkit::Error corruption(std::string_view what, std::string_view key = {}) const;
+  [[nodiscard]] Damage& damage() const { return *damage_; }
 
  private:
   Database() = default;
 
   std::string directory_;
+  std::shared_ptr<Damage> damage_ = std::make_shared<Damage>();  // that of values_, once it is open
   std::function<void()> then_;
   const std::shared_ptr<const void> postponements_ = std::make_shared<char>();
   std::unique_ptr<leveldb::Env> env_;

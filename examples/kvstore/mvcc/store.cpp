@@ -110,7 +110,9 @@ Result<View::Position> read_position(Database& database, std::uint32_t newest_le
 
 Store::Store(StoreOptions options)
     : options_(std::move(options)),
-      disk_(options_.disk != nullptr ? *options_.disk : raftkit::storage::posix_disk()) {}
+      disk_(options_.disk != nullptr ? *options_.disk : raftkit::storage::posix_disk()) {
+  options_.database.values.log = options_.log;
+}
 
 Store::~Store() {
   syncs_.join();
@@ -237,6 +239,11 @@ FeatureLevel Store::feature_level() const {
 auth::PolicyPtr Store::policy() const {
   const std::lock_guard lock(mutex_);
   return view_->position().policy;
+}
+
+bool Store::is_damaged() const {
+  const std::lock_guard lock(mutex_);
+  return view_->database().damage().is_known();
 }
 
 void Store::observe(Observer* observer) {

@@ -70,6 +70,7 @@ class Store {
   [[nodiscard]] Alarms alarms() const;
   [[nodiscard]] FeatureLevel feature_level() const;
   [[nodiscard]] auth::PolicyPtr policy() const;
+  [[nodiscard]] bool is_damaged() const;
   /// For readers to find() and remember() in. Threads: any.
   [[nodiscard]] KeyCache& key_cache() const { return key_cache_; }
 

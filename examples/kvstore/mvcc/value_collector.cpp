@@ -80,12 +80,10 @@ Result<void> ValueCollector::collect(std::uint64_t garbage_percent) {
   Pass pass = {.victims = choose_victims(survey->usage, goal),
                .allows_files = survey->allows_files,
                .next = std::string(kFirstVersionRecord),
-               .unreadable = {}};
+               .unreadable = survey->has_all_files};
   const bool has_work = pass.allows_files ? !pass.victims.empty() ||
                                                 (survey->has_large_inline_values && may_convert())
                                           : !survey->usage.empty();
-  if (survey->missing_file != 0)
-    pass.unreadable = missing_value_file(database_.directory(), survey->missing_file);
   if (!has_work) return pass.unreadable;
   if (auto moved = move_values(pass); !moved) return moved;
   if (auto swept = mark_and_sweep(); !swept) return swept.error();
@@ -135,7 +133,8 @@ Result<void> ValueCollector::mark(const View& view, Survey& survey) const {
     if (const auto file = survey.usage.find(version->ref.file); file != survey.usage.end()) {
       file->second.live_bytes += version->ref.size;
     } else if (version->ref.is_set()) {
-      survey.missing_file = version->ref.file;
+      survey.has_all_files = view.values().missing(
+          key_of_version(mvcc::view(records->key())).value_or(""), version->ref);
     }
   }
   if (!records->status().ok()) return database_.error(records->status());
@@ -157,7 +156,7 @@ Result<void> ValueCollector::sweep(Survey& survey) {
   }
   const auto retired = hooks_.commit([&](Writer& writer) -> Result<void> {
     values_.retire(unused);
-    if (!values_.has_files() && survey.missing_file == 0) writer.leave_value_files();
+    if (!values_.has_files() && survey.has_all_files) writer.leave_value_files();
     return {};
   });
   if (!retired) return retired.error();

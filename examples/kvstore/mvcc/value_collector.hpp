@@ -54,7 +54,7 @@ class ValueCollector {
  private:
   struct Survey {
     Usage usage;
-    std::uint32_t missing_file = 0;  ///< A file that records refer to, and that is not in `usage`.
+    raftkit::Result<void> has_all_files;
     bool allows_files = false;
     bool has_large_inline_values = false;
   };

@@ -9,7 +9,8 @@ namespace kvstore::mvcc {
 using raftkit::Result;
 
 Result<void> load_value(const ValueFiles& files, KeyValue& version) {
-  return version.view().is_loaded() ? Result<void>() : files.read(version.ref, version.value);
+  return version.view().is_loaded() ? Result<void>()
+                                    : files.read(version.key, version.ref, version.value);
 }
 
 View::View(std::shared_ptr<Database> database, const Position& position)
@@ -34,7 +35,7 @@ Result<std::optional<KeyValue>> View::get(std::string_view key, std::int64_t rev
   std::optional<KeyValue> found;
   if (*present) {
     const auto version = decode_version(**present);
-    if (!version) return database_->corruption("a key's record is damaged");
+    if (!version) return database_->corruption("a key's record is damaged", key);
     const KeyValueView stored = version->of(key);
     if (was_present(stored, revision)) found.emplace(stored);
     if (version->info.mod_revision <= revision) return found;

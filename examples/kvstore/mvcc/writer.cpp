@@ -45,7 +45,7 @@ Result<std::optional<KeyValue>> Writer::get(std::string_view key) const {
   if (!stored) return stored.error();
   if (!*stored) return std::optional<KeyValue>();
   const auto version = decode_version(**stored);
-  if (!version) return database_->corruption("a key's record is damaged");
+  if (!version) return database_->corruption("a key's record is damaged", key);
   const KeyValueView found = version->of(key);
   if (is_ended(found)) return std::optional<KeyValue>();
   return std::optional<KeyValue>(found);
@@ -111,7 +111,7 @@ void Writer::add_event(const KeyValueView& now, const KeyValue* previous) {
   Event event = {KeyValue(now), previous != nullptr ? std::optional(*previous) : std::nullopt};
   // The change itself does not need the old value. Only the watchers that do will get the error.
   if (previous != nullptr && !previous->view().is_loaded() &&
-      !read_value(previous->ref, event.previous->value))
+      !read_value(previous->key, previous->ref, event.previous->value))
     return events_.give_up();
   events_.add(std::move(event));
 }
@@ -190,7 +190,7 @@ void Writer::move_ended(std::string_view key) {
   } else if (!stored) {
     outcome_ = stored.error();
   } else if (*stored) {
-    outcome_ = database_->corruption("a key's record is damaged");
+    outcome_ = database_->corruption("a key's record is damaged", key);
   }
 }
 
@@ -314,7 +314,7 @@ Result<bool> Writer::carry_out_deletion_at(std::string_view key) {
   if (!stored) return stored.error();
   if (!*stored) return false;
   const auto version = decode_version(**stored);
-  if (!version) return database_->corruption("a key's record is damaged");
+  if (!version) return database_->corruption("a key's record is damaged", key);
   const KeyValueView found = version->of(key);
   if (!is_ended(found)) return false;
   superseded_bytes_ += kRecordBytes + key.size() + found.value.size();

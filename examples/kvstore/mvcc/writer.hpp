@@ -51,7 +51,18 @@ class Writer {
 
   /// Reads a value that get() or scan() has left in its value file. Errors: as get() ·
   /// out_of_space.
-  [[nodiscard]] raftkit::Result<void> read_value(const ValueRef& ref, std::string& out) const;
+  [[nodiscard]] raftkit::Result<void> read_value(std::string_view key,
+                                                 const ValueRef& ref,
+                                                 std::string& out) const;
+  /// Does the same for a value that only a response needs. If the value is damaged, `out` gets as
+  /// many arbitrary bytes, so that the command has the same effect as on the other members.
+  [[nodiscard]] raftkit::Result<void> read_for_response(std::string_view key,
+                                                        const ValueRef& ref,
+                                                        std::string& out) const;
+  /// Returns whether that has happened since the last call. The response must be dropped then.
+  [[nodiscard]] bool take_has_spoiled_response() {
+    return std::exchange(has_spoiled_response_, false);
+  }
 
   /// What scan() shows in a range of more than one key, without showing it. Errors: as get().
   [[nodiscard]] raftkit::Result<Tally> count(const KeyRange& range) const;
@@ -167,7 +178,8 @@ class Writer {
   KeyCache& key_cache_;
   std::int64_t stored_revision_;  // of the database and of key_cache_
   std::size_t step_bytes_;
-  bool has_stored_deletions_;      // the database names some
+  bool has_stored_deletions_;  // the database names some
+  mutable bool has_spoiled_response_ = false;
   raftkit::Result<void> outcome_;  // of what could not be reported when it happened
   std::uint32_t sub_ = 0;
   Pending pending_;

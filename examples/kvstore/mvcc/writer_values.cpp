@@ -8,9 +8,18 @@ namespace kvstore::mvcc {
 
 using raftkit::Result;
 
-Result<void> Writer::read_value(const ValueRef& ref, std::string& out) const {
+Result<void> Writer::read_value(std::string_view key, const ValueRef& ref, std::string& out) const {
   if (auto flushed = database_->values().flush(); !flushed) return flushed;
-  return database_->values().files()->read(ref, out);
+  return database_->values().files()->read(key, ref, out);
+}
+
+Result<void> Writer::read_for_response(std::string_view key,
+                                       const ValueRef& ref,
+                                       std::string& out) const {
+  auto read = read_value(key, ref, out);
+  if (read || read.error() != raftkit::Errc::corrupt_data) return read;
+  has_spoiled_response_ = true;
+  return {};
 }
 
 ValueRef Writer::maybe_separate(std::string_view value, ValueLog::Age age) {

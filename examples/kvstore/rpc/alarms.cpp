@@ -59,6 +59,8 @@ void change(const ServiceContext& context, const std::shared_ptr<AlarmCall>& cal
 Alarms alarms_of(const ServiceContext& context) {
   Alarms alarms = context.state_machine.alarms();
   alarms.merge(disk_alarms(context));
+  if (context.state_machine.is_damaged())
+    alarms.insert({context.replica.status().id.value, etcdserverpb::CORRUPT});
   return alarms;
 }
 

@@ -16,7 +16,8 @@ using AlarmCall = UnaryCall<etcdserverpb::AlarmRequest, etcdserverpb::AlarmRespo
 /// The member ID of a CORRUPT alarm when no majority tells which member's data are wrong.
 inline constexpr std::uint64_t kNoMemberNamed = 0;
 
-/// Returns the replicated alarms, plus those that this member derives from the state of the disks.
+/// Returns the replicated alarms, plus those that this member derives from the state of the disks
+/// and from its own damage.
 [[nodiscard]] mvcc::Alarms alarms_of(const ServiceContext& context);
 /// Whether the CORRUPT alarm is raised for this member.
 [[nodiscard]] bool is_named_corrupt(const ServiceContext& context);

@@ -56,6 +56,10 @@ constexpr auto kErrorStatuses = std::to_array<ErrorStatus>({
      "etcdserver: invalid sort option"},
     {RequestError::not_capable, StatusCode::unavailable, "etcdserver: not capable"},
     {RequestError::corrupt, StatusCode::data_loss, "etcdserver: corrupt cluster"},
+    {RequestError::damaged_response,
+     StatusCode::data_loss,
+     "kvstore: the request was carried out, but a value for its response is damaged on this "
+     "member"},
     {RequestError::void_in_term, StatusCode::unavailable, "etcdserver: leader changed"},
     {RequestError::no_identity, StatusCode::invalid_argument, "etcdserver: user name is empty"},
     {RequestError::user_name_empty, StatusCode::invalid_argument, "etcdserver: user name is empty"},

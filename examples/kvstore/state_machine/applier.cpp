@@ -81,6 +81,8 @@ Result<Bytes> Applier::apply(const raftkit::Command& entry) {
   auto result = dispatch(command, entry.id);
   const bool is_refused = result && is_refusal(*result);
   is_refused ? writer_.rollback() : writer_.end_revision();
+  if (writer_.take_has_spoiled_response() && result && !is_refused)
+    return encode_refusal(RequestError::damaged_response);
   return result;
 }
 

@@ -50,7 +50,8 @@ Result<etcdserverpb::PutResponse> put(Writer& writer, const etcdserverpb::PutReq
   const bool keeps_value = request.ignore_value() && *previous;
   const bool keeps_lease = request.ignore_lease() && *previous;
   if ((keeps_value || request.prev_kv()) && *previous && !(*previous)->view().is_loaded()) {
-    if (auto read = writer.read_value((*previous)->ref, (*previous)->value); !read)
+    const auto read_one = keeps_value ? &Writer::read_value : &Writer::read_for_response;
+    if (auto read = (writer.*read_one)(request.key(), (*previous)->ref, (*previous)->value); !read)
       return read.error();
   }
   writer.put(request.key(),

@@ -45,7 +45,7 @@ bool holds(const Compare& compare, const KeyValueView& kv) {
 Result<bool> holds(const Reader& reader, const Compare& compare, KeyValueView kv) {
   std::string value;
   if (compare.target() == Compare::VALUE && !kv.is_loaded()) {
-    if (auto read = reader.read_value(kv.ref, value); !read) return read.error();
+    if (auto read = reader.read_value(kv.key, kv.ref, value); !read) return read.error();
     kv.value = value;
   }
   return holds(compare, kv);

@@ -34,6 +34,8 @@ class KvStateMachine final : public raftkit::StateMachine {
   [[nodiscard]] mvcc::FeatureLevel feature_level() const { return store_->feature_level(); }
   [[nodiscard]] auth::PolicyPtr policy() const { return store_->policy(); }
   [[nodiscard]] mvcc::Alarms alarms() const { return store_->alarms(); }
+  /// Whether a read has met damage since the store was last found intact.
+  [[nodiscard]] bool is_damaged() const { return store_->is_damaged(); }
   [[nodiscard]] mvcc::KeyCache& key_cache() const { return store_->key_cache(); }
   /// `observer` is told of each change: mvcc::Store::observe().
   void observe(mvcc::Observer* observer) { store_->observe(observer); }

@@ -22,6 +22,7 @@ struct RangeSkeleton {
   struct Gap {
     std::size_t position;
     mvcc::ValueRef ref;
+    std::string_view key;
   };
 
   std::string text;
@@ -53,7 +54,7 @@ void append_key(RangeSkeleton& skeleton, mvccpb::KeyValue& kv, const mvcc::Value
   (void)kv.AppendToString(&skeleton.text);
   if (ref.is_set()) {
     append_field_head(skeleton.text, mvccpb::KeyValue::kValueFieldNumber, ref.size);
-    skeleton.gaps.push_back({skeleton.text.size(), ref});
+    skeleton.gaps.push_back({skeleton.text.size(), ref, kv.key()});
     skeleton.gap_bytes += ref.size;
   }
   if (after_value.lease() != 0) (void)after_value.AppendToString(&skeleton.text);
@@ -87,9 +88,9 @@ Result<void> fill_gaps(const mvcc::ValueFiles& files,
     out = out.subspan(text.size());
     copied = end;
   };
-  for (const auto& [position, ref] : skeleton.gaps) {
+  for (const auto& [position, ref, key] : skeleton.gaps) {
     copy_until(position);
-    if (auto read = files.read(ref, out.first(ref.size)); !read) return read;
+    if (auto read = files.read(key, ref, out.first(ref.size)); !read) return read;
     out = out.subspan(ref.size);
   }
   copy_until(skeleton.text.size());

@@ -30,8 +30,15 @@ class Reader {
   [[nodiscard]] virtual raftkit::Result<std::int64_t> count(const mvcc::KeyRange& range,
                                                             std::int64_t revision) const = 0;
   /// Reads a value that get() or scan() has left in its value file.
-  [[nodiscard]] virtual raftkit::Result<void> read_value(const mvcc::ValueRef& ref,
+  [[nodiscard]] virtual raftkit::Result<void> read_value(std::string_view key,
+                                                         const mvcc::ValueRef& ref,
                                                          std::string& out) const = 0;
+  /// As mvcc::Writer::read_for_response().
+  [[nodiscard]] virtual raftkit::Result<void> read_for_response(std::string_view key,
+                                                                const mvcc::ValueRef& ref,
+                                                                std::string& out) const {
+    return read_value(key, ref, out);
+  }
 };
 
 /// Reads a view, which must outlive it.
@@ -54,9 +61,10 @@ class ViewReader final : public Reader {
                                                     std::int64_t revision) const override {
     return view_.count(range, revision);
   }
-  [[nodiscard]] raftkit::Result<void> read_value(const mvcc::ValueRef& ref,
+  [[nodiscard]] raftkit::Result<void> read_value(std::string_view key,
+                                                 const mvcc::ValueRef& ref,
                                                  std::string& out) const override {
-    return view_.values().read(ref, out);
+    return view_.values().read(key, ref, out);
   }
 
  private:
@@ -89,9 +97,15 @@ class WriterReader final : public Reader {
     return tally->keys;
   }
   /// The write lock keeps the files of `before`, too: only its holder removes any.
-  [[nodiscard]] raftkit::Result<void> read_value(const mvcc::ValueRef& ref,
+  [[nodiscard]] raftkit::Result<void> read_value(std::string_view key,
+                                                 const mvcc::ValueRef& ref,
                                                  std::string& out) const override {
-    return writer_.read_value(ref, out);
+    return writer_.read_value(key, ref, out);
+  }
+  [[nodiscard]] raftkit::Result<void> read_for_response(std::string_view key,
+                                                        const mvcc::ValueRef& ref,
+                                                        std::string& out) const override {
+    return writer_.read_for_response(key, ref, out);
   }
 
  private:

@@ -138,11 +138,15 @@ Result<void> append_branches(const Reader& reader, const TxnRequest& request, Br
   return {};
 }
 
-Result<void> read_values(const Reader& reader, UnreadRange& range) {
+Result<void> read_values(const Reader& reader, const RangeRequest& request, UnreadRange& range) {
+  // The order decides which keys a limit leaves, and so whether a transaction's response is too
+  // large.
+  const auto read_one = request.sort_target() == RangeRequest::VALUE ? &Reader::read_value
+                                                                     : &Reader::read_for_response;
   auto kv = range.response.mutable_kvs()->begin();
   for (const mvcc::ValueRef& ref : std::exchange(range.refs, {})) {
     if (ref.is_set()) {
-      if (auto read = reader.read_value(ref, *kv->mutable_value()); !read) return read;
+      if (auto read = (reader.*read_one)(kv->key(), ref, *kv->mutable_value()); !read) return read;
     }
     ++kv;
   }
@@ -180,7 +184,7 @@ Result<UnreadRange> find_range(const Reader& reader,
   }
   if (collector.is_too_large()) return make_error(RequestError::response_too_large);
   if (is_sorted(request)) {  // sorting separates the keys from their references
-    if (auto read = read_values(reader, range); !read) return read.error();
+    if (auto read = read_values(reader, request, range); !read) return read.error();
   }
   collector.finish();
   return range;
@@ -202,7 +206,7 @@ Result<RangeResponse> range(const Reader& reader,
                             const Limits& limits) {
   auto found = find_range(reader, request, limits);
   if (!found) return std::move(found).error();
-  if (auto read = read_values(reader, *found); !read) return read.error();
+  if (auto read = read_values(reader, request, *found); !read) return read.error();
   return std::move(found->response);
 }
 

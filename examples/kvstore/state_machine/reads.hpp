@@ -68,7 +68,7 @@ template <class Source>
                                             mvccpb::KeyValue& to) {
   copy_to(from, to);
   if (from.is_loaded()) return {};
-  return source.read_value(from.ref, *to.mutable_value());
+  return source.read_for_response(from.key, from.ref, *to.mutable_value());
 }
 
 }  // namespace kvstore

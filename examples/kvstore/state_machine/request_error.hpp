@@ -48,6 +48,8 @@ enum class RequestError : std::uint8_t {
   invalid_auth_management = 34,
   auth_record_too_large = 35,
   rollback_with_auth = 36,
+
+  damaged_response = 37,  ///< not a refusal: the command has taken effect
 };
 
 [[nodiscard]] raftkit::Error make_error(RequestError error);

@@ -95,7 +95,10 @@ class Source final : public raftkit::SnapshotSource {
     const auto version = mvcc::is_version_key(key) ? mvcc::decode_version(stored) : std::nullopt;
     if (version) announce_placement(*version);
     if (!version || !version->ref.is_set()) return stored;
-    if (auto read = view_->values().read(version->ref, value_); !read) return read.error();
+    if (auto read =
+            view_->values().read(mvcc::key_of_version(key).value_or(""), version->ref, value_);
+        !read)
+      return read.error();
     encode(mvcc::StoredVersion{version->info, version->superseded_by, value_}, record_);
     return std::string_view(record_);
   }

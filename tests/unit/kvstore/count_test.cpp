@@ -34,9 +34,10 @@ class Watched final : public Reader {
                                                     std::int64_t revision) const override {
     return reader_.count(range, revision);
   }
-  [[nodiscard]] raftkit::Result<void> read_value(const mvcc::ValueRef& ref,
+  [[nodiscard]] raftkit::Result<void> read_value(std::string_view key,
+                                                 const mvcc::ValueRef& ref,
                                                  std::string& out) const override {
-    return reader_.read_value(ref, out);
+    return reader_.read_value(key, ref, out);
   }
   [[nodiscard]] int shown() const { return shown_; }
 

@@ -17,8 +17,8 @@ namespace kvstore::test {
 
 inline constexpr std::size_t kLargeValueBytes = 2000;
 /// Eight large values fill a file.
-inline constexpr mvcc::ValueOptions kSmallValueFiles = {.file_bytes = 8 * kLargeValueBytes,
-                                                        .least_garbage_bytes = 1};
+inline const mvcc::ValueOptions kSmallValueFiles = {.file_bytes = 8 * kLargeValueBytes,
+                                                    .least_garbage_bytes = 1};
 
 /// Different numbers give different values.
 [[nodiscard]] inline std::string large_value(int number) {

@@ -234,7 +234,7 @@ TEST_CASE("A collection stores nothing of a command that has failed", "[kvstore]
   const std::string counts_key = mvcc::tally_key("");
   const auto counts = machine.view()->database().get(counts_key, nullptr).value();
   PutRequest failing = put_of("bad");
-  failing.set_prev_kv(true);
+  failing.set_ignore_value(true);
   CHECK_THROWS(machine.apply({command_of(put_of("new")), command_of(failing)}));
 
   CHECK_FALSE(defragment_now(machine));

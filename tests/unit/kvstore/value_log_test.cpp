@@ -32,7 +32,7 @@ std::unique_ptr<ValueLog> open_log(MemoryDisk& disk) {
 
 std::string read_back(const mvcc::ValueFiles& files, const mvcc::ValueRef& ref) {
   std::string value;
-  const auto read = files.read(ref, value);
+  const auto read = files.read("key", ref, value);
   return read ? value : read.error().message();
 }
 
@@ -76,7 +76,7 @@ TEST_CASE("A damaged, truncated or missing value file is an error that names it"
   std::string value;
 
   disk.set_content("d/000001.val", "vaLue");
-  CHECK(log->files()->read(ref, value).error() == Errc::corrupt_data);
+  CHECK(log->files()->read("key", ref, value).error() == Errc::corrupt_data);
   CHECK_THAT(
       read_back(*log->files(), ref),
       Catch::Contains("d/000001.val: the value of 5 bytes at offset 0 has a wrong checksum"));

@@ -31,17 +31,23 @@ Result<bool> HistoryHash::step(std::size_t bytes) {
   if (!std::exchange(has_begun_, true)) {
     if (auto begun = begin(); !begun) return begun.error();
   }
-  // The table of present versions, right behind it their history, and then the leases.
-  static_assert(kCurrentTable < kHistoryTable && kHistoryTable < kLeaseTable);
+  // The other tables do not count for the hash, but reading them verifies their checksums.
   for (read_bytes_ = 0; records_->Valid() && read_bytes_ < bytes; records_->Next()) {
-    const char table = records_->key()[0];
-    if (table > kLeaseTable) return false;
-    if (auto added = table == kLeaseTable ? add_lease() : add_version(); !added)
-      return added.error();
+    Result<void> added;
+    if (is_version_key(view(records_->key()))) {
+      added = add_version();
+    } else {
+      last_key_.clear();
+      if (records_->key()[0] == kLeaseTable) added = add_lease();
+    }
+    if (!added) return added.error();
     read_bytes_ += records_->key().size() + records_->value().size();
   }
-  if (!records_->status().ok()) return view_->database().error(records_->status());
-  return records_->Valid();
+  if (!records_->status().ok()) return view_->database().error(records_->status(), last_key_);
+  if (records_->Valid()) return true;
+  if (!has_all_values_) return has_all_values_.error();
+  view_->database().damage().forget(earlier_reports_);
+  return false;
 }
 
 std::uint32_t HistoryHash::value() const {
@@ -52,6 +58,7 @@ Result<void> HistoryHash::add_version() {
   const auto key = key_of_version(view(records_->key()));
   const auto version = decode_version(view(records_->value()));
   if (!key || !version) return view_->database().corruption("a record is damaged");
+  last_key_ = *key;
   const KeyValueView stored = version->of(*key);
   if (records_->key()[0] == kHistoryTable) return add(stored, version->superseded_by);
   // What a range deletion ended is moved to the history sooner on one member than on another.
@@ -70,7 +77,7 @@ Result<void> HistoryHash::begin() {
     sum_ += *then;
   }
   sum_ -= view_->position().lease_sum;
-  records_->Seek(leveldb::Slice(&kCurrentTable, 1));
+  records_->SeekToFirst();
   return {};
 }
 
@@ -86,12 +93,16 @@ Result<void> HistoryHash::add_lease() {
 Result<void> HistoryHash::add(const KeyValueView& version, std::int64_t superseded_by) {
   // What cannot be read any more is removed sooner on one member than on another.
   const bool is_compacted = superseded_by != 0 && superseded_by <= view_->compacted();
-  if (is_compacted || version.info.mod_revision > revision_) return {};
+  if (is_compacted) return {};
   // The reference has the value's checksum, but only reading the value finds a damaged file.
   if (version.ref.is_set()) {
-    if (auto read = view_->values().read(version.ref, value_); !read) return read;
+    // It goes on, so that the log names every damaged key.
+    auto read = view_->values().read(version.key, version.ref, value_);
+    if (!read && read.error() != raftkit::Errc::corrupt_data) return read;
+    if (has_all_values_) has_all_values_ = std::move(read);
     read_bytes_ += value_.size();
   }
+  if (version.info.mod_revision > revision_) return {};
   const std::uint32_t of_value =
       version.ref.is_set() ? ~version.ref.checksum : checksum(version.value);
   std::uint64_t hash = (std::uint64_t{checksum(version.key)} << 32) | of_value;

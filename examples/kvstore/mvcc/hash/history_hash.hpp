@@ -18,8 +18,8 @@ namespace kvstore::mvcc {
 /// lease need not create a revision, so members at the same revision can have different current
 /// leases.
 ///
-/// The class reads all keys and their history with checksums verified, in steps whose size the
-/// caller chooses. Owner: one thread at a time.
+/// The class reads the whole store with checksums verified, in steps whose size the
+/// caller chooses. If all is intact, the store forgets its Damage. Owner: one thread at a time.
 class HistoryHash {
  public:
   /// `revision` must be in [view->compacted(), view->revision()].
@@ -42,6 +42,9 @@ class HistoryHash {
   std::int64_t revision_;
   std::unique_ptr<leveldb::Iterator> records_;  // must be destroyed before view_
   bool has_begun_ = false;
+  std::uint64_t earlier_reports_ = view_->database().damage().report_count();
+  raftkit::Result<void> has_all_values_;
+  std::string last_key_;
   std::uint64_t sum_ = 0;
   std::size_t read_bytes_ = 0;  // in this step
   std::string value_;           // a buffer

@@ -12,9 +12,9 @@ using raftkit::Errc;
 using raftkit::Error;
 using raftkit::Result;
 
-Error missing_value_file(const std::string& directory, std::uint32_t number) {
-  return {Errc::corrupt_data,
-          "the value file " + value_file_path(directory, number) + " is missing"};
+Error ValueFiles::missing(std::string_view key, const ValueRef& ref) const {
+  return damage->report("the value file " + value_file_path(directory, ref.file) + " is missing",
+                        key);
 }
 
 std::string value_file_path(const std::string& directory, std::uint32_t number) {
@@ -35,26 +35,28 @@ std::optional<std::uint32_t> value_file_number(std::string_view name) {
   return number;
 }
 
-Result<void> ValueFiles::read(const ValueRef& ref, std::span<std::byte> out) const {
+Result<void> ValueFiles::read(std::string_view key,
+                              const ValueRef& ref,
+                              std::span<std::byte> out) const {
   const auto damaged = [&](const std::string& how) {
-    return Error(Errc::corrupt_data,
-                 value_file_path(directory, ref.file) + ": the value of " +
-                     std::to_string(ref.size) + " bytes at offset " + std::to_string(ref.offset) +
-                     " " + how);
+    return damage->report(value_file_path(directory, ref.file) + ": the value of " +
+                              std::to_string(ref.size) + " bytes at offset " +
+                              std::to_string(ref.offset) + " " + how,
+                          key);
   };
   const auto file = by_number.find(ref.file);
-  if (file == by_number.end()) return missing_value_file(directory, ref.file);
+  if (file == by_number.end()) return missing(key, ref);
   const auto count = file->second->read_at(ref.offset, out);
-  if (!count && count.error() == Errc::not_found) return missing_value_file(directory, ref.file);
+  if (!count && count.error() == Errc::not_found) return missing(key, ref);
   if (!count) return count.error();
   if (*count != out.size()) return damaged("extends past the end of the file");
   if (raftkit::crc32c(out) != ref.checksum) return damaged("has a wrong checksum");
   return {};
 }
 
-Result<void> ValueFiles::read(const ValueRef& ref, std::string& out) const {
+Result<void> ValueFiles::read(std::string_view key, const ValueRef& ref, std::string& out) const {
   out.resize(ref.size);
-  return read(ref, std::as_writable_bytes(std::span(out)));
+  return read(key, ref, std::as_writable_bytes(std::span(out)));
 }
 
 }  // namespace kvstore::mvcc

@@ -13,6 +13,7 @@
 #include "raftkit/disk.hpp"
 #include "raftkit/result.hpp"
 
+#include "mvcc/values/damage.hpp"
 #include "mvcc/values/value_ref.hpp"
 
 namespace kvstore::mvcc {
@@ -22,19 +23,26 @@ inline constexpr std::string_view kValueFileSuffix = ".val";
 [[nodiscard]] std::string value_file_path(const std::string& directory, std::uint32_t number);
 /// Returns the number in the name of a value file, or nothing for any other name.
 [[nodiscard]] std::optional<std::uint32_t> value_file_number(std::string_view name);
-[[nodiscard]] raftkit::Error missing_value_file(const std::string& directory, std::uint32_t number);
 
 /// A set of open value files. The files stay on disk for as long as any set contains them.
 /// Immutable.
 struct ValueFiles {
   std::string directory;
   std::map<std::uint32_t, std::shared_ptr<const raftkit::storage::ReadableFile>> by_number;
+  std::shared_ptr<Damage> damage;
 
-  /// Reads a value into `out`, which has `ref.size` bytes, and verifies its checksum.
+  /// Reports that the file of the value of `key` is missing.
+  [[nodiscard]] raftkit::Error missing(std::string_view key, const ValueRef& ref) const;
+
+  /// Reads the value of `key` into `out`, which has `ref.size` bytes, and verifies its checksum.
   /// Errors: io_error · corrupt_data: the file is missing, too short or damaged.
-  [[nodiscard]] raftkit::Result<void> read(const ValueRef& ref, std::span<std::byte> out) const;
+  [[nodiscard]] raftkit::Result<void> read(std::string_view key,
+                                           const ValueRef& ref,
+                                           std::span<std::byte> out) const;
   /// Does the same, and resizes `out` first.
-  [[nodiscard]] raftkit::Result<void> read(const ValueRef& ref, std::string& out) const;
+  [[nodiscard]] raftkit::Result<void> read(std::string_view key,
+                                           const ValueRef& ref,
+                                           std::string& out) const;
 };
 
 }  // namespace kvstore::mvcc

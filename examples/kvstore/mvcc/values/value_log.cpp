@@ -25,7 +25,7 @@ Result<std::unique_ptr<ValueLog>> ValueLog::open(Disk& disk,
   const auto names = disk.list(directory);
   if (!names) return names.error();
   auto log = std::make_unique<ValueLog>(disk, directory, options);
-  ValueFiles files = {directory, {}};
+  ValueFiles files = *log->files_;
   for (const std::string& name : *names) {
     const auto number = value_file_number(name);
     if (!number) continue;
@@ -47,7 +47,8 @@ ValueLog::ValueLog(Disk& disk, const std::string& directory, const ValueOptions&
     : disk_(disk),
       directory_(directory),
       options_(options),
-      files_(std::make_shared<const ValueFiles>(ValueFiles{directory, {}})) {}
+      files_(std::make_shared<const ValueFiles>(
+          ValueFiles{directory, {}, std::make_shared<Damage>(options.log)})) {}
 
 Result<ValueRef> ValueLog::append(std::string_view value, Age age) {
   if (!outcome_) return outcome_.error();

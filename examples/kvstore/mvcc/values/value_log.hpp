@@ -31,6 +31,8 @@ struct ValueOptions {
   /// Values that are in LevelDB stay there while the store is at least this large. LevelDB
   /// compresses them, so moving them out could exceed the quota.
   std::uint64_t convert_below_bytes = std::numeric_limits<std::uint64_t>::max();
+  /// Gets the lines of the Damage.
+  std::shared_ptr<raftkit::LogSink> log = raftkit::null_log_sink();
 };
 
 /// Appends values to files, and never changes what it has written. It does not know which values
