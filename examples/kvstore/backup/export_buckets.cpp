@@ -111,7 +111,7 @@ Result<void> add_exported_leases(const mvcc::View& view,
     EtcdLease record;
     record.set_id(lease.id);
     record.set_ttl(lease.ttl);
-    record.set_remainingttl(lease.remaining);
+    // The checkpoint is left out. By default etcd would not clear it when the lease is renewed.
     added = bolt::add_record(tree, etcd_number(lease.id), record.SerializeAsString());
     if (added) added = on_record();
     return added.has_value();
@@ -177,10 +177,15 @@ std::vector<bolt::BucketSource> etcd_buckets(const mvcc::View& view,
   using Tree = bolt::TreeBuilder;
   const auth::Policy& policy = *view.position().policy;
   const auto add_changes = [&](Tree& tree) {
-    return for_each_change(view, history, [&](const ExportedChange& change) {
+    std::int64_t last = 1;
+    auto done = for_each_change(view, history, [&](const ExportedChange& change) {
+      last = change.revision;
       const auto added = add_exported_change(view, change, tree);
       return added ? on_record() : added;
     });
+    if (!done || last >= view.revision()) return done;
+    // etcd's tools take the revision from the last record, and mark a bump with an empty one.
+    return bolt::add_record(tree, etcd_revision_key(view.revision(), 0), "");
   };
   return {{"alarm"},
           {"auth", [&](Tree& tree) { return add_exported_settings(policy, tree); }},

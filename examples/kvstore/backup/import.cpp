@@ -1,6 +1,7 @@
 #include "backup/import.hpp"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <span>
 #include <utility>
@@ -43,6 +44,29 @@ struct EtcdFile {
 
 Error naming_file(const std::string& path, const Error& error) {
   return {error.code(), "cannot import " + path + ": " + error.message()};
+}
+
+Result<void> check_not_compressed(const ReadableFile& file) {
+  constexpr auto formats =
+      std::to_array<std::pair<std::string_view, std::string_view>>({{"gzip", "\037\213"},
+                                                                    {"zstd", "(\265/\375"},
+                                                                    {"xz", "\3757zXZ"},
+                                                                    {"bzip2", "BZh"},
+                                                                    {"lz4", "\004\"M\030"},
+                                                                    {"zip", "PK\003\004"}});
+  constexpr std::size_t tar_magic_offset = 257;
+  std::string head(512, '\0');
+  if (const auto read = file.read_at(0, std::as_writable_bytes(std::span(head))); !read)
+    return read.error();
+  if (head.substr(tar_magic_offset).starts_with("ustar"))
+    return Error(Errc::invalid_argument, "it is a tar archive; extract the snapshot file first");
+  for (const auto& [name, magic] : formats) {
+    if (!head.starts_with(magic)) continue;
+    return Error(
+        Errc::invalid_argument,
+        "it is compressed with " + std::string(name) + "; decompress it into a file first");
+  }
+  return {};
 }
 
 Result<void> verify_trailing_hash(const ReadableFile& file, raftkit::LogSink& log) {
@@ -114,6 +138,7 @@ Result<void> read_meta_record(const bolt::Record& record, EtcdMeta& meta) {
 Result<EtcdFile> open_etcd_file(const ImportOptions& options) {
   auto file = options.disk->open_readable(options.path);
   if (!file) return file.error();
+  if (auto plain = check_not_compressed(**file); !plain) return plain.error();
   if (options.hash_check == ImportOptions::HashCheck::required) {
     if (auto verified = verify_trailing_hash(**file, *options.log); !verified)
       return verified.error();
@@ -220,6 +245,10 @@ class StoreImporter {
     }
     auto added = target_.add(mvcc::kCompactedKey,
                              mvcc::encode_number(static_cast<std::uint64_t>(keys->compacted)));
+    // It is outside the digest, which must equal that of a founder with version 0.3.0.
+    if (added && keys->compacted > 0)
+      added = target_.store().add(mvcc::kImportedKey,
+                                  mvcc::encode_number(static_cast<std::uint64_t>(keys->compacted)));
     if (!added) return added;
     return target_.add(mvcc::kRevisionKey,
                        mvcc::encode_number(static_cast<std::uint64_t>(keys->revision)));

@@ -37,7 +37,7 @@ class Conversion {
     if (disk_.exists(options_.data_dir + "/" + kStagingName)) {
       if (auto resumed = resume(); !resumed) return resumed;
     }
-    if (disk_.exists(member_ + "/identity")) return {};
+    if (disk_.exists(member_ + "/identity")) return check_kept_files();
     if (!disk_.exists(database_)) return check_no_wal_is_left();
     // etcd holds this lock while it runs, and cannot start while we hold it.
     const auto lock = disk_.lock(database_);
@@ -76,6 +76,23 @@ class Conversion {
         Errc::invalid_option,
         "a restore into it was interrupted: repeat 'kvstore snapshot restore', or remove " + root +
             " to start without data");
+  }
+
+  /// An operator may have gone back to etcd, and now expects a second adoption. The identity dates
+  /// from the first one.
+  [[nodiscard]] Result<void> check_kept_files() const {
+    const std::string kept = member_ + "/etcd";
+    std::error_code missing;
+    const auto used = std::filesystem::last_write_time(kept + "/member/snap/db", missing);
+    if (missing || used <= std::filesystem::last_write_time(member_ + "/identity", missing))
+      return {};
+    const std::string text = "etcd's database in " + kept +
+                             " has changed since it was adopted, and this member lacks what etcd "
+                             "has written there. Move that directory out of " +
+                             member_ + ". To go on with its data, adopt it as the new --data-dir";
+    if (options_.force_new_cluster) return Error(Errc::invalid_option, text);
+    log_->log(LogLevel::warn, "etcd_files_changed", text);
+    return {};
   }
 
   Result<void> check_no_wal_is_left() {

@@ -29,6 +29,8 @@ inline constexpr std::string_view kKeyCountsKey = "mcensus";
 inline constexpr std::string_view kCompactedKey = "mcompacted";
 inline constexpr std::string_view kDeletionsKey = "mdeletions";
 inline constexpr std::string_view kFormatKey = "mformat";
+/// The compacted revision of an import, which need not have any changes.
+inline constexpr std::string_view kImportedKey = "mimported";
 inline constexpr std::string_view kLeasesKey = "mleases";
 inline constexpr std::string_view kLevelKey = "mlevel";
 inline constexpr std::string_view kRevisionKey = "mrevision";

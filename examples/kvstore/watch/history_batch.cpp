@@ -49,8 +49,12 @@ Result<void> HistoryBatch::read() {
   auto next = changes.revision();
   // Versions of kvstore without watches also removed the changes of the compacted revision, so the
   // watcher would silently miss it. Revisions 0 and 1 have no changes.
-  if (next && begin_ == oldest_ && oldest_ > 1 && *next != begin_)
-    return Error(Errc::not_found, "the changes of the compacted revision were removed");
+  if (next && begin_ == oldest_ && oldest_ > 1 && *next != begin_) {
+    const auto imported = view_.database().get(mvcc::kImportedKey, view_.snapshot());
+    if (!imported) return imported.error();
+    if (*imported != mvcc::encode_number(static_cast<std::uint64_t>(begin_)))
+      return Error(Errc::not_found, "the changes of the compacted revision were removed");
+  }
   for (; next && *next; next = changes.revision()) {
     const std::int64_t revision = **next;
     if (revision >= begin_ + kMaxRevisions || bytes_ >= wanted_bytes_) break;
@@ -99,7 +103,8 @@ Result<mvcc::Event> HistoryBatch::find(std::int64_t revision,
     if (!now) return std::move(now).error();
     if (*now) event.now = **std::move(now);
   }
-  if (with_previous && change.previous != 0) {
+  // What the compacted revision superseded is gone for clients, even while the view still has it.
+  if (with_previous && change.previous != 0 && revision > oldest_) {
     auto previous = version(change.previous);
     if (!previous) return std::move(previous).error();
     event.previous = *std::move(previous);

@@ -207,8 +207,11 @@ Result<std::unique_ptr<WritableFile>> open_writable(const std::string& path, Dis
 }
 
 Result<std::unique_ptr<ReadableFile>> open_readable(const std::string& path) {
-  Descriptor file = open_descriptor(path, O_RDONLY);
+  // O_NONBLOCK has no effect on a file, and keeps a pipe without a writer from blocking.
+  Descriptor file = open_descriptor(path, O_RDONLY | O_NONBLOCK);
   if (!file.is_open()) return system_error("open", path, errno);
+  if (::lseek(file.number(), 0, SEEK_CUR) < 0 && errno == ESPIPE)
+    return Error(Errc::io_error, path + " is a pipe; save its content to a file, and use that");
   const auto size = size_of(file, path);
   if (!size) return size.error();
   return std::make_unique<PosixReadableFile>(path, std::move(file), *size);

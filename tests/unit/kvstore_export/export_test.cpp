@@ -224,7 +224,7 @@ TEST_CASE("An export has the applied index, and the compacted revision if there 
                       {"scheduledCompactRev", revision}});
 }
 
-TEST_CASE("An export has the leases with their checkpoints, negative IDs last",
+TEST_CASE("An export has the leases without their checkpoints, negative IDs last",
           "[kvstore][export]") {
   Machine machine;
   must(machine.grant(-5, 100));
@@ -235,8 +235,7 @@ TEST_CASE("An export has the leases with their checkpoints, negative IDs last",
 
   REQUIRE(leases.size() == 2);
   CHECK(leases[0].first == mvcc::encode_number(7));
-  CHECK(parsed_record<EtcdLease>(leases[0].second).ShortDebugString() ==
-        "ID: 7 TTL: 900 RemainingTTL: 400");
+  CHECK(parsed_record<EtcdLease>(leases[0].second).ShortDebugString() == "ID: 7 TTL: 900");
   CHECK(parsed_record<EtcdLease>(leases[1].second).ShortDebugString() == "ID: -5 TTL: 100");
 }
 

@@ -60,7 +60,7 @@ Lines ranges_and_leases_of(const Machine& machine) {
     all.push_back(machine.read(everything(at)).value().ShortDebugString());
   for (std::int64_t id = 1; id <= 3; ++id) {
     const mvcc::Lease lease = mvcc::find_lease(*view, id).value().value_or(mvcc::Lease{});
-    all.push_back(std::to_string(lease.ttl) + " " + std::to_string(lease.remaining));
+    all.push_back(std::to_string(lease.ttl));
   }
   return all;
 }
@@ -108,7 +108,7 @@ TEST_CASE("Files with the same data in another layout give the same store", "[kv
   EtcdFile file;
   for (std::int64_t revision = 2; revision < 400; ++revision)
     file.put(std::to_string(revision % 50), "value", {revision % 50 + 50, revision + 100, 2, 7});
-  file.grant({7, 60, 20});
+  file.grant({7, 60, 0});
   file.enable_auth(5);
   file.add_user("root", "hash", {"root"});
   Machine first;

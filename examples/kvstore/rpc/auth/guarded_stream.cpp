@@ -124,6 +124,12 @@ void GuardedStream::on_round(raftkit::error_code failed, std::size_t messages) {
   const bool may_go_on = prefers_quorum_ && !is_tentative_ && failed != raftkit::Errc::stopped;
   if (failed && !may_go_on) return refuse(to_status(raftkit::Error(failed)));
   if (failed) {
+    const raftkit::NodeStatus status = context_.replica.status();
+    if (status.leader && (status.leader != status.id || status.applied < status.commit)) {
+      return refuse({StatusCode::unavailable,
+                     "kvstore: this member has a leader but cannot catch up with it, so it may "
+                     "lack acknowledged writes; ask another member"});
+    }
     context_.log->log(raftkit::LogLevel::warn,
                       "quorum_unconfirmed",
                       "no quorum has confirmed that this member is up to date, so its response may "
