@@ -10,6 +10,7 @@
 #include "raftkit/logging.hpp"
 
 #include "migration/restore.hpp"
+#include "migration/salvage.hpp"
 #include "migration/save.hpp"
 #include "process/descriptor_limited_disk.hpp"
 #include "process/descriptors.hpp"
@@ -214,6 +215,12 @@ int run_save(std::span<const std::string> arguments) {
   table.add(
       {.name = "wal-dir", .group = "Member", .help = "The member's --wal-dir, if it has one."},
       config::bind_plain(options.wal_dir));
+  bool salvages = false;
+  table.add({.name = "salvage",
+             .group = "Data",
+             .help = "If the member's files are damaged, export the intact keys, leases, users and "
+                     "roles without the history, and list what is lost."},
+            config::bind(salvages));
   table.add_check([&](config::Run&) -> Result<void> {
     if (!options.data_dir.empty()) return {};
     return Error(Errc::invalid_option,
@@ -223,9 +230,19 @@ int run_save(std::span<const std::string> arguments) {
     options.path = context.file;
     options.disk = context.disk;
     options.log = context.log;
-    const auto revision = migration::save_snapshot(options);
-    if (!revision) return revision.error();
-    return "Snapshot saved at " + context.file + ": revision " + std::to_string(*revision);
+    migration::Salvage salvage(*context.disk, *context.log);
+    migration::SaveOptions chosen = options;
+    if (salvages) chosen.salvage = &salvage;
+    const auto revision = migration::save_snapshot(chosen);
+    if (!revision && (salvages || revision.error() != Errc::corrupt_data)) return revision.error();
+    if (!revision)
+      return Error(Errc::corrupt_data,
+                   revision.error().message() +
+                       ". If no other member has the data, export what is intact with --salvage");
+    return "Snapshot saved at " + context.file + ": revision " + std::to_string(*revision) +
+           (salvage.loss_count() == 0
+                ? ""
+                : ". It is incomplete: the lines with salvage_lost say what it lacks");
   };
   return parse_and_run(table, kSaveUsage, arguments, save);
 }

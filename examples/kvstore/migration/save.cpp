@@ -7,6 +7,7 @@
 
 #include "backup/export.hpp"
 #include "migration/progress_timer.hpp"
+#include "migration/salvage.hpp"
 #include "migration/scratch_overlay.hpp"
 #include "migration/staging.hpp"
 #include "proto/rpc.pb.h"
@@ -85,7 +86,8 @@ Result<void> apply_entries(KvStateMachine& machine, const std::vector<raftkit::E
   try {
     machine.apply(commands, entries.back().id, results);
   } catch (const std::runtime_error& error) {
-    return Error(Errc::state_machine_failed, error.what());
+    return Error(machine.is_damaged() ? Errc::corrupt_data : Errc::state_machine_failed,
+                 error.what());
   }
   return {};
 }
@@ -102,10 +104,31 @@ Result<Index> first_to_replay(const raftkit::LoadedLog& log, Index applied) {
     return Error(Errc::corrupt_data,
                  "the store has applied index " + to_string(applied) +
                      ", but the log continues from " + to_string(log.base.index) + " to " +
-                     to_string(log.last) +
-                     ": start the member, stop it with SIGTERM, and try again");
+                     to_string(log.last));
   }
   return std::max(applied, log.base.index) + 1;
+}
+
+/// A member may have stopped after it had accepted the leader's snapshot, and before it restored
+/// it.
+Result<void> restore_received(KvStateMachine& machine,
+                              Disk& overlay,
+                              const raftkit::SnapshotMeta& meta,
+                              const SaveOptions& options) {
+  if (machine.view()->position().applied >= meta.last.index.value) return {};
+  const auto snapshots =
+      raftkit::storage::open_file_snapshot_store(overlay, options.data_dir + "/member/snapshots");
+  if (!snapshots) return snapshots.error();
+  const auto source = (*snapshots)->open(meta.last);
+  if (!source) return source.error() == Errc::not_found ? Result<void>() : source.error();
+  const auto sink = machine.restore(meta);
+  if (!sink) return sink.error();
+  for (std::vector<std::byte> buffer(kReplayBatchBytes);;) {
+    const auto count = (*source)->read(buffer);
+    if (!count) return count.error();
+    if (*count == 0) return (*sink)->commit();
+    if (auto written = (*sink)->write({buffer.data(), *count}); !written) return written;
+  }
 }
 
 /// The store is not synced for each write, and neither is the commit index. Any entry of the log
@@ -116,6 +139,8 @@ Result<void> replay_log(KvStateMachine& machine, Disk& overlay, const SaveOption
   const auto loaded = (*log)->load({});
   if (!loaded) return loaded.error();
   const raftkit::LoadedLog held = loaded->value_or(raftkit::LoadedLog{});
+  if (auto restored = restore_received(machine, overlay, held.snapshot, options); !restored)
+    return restored;
   const auto first = first_to_replay(held, Index{machine.view()->position().applied});
   if (!first) return first.error();
   ProgressTimer timer;
@@ -152,7 +177,44 @@ Result<void> check_not_corrupt(const KvStateMachine& machine, const SaveOptions&
   return {};
 }
 
+using Opened = Result<std::unique_ptr<KvStateMachine>>;
+
+Opened open_as_it_is(const SaveOptions& options, Disk& overlay, const std::string& /*scratch*/) {
+  mvcc::StoreOptions store;
+  store.directory = options.data_dir + "/member/state";
+  store.disk = &overlay;
+  store.must_exist = true;
+  store.log = options.log;
+  auto machine = KvStateMachine::open(store);
+  if (!machine) return machine;
+  if (auto replayed = replay_log(**machine, overlay, options); !replayed) return replayed.error();
+  if (auto sound = check_not_corrupt(**machine, options); !sound) return sound.error();
+  return machine;
+}
+
+Opened open_salvaged(const SaveOptions& options, Disk& overlay, const std::string& scratch) try {
+  Salvage& salvage = *options.salvage;
+  mvcc::StoreOptions store;
+  store.directory = scratch + "/salvaged";
+  store.disk = options.disk;
+  auto machine = KvStateMachine::open(store);
+  if (!machine) return machine;
+  const auto can_replay = salvage.copy(options.data_dir + "/member/state", **machine);
+  if (!can_replay) return can_replay.error();
+  const auto replayed =
+      *can_replay ? replay_log(**machine, overlay, options)
+                  : Error(Errc::corrupt_data, "the record of the applied index is damaged");
+  if (!replayed)
+    salvage.lose("the newest writes may be missing, because the log cannot be applied: " +
+                 replayed.error().message());
+  if (auto finished = salvage.finish(**machine); !finished) return finished.error();
+  return machine;
+} catch (const std::runtime_error& error) {
+  return Error(Errc::state_machine_failed, error.what());
+}
+
 Result<std::int64_t> write_part(const SaveOptions& options,
+                                decltype(&open_as_it_is) open,
                                 const std::string& part,
                                 const std::string& scratch) {
   Disk& disk = *options.disk;
@@ -162,15 +224,8 @@ Result<std::int64_t> write_part(const SaveOptions& options,
   if (auto made = disk.create_directories(scratch + "/overlay"); !made) return made.error();
   // Opening a store or a log writes to it. Files that root created would lock the member out.
   const auto overlay = make_scratch_overlay(disk, scratch + "/overlay");
-  mvcc::StoreOptions store;
-  store.directory = options.data_dir + "/member/state";
-  store.disk = overlay.get();
-  store.must_exist = true;
-  store.log = options.log;
-  const auto machine = KvStateMachine::open(store);
+  const auto machine = open(options, *overlay, scratch);
   if (!machine) return machine.error();
-  if (auto replayed = replay_log(**machine, *overlay, options); !replayed) return replayed.error();
-  if (auto sound = check_not_corrupt(**machine, options); !sound) return sound.error();
 
   backup::ExportOptions exporting;
   exporting.scratch_directory = scratch + "/export";
@@ -196,7 +251,13 @@ Result<std::int64_t> save_snapshot(const SaveOptions& options) {
   if (!lock) return lock.error();
   const std::string part = options.path + ".part";
   const std::string scratch = part + ".tmp";
-  auto revision = write_part(options, part, scratch);
+  auto revision = write_part(options, open_as_it_is, part, scratch);
+  if (!revision && options.salvage != nullptr && revision.error() != Errc::out_of_space) {
+    // This is the only trace of a table that is missing altogether.
+    options.salvage->lose("the history, and whatever this damage has destroyed: " +
+                          revision.error().message());
+    revision = write_part(options, open_salvaged, part, scratch);
+  }
   (void)disk.remove_tree(scratch);  // the next save tries again
   const auto renamed = revision ? disk.rename(part, options.path) : Result<void>(revision.error());
   if (!renamed) {

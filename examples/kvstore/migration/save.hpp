@@ -11,12 +11,16 @@
 
 namespace kvstore::migration {
 
+class Salvage;
+
 struct SaveOptions {
   std::string path;
   std::string data_dir;
   std::string wal_dir;  ///< Empty if the log is in the data directory.
   raftkit::storage::Disk* disk = &raftkit::storage::posix_disk();
   std::shared_ptr<raftkit::LogSink> log = raftkit::null_log_sink();
+  /// If set, a member whose data cannot be exported as they are goes through this.
+  Salvage* salvage = nullptr;
 };
 
 /// Replaces the file at `path` atomically and durably, and returns the revision that it holds. The

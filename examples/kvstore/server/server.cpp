@@ -51,6 +51,13 @@ std::shared_ptr<Quota> make_quota(const ServerOptions& options) {
       static_cast<std::uint64_t>(bytes == 0 ? kDefaultQuotaBytes : bytes));
 }
 
+raftkit::Error with_salvage(const raftkit::Error& error) {
+  return {error.code(),
+          error.message() +
+              ". If the files are damaged and no other member has the data, 'kvstore snapshot save "
+              "--salvage' exports what is intact"};
+}
+
 /// One running server. Everything happens on the thread that called run().
 class Server {
  public:
@@ -59,7 +66,10 @@ class Server {
 
   int run(const ReplicaFactory& make_replica) {
     if (auto started = start(make_replica); !started)
-      return raftkit::report(*log_, started.error());
+      return raftkit::report(*log_,
+                             started.error() == raftkit::Errc::corrupt_data
+                                 ? with_salvage(started.error())
+                                 : started.error());
     io_.run();
     close();
     return exit_process({signal_, exit_status_});
@@ -175,7 +185,9 @@ class Server {
   void on_status(const raftkit::NodeStatus& status) {
     services_->on_status(status);
     if (status.failure) {
-      if (exit_status_ == 0) exit_status_ = report_failure(*log_, *status.failure);
+      if (exit_status_ == 0)
+        exit_status_ = report_failure(
+            *log_, state_machine_->is_damaged() ? with_salvage(*status.failure) : *status.failure);
       return stop(0);
     }
     // With a full disk the member cannot publish itself, but it can serve what it has.
