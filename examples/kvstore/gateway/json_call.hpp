@@ -10,7 +10,7 @@
 #include <utility>  // Boost 1.74 needs it before Asio on g++ 12
 #include <vector>
 
-#include <boost/asio/thread_pool.hpp>
+#include <boost/asio/io_context.hpp>
 #include <google/protobuf/descriptor.h>
 
 #include "grpc/call.hpp"
@@ -56,7 +56,7 @@ class JsonOutput {
 class JsonCall final : public Call {
  public:
   struct Work {
-    boost::asio::thread_pool& workers;
+    boost::asio::io_context& workers;
     Readers& readers;  ///< Counts the memory of unread responses.
   };
   struct Caller {

@@ -7,7 +7,5 @@ namespace kvstore::platform {
 
 /// Sets the name that `top -H` and debuggers show: at most 15 characters. Best effort.
 void set_thread_name(std::thread& thread, const char* name);
-/// Does the same for the calling thread.
-void name_this_thread(const char* name);
 
 }  // namespace kvstore::platform

@@ -8,8 +8,4 @@ void set_thread_name(std::thread& thread, const char* name) {
   (void)::pthread_setname_np(thread.native_handle(), name);
 }
 
-void name_this_thread(const char* name) {
-  (void)::pthread_setname_np(::pthread_self(), name);
-}
-
 }  // namespace kvstore::platform

@@ -17,6 +17,7 @@
 #include "metrics/member_metrics.hpp"
 #include "metrics/raft_metrics.hpp"
 #include "metrics/slow_operation_log.hpp"
+#include "platform/container.hpp"
 #include "platform/service_manager.hpp"
 #include "process/descriptor_limited_disk.hpp"
 #include "process/descriptors.hpp"
@@ -49,6 +50,21 @@ std::shared_ptr<Quota> make_quota(const ServerOptions& options) {
   if (bytes < 0) return std::make_shared<Quota>();
   return std::make_shared<Quota>(
       static_cast<std::uint64_t>(bytes == 0 ? kDefaultQuotaBytes : bytes));
+}
+
+/// Returns `bytes`, or less in a container that has little memory.
+std::size_t within_memory_limit(std::size_t bytes) {
+  constexpr std::uint64_t shares = 8;
+  const auto limit = platform::memory_limit_bytes();
+  return limit ? std::min<std::uint64_t>(bytes, *limit / shares) : bytes;
+}
+
+Readers::Limits limits_of_readers() {
+  constexpr std::size_t most_threads = 16;
+  Readers::Limits limits;
+  limits.threads = std::clamp<std::size_t>(platform::usable_cpus(), 2, most_threads);
+  limits.held_bytes = within_memory_limit(limits.held_bytes);
+  return limits;
 }
 
 raftkit::Error with_salvage(const raftkit::Error& error) {
@@ -306,8 +322,7 @@ class Server {
   KvStateMachine* state_machine_ = nullptr;  // the instance's
   std::shared_ptr<lease::Lessor> lessor_;
   std::unique_ptr<Replica> replica_;
-  std::shared_ptr<Readers> readers_ = std::make_shared<Readers>(
-      Readers::Limits{.threads = std::max(2U, std::thread::hardware_concurrency())});
+  std::shared_ptr<Readers> readers_ = std::make_shared<Readers>(limits_of_readers());
   std::unique_ptr<Services> services_;
   std::unique_ptr<Monitoring> monitoring_;
   std::unique_ptr<CorruptionCheck> check_;

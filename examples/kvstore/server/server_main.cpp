@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <cstdio>
+#include <system_error>
 
 #include "raftkit/program.hpp"
 
@@ -23,7 +24,7 @@ bool asks_for_help(const raftkit::config::OptionTable& table,
 
 }  // namespace
 
-int server_main(int argc, char** argv, const ReplicaFactory& make_replica) {
+int server_main(int argc, char** argv, const ReplicaFactory& make_replica) try {
   const auto arguments = raftkit::config::arguments_of(argc, argv);
   if (!arguments.empty() && arguments.front() == "snapshot")
     return run_snapshot_command(std::span(arguments).subspan(1));
@@ -42,6 +43,13 @@ int server_main(int argc, char** argv, const ReplicaFactory& make_replica) {
     return raftkit::report(*start.log, prepared.error());
   if (options.member.witness) return run_witness(options, start.log);
   return run_server(options, start.log, make_replica);
+} catch (const std::system_error& error) {
+  if (error.code() != std::errc::resource_unavailable_try_again) throw;
+  (void)std::fputs(
+      "kvstore: cannot start a thread; raise the limit of tasks (TasksMax, pids.max or ulimit -u) "
+      "to at least 100\n",
+      stderr);
+  return 1;
 }
 
 }  // namespace kvstore
