@@ -54,7 +54,8 @@ add_subdirectory(backup)
 add_subdirectory(migration)
 kvstore_layer(grpc
   SOURCES grpc/connection.cpp grpc/connections.cpp grpc/exchange.cpp grpc/http2_call.cpp grpc/message_reader.cpp
-          grpc/plain_request.cpp grpc/request_budget.cpp grpc/request_head.cpp grpc/send_queue.cpp grpc/session.cpp
+          grpc/plain_request.cpp grpc/request_budget.cpp grpc/request_head.cpp grpc/request_memory.cpp
+          grpc/send_queue.cpp grpc/session.cpp
   LIBRARIES kvstore_platform raftkit::raftkit PkgConfig::NGHTTP2 ZLIB::ZLIB protobuf::libprotobuf)
 kvstore_layer(lease
   SOURCES lease/deadlines.cpp lease/lessor.cpp lease/renewal.cpp lease/request.cpp

@@ -315,4 +315,11 @@ void JsonGateway::await_replies(Clock::time_point since,
       });
 }
 
+std::string token_of(const http::fields& fields) {
+  for (auto& [name, value] : metadata_of(fields)) {
+    if ((name == "token" || name == "authorization") && !value.empty()) return std::move(value);
+  }
+  return {};
+}
+
 }  // namespace kvstore

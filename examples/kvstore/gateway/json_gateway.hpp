@@ -109,4 +109,7 @@ class JsonGateway {
   platform::ThreadPool workers_{"kvstore-json", 2};
 };
 
+/// Returns the token that a request with these fields carries, or an empty string.
+[[nodiscard]] std::string token_of(const boost::beast::http::fields& fields);
+
 }  // namespace kvstore

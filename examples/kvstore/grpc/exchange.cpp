@@ -31,7 +31,17 @@ nghttp2_nv header_field(std::string_view name, std::string_view value) {
 }
 
 Exchange::Exchange(ConnectionState& connection, std::int32_t id, const RequestHead& head)
-    : connection_(&connection), id_(id), head_bytes_(head.is_too_large() ? 0 : head.bytes) {}
+    : connection_(&connection),
+      id_(id),
+      head_bytes_(head.is_too_large() ? 0 : head.bytes),
+      held_(connection.account) {
+  if (connection.account->is_known) return;
+  const auto token = std::ranges::find_if(head.fields, [](const Field& field) {
+    return field.name == "token" || field.name == "authorization";
+  });
+  connection.account->show({token == head.fields.end() ? std::string_view() : token->value,
+                            connection.client->certificate_name});
+}
 
 void Exchange::close() {
   release_reservation();
@@ -70,14 +80,16 @@ bool Exchange::yield() {
   return true;
 }
 
+bool Exchange::reserve(std::size_t bytes) {
+  if (bytes <= kStreamWindowBytes) return true;
+  is_in_budget_ = true;
+  return connection_->budget.reserve(id_, bytes);
+}
+
 bool Exchange::open_window(std::size_t stored_bytes, std::size_t message_bytes) {
   if (!count_unreserved(head_bytes_ + std::min(stored_bytes, kStreamWindowBytes))) return false;
   if (has_request_ended_) return true;
-  bool is_admitted = true;
-  if (message_bytes > kStreamWindowBytes) {
-    is_in_budget_ = true;
-    is_admitted = connection_->budget.reserve(id_, message_bytes);
-  }
+  const bool is_admitted = reserve(message_bytes);
   // One byte more than the message: some clients need an open window even to end their stream.
   const std::size_t needed = is_admitted ? message_bytes + 1 : 0;
   const std::size_t allowed = std::max(needed, kStreamWindowBytes);

@@ -51,6 +51,7 @@ struct ConnectionState {
   std::set<std::int32_t> yielded = {};
   /// Streams that have sent nearly all of their output.
   std::vector<std::int32_t> writable = {};
+  std::shared_ptr<MemoryAccount> account = MemoryAccount::open(methods.request_memory());
 };
 
 /// The result refers to both strings. nghttp2 copies them when the field is submitted.
@@ -108,6 +109,13 @@ class Exchange {
   /// request are in memory, and begin with a message of `message_bytes` (0 if unknown). Returns
   /// false if the connection uses too much memory, and the request must be refused.
   [[nodiscard]] bool open_window(std::size_t stored_bytes, std::size_t message_bytes);
+  /// Returns whether the connection's budget has `bytes` for this stream. If not, advance() is
+  /// called when it has.
+  [[nodiscard]] bool reserve(std::size_t bytes);
+  /// Counts the head and `body_bytes` against the limit of the member. Returns false if the request
+  /// must be refused.
+  [[nodiscard]] bool hold(std::size_t body_bytes) { return held_.resize(head_bytes_ + body_bytes); }
+  [[nodiscard]] Status lack_of_memory() const { return held_.refusal(); }
   /// Whether the budget covers all of the message that was passed to open_window().
   [[nodiscard]] bool has_reservation() const {
     return is_in_budget_ && connection_->budget.has_reservation(id_);
@@ -143,6 +151,7 @@ class Exchange {
   ConnectionState* connection_;
   std::int32_t id_;
   std::size_t head_bytes_;
+  HeldMemory held_;
   std::size_t unreserved_bytes_ = 0;  // This stream's part of the connection's total.
   SendQueue out_;
   std::vector<Field> trailers_;

@@ -100,9 +100,13 @@ void Http2Call::receive(std::string_view bytes) {
 }
 
 void Http2Call::advance() {
-  if (is_started_ && !is_finished_ && !is_delivered_) handler_ != nullptr ? deliver() : answer();
+  if (!is_delivered_ && !hold(in_.size())) finish(lack_of_memory());
+  const bool may_inflate =
+      !is_finished_ && (method_->open || reserve(in_.next_inflated_size(kStreamWindowBytes)));
+  if (is_started_ && may_inflate && !is_delivered_) handler_ != nullptr ? deliver() : answer();
   if (!in_.failure().is_ok()) finish(in_.failure());
   if (is_finished_) in_.clear();
+  (void)hold(in_.size() + kept_bytes_);  // It has not grown since it was admitted.
   if (open_window(in_.size(), in_.next_size())) return;
   finish({StatusCode::resource_exhausted,
           "kvstore: the incomplete requests on this connection use too much memory; spread the "
@@ -128,6 +132,7 @@ void Http2Call::deliver() {
     }
     observed_.received(message->size());
     handler_->receive(*message);
+    in_.shrink();
     release_reservation();
   }
 }
@@ -140,6 +145,8 @@ void Http2Call::answer() {
   if (!in_.failure().is_ok()) return;
   if (!message || has_surplus)
     return finish({StatusCode::internal, "grpc: this method takes exactly one message"});
+  if (!hold(message->size())) return finish(lack_of_memory());
+  kept_bytes_ = message->size();
   is_delivered_ = true;
   observed_.received(message->size());
   method_->answer(shared_from_this(), *message);

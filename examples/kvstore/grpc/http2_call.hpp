@@ -53,6 +53,7 @@ class Http2Call final : public Call, public Exchange {
   Clock::time_point deadline_ = Clock::time_point::max();
   MessageReader in_;
   ObservedCall observed_;
+  std::size_t kept_bytes_ = 0;  // of the request that a unary method has received
   bool is_started_ = false;
   bool is_delivered_ = false;  // The method has received the whole request.
   bool is_finished_ = false;

@@ -1,5 +1,6 @@
 #include "grpc/message_reader.hpp"
 
+#include <algorithm>
 #include <zlib.h>
 
 namespace kvstore::http2 {
@@ -32,9 +33,27 @@ void MessageReader::check_length() {
                   std::to_string(max_bytes_) + ")"};
 }
 
+void MessageReader::shrink() {
+  constexpr std::size_t much_bytes = std::size_t{64} << 10;
+  std::string().swap(inflated_);
+  if (taken_ > much_bytes) buffer_.substr(std::exchange(taken_, 0)).swap(buffer_);
+}
+
 std::size_t MessageReader::next_size() const {
   if (size() < kPrefixBytes) return 0;
   return kPrefixBytes + length_in(std::string_view(buffer_).substr(taken_));
+}
+
+std::size_t MessageReader::next_inflated_size(std::size_t small_bytes) const {
+  const std::size_t whole = next_size();
+  if (whole == 0 || buffer_[taken_] == 0) return 0;
+  if (whole > small_bytes) return max_bytes_;
+  if (size() < whole) return 0;
+  // gzip ends with the size, which inflate() verifies.
+  std::size_t stated = 0;
+  for (std::size_t back = 1; back <= 4; ++back)
+    stated = (stated << 8) | static_cast<unsigned char>(buffer_[taken_ + whole - back]);
+  return std::min(stated, max_bytes_);
 }
 
 std::optional<std::string_view> MessageReader::next() {
@@ -76,7 +95,7 @@ std::optional<std::string_view> MessageReader::inflate(std::string_view compress
                     std::to_string(size) + " vs. " + std::to_string(max_bytes_) + ")"};
     return std::nullopt;
   }
-  if (result != Z_STREAM_END) {
+  if (result != Z_STREAM_END || stream.avail_in != 0) {
     failure_ = {StatusCode::internal, "grpc: failed to decompress the received message"};
     return std::nullopt;
   }

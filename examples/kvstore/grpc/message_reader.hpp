@@ -33,12 +33,17 @@ class MessageReader {
   [[nodiscard]] std::optional<std::string_view> next();
   /// The size of the next message with its prefix; 0 until the prefix has arrived.
   [[nodiscard]] std::size_t next_size() const;
+  /// The most memory that the next message takes after decompression. It is 0 if the message is not
+  /// compressed, and while a message of at most `small_bytes` is incomplete.
+  [[nodiscard]] std::size_t next_inflated_size(std::size_t small_bytes) const;
   /// The error that has stopped the parser, or ok if more messages may follow.
   [[nodiscard]] const Status& failure() const { return failure_; }
   /// The number of buffered bytes that next() has not returned yet.
   [[nodiscard]] std::size_t size() const { return buffer_.size() - taken_; }
   /// Returns the number of bytes decompressed since the last call, including failed attempts.
   [[nodiscard]] std::size_t take_inflated_bytes() { return std::exchange(inflated_bytes_, 0); }
+  /// Frees the memory of the messages that next() has returned, if it is much.
+  void shrink();
   /// Frees all buffered bytes.
   void clear() {
     std::string().swap(buffer_);  // an assignment would keep the memory

@@ -13,6 +13,7 @@
 
 #include "grpc/call.hpp"
 #include "grpc/call_observer.hpp"
+#include "grpc/request_memory.hpp"
 
 namespace kvstore {
 
@@ -123,10 +124,15 @@ class Methods {
   void set_connection_rules(const ConnectionRules& rules) { connection_rules_ = rules; }
   [[nodiscard]] const ConnectionRules& connection_rules() const { return connection_rules_; }
 
+  [[nodiscard]] const std::shared_ptr<RequestMemory>& request_memory() const {
+    return request_memory_;
+  }
+
  private:
   std::map<std::string, Method, std::less<>> methods_;
   std::size_t max_message_bytes_ = 2'097'152;
   ConnectionRules connection_rules_;
+  std::shared_ptr<RequestMemory> request_memory_ = std::make_shared<RequestMemory>();
 };
 
 }  // namespace kvstore

@@ -27,6 +27,7 @@ void PlainRequest::receive(std::string_view bytes) {
 }
 
 void PlainRequest::advance() {
+  if (!is_taken_ && !hold(body_.size())) refuse("429");
   if (!is_taken_ && has_request_ended() && !park(kMaxUnreadPlainBytes)) {
     is_taken_ = true;
     service_.serve(shared_from_this());
@@ -41,6 +42,7 @@ void PlainRequest::advance() {
 void PlainRequest::refuse(std::string_view status) {
   is_taken_ = true;
   forget_request();
+  (void)hold(0);
   respond(std::array{header_field(":status", status)}, Body::none);
 }
 

@@ -36,9 +36,12 @@ namespace websocket = boost::beast::websocket;
 /// Reads one message ahead to detect a disconnect. Pending operations keep the object alive.
 class WebSocket final : public DuplexReply, public std::enable_shared_from_this<WebSocket> {
  public:
-  WebSocket(std::shared_ptr<TimedStream> stream, std::size_t max_message_bytes)
-      : stream_(std::move(stream)), socket_(*stream_), pause_(stream_->get_executor()) {
-    socket_.read_message_max(max_message_bytes);
+  WebSocket(std::shared_ptr<TimedStream> stream, WebSocketLimits limits)
+      : stream_(std::move(stream)),
+        socket_(*stream_),
+        pause_(stream_->get_executor()),
+        may_hold_(std::move(limits.may_hold)) {
+    socket_.read_message_max(limits.message_bytes);
     socket_.auto_fragment(false);
   }
 
@@ -97,6 +100,8 @@ class WebSocket final : public DuplexReply, public std::enable_shared_from_this<
   void read(std::function<void(std::string)> then) override {
     if (is_over_) return;
     reader_ = std::move(then);
+    given_bytes_ = 0;
+    may_hold_(in_.size());
     pause_.cancel();
   }
   void ignore_rest() override {
@@ -114,12 +119,16 @@ class WebSocket final : public DuplexReply, public std::enable_shared_from_this<
   // As over HTTP/1.1, a client has so long to take each frame of at most this size.
   static constexpr std::chrono::seconds kWritePatience{60};
   static constexpr std::size_t kFrameBytes = std::size_t{256} << 10;
+  static constexpr std::size_t kReadBytes = std::size_t{64} << 10;
   static constexpr std::chrono::seconds kClosePatience{5};
 
   void read_ahead() {
-    socket_.async_read(in_, [self = shared_from_this()](Failure failed, std::size_t) {
-      failed ? self->close() : self->hand_over();
-    });
+    socket_.async_read_some(
+        in_, kReadBytes, [self = shared_from_this()](Failure failed, std::size_t) {
+          if (failed || !self->may_hold_(self->given_bytes_ + self->in_.size()))
+            return self->close();
+          self->socket_.is_message_done() ? self->hand_over() : self->read_ahead();
+        });
   }
 
   /// Until the message is asked for, nothing more is read, and TCP makes the client wait.
@@ -130,6 +139,7 @@ class WebSocket final : public DuplexReply, public std::enable_shared_from_this<
       return pause_.async_wait([self = shared_from_this()](Failure) { self->hand_over(); });
     }
     std::string message(static_cast<const char*>(in_.data().data()), in_.size());
+    if (reader_) given_bytes_ = message.size();
     in_.clear();
     in_.shrink_to_fit();
     read_ahead();
@@ -182,6 +192,8 @@ class WebSocket final : public DuplexReply, public std::enable_shared_from_this<
   const std::shared_ptr<TimedStream> stream_;
   websocket::stream<TimedStream&, false> socket_;
   boost::asio::steady_timer pause_;  // is waited for while a message is not asked for
+  const std::function<bool(std::size_t)> may_hold_;
+  std::size_t given_bytes_ = 0;  // of the message that is being served
   boost::beast::flat_buffer in_;
   std::function<void(std::string)> reader_;
   std::shared_ptr<HttpSource> source_;
@@ -202,9 +214,9 @@ bool is_websocket_upgrade(const HttpRequest& request) {
 
 void accept_websocket(std::shared_ptr<TimedStream> stream,
                       const HttpRequest& request,
-                      std::size_t max_message_bytes,
+                      WebSocketLimits limits,
                       std::function<void(const std::shared_ptr<DuplexReply>&)> serve) {
-  std::make_shared<WebSocket>(std::move(stream), max_message_bytes)
+  std::make_shared<WebSocket>(std::move(stream), std::move(limits))
       ->accept(request, std::move(serve));
 }
 

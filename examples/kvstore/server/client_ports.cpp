@@ -110,6 +110,8 @@ void ClientPorts::start(const Methods& methods, Readers& readers, Pages pages) {
   clients_ = std::make_unique<http2::Connections>(io_, methods);
   gateway_ = std::make_unique<JsonGateway>(io_.get_executor(), methods, readers);
   metrics_site_.pages = pages.monitoring;
+  for (HttpSite* site : {&site_, &metrics_site_, &empty_site_})
+    site->request_memory = methods.request_memory();
   site_.pages = std::move(pages.monitoring);
   site_.pages.merge(pages.for_clients);
   site_.pages["/version"] = constant_page(

@@ -28,8 +28,8 @@ using boost::system::error_code;
 
 constexpr std::chrono::seconds kIdle{60};
 constexpr std::chrono::seconds kLinger{5};
-constexpr std::size_t kDrainBytes = 64 * 1024;
-constexpr std::string_view kContinue = "100-continue";
+constexpr std::size_t kDrainBytes = 8192;
+constexpr std::size_t kSmallReadBytes = 2048;
 
 /// No other connection has the same name at the same time.
 std::string name_of_connection(raftkit::Stream& stream) {
@@ -42,11 +42,11 @@ std::string name_of_connection(raftkit::Stream& stream) {
 }
 
 /// Counts the fields as for HTTP/2: many short ones take far more memory than their bytes.
-bool has_too_many_fields(const http::fields& fields) {
+std::size_t bytes_of_fields(const http::fields& fields) {
   std::size_t bytes = 0;
   for (const auto& field : fields)
     bytes += http2::field_bytes(text_of(field.name_string()), text_of(field.value()));
-  return bytes > http2::kMaxHeadBytes;
+  return bytes;
 }
 
 /// Why a request cannot be read, for its sender; none if there is no request, or its sender has
@@ -74,33 +74,57 @@ class Connection : public std::enable_shared_from_this<Connection> {
     parser_->header_limit(http2::kMaxHeadBytes);
     parser_->body_limit(max_body_bytes(site_));
     stream_->expires_after(kIdle);
-    http::async_read_header(
-        *stream_, buffer_, *parser_, [self = shared_from_this()](error_code code, std::size_t) {
-          if (code) return self->fail(code);
-          if (has_too_many_fields(self->parser_->get()))
-            return self->fail(http::error::header_limit);
-          const std::string_view expected = text_of(self->parser_->get()[http::field::expect]);
-          expected == kContinue ? self->invite() : self->read_body();
-        });
+    // An idle connection keeps no memory of a large request.
+    if (buffer_.capacity() > kSmallReadBytes) buffer_.shrink_to_fit();
+    if (buffer_.size() == 0) return parse();
+    boost::asio::post(stream_->get_executor(), [self = shared_from_this()] { self->parse(); });
   }
 
  private:
+  /// Beast's own loop would hide the fields that it has consumed, and applies no limit to them.
+  void parse() {
+    const bool had_header = parser_->is_header_done();
+    error_code code;
+    while (!code && buffer_.size() > 0 && !parser_->is_done())
+      buffer_.consume(parser_->put(buffer_.data(), code));
+    if (code && code != http::error::need_more) return fail(code);
+
+    const auto& request = parser_->get();
+    const std::size_t fields = bytes_of_fields(request);
+    if (fields > http2::kMaxHeadBytes || buffer_.size() >= http2::kMaxHeadBytes)
+      return fail(http::error::header_limit);
+    const bool is_header_new = parser_->is_header_done() && !had_header;
+    if (!had_header && !held_.account().is_known)
+      held_.account().show({is_header_new ? token_of(request) : "", {}});
+    head_bytes_ = fields + request.target().size();
+    if (!held_.resize(head_bytes_ + request.body().size() + buffer_.size()))
+      return refuse(http::status::too_many_requests);
+
+    const bool waits =
+        is_header_new && beast::iequals(request[http::field::expect], "100-continue");
+    waits ? invite() : go_on();
+  }
+
+  void go_on() { parser_->is_done() ? answer() : receive(); }
+
+  void receive() {
+    const bool is_large = parser_->get().body().size() + buffer_.size() >= kSmallReadBytes;
+    const std::size_t room = (is_large ? buffer_.max_size() : kSmallReadBytes) - buffer_.size();
+    stream_->async_read_some(buffer_.prepare(room),
+                             [self = shared_from_this()](error_code code, std::size_t count) {
+                               self->buffer_.commit(count);
+                               if (!code) self->parse();
+                             });
+  }
+
   /// Clients with much to send ask first, and wait a second for the answer.
   void invite() {
     static constexpr std::string_view line = "HTTP/1.1 100 Continue\r\n\r\n";
     boost::asio::async_write(*stream_,
                              boost::asio::buffer(line),
                              [self = shared_from_this()](error_code code, std::size_t) {
-                               if (!code) self->read_body();
+                               if (!code) self->go_on();
                              });
-  }
-
-  void read_body() {
-    if (parser_->is_done()) return answer();
-    http::async_read(
-        *stream_, buffer_, *parser_, [self = shared_from_this()](error_code code, std::size_t) {
-          code ? self->fail(code) : self->answer();
-        });
   }
 
   void answer() {
@@ -131,7 +155,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
     if (refused) return make_reply(false)->answer(*std::move(refused));
     accept_websocket(stream_,
                      request,
-                     max_body_bytes(site_),
+                     {max_body_bytes(site_),
+                      [self = shared_from_this()](std::size_t bytes) {
+                        return self->held_.resize(self->head_bytes_ + bytes);
+                      }},
                      [self = shared_from_this(), path](const std::shared_ptr<DuplexReply>& reply) {
                        self->site_.gateway->serve_messages(
                            path, self->parser_->get(), self->peer_.client, reply);
@@ -142,7 +169,13 @@ class Connection : public std::enable_shared_from_this<Connection> {
     if (const auto status = refusal(code)) refuse(*status);
   }
   /// What follows on this connection cannot be trusted to be a request.
-  void refuse(http::status status) { make_reply(false)->answer(plain_answer(status)); }
+  void refuse(http::status status) {
+    make_reply(false)->answer(plain_answer(status));
+    parser_.reset();
+    buffer_.clear();
+    buffer_.shrink_to_fit();
+    held_.release();
+  }
 
   std::shared_ptr<HttpReply> make_reply(bool keeps_alive) {
     const auto& request = parser_->get();
@@ -173,6 +206,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::shared_ptr<TimedStream> stream_;
   const HttpSite& site_;
   const HttpPeer peer_;
+  HeldMemory held_{MemoryAccount::open(site_.request_memory)};
+  std::size_t head_bytes_ = 0;
   // The limit also bounds the lines around chunks, and trailers, which the parser does not.
   beast::flat_buffer buffer_{http2::kMaxHeadBytes};
   std::optional<http::request_parser<http::string_body>> parser_;

@@ -18,6 +18,7 @@ struct HttpSite {
   std::map<std::string, HttpPage> pages;  ///< by path
   JsonGateway* gateway = nullptr;         ///< null: there is none
   HttpAccess access = {};
+  std::shared_ptr<RequestMemory> request_memory = std::make_shared<RequestMemory>();
 };
 
 /// Answers on one connection until it closes or says nothing for a while: GET and HEAD of the

@@ -187,6 +187,8 @@ class Server {
     SnapshotScratch scratch = {instance_->data_directory() + "/member/backup.tmp", disk_.get()};
     services_ = std::make_unique<Services>(io_, std::move(context), lessor_, std::move(scratch));
     services_->methods().set_connection_rules(options_.connections);
+    std::size_t& request_bytes = services_->methods().request_memory()->of_known.limit_bytes;
+    request_bytes = within_memory_limit(request_bytes);
     services_->guard_disk(io_, disk_reserve());
     add_disk_metrics(metrics_, *disk_, options_.member);
     monitoring_ = std::make_unique<Monitoring>(io_, metrics_, *services_);

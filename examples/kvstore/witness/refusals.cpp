@@ -46,6 +46,7 @@ void add_refusals(Methods& methods, const google::protobuf::ServiceDescriptor& s
 
 Methods refusing_methods() {
   Methods methods;
+  methods.request_memory()->knows = [](const RequestMemory::Credentials&) { return false; };
   for (const auto* file : {etcdserverpb::PutRequest::descriptor()->file(),
                            v3lockpb::LockRequest::descriptor()->file(),
                            v3electionpb::CampaignRequest::descriptor()->file()}) {

@@ -112,6 +112,7 @@ std::span<const std::byte> HttpRequestReader::rest() const {
 
 struct HttpResponseReader::Parser {
   http::response_parser<http::string_body> parser;
+  std::size_t taken_bytes = 0;
 };
 
 HttpResponseReader::HttpResponseReader() : parser_(std::make_unique<Parser>()) {
@@ -130,9 +131,15 @@ Result<std::optional<HttpResponse>> HttpResponseReader::feed(std::span<const std
     boost::system::error_code ec;
     const std::size_t taken = parser.put(boost::asio::buffer(buffer_), ec);
     buffer_.erase(0, taken);
+    parser_->taken_bytes += taken;
     if (ec == http::error::need_more || (!ec && taken == 0)) break;
     if (ec) return translated(ec);
   }
+  // Beast limits neither the fields that it has consumed, nor the lines around chunks.
+  const std::size_t framing =
+      parser_->taken_bytes - parser.get().body().size() + (parser.is_done() ? 0 : buffer_.size());
+  if (framing > kMaxHttpHeaderBytes * (parser.is_header_done() ? 8 : 1))
+    return translated(http::error::header_limit);
   if (!parser.is_done()) return std::optional<HttpResponse>();
   auto response = finish();
   if (!response) return std::move(response).error();

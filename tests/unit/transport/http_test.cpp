@@ -178,3 +178,19 @@ TEST_CASE("What comes behind an upgrade belongs to the next protocol", "[transpo
   CHECK((*read)->status == 101);
   CHECK(text_of(reader.rest()) == "RK frames");
 }
+
+TEST_CASE("A response that arrives in pieces has the same limits", "[transport][http]") {
+  const std::string chunked = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
+  const std::vector<std::pair<std::string, std::string>> endless = {
+      {"HTTP/1.1 200 OK\r\na", ":\r\na"},
+      {chunked + "1;", "extension"},
+      {chunked + "0\r\na", ":\r\na"}};
+  for (const auto& [begin, piece] : endless) {
+    HttpResponseReader reader;
+    REQUIRE(reader.feed(bytes_of(begin)));
+    std::size_t sent = 0;
+    while (sent < 100'000 && reader.feed(bytes_of(piece)))
+      sent += piece.size();
+    CHECK(sent < 100'000);
+  }
+}

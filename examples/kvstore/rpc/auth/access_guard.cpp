@@ -13,11 +13,18 @@ namespace kvstore {
 AccessGuard::AccessGuard(const ServiceContext& context) : context_(context) {}
 
 void AccessGuard::guard(Methods& methods) {
-  methods.for_each([this](const std::string& path, Method& method) {
+  const std::shared_ptr<RequestMemory> memory = methods.request_memory();
+  memory->knows = [this](const RequestMemory::Credentials& shown) {
+    const auth::PolicyPtr policy = context_.state_machine.policy();
+    return !policy->is_enabled() ||
+           auth::Rights(*policy, identify(context_, shown).caller).identity() ==
+               auth::Verdict::allowed;
+  };
+  methods.for_each([this, &memory](const std::string& path, Method& method) {
     if (method.open && method.rule != Rule::anyone) {
-      method.open = [this, &path, inner = method](Call& call) {
+      method.open = [this, &path, memory, inner = method](Call& call) {
         call.set_path(path);
-        auto stream = std::make_shared<GuardedStream>(context_, call, inner.rule);
+        auto stream = std::make_shared<GuardedStream>(context_, call, inner.rule, memory);
         streams_.push_back(stream);
         return GuardedStream::open(std::move(stream), inner);
       };

@@ -52,8 +52,15 @@ class GuardedStream::Handler final : public StreamHandler {
   const std::shared_ptr<GuardedStream> stream_;
 };
 
-GuardedStream::GuardedStream(const ServiceContext& context, Call& call, Rule rule)
-    : context_(context), call_(call), rule_(rule), is_in_process_(call.has_caller()) {
+GuardedStream::GuardedStream(const ServiceContext& context,
+                             Call& call,
+                             Rule rule,
+                             std::shared_ptr<RequestMemory> memory)
+    : context_(context),
+      call_(call),
+      rule_(rule),
+      is_in_process_(call.has_caller()),
+      held_(MemoryAccount::open(std::move(memory))) {
   if (is_in_process_) return;
   Identification found = identify(context_, call_);
   is_tentative_ = found.is_tentative;
@@ -88,6 +95,8 @@ bool GuardedStream::needs_round() const {
 void GuardedStream::receive(std::string_view message) {
   if (is_refused_) return;
   if (waiting_.empty() && !needs_round()) return deliver(message);
+  held_.account().is_known = judge_locally(context_, call_, needs_user) == auth::Verdict::allowed;
+  if (!held_.resize(waiting_bytes_ + message.size())) return refuse(held_.refusal());
   waiting_.emplace_back(message);
   waiting_bytes_ += sizeof(std::string) + message.size();
   if (waiting_.size() == 1) start_round();
@@ -144,6 +153,7 @@ void GuardedStream::on_round(raftkit::error_code failed, std::size_t messages) {
     deliver(message);
     if (handler_ == nullptr || is_refused_) return;
   }
+  (void)held_.resize(waiting_bytes_);
   if (!waiting_.empty()) return start_round();
   if (has_ended_) handler_->receive_end();
 }

@@ -23,7 +23,10 @@ namespace kvstore {
 /// all messages that wait. Owner: the call's thread.
 class GuardedStream : public std::enable_shared_from_this<GuardedStream> {
  public:
-  GuardedStream(const ServiceContext& context, Call& call, Rule rule);
+  GuardedStream(const ServiceContext& context,
+                Call& call,
+                Rule rule,
+                std::shared_ptr<RequestMemory> memory);
 
   /// Opens `method` for the stream's call. Returns null if the method has refused the call.
   [[nodiscard]] static std::unique_ptr<StreamHandler> open(std::shared_ptr<GuardedStream> stream,
@@ -53,6 +56,7 @@ class GuardedStream : public std::enable_shared_from_this<GuardedStream> {
   std::unique_ptr<StreamHandler> handler_;
   std::deque<std::string> waiting_;  // A read round is running whenever it has messages.
   std::size_t waiting_bytes_ = 0;
+  HeldMemory held_;
   bool has_ended_ = false;  // The client sends no more messages.
   bool is_refused_ = false;
 };

@@ -11,14 +11,6 @@ namespace kvstore {
 
 namespace {
 
-std::string_view token_of(const Call& call) {
-  constexpr std::string_view bearer = "Bearer ";
-  std::string_view token = call.metadata("token");
-  if (token.empty()) token = call.metadata("authorization");
-  if (token.starts_with(bearer) && token.size() > bearer.size()) token.remove_prefix(bearer.size());
-  return token;
-}
-
 auth::Caller with_bad_token(std::string_view flaw) {
   return {.kind = auth::Caller::Kind::bad_token, .flaw = flaw};
 }
@@ -26,11 +18,20 @@ auth::Caller with_bad_token(std::string_view flaw) {
 }  // namespace
 
 Identification identify(const ServiceContext& context, const Call& call) {
+  const std::string_view token = call.metadata("token");
+  return identify(context,
+                  {token.empty() ? call.metadata("authorization") : token,
+                   call.client_info().certificate_name});
+}
+
+Identification identify(const ServiceContext& context, RequestMemory::Credentials shown) {
   using Kind = auth::Caller::Kind;
   using Outcome = auth::CheckedToken::Outcome;
-  const std::string_view token = token_of(call);
+  constexpr std::string_view bearer = "Bearer ";
+  std::string_view token = shown.token;
+  if (token.starts_with(bearer) && token.size() > bearer.size()) token.remove_prefix(bearer.size());
   if (token.empty()) {
-    const std::string& name = call.client_info().certificate_name;
+    const std::string name(shown.certificate_name);
     return {{.kind = name.empty() ? Kind::anonymous : Kind::certificate, .user = name}};
   }
   const auth::PolicyPtr policy = context.state_machine.policy();

@@ -3,6 +3,7 @@
 
 #include "auth/caller.hpp"
 #include "grpc/call.hpp"
+#include "grpc/request_memory.hpp"
 #include "rpc/service_context.hpp"
 
 namespace kvstore {
@@ -16,5 +17,8 @@ struct Identification {
 
 /// A token takes precedence over the certificate, even if it is bad. Threads: any.
 [[nodiscard]] Identification identify(const ServiceContext& context, const Call& call);
+
+[[nodiscard]] Identification identify(const ServiceContext& context,
+                                      RequestMemory::Credentials shown);
 
 }  // namespace kvstore
