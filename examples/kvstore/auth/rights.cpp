@@ -1,6 +1,9 @@
 #include "auth/rights.hpp"
 
 #include <algorithm>
+#include <queue>
+#include <span>
+#include <vector>
 
 namespace kvstore::auth {
 
@@ -43,7 +46,7 @@ bool Rights::holds_role(std::string_view role) const {
 }
 
 bool Rights::may(Access access, const Interval& keys) const {
-  const auto end = covered_until(access, keys.begin);
+  const auto end = covered_until(access, keys);
   return end && !ends_before(*end, keys.end);
 }
 
@@ -53,14 +56,29 @@ bool Rights::may(Access access, std::string_view key, std::string_view range_end
   return may(access, Interval::of(key, range_end));
 }
 
-std::optional<std::string_view> Rights::covered_until(Access access, std::string_view key) const {
+std::optional<std::string_view> Rights::covered_until(Access access, const Interval& keys) const {
   if (is_unrestricted_) return std::string_view();
-  auto end = furthest_end(access, key);
-  // An interval of another role may continue where this one ends.
-  while (end && !end->empty()) {
-    const auto further = furthest_end(access, *end);
-    if (!further) break;
-    end = further;
+  auto end = furthest_end(access, keys.begin);
+  if (!end || !ends_before(*end, keys.end)) return end;
+
+  // An interval of another role may continue where this one ends, so the roles are merged in order.
+  using Rest = std::span<const Interval>;
+  const auto begins_later = [](Rest one, Rest other) { return one[0].begin > other[0].begin; };
+  std::priority_queue<Rest, std::vector<Rest>, decltype(begins_later)> roles(begins_later);
+  const auto add = [&](Rest rest) {
+    const auto beyond = std::ranges::partition_point(
+        rest, [&](const Interval& each) { return !ends_before(*end, each.end); });
+    if (beyond != rest.end()) roles.emplace(beyond, rest.end());
+  };
+  for (const std::string& name : user_->roles()) {
+    if (const Role* role = policy_.find_role(name))
+      add((access == Access::read ? role->readable : role->writable).intervals());
+  }
+  while (!roles.empty() && ends_before(*end, keys.end) && roles.top()[0].begin <= *end) {
+    const Rest next = roles.top();
+    roles.pop();
+    if (ends_before(*end, next[0].end)) end = next[0].end;
+    add(next);
   }
   return end;
 }

@@ -44,10 +44,11 @@ class Rights {
   [[nodiscard]] bool may(Access access, const Interval& keys) const;
   /// Like may(), with a key and a range end as in a request.
   [[nodiscard]] bool may(Access access, std::string_view key, std::string_view range_end) const;
-  /// Returns the first key after `key` that the permissions do not cover, which is empty if there
-  /// is none. Returns nothing if they do not cover `key`.
+  /// Returns the first key after `keys.begin` that the permissions do not cover, which is empty if
+  /// there is none. Returns nothing if they do not cover `keys.begin`. It may stop looking at
+  /// `keys.end`.
   [[nodiscard]] std::optional<std::string_view> covered_until(Access access,
-                                                              std::string_view key) const;
+                                                              const Interval& keys) const;
 
  private:
   /// Returns the furthest end among the roles' intervals that contain `key`.

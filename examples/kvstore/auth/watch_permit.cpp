@@ -35,7 +35,7 @@ Verdict WatchPermit::admit(const Caller& caller, std::string_view key, std::stri
   if (verdict != Verdict::allowed) return verdict;
   added_bytes_ += sizeof(Interval) + keys.begin.size() + keys.end.size();
   if (added_bytes_ > kMaxExactBytes)
-    keys.end = rights.covered_until(Access::read, keys.begin).value_or(keys.end);
+    keys.end = rights.covered_until(Access::read, {keys.begin, ""}).value_or(keys.end);
   watched_.add(std::move(keys));
   return verdict;
 }

@@ -10,6 +10,12 @@ namespace kvstore {
 
 namespace {
 
+raftkit::Bytes version_of_policy(const ServiceContext& context) {
+  AuthSettings settings = context.state_machine.policy()->settings;
+  settings.clear_secret();
+  return raftkit::Bytes::copy_of(settings.SerializeAsString());
+}
+
 struct Cause {
   RefusalLog::Kind kind;
   std::string_view text;
@@ -62,6 +68,32 @@ Status report(const ServiceContext& context, const Call& call, const raftkit::Er
 Status report(const ServiceContext& context, const Call& call, auth::Verdict verdict) {
   if (verdict == auth::Verdict::allowed) return {};
   return report(context, call, make_error(to_request_error(verdict)));
+}
+
+void async_confirm_policy(const ServiceContext& context, Replica::ReadDone done) {
+  const raftkit::NodeStatus status = context.replica.status();
+  if (status.log_full && status.membership->voters == std::vector{status.id} &&
+      status.applied >= status.commit)
+    return done({});
+  if (!status.log_full || !status.leader || status.leader == status.id)
+    return context.replica.read_index(std::move(done));
+  MemberRequest question;
+  question.mutable_policy();
+  context.replica.request(*status.leader,
+                          raftkit::Bytes::copy_of(question.SerializeAsString()),
+                          [&context, done = std::move(done)](raftkit::error_code failed,
+                                                             const raftkit::Bytes& version) {
+                            !failed&& version == version_of_policy(context)
+                                ? done({})
+                                : context.replica.read_index(done);
+                          });
+}
+
+void answer_policy_question(const ServiceContext& context,
+                            std::function<void(raftkit::Result<raftkit::Bytes>)> reply) {
+  context.replica.read_index([&context, reply = std::move(reply)](raftkit::error_code failed) {
+    failed ? reply(raftkit::Error(failed)) : reply(version_of_policy(context));
+  });
 }
 
 void async_judge_confirmed(const ServiceContext& context,

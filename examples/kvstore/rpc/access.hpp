@@ -39,6 +39,14 @@ template <class Check>
   return check(auth::Rights(*policy, call.caller()));
 }
 
+/// Calls `done` when this member's policy includes every change that was acknowledged before. That
+/// takes a read round, which a member with a full disk cannot finish. Such a member asks the leader
+/// whether the policy has changed. Errors: those of Replica::read_index().
+void async_confirm_policy(const ServiceContext& context, Replica::ReadDone done);
+/// The leader's side of that.
+void answer_policy_question(const ServiceContext& context,
+                            std::function<void(raftkit::Result<raftkit::Bytes>)> reply);
+
 /// Waits for a read round, so that the check sees every change that was acknowledged before the
 /// call began. Then calls `done` with ok, with the reported refusal, or with the round's error.
 void async_judge_confirmed(const ServiceContext& context,

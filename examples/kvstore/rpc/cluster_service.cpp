@@ -83,9 +83,8 @@ void serve_list(const ServiceContext& context,
     list(*context.replica.status().membership, call->response);
     if (judge_locally(context, *call->untyped(), needs_user) != auth::Verdict::allowed) {
       for (etcdserverpb::Member& member : *call->response.mutable_members()) {
-        member.clear_name();
-        member.clear_peerurls();
-        member.clear_islearner();
+        member.clear_peerurls();  // Clients skip learners and members without a name, so those
+                                  // fields stay.
       }
     }
     call->finish();

@@ -129,6 +129,8 @@ void Services::answer(raftkit::NodeId from,
       return reply(encode(hash_responder_.answer(from, asked.hash())));
     case MemberRequest::kProgress:
       return reply(answer_progress_poll(context_.replica));
+    case MemberRequest::kPolicy:
+      return answer_policy_question(context_, reply);
     case MemberRequest::kDiskFull:
       if (disk_guard_) disk_guard_->on_notice(from);
       return reply(raftkit::Bytes());

@@ -249,7 +249,7 @@ Result<auth::Verdict> judge_lease(const mvcc::View& view,
     // The end of the permitted interval around the next attached key. Empty: the scan is done.
     std::optional<std::string_view> end = std::string_view();
     const auto scanned = mvcc::scan_attached(view, {lease, begin}, [&](std::string_view key) {
-      end = rights.covered_until(access, key);
+      end = rights.covered_until(access, {std::string(key), ""});
       return false;
     });
     if (!scanned) return scanned.error();

@@ -59,7 +59,7 @@ void AccessGuard::answer(const Method& method,
     const Status status = report(context_, *call, judge_rule(context_, *call, method.rule));
     status.is_ok() ? method.answer(call, request) : call->finish(status);
   };
-  context_.replica.read_index([call, judge_again](raftkit::error_code failed) {
+  async_confirm_policy(context_, [call, judge_again](raftkit::error_code failed) {
     boost::asio::dispatch(call->executor(), [call, judge_again, failed] {
       failed ? call->finish(to_status(raftkit::Error(failed))) : judge_again();
     });

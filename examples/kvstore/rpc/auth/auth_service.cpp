@@ -101,7 +101,7 @@ template <class Request, class Response>
 Method reading_policy(const ServiceContext& context,
                       Result<void> (*fill)(const PolicyRead&, const Request&, Response&)) {
   return unary<Request, Response>(context, [&context, fill](const auto& call) {
-    context.replica.read_index([&context, fill, call](raftkit::error_code failed) {
+    async_confirm_policy(context, [&context, fill, call](raftkit::error_code failed) {
       if (failed) return call->finish(to_status(raftkit::Error(failed)));
       const auth::PolicyPtr policy = context.state_machine.policy();
       const Call& untyped = *call->untyped();

@@ -108,13 +108,14 @@ void GuardedStream::receive_end() {
 }
 
 void GuardedStream::start_round() {
-  context_.replica.read_index([weak = weak_from_this(),
-                               executor = call_.executor(),
-                               messages = waiting_.size()](raftkit::error_code failed) {
+  const auto done = [weak = weak_from_this(),
+                     executor = call_.executor(),
+                     messages = waiting_.size()](raftkit::error_code failed) {
     boost::asio::post(executor, [weak, messages, failed] {
       if (const auto self = weak.lock()) self->on_round(failed, messages);
     });
-  });
+  };
+  prefers_quorum_ ? context_.replica.read_index(done) : async_confirm_policy(context_, done);
 }
 
 void GuardedStream::repeat_round() {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <vector>
 
 #include <boost/asio/ip/address_v6.hpp>
 
@@ -18,15 +19,15 @@ void LoginQueue::add(const std::string& address, const std::string& user, Attemp
   Lanes& lanes = lanes_of(address);
   const LanePtr lane = lane_of(lanes, user);
   const auto is_full = [&] {
-    if (lane->is_slowed()) return lane->waiting.size() >= kMaxWaitingWhenSlowed;
     std::size_t waiting = 0;
     for (const auto& [name, each] : lanes)
       waiting += each->waiting.size();
     return waiting >= kMaxWaitingPerAddress;
   };
-  if (is_full()) drop_given_up(*lane);
+  if (is_full() || lane->is_slowed()) drop_given_up(*lane);
   if (is_full()) return attempt.refuse();
   lane->waiting.push_back(std::move(attempt));
+  if (lane->is_slowed()) drop_surplus_guesses(*lane);
   advance(lane);
 }
 
@@ -88,13 +89,20 @@ void LoginQueue::on_done(const LanePtr& lane, bool has_succeeded) {
   lane->failures = std::min(lane->failures + 1, kFreeFailures + most_doublings);
   lane->last_failure = time_.now();
   if (!lane->is_slowed()) return resume();
-  while (lane->waiting.size() > kMaxWaitingWhenSlowed) {
-    const Attempt surplus = std::move(lane->waiting.back());
-    lane->waiting.pop_back();
-    surplus.refuse();
-  }
+  drop_surplus_guesses(*lane);
   time_.after(std::min(kFirstPause * (1 << (lane->failures - kFreeFailures)), kLongestPause),
               resume);
+}
+
+void LoginQueue::drop_surplus_guesses(Lane& lane) {
+  if (lane.waiting.size() <= kMaxWaitingWhenSlowed) return;
+  std::vector<std::string> kept;
+  std::erase_if(lane.waiting, [&](const Attempt& attempt) {
+    if (!attempt.guess.empty() && std::ranges::count(kept, attempt.guess) > 0) return false;
+    const bool is_surplus = kept.size() == kMaxWaitingWhenSlowed;
+    is_surplus ? attempt.refuse() : kept.push_back(attempt.guess);
+    return is_surplus;
+  });
 }
 
 void LoginQueue::drop_given_up(Lane& lane) {

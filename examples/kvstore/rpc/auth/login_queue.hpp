@@ -23,13 +23,17 @@ namespace kvstore {
 class LoginQueue : public std::enable_shared_from_this<LoginQueue> {
  public:
   using Clock = std::chrono::steady_clock;
-  /// Must be called exactly once, at once or later, with whether the password was right.
+  /// Must be called exactly once, at once or later, with false if the attempt was a new wrong
+  /// guess.
   using Done = std::function<void(bool has_succeeded)>;
   struct Attempt {
     std::function<void(Done)> run;
     std::function<void()> refuse;  ///< Called instead of `run` if too many attempts wait.
     /// If true, the attempt is refused without counting as a failure.
     std::function<bool()> is_given_up;
+    /// Attempts with the same name and password have the same text here, and count as one guess.
+    /// Empty if it is unknown.
+    std::string guess = {};
   };
   struct Time {
     std::function<Clock::time_point()> now;
@@ -43,7 +47,7 @@ class LoginQueue : public std::enable_shared_from_this<LoginQueue> {
   /// A lane's failures are forgotten after this long without another one.
   static constexpr std::chrono::minutes kMemory{1};
   static constexpr std::size_t kMaxWaitingPerAddress = 4096;
-  /// The most attempts that wait in a lane that pauses.
+  /// The most different guesses that wait in a lane that pauses.
   static constexpr std::size_t kMaxWaitingWhenSlowed = 4;
   /// Further users of an address share one lane, and further addresses share their lanes.
   static constexpr std::size_t kMaxLanesPerAddress = 16;
@@ -73,6 +77,7 @@ class LoginQueue : public std::enable_shared_from_this<LoginQueue> {
   void advance(const LanePtr& lane);
   void on_done(const LanePtr& lane, bool has_succeeded);
   static void drop_given_up(Lane& lane);
+  static void drop_surplus_guesses(Lane& lane);
 
   Time time_;
   std::map<std::string, Lanes> addresses_;

@@ -11,6 +11,7 @@
 #include "auth/credentials/password.hpp"
 #include "auth/credentials/token_format.hpp"
 #include "auth/credentials/tokens.hpp"
+#include "rpc/access.hpp"
 #include "rpc/propose.hpp"
 
 namespace kvstore {
@@ -78,7 +79,7 @@ void Logins::serve(const std::shared_ptr<LoginCall>& call) {
   const raftkit::NodeStatus status = context_.replica.status();
   if (!context_.state_machine.policy()->is_enabled() && (!status.leader || !can_write(status)))
     return call->finish(auth_is_disabled());
-  context_.replica.read_index([weak = weak_from_this(), call](raftkit::error_code failed) {
+  async_confirm_policy(context_, [weak = weak_from_this(), call](raftkit::error_code failed) {
     if (failed) return call->finish(to_status(raftkit::Error(failed)));
     boost::asio::dispatch(call->executor(), [weak, call] {
       if (const auto self = weak.lock()) self->enqueue(call);
@@ -95,7 +96,8 @@ void Logins::enqueue(const std::shared_ptr<LoginCall>& call) {
               call->request.name(),
               {.run = [this, call](const LoginQueue::Done& done) { verify(call, done); },
                .refuse = [this, call] { refuse_as_surplus(*call); },
-               .is_given_up = [call] { return call->is_over(); }});
+               .is_given_up = [call] { return call->is_over(); },
+               .guess = guess_of(*call, "")});
 }
 
 void Logins::verify(const std::shared_ptr<LoginCall>& call, const LoginQueue::Done& done) {
@@ -105,20 +107,31 @@ void Logins::verify(const std::shared_ptr<LoginCall>& call, const LoginQueue::Do
     issue(call, std::move(policy));
     return done(true);
   }
+  // A client that repeats a stale password learns nothing, so it slows nobody down.
+  if (wrong_guesses_.contains(guess_of(*call, hash))) {
+    conclude(call, hash, false);
+    return done(true);
+  }
   const auto matches = std::make_shared<bool>(false);
   const auto work =
       [matches, hash, password = call->request.password(), cost = context_.bcrypt_cost] {
         *matches = auth::verify_password(password, hash, cost);
       };
   const auto finish = [weak = weak_from_this(), call, done, hash, matches](bool has_run) {
-    if (const auto self = weak.lock())
-      has_run ? self->conclude(call, hash, *matches) : self->refuse_as_surplus(*call);
+    if (const auto self = weak.lock()) {
+      *matches = *matches || self->is_remembered(*call, hash);
+      has_run || *matches ? self->conclude(call, hash, *matches) : self->refuse_as_surplus(*call);
+    }
     // A cancelled attempt counts as a failure too. Its client has learned from the delay that this
     // is not the remembered password.
     done(*matches);
   };
-  worker_->add(network_of(*call),
-               {.work = work, .done = finish, .is_given_up = [call] { return call->is_over(); }});
+  // The login of another client may have verified the same password meanwhile.
+  const auto is_needless = [weak = weak_from_this(), call, hash] {
+    const auto self = weak.lock();
+    return call->is_over() || self == nullptr || self->is_remembered(*call, hash);
+  };
+  worker_->add(network_of(*call), {.work = work, .done = finish, .is_given_up = is_needless});
 }
 
 void Logins::conclude(const std::shared_ptr<LoginCall>& call,
@@ -126,6 +139,11 @@ void Logins::conclude(const std::shared_ptr<LoginCall>& call,
                       bool matches) {
   auth::PolicyPtr policy = context_.state_machine.policy();
   const std::string& name = call->request.name();
+  if (std::string guess = matches ? "" : guess_of(*call, hash); !guess.empty()) {
+    constexpr std::size_t most_guesses = 10'000;
+    if (wrong_guesses_.size() >= most_guesses) wrong_guesses_.clear();
+    wrong_guesses_.insert(std::move(guess));
+  }
   // The password may have been changed while the worker was hashing.
   if (!matches || hash != hash_of(*policy, name))
     return refuse(*call, RefusalLog::Kind::login_failed, cause_of_failure(*policy, name));
@@ -192,6 +210,12 @@ void Logins::refuse(LoginCall& call, RefusalLog::Kind kind, std::string_view cau
 void Logins::refuse_as_surplus(LoginCall& call) const {
   if (call.is_over()) return call.finish({StatusCode::cancelled});
   refuse(call, RefusalLog::Kind::too_many_logins, "too many logins from this address are waiting");
+}
+
+std::string Logins::guess_of(const LoginCall& call, const std::string& hash) const {
+  const auto mac = auth::hmac_sha256(
+      key_, network_of(call) + " " + hash + " " + call.request.SerializeAsString());
+  return mac && !key_.empty() ? *mac : "";
 }
 
 bool Logins::is_remembered(const LoginCall& call, const std::string& hash) const {

@@ -4,6 +4,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -40,6 +41,8 @@ class Logins : public std::enable_shared_from_this<Logins> {
   void create_secret(const std::shared_ptr<LoginCall>& call);
   void refuse(LoginCall& call, RefusalLog::Kind kind, std::string_view cause) const;
   void refuse_as_surplus(LoginCall& call) const;
+  /// Returns a keyed digest of the address, the name, the password and `hash`, or an empty string.
+  [[nodiscard]] std::string guess_of(const LoginCall& call, const std::string& hash) const;
   [[nodiscard]] bool is_remembered(const LoginCall& call, const std::string& hash) const;
   void remember(const LoginCall& call, const auth::PolicyPtr& policy, const std::string& hash);
 
@@ -48,6 +51,7 @@ class Logins : public std::enable_shared_from_this<Logins> {
   std::shared_ptr<LoginQueue> queue_;
   std::string key_;                               // Random. If it is empty, nothing is remembered.
   std::map<std::string, Remembered> remembered_;  // By user name.
+  std::set<std::string> wrong_guesses_;
 };
 
 }  // namespace kvstore
