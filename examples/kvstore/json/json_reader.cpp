@@ -218,8 +218,10 @@ class RequestReader {
       return true;
     }
     if (!value->is_quoted) return expected("a string for " + name_of(field));
-    const auto bytes = field.type() == FieldDescriptor::TYPE_BYTES ? decode_base64(value->text)
-                                                                   : valid_utf8(value->text);
+    // A password is declared as bytes only so that gRPC accepts one that is not UTF-8.
+    const auto bytes = field.type() == FieldDescriptor::TYPE_BYTES && field.name() != "password"
+                           ? decode_base64(value->text)
+                           : valid_utf8(value->text);
     if (!bytes)
       return fail(name_of(field) + " must be in base64, but its value is " + excerpt(value->text));
     put_bytes(field, *bytes, out);

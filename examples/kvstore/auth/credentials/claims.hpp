@@ -9,6 +9,8 @@ namespace kvstore::auth {
 struct Claims {
   std::string user;
   std::uint64_t revision = 0;  ///< The auth revision at the login.
+  /// The password_tag() at the login. It is 0 in the tokens of etcd and of kvstore 0.3.0.
+  std::uint32_t password_tag = 0;
 
   friend bool operator==(const Claims&, const Claims&) = default;
 };

@@ -59,8 +59,8 @@ std::optional<TokenTime> time_field(const JsonObject& object, const std::string&
   return TokenTime(whole) + std::chrono::floor<TokenTime::duration>(since_epoch - whole);
 }
 
-std::optional<std::uint64_t> revision_field(const JsonObject& object) {
-  const JsonValue* const value = typed_field(object, "revision", JsonValue::kNumberValue);
+std::optional<std::uint64_t> integer_field(const JsonObject& object, const std::string& name) {
+  const JsonValue* const value = typed_field(object, name, JsonValue::kNumberValue);
   if (value == nullptr) return std::nullopt;
   const double number = value->number_value();
   if (number < 0 || number >= kFirstInexactInteger || std::floor(number) != number)
@@ -80,13 +80,16 @@ ParsedToken parse_jwt_payload(const std::string& json) {
   const auto payload = parse_json_object(json);
   if (!payload) return {};
   const JsonValue* const user = typed_field(*payload, "username", JsonValue::kStringValue);
-  const auto revision = revision_field(*payload);
+  const auto revision = integer_field(*payload, "revision");
+  const auto tag = static_cast<std::uint32_t>(integer_field(*payload, "pwtag").value_or(0));
   const auto expires = time_field(*payload, "exp");
   std::optional<TokenTime> not_before = TokenTime::min();
   if (payload->fields().contains("nbf")) not_before = time_field(*payload, "nbf");
   if (user == nullptr || user->string_value().empty() || !revision || !expires || !not_before)
     return {};
-  return {{CheckedToken::Outcome::valid, {user->string_value(), *revision}}, *not_before, *expires};
+  return {{CheckedToken::Outcome::valid, {user->string_value(), *revision, tag}},
+          *not_before,
+          *expires};
 }
 
 /// Returns the claim "jti" and a comma if the method's signatures are random. Otherwise, two logins
@@ -110,7 +113,9 @@ Result<std::string> make_jwt(const Claims& claims, const JwtKey& key, TokenTime 
   std::string quoted_user;
   const bool is_quoted = google::protobuf::util::MessageToJsonString(user, &quoted_user).ok();
   const auto seconds = std::chrono::floor<std::chrono::seconds>(expires.time_since_epoch());
-  const std::string payload = R"({"exp":)" + std::to_string(seconds.count()) + "," + *id +
+  const std::string tag =
+      claims.password_tag == 0 ? "" : R"("pwtag":)" + std::to_string(claims.password_tag) + ",";
+  const std::string payload = R"({"exp":)" + std::to_string(seconds.count()) + "," + *id + tag +
                               R"("revision":)" + std::to_string(claims.revision) +
                               R"(,"username":)" + quoted_user + "}";
   // Protobuf drops or replaces bytes that are not UTF-8, which could yield another user's name.

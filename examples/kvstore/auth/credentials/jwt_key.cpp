@@ -180,6 +180,18 @@ Result<std::shared_ptr<const JwtKey>> JwtKey::create(const JwtMethod& method, co
   return std::make_shared<const JwtKey>(std::move(key));
 }
 
+std::optional<std::string> JwtKey::weakness() const {
+  const bool is_secret = method_.family == Family::hmac;
+  if (!is_secret && !method_.name.starts_with("RS") && !method_.name.starts_with("PS"))
+    return std::nullopt;
+  const int bits = is_secret ? 8 * static_cast<int>(secret_.size()) : EVP_PKEY_get_bits(key_.get());
+  const int least = is_secret ? std::stoi(std::string(method_.name.substr(2))) : 2048;
+  if (bits >= least) return std::nullopt;
+  return "--auth-token: the key has " + std::to_string(bits) + " bits, which is too weak for " +
+         std::string(method_.name) + " and may let anybody forge tokens; use a key of at least " +
+         std::to_string(least) + " bits";
+}
+
 Result<void> JwtKey::load_secret(const Files& files) {
   if (!files.private_key || files.private_key->content.empty())
     return Error(

@@ -45,6 +45,8 @@ class JwtKey {
       const JwtMethod& method, const Files& files);
 
   [[nodiscard]] const JwtMethod& method() const { return method_; }
+  /// Returns a warning if the key is shorter than RFC 7518 requires, and otherwise nothing.
+  [[nodiscard]] std::optional<std::string> weakness() const;
   /// Errors: not_supported if there is only a public key · io_error.
   [[nodiscard]] raftkit::Result<std::string> sign(std::string_view text) const;
   [[nodiscard]] bool verify(std::string_view text, std::string_view signature) const;

@@ -7,6 +7,8 @@
 
 #include <openssl/crypto.h>
 
+#include "raftkit/crc32c.hpp"
+
 #include "auth/credentials/base64.hpp"
 #include "auth/credentials/mac.hpp"
 
@@ -108,6 +110,10 @@ bool verify_password(std::string_view password, std::string_view hash, int dummy
   return computed &&
          equals_in_constant_time(std::string_view(*computed).substr(kBcryptChecksumOffset),
                                  hash.substr(kBcryptChecksumOffset));
+}
+
+std::uint32_t password_tag(std::string_view hash) {
+  return raftkit::crc32c(std::as_bytes(std::span(hash))) | 1U;
 }
 
 }  // namespace kvstore::auth

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -33,5 +34,9 @@ inline constexpr std::size_t kMaxPasswordBytes = 72;
 [[nodiscard]] bool verify_password(std::string_view password,
                                    std::string_view hash,
                                    int dummy_cost);
+
+/// Returns a number other than 0 that differs for each new hash. It says nothing about the
+/// password, because the hash is salted.
+[[nodiscard]] std::uint32_t password_tag(std::string_view hash);
 
 }  // namespace kvstore::auth

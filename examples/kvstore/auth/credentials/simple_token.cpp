@@ -20,6 +20,8 @@ constexpr std::size_t kSimpleTimeOffset = 9;
 constexpr std::size_t kSimpleNonceOffset = 17;
 constexpr std::size_t kSimpleUserOffset = 29;
 constexpr std::size_t kSimpleMacBytes = 32;
+/// Marks a nonce that begins with the password tag. kvstore 0.3.0 takes both for random bytes.
+constexpr std::uint64_t kTagMark = 0x70776431;
 
 void append_big_endian(std::string& payload, std::uint64_t number) {
   for (int shift = 56; shift >= 0; shift -= 8)
@@ -46,7 +48,8 @@ Result<std::string> make_simple_token(const Claims& claims,
   std::string payload(1, kSimpleVersion);
   append_big_endian(payload, claims.revision);
   append_big_endian(payload, static_cast<std::uint64_t>(issued.count()));
-  payload.append(*nonce).append(claims.user);
+  if (claims.password_tag != 0) append_big_endian(payload, (kTagMark << 32) | claims.password_tag);
+  payload.append(*nonce, 0, kSimpleUserOffset - payload.size()).append(claims.user);
 
   const std::string signed_part = to_base64url(payload);
   const auto mac = hmac_sha256(secret, signed_part);
@@ -67,6 +70,9 @@ ParsedToken parse_simple_token(const TokenParts& token,
   parsed.checked = {
       CheckedToken::Outcome::bad_signature,
       {payload->substr(kSimpleUserOffset), big_endian_at(*payload, kSimpleRevisionOffset)}};
+  if (const std::uint64_t marked = big_endian_at(*payload, kSimpleNonceOffset);
+      marked >> 32 == kTagMark)
+    parsed.checked.claims.password_tag = static_cast<std::uint32_t>(marked);
   if (secret.empty()) return parsed;
   const auto mac = hmac_sha256(secret, token.signed_part);
   if (!mac || !equals_in_constant_time(*mac, *signature)) return parsed;

@@ -84,12 +84,19 @@ std::optional<Status> password_refusal(std::string_view password) {
   return std::nullopt;
 }
 
-/// Hashes the request's password on the worker, and passes the hash to `then`.
+/// Hashes the request's password on the worker, unless it has only a hash, and passes the hash to
+/// `then`.
 template <class Unary, class Then>
 void with_password_hash(const ServiceContext& context,
                         PasswordWorker& worker,
                         const std::shared_ptr<Unary>& call,
                         Then then) {
+  if (call->request.password().empty() && !call->request.hashedpassword().empty()) {
+    const auto given = auth::decode_password_hash(call->request.hashedpassword());
+    if (given) return then(*given);
+    return call->finish({StatusCode::invalid_argument,
+                         "kvstore: hashedPassword must be a bcrypt hash, encoded in base64"});
+  }
   if (auto refused = password_refusal(call->request.password()))
     return call->finish(*std::move(refused));
   const auto hash = std::make_shared<raftkit::Result<std::string>>(raftkit::Errc::overloaded);
@@ -121,7 +128,7 @@ void add_user(const ServiceContext& context,
     propose_auth_change(context, call, std::move(command));
   };
   if (request.options().no_password()) return add("");
-  if (request.password().empty()) {
+  if (request.password().empty() && request.hashedpassword().empty()) {
     context.log->log(raftkit::LogLevel::warn,
                      "auth_empty_password",
                      "a user is added with an empty password, so anybody can log in as this user; "
@@ -141,13 +148,9 @@ void change_password(const ServiceContext& context,
     changed.set_hash(hash);
     propose_auth_change(context, call, std::move(command));
   };
-  if (!call->request.password().empty()) return with_password_hash(context, worker, call, change);
   // As in etcd, the user cannot log in after a change to no password at all.
-  if (call->request.hashedpassword().empty()) return change("");
-  const auto hash = auth::decode_password_hash(call->request.hashedpassword());
-  if (hash) return change(*hash);
-  call->finish({StatusCode::invalid_argument,
-                "kvstore: hashedPassword must be a bcrypt hash, encoded in base64"});
+  if (call->request.password().empty() && call->request.hashedpassword().empty()) return change("");
+  with_password_hash(context, worker, call, change);
 }
 
 void enable_auth(const ServiceContext& context, const std::shared_ptr<EnableCall>& call) {

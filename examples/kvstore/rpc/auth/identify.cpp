@@ -11,6 +11,22 @@ namespace kvstore {
 
 namespace {
 
+/// A recovery turns the auth revision back, so an older token can pass for a newer one. Its tag, or
+/// a revision that the cluster has not reached, shows that.
+Identification with_genuine_token(const auth::Policy& policy, auth::Claims claims) {
+  constexpr std::uint64_t before_any_user = 1;
+  const bool is_tagged = claims.password_tag != 0;
+  const bool is_ahead = is_tagged && claims.revision > policy.settings.revision();
+  const StoredUser* user = policy.find_user(claims.user);
+  if (is_ahead || (is_tagged && user != nullptr &&
+                   auth::password_tag(user->password_hash()) != claims.password_tag))
+    claims.revision = before_any_user;
+  return {{.kind = auth::Caller::Kind::token,
+           .user = std::move(claims.user),
+           .token_revision = claims.revision},
+          is_ahead};
+}
+
 auth::Caller with_bad_token(std::string_view flaw) {
   return {.kind = auth::Caller::Kind::bad_token, .flaw = flaw};
 }
@@ -39,8 +55,7 @@ Identification identify(const ServiceContext& context, RequestMemory::Credential
       context.tokens->check(token, policy->settings.secret(), std::chrono::system_clock::now());
   switch (outcome) {
     case Outcome::valid:
-      return {
-          {.kind = Kind::token, .user = std::move(claims.user), .token_revision = claims.revision}};
+      return with_genuine_token(*policy, std::move(claims));
     case Outcome::expired:
       return {with_bad_token("the token has expired")};
     case Outcome::bad_signature: {

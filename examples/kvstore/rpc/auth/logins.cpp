@@ -163,7 +163,9 @@ void Logins::issue(const std::shared_ptr<LoginCall>& call, auth::PolicyPtr polic
       [&context = context_, call, policy = std::move(policy)](raftkit::error_code refused) {
         if (refused) return call->finish(to_status(raftkit::Error(refused)));
         const auto token =
-            context.tokens->issue({call->request.name(), policy->settings.revision()},
+            context.tokens->issue({call->request.name(),
+                                   policy->settings.revision(),
+                                   auth::password_tag(hash_of(*policy, call->request.name()))},
                                   policy->settings.secret(),
                                   std::chrono::system_clock::now());
         if (!token) return call->finish({StatusCode::unknown, token.error().message()});
