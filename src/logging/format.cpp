@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text/escapes.hpp"
+#include "base/utf8.hpp"
 
 namespace raftkit::logging {
 
@@ -39,15 +40,20 @@ std::string capnslog_text(const LogRecord& record) {
     line += '=';
     append_value(line, field.value);
   }
-  return line;
+  return base::valid_utf8(line);
 }
 
 std::string zap_members(const LogRecord& record) {
   std::string line;
   append_member(line, "msg", record.text.empty() ? record.event : record.text);
   append_member(line, "event", record.event);
-  for (const LogField& field : record.fields)
-    append_member(line, field.key, field.value);
+  for (const LogField& field : record.fields) {
+    // Parsers keep only one value of a key.
+    const bool is_taken =
+        field.key == "level" || field.key == "ts" || field.key == "msg" || field.key == "event";
+    append_member(
+        line, is_taken ? "field_" + std::string(field.key) : std::string(field.key), field.value);
+  }
   return line;
 }
 
