@@ -66,6 +66,8 @@ struct Method {
   /// Whether a stream's messages wait for a read round even while authentication is disabled, but
   /// are served from this member's own state if there is no quorum.
   bool prefers_quorum = false;
+  /// Whether a stream's handler waits for a read round itself if it needs one.
+  bool has_own_round = false;
   Rule rule = Rule::root;  ///< Set by Methods::add().
 };
 

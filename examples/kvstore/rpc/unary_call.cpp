@@ -23,18 +23,23 @@ std::shared_ptr<const Encoded> hold(raftkit::Bytes bytes,
                                     Readers& readers) {
   auto encoded = std::make_shared<Encoded>();
   encoded->bytes = std::move(bytes);
-  if (const std::size_t size = encoded->bytes.size(); size > kSmall) {
-    encoded->held = readers.hold(
-        call->client(), size, [weak = std::weak_ptr(call), executor = call->executor()] {
-          boost::asio::dispatch(executor, [weak] {
-            if (const auto late = weak.lock()) late->abort();
-          });
-        });
-  }
+  encoded->held = hold_response(call, encoded->bytes.size(), readers);
   return encoded;
 }
 
 }  // namespace
+
+std::unique_ptr<Readers::Held> hold_response(const std::shared_ptr<Call>& call,
+                                             std::size_t bytes,
+                                             Readers& readers) {
+  if (bytes <= kSmall) return nullptr;
+  return readers.hold(
+      call->client(), bytes, [weak = std::weak_ptr(call), executor = call->executor()] {
+        boost::asio::dispatch(executor, [weak] {
+          if (const auto late = weak.lock()) late->abort();
+        });
+      });
+}
 
 bool requires_leader(const Call& call) {
   return call.metadata("hasleader") == "true";

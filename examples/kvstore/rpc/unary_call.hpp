@@ -23,6 +23,12 @@ namespace kvstore {
 /// timeout. A follower of etcd believes in a dead leader for that long.
 [[nodiscard]] std::optional<Status> refusal(const Call& call, const ServiceContext& context);
 
+/// Counts a response against the memory limits for as long as the result lives. Returns null for a
+/// small one. Threads: any.
+[[nodiscard]] std::unique_ptr<Readers::Held> hold_response(const std::shared_ptr<Call>& call,
+                                                           std::size_t bytes,
+                                                           Readers& readers);
+
 /// Encodes `response` on the calling thread, which may be any, and finishes the call with it. A
 /// large response counts against the client's memory limit until the client has read it.
 void answer(const std::shared_ptr<Call>& call,

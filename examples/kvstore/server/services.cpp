@@ -8,7 +8,7 @@
 #include "rpc/auth/auth_service.hpp"
 #include "rpc/cluster_service.hpp"
 #include "rpc/health_service.hpp"
-#include "rpc/kv_service.hpp"
+#include "rpc/kv/kv_service.hpp"
 #include "rpc/leases/lease_service.hpp"
 #include "rpc/locks/election_service.hpp"
 #include "rpc/locks/lock_service.hpp"

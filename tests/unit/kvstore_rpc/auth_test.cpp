@@ -43,6 +43,7 @@ TEST_CASE("Only the listed methods admit more callers than root", "[kvstore][aut
                                            "Proclaim",
                                            "Put",
                                            "Range",
+                                           "RangeStream",
                                            "Resign",
                                            "Txn",
                                            "Unlock",

@@ -21,7 +21,7 @@
 #include "rpc/auth/access_guard.hpp"
 #include "rpc/auth/auth_service.hpp"
 #include "rpc/cluster_service.hpp"
-#include "rpc/kv_service.hpp"
+#include "rpc/kv/kv_service.hpp"
 #include "rpc/leases/lease_checkpointer.hpp"
 #include "rpc/leases/lease_expiry.hpp"
 #include "rpc/leases/lease_service.hpp"

@@ -21,7 +21,7 @@
 #include "maintenance/maintenance_service.hpp"
 #include "proto/rpc.grpc.pb.h"
 #include "rpc/cluster_service.hpp"
-#include "rpc/kv_service.hpp"
+#include "rpc/kv/kv_service.hpp"
 
 namespace kvstore::test {
 

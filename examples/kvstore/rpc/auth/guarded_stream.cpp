@@ -70,6 +70,7 @@ GuardedStream::GuardedStream(const ServiceContext& context,
 std::unique_ptr<StreamHandler> GuardedStream::open(std::shared_ptr<GuardedStream> stream,
                                                    const Method& method) {
   stream->outlasts_outages_ = method.outlasts_outages;
+  stream->has_own_round_ = method.has_own_round;
   stream->prefers_quorum_ = method.prefers_quorum;
   stream->handler_ = method.open(stream->call_);
   if (stream->handler_ == nullptr) return nullptr;
@@ -82,7 +83,7 @@ void GuardedStream::on_policy_change() {
 
 bool GuardedStream::needs_round() const {
   if (is_tentative_) return true;
-  if (is_in_process_) return false;
+  if (is_in_process_ || has_own_round_) return false;
   // The client would only wait for the round to time out.
   if (prefers_quorum_ &&
       context_.leader_absence->has_lasted(context_.election_timeout, LeaderAbsence::Clock::now()))

@@ -49,6 +49,7 @@ class GuardedStream : public std::enable_shared_from_this<GuardedStream> {
   Call& call_;  // Valid while handler_ is set.
   const Rule rule_;
   bool outlasts_outages_ = false;  // See Method.
+  bool has_own_round_ = false;     // See Method.
   bool prefers_quorum_ = false;    // See Method.
   /// Lock and Election open streams for their caller just after a linearizable read.
   const bool is_in_process_;

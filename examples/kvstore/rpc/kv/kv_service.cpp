@@ -1,9 +1,10 @@
-#include "rpc/kv_service.hpp"
+#include "rpc/kv/kv_service.hpp"
 
 #include <new>
 
 #include "auth/permissions.hpp"
 #include "rpc/access.hpp"
+#include "rpc/kv/range_stream.hpp"
 #include "rpc/propose.hpp"
 #include "rpc/quota_check.hpp"
 #include "state_machine/range_encoding.hpp"
@@ -257,6 +258,9 @@ void add(Methods& methods,
 
 void add_kv_methods(Methods& methods, const ServiceContext& context) {
   add(methods, "Range", Rule::by_request, context, range);
+  methods.add("/etcdserverpb.KV/RangeStream",
+              Rule::by_request,
+              range_stream_method(context, methods.request_memory()));
   add(methods, "Put", Rule::by_request, context, put);
   add(methods, "DeleteRange", Rule::by_request, context, erase);
   add(methods, "Txn", Rule::by_request, context, transact);
