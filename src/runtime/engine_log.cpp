@@ -85,7 +85,11 @@ void Engine::log_peer(const PeerReport& report) {
       log_sink_->log(LogLevel::debug, "peer_connecting", "no connection yet", {{"peer", peer}});
       break;
     case PeerState::connected:
-      log_sink_->log(LogLevel::info, "peer_connected", "connected to a peer", {{"peer", peer}});
+      // Start scripts for etcd wait for these words.
+      log_sink_->log(LogLevel::info,
+                     "peer_connected",
+                     "established TCP streaming connection with remote peer",
+                     {{"peer", peer}});
       break;
     case PeerState::disconnected:
       log_sink_->log(LogLevel::warn,

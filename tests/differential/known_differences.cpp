@@ -56,7 +56,7 @@ bool begins_at_a_negative_revision(const Operation& operation, std::int64_t /*co
 
 constexpr std::array kKnown = {
     KnownDifference{"a watcher from a negative revision on",
-                    "etcd 3.5.30 refuses to create it; kvstore creates it, as etcd 3.4 does",
+                    "etcd 3.4 creates it; kvstore refuses, as etcd 3.5.30 does",
                     &begins_at_a_negative_revision},
     KnownDifference{
         "a watcher from the compacted revision on",

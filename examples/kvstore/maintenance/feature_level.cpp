@@ -15,9 +15,6 @@ using etcdserverpb::DowngradeRequest;
 
 namespace {
 
-/// The version of etcd that kvstore 0.2.0 reports, and by which an operator names it.
-constexpr std::string_view kPreviousClusterVersion = "3.4.0";
-
 Status downgrade_refusal(const DowngradeRequest& request, const mvcc::FeatureLevel& now) {
   if (!DowngradeRequest::DowngradeAction_IsValid(request.action()))
     return {StatusCode::unknown, "etcdserver: unknown method"};

@@ -4,6 +4,7 @@
 #include "maintenance/hash_kv.hpp"
 #include "rpc/alarms.hpp"
 #include "rpc/unary_call.hpp"
+#include "rpc/version.hpp"
 
 namespace kvstore {
 
@@ -40,6 +41,11 @@ void tell_status(const ServiceContext& context, StatusCall& call) {
   response.set_raftterm(status.term.value);
   response.set_raftappliedindex(status.applied.value);
   response.set_islearner(status.membership != nullptr && status.membership->is_learner(status.id));
+  response.set_storageversion(cluster_version_of(context.version).value_or(""));
+  response.set_dbsizequota(static_cast<std::int64_t>(context.quota->most_bytes()));  // -1: none
+  etcdserverpb::DowngradeInfo& downgrade = *response.mutable_downgradeinfo();
+  downgrade.set_enabled(context.state_machine.feature_level().ceiling != 0);
+  if (downgrade.enabled()) downgrade.set_targetversion(std::string(kPreviousClusterVersion));
   if (!status.leader) response.add_errors("etcdserver: no leader");
   if (status.relies_on_witness) {
     response.add_errors(

@@ -10,6 +10,7 @@
 #include "backup/export.hpp"
 #include "rpc/access.hpp"
 #include "rpc/alarms.hpp"
+#include "rpc/version.hpp"
 
 namespace kvstore {
 
@@ -41,6 +42,7 @@ raftkit::Result<std::uint64_t> export_into_pipe(const SnapshotJob& job) try {
                                          .is_cancelled = [&] { return job.pipe->is_closed(); }};
   std::uint64_t bytes = 0;
   etcdserverpb::SnapshotResponse response;  // As in etcd, it has no header.
+  response.set_version(storage_version_of(job.context.version));
   const auto exported = backup::export_etcd_file(
       view, options, [&](std::string_view piece, std::uint64_t remaining) -> raftkit::Result<void> {
         response.set_remaining_bytes(remaining);

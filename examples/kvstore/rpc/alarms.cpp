@@ -15,6 +15,11 @@ using mvcc::Alarms;
 
 namespace {
 
+void finish_alarm_call(const ServiceContext& context, AlarmCall& call) {
+  call.response.mutable_header()->set_revision(context.state_machine.revision());
+  call.finish();
+}
+
 void list(const ServiceContext& context, AlarmCall& call) {
   const auto wanted = call.request.alarm();
   for (const Alarm& alarm : alarms_of(context)) {
@@ -23,7 +28,7 @@ void list(const ServiceContext& context, AlarmCall& call) {
     raised.set_memberid(alarm.member);
     raised.set_alarm(static_cast<etcdserverpb::AlarmType>(alarm.kind));
   }
-  call.finish_without_header();
+  finish_alarm_call(context, call);
 }
 
 /// The alarms for full disks. They are not replicated, because the log may accept no entries.
@@ -40,7 +45,7 @@ void change(const ServiceContext& context, const std::shared_ptr<AlarmCall>& cal
   // The kind is missing from the request: as in etcd, nothing is raised.
   if (call->request.action() == AlarmRequest::ACTIVATE &&
       call->request.alarm() == etcdserverpb::NONE)
-    return call->finish_without_header();
+    return finish_alarm_call(context, *call);
   Command command;
   *command.mutable_alarm() = call->request;
   propose(context, command, call, [&context, call] {
@@ -50,7 +55,7 @@ void change(const ServiceContext& context, const std::shared_ptr<AlarmCall>& cal
       return call->finish({StatusCode::failed_precondition,
                            "kvstore: this NOSPACE alarm cannot be disarmed; it clears "
                            "automatically when the member has disk space for its Raft log again"});
-    call->finish_without_header();
+    finish_alarm_call(context, *call);
   });
 }
 

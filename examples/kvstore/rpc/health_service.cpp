@@ -52,6 +52,14 @@ void add_health_methods(Methods& methods) {
                 call->send(response);
                 call->finish({});
               }});
+  methods.add("/grpc.health.v1.Health/List",
+              Rule::anyone,
+              {.answer = [](const std::shared_ptr<Call>& call, std::string_view /*message*/) {
+                grpc::health::v1::HealthListResponse response;
+                (*response.mutable_statuses())[""].set_status(HealthCheckResponse::SERVING);
+                call->send(response);
+                call->finish({});
+              }});
   methods.add("/grpc.health.v1.Health/Watch", Rule::anyone, {.open = [&methods](Call& call) {
                 return std::make_unique<HealthWatch>(methods, call);
               }});

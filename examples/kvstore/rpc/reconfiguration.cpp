@@ -77,7 +77,8 @@ Reconfiguration check_growth(const ClusterView& cluster_view, std::size_t newly_
   const bool is_first_addition =
       voters == 1 && able == 1;  // else one member could never become two
   if (able < majority(voters + 1) && !is_first_addition) return not_enough_started();
-  return answering(cluster_view) < voters ? unhealthy() : Reconfiguration{};
+  const std::size_t needed = is_first_addition ? 1 : majority(voters + 1);
+  return answering(cluster_view) + newly_started < needed ? unhealthy() : Reconfiguration{};
 }
 
 /// Refuses to remove the data voter `id` if a quorum could then be without a copy of the data.

@@ -13,9 +13,17 @@ std::optional<std::string> cluster_version_of(std::string_view version) {
   return std::string(dots == 1 ? version : version.substr(0, version.rfind('.'))) + ".0";
 }
 
+std::string storage_version_of(const std::string& version) {
+  std::string cluster = cluster_version_of(version).value_or("");
+  constexpr std::string_view first = "3.6.0";
+  return cluster.size() > first.size() || cluster >= first ? cluster : "";
+}
+
 std::string version_json(const std::string& version) {
+  const std::string storage = storage_version_of(version);
   return R"({"etcdserver":")" + version + R"(","etcdcluster":")" +
-         cluster_version_of(version).value_or("") + R"("})";
+         cluster_version_of(version).value_or("") +
+         (storage.empty() ? "" : R"(","storage":")" + storage) + R"("})";
 }
 
 }  // namespace kvstore

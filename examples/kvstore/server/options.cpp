@@ -194,7 +194,7 @@ void add_reported_version(config::OptionTable& table, ServerOptions& options) {
 config::Program program() {
   return {.name = "kvstore",
           .version_text = std::string("kvstore Version: ") + RAFTKIT_VERSION +
-                          "\netcd API Version: " + kVersion + "\n",
+                          "\netcd API Version: " + kVersion + "\netcd Version: " + kVersion + "\n",
           // Those of etcd, in etcd's order.
           .groups = {"Member",
                      "Clustering",

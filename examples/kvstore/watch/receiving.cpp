@@ -48,6 +48,8 @@ void Registry::create(StreamState& stream, const WatchCreateRequest& request) {
   // Readers see a commit before live watchers do. A new watcher must not receive a revision that
   // its client may have read already.
   const std::int64_t current = std::max(revision_, machine_.revision());
+  if (request.start_revision() < 0)
+    return send_refusal(stream, "etcdserver: mvcc: required revision has been compacted");
   auto subscription = subscription_of(request);
   std::int64_t id = request.watch_id();
   if (const std::string reason = refusal(stream, id, subscription); !reason.empty())
@@ -72,8 +74,7 @@ void Registry::create(StreamState& stream, const WatchCreateRequest& request) {
   stream.watchers.emplace(id, watcher);
   if (request.progress_notify()) schedule_progress(*watcher, elapsed_);
   std::int64_t next = request.start_revision();
-  // As in etcd, where a store that was never compacted counts as compacted at -1.
-  if (next == 0 || (next < 0 && next >= compacted_)) next = current + 1;
+  if (next == 0) next = current + 1;
   // Retained history is only for the watchers that a compaction has overtaken.
   if (next < compacted_) return cancel_compacted(*watcher);
   if (next > current + 1) watcher->future_start = *stream.future_starts.insert(next);

@@ -55,6 +55,7 @@ Methods refusing_methods() {
   }
   // A load balancer that checks these sends no clients here.
   methods.add("/grpc.health.v1.Health/Check", Rule::anyone, refusing_unary());
+  methods.add("/grpc.health.v1.Health/List", Rule::anyone, refusing_unary());
   methods.add("/grpc.health.v1.Health/Watch", Rule::anyone, refusing_stream());
   return methods;
 }

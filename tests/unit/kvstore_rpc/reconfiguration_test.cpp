@@ -88,7 +88,9 @@ TEST_CASE("A voter is added only if the started ones are a majority with it",
           "[kvstore][members]") {
   CHECK(addition_to(Group(2).with_unstarted(2)) == kNotStarted);
   CHECK(addition_to(Group(3).with_unstarted(2)) == kNotStarted);
-  CHECK(addition_to(Group(4).with_unstarted(2)) == kUnhealthy);
+  CHECK(addition_to(Group(4).with_unstarted(2)).is_ok());
+  CHECK(addition_to(Group(5).with_absent(2)).is_ok());
+  CHECK(addition_to(Group(5).with_absent(2).with_absent(3)) == kUnhealthy);
 }
 
 TEST_CASE("One learner at a time is added, also while a voter does not answer",
@@ -132,9 +134,11 @@ TEST_CASE("A member that is gone is removed at once, one that is there only if t
   CHECK(removal_from(Group(3).with_absent(2).with_learner(4, Index{1}), 4) == kOk);
 }
 
-TEST_CASE("A learner is not promoted while a voter is away", "[kvstore][members]") {
-  const Group group = Group(3).with_absent(2).with_learner(4, Index{1000});
-  CHECK(promote_member(group.now(), NodeId{4}, Index{1000}).refusal == kUnhealthy);
+TEST_CASE("A learner is promoted only if a quorum of the larger cluster answers",
+          "[kvstore][members]") {
+  Group group = Group(3).with_absent(2).with_learner(4, Index{1000});
+  CHECK(promote_member(group.now(), NodeId{4}, Index{1000}).refusal.is_ok());
+  CHECK(promote_member(group.with_absent(3).now(), NodeId{4}, Index{1000}).refusal == kUnhealthy);
 }
 
 TEST_CASE("Only a member gets new URLs", "[kvstore][members]") {

@@ -32,7 +32,7 @@ TEST_CASE("Who begins before the compacted revision is told where, and canceled"
   fill(watched);
   compact(watched, 4);
   Client client(*watched.hub);
-  for (const int start : {3, -5})
+  for (const int start : {3, 1})
     client.create(watch_of("a", "", start));
   CHECK(
       client.take_all() ==
@@ -75,7 +75,7 @@ TEST_CASE("What an older version compacted away is not passed over in silence",
   CHECK(texts == Texts{"0@5 canceled (mvcc: the history cannot be read)", "1@5 -a/5"});
 }
 
-TEST_CASE("A negative start is the present in a store that was never compacted",
+TEST_CASE("A negative start is refused, even in a store that was never compacted",
           "[watch][compaction]") {
   Watched watched;
   fill(watched);
@@ -83,7 +83,8 @@ TEST_CASE("A negative start is the present in a store that was never compacted",
   client.create(watch_of("a", "", -1));
   watched.reads.run_all();
   must(watched.machine.put("a", "5"));
-  CHECK(client.take_all() == Texts{"0@5 created", "0@6 a=5/6"});
+  CHECK(client.take_all() ==
+        Texts{"-1@5 created canceled (etcdserver: mvcc: required revision has been compacted)"});
 }
 
 TEST_CASE("A compaction cancels watchers whose clients have stopped reading, and no others",
