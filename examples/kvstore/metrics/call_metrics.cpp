@@ -1,6 +1,7 @@
 #include "metrics/call_metrics.hpp"
 
 #include <array>
+#include <atomic>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -29,10 +30,64 @@ Labels labels_of(std::string_view path) {
   return {{"grpc_type", type}, {"grpc_service", service}, {"grpc_method", method}};
 }
 
+/// The series that etcd keeps for some methods, beside those of gRPC.
+class EtcdSeries {
+ public:
+  EtcdSeries(const Labels& labels, raftkit::Metrics& metrics)
+      : requests_(
+            metrics.counter({"etcd_server_client_requests_total",
+                             "The number of calls that clients have started.",
+                             {{"type", labels.at("grpc_type") == "unary" ? "unary" : "stream"},
+                              {"client_api_version", "unknown"}}})) {
+    const std::string& method = labels.at("grpc_method");
+    const bool is_of_data =
+        labels.at("grpc_type") == "unary" &&
+        (labels.at("grpc_service") == "etcdserverpb.KV" || method.starts_with("Lease"));
+    for (auto* series : {&of_failures_, &of_successes_}) {
+      const std::string success = series == &of_successes_ ? "true" : "false";
+      if (is_of_data)
+        series->push_back(&metrics.histogram({"etcd_server_request_duration_seconds",
+                                              "The time from a request to its response.",
+                                              {{"type", method}, {"success", success}}},
+                                             raftkit::doubling(.001, 14)));
+      if (method == "Range")
+        series->push_back(&metrics.histogram({"etcd_server_range_duration_seconds",
+                                              "The time from a range request to its response.",
+                                              {{"success", success}}},
+                                             raftkit::doubling(.0001, 20)));
+    }
+    if (method != "Defragment") return;
+    of_successes_.push_back(&metrics.histogram(
+        {"etcd_disk_backend_defrag_duration_seconds", "The duration of defragmentations."},
+        raftkit::doubling(.1, 13)));
+    running_ = std::make_shared<std::atomic<int>>();
+    metrics.gauge({"etcd_disk_defrag_inflight",
+                   "1 while a client waits for a defragmentation, and 0 otherwise."},
+                  [running = running_] { return *running > 0 ? 1.0 : 0.0; });
+  }
+
+  void on_start() {
+    requests_.Increment();
+    if (running_) ++*running_;
+  }
+  void on_end(StatusCode code, double seconds) {
+    if (running_) --*running_;
+    for (prometheus::Histogram* each : code == StatusCode::ok ? of_successes_ : of_failures_)
+      each->Observe(seconds);
+  }
+
+ private:
+  prometheus::Counter& requests_;
+  std::vector<prometheus::Histogram*> of_successes_;
+  std::vector<prometheus::Histogram*> of_failures_;
+  std::shared_ptr<std::atomic<int>> running_;
+};
+
 class CallCounter final : public CallObserver {
  public:
   CallCounter(const Labels& labels, raftkit::Metrics& metrics)
-      : started_(metrics.counter(
+      : etcd_(labels, metrics),
+        started_(metrics.counter(
             {"grpc_server_started_total", "Total number of RPCs started on the server.", labels})),
         received_(metrics.counter({"grpc_server_msg_received_total",
                                    "Total number of RPC stream messages received on the server.",
@@ -60,7 +115,10 @@ class CallCounter final : public CallObserver {
     }
   }
 
-  void on_start() override { started_.Increment(); }
+  void on_start() override {
+    started_.Increment();
+    etcd_.on_start();
+  }
   void on_received(std::size_t bytes) override {
     received_.Increment();
     received_bytes_.Increment(static_cast<double>(bytes));
@@ -72,9 +130,11 @@ class CallCounter final : public CallObserver {
   void on_end(StatusCode code, std::chrono::nanoseconds took) override {
     handled_.at(static_cast<std::size_t>(code))->Increment();
     seconds_.Observe(std::chrono::duration<double>(took).count());
+    etcd_.on_end(code, std::chrono::duration<double>(took).count());
   }
 
  private:
+  EtcdSeries etcd_;
   prometheus::Counter& started_;
   prometheus::Counter& received_;
   prometheus::Counter& sent_;

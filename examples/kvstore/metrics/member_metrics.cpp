@@ -95,6 +95,12 @@ void add_identity_metrics(raftkit::Metrics& metrics,
 void add_member_metrics(raftkit::Metrics& metrics, const ServiceContext& context) {
   add_identity_metrics(metrics, context.replica, context.version);
   add_store(metrics, context);
+  metrics.counter({"etcd_server_slow_read_indexes_total",
+                   "The number of reads that waited more than 500 ms for their read round."},
+                  [&context] { return static_cast<double>(context.replica.slow_read_count()); });
+  metrics.gauge({"etcd_server_snapshot_apply_in_progress_total",
+                 "1 while this member installs a snapshot, and 0 otherwise."},
+                [&context] { return context.state_machine.is_restoring() ? 1.0 : 0.0; });
   const std::uint64_t self = context.replica.status().id.value;
   for (const auto kind : {etcdserverpb::NOSPACE, etcdserverpb::CORRUPT}) {
     metrics.gauge(

@@ -15,8 +15,23 @@ namespace {
 /// Batches are applied by one thread.
 class SlowBatches final : public raftkit::MetricsSink {
  public:
-  SlowBatches(std::shared_ptr<raftkit::MetricsSink> inner, SlownessLog log)
-      : inner_(std::move(inner)), log_(std::move(log)) {}
+  SlowBatches(std::shared_ptr<raftkit::MetricsSink> inner,
+              raftkit::Metrics& metrics,
+              nanoseconds limit,
+              std::shared_ptr<raftkit::LogSink> log)
+      : inner_(std::move(inner)),
+        log_(std::move(log), limit),
+        limit_(limit),
+        slow_(metrics.counter(
+            {"etcd_server_slow_apply_total",
+             "The number of batches that took longer than --warning-apply-duration."})),
+        applies_(metrics.histogram({"etcd_server_apply_duration_seconds",
+                                    "The time to apply a batch of commands.",
+                                    {{"version", "v3"}, {"op", "Batch"}, {"success", "true"}}},
+                                   raftkit::doubling(.0001, 20))),
+        writes_(metrics.histogram({"etcd_disk_wal_write_duration_seconds",
+                                   "The time of a write to the Raft log, including its fsync."},
+                                  raftkit::doubling(.001, 14))) {}
 
   void add(raftkit::CounterMetric counter, std::uint64_t amount) override {
     inner_->add(counter, amount);
@@ -24,8 +39,12 @@ class SlowBatches final : public raftkit::MetricsSink {
   void set(raftkit::GaugeMetric gauge, std::uint64_t value) override { inner_->set(gauge, value); }
   void observe(raftkit::HistogramMetric histogram, double seconds) override {
     inner_->observe(histogram, seconds);
+    if (histogram == raftkit::HistogramMetric::log_write) writes_.Observe(seconds);
     if (histogram != raftkit::HistogramMetric::apply) return;
     const std::chrono::duration<double> took(seconds);
+    applies_.Observe(seconds);
+    if (limit_.count() <= 0) return;
+    if (took > limit_) slow_.Increment();
     log_.report("slow_apply",
                 "applying a batch of commands",
                 std::chrono::duration_cast<nanoseconds>(took));
@@ -41,6 +60,10 @@ class SlowBatches final : public raftkit::MetricsSink {
  private:
   const std::shared_ptr<raftkit::MetricsSink> inner_;
   SlownessLog log_;
+  const nanoseconds limit_;
+  prometheus::Counter& slow_;
+  prometheus::Histogram& applies_;
+  prometheus::Histogram& writes_;
 };
 
 class SlowCalls final : public CallObserver {
@@ -71,10 +94,10 @@ class SlowCalls final : public CallObserver {
 }  // namespace
 
 std::shared_ptr<raftkit::MetricsSink> log_slow_batches(std::shared_ptr<raftkit::MetricsSink> inner,
+                                                       raftkit::Metrics& metrics,
                                                        nanoseconds limit,
                                                        std::shared_ptr<raftkit::LogSink> log) {
-  if (limit.count() <= 0) return inner;
-  return std::make_shared<SlowBatches>(std::move(inner), SlownessLog(std::move(log), limit));
+  return std::make_shared<SlowBatches>(std::move(inner), metrics, limit, std::move(log));
 }
 
 void log_slow_calls(Methods& methods,

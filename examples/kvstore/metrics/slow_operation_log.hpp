@@ -6,6 +6,7 @@
 
 #include "raftkit/log_sink.hpp"
 #include "raftkit/metrics_sink.hpp"
+#include "raftkit/prometheus.hpp"
 
 #include "grpc/methods.hpp"
 
@@ -15,6 +16,7 @@ namespace kvstore {
 /// takes longer than `limit`. A limit of 0 or less disables the log.
 [[nodiscard]] std::shared_ptr<raftkit::MetricsSink> log_slow_batches(
     std::shared_ptr<raftkit::MetricsSink> inner,
+    raftkit::Metrics& metrics,
     std::chrono::nanoseconds limit,
     std::shared_ptr<raftkit::LogSink> log);
 

@@ -407,9 +407,12 @@ Result<std::unique_ptr<Store::Replacement>> Store::replace(Origin origin) {
 }
 
 Store::Replacement::Replacement(Store& store, std::string name, std::shared_ptr<Database> database)
-    : store_(store), name_(std::move(name)), database_(std::move(database)) {}
+    : store_(store), name_(std::move(name)), database_(std::move(database)) {
+  ++store_.replacements_;
+}
 
 Store::Replacement::~Replacement() {
+  --store_.replacements_;
   database_.reset();
   if (!is_named_) (void)store_.disk_.remove_tree(store_.path(name_));
   if (key_counts_) (void)store_.disk_.remove_tree(scratch_directory());

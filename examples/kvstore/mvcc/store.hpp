@@ -71,6 +71,8 @@ class Store {
   [[nodiscard]] FeatureLevel feature_level() const;
   [[nodiscard]] auth::PolicyPtr policy() const;
   [[nodiscard]] bool is_damaged() const;
+  /// Whether a Replacement exists. Threads: any.
+  [[nodiscard]] bool is_being_replaced() const { return replacements_ > 0; }
   /// For readers to find() and remember() in. Threads: any.
   [[nodiscard]] KeyCache& key_cache() const { return key_cache_; }
 
@@ -172,6 +174,7 @@ class Store {
   StoreOptions options_;
   raftkit::storage::Disk& disk_;
   bool is_new_ = false;
+  std::atomic<int> replacements_ = 0;
   std::string name_;  // of the directory in use
   mutable KeyCache key_cache_{options_.key_cache_bytes};
   PriorityMutex write_mutex_;

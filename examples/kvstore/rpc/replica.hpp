@@ -1,6 +1,8 @@
 // What the services need of consensus.
 #pragma once
 
+#include <atomic>
+#include <chrono>
 #include <functional>
 #include <utility>
 
@@ -43,6 +45,8 @@ class Replica {
   [[nodiscard]] virtual raftkit::NodeStatus status() const = 0;
   /// Node::shrink_log.
   virtual void shrink_log() {}
+  /// The number of read rounds that took more than half a second.
+  [[nodiscard]] virtual std::uint64_t slow_read_count() const { return 0; }
 };
 
 /// Hands everything to `node`, which must outlive it.
@@ -54,8 +58,11 @@ class NodeReplica final : public Replica {
     node_.async_propose(std::move(command), std::move(done));
   }
   void read_index(ReadDone done) override {
-    node_.async_read_index(
-        [done = std::move(done)](raftkit::error_code code, raftkit::Index) { done(code); });
+    node_.async_read_index([slow = slow_reads_, began = Clock::now(), done = std::move(done)](
+                               raftkit::error_code code, raftkit::Index) {
+      if (Clock::now() - began > std::chrono::milliseconds(500)) ++*slow;
+      done(code);
+    });
   }
   void request(raftkit::NodeId to, raftkit::Bytes request, RequestDone done) override {
     node_.async_request(to, std::move(request), std::move(done));
@@ -68,9 +75,14 @@ class NodeReplica final : public Replica {
   }
   [[nodiscard]] raftkit::NodeStatus status() const override { return node_.status(); }
   void shrink_log() override { node_.shrink_log(); }
+  [[nodiscard]] std::uint64_t slow_read_count() const override { return *slow_reads_; }
 
  private:
+  using Clock = std::chrono::steady_clock;
+
   raftkit::Node& node_;
+  std::shared_ptr<std::atomic<std::uint64_t>> slow_reads_ =
+      std::make_shared<std::atomic<std::uint64_t>>();
 };
 
 }  // namespace kvstore

@@ -127,15 +127,16 @@ class Server {
     launch.answer = [this](raftkit::NodeId from, const raftkit::Bytes& request, const auto& reply) {
       services_->answer(from, request, reply);
     };
-    launch.metrics =
-        log_slow_batches(make_raft_metrics(metrics_), options_.warning_apply_duration, log_);
+    launch.metrics = log_slow_batches(
+        make_raft_metrics(metrics_), metrics_, options_.warning_apply_duration, log_);
     launch.state_machine = [this](const raftkit::StateMachineHome& home) {
       return open_state(home);
     };
     return launch;
   }
 
-  Result<std::unique_ptr<raftkit::StateMachine>> open_state(const raftkit::StateMachineHome& home) {
+  Result<std::unique_ptr<raftkit::StateMachine>> open_state(
+      const raftkit::StateMachineHome& home) try {
     disk_reserve().release_if_full();
     mvcc::StoreOptions options;
     options.directory = home.directory;
@@ -151,6 +152,9 @@ class Server {
     if (!lessor) return std::move(lessor).error();
     lessor_ = *std::move(lessor);
     return std::unique_ptr<raftkit::StateMachine>(*std::move(opened));
+  } catch (const std::system_error& error) {
+    return raftkit::Error(raftkit::Errc::overloaded,
+                          std::string("cannot start a thread of the store: ") + error.what());
   }
 
   [[nodiscard]] DiskReserve disk_reserve() const {

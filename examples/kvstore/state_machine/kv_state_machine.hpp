@@ -36,6 +36,7 @@ class KvStateMachine final : public raftkit::StateMachine {
   [[nodiscard]] mvcc::Alarms alarms() const { return store_->alarms(); }
   /// Whether a read has met damage since the store was last found intact.
   [[nodiscard]] bool is_damaged() const { return store_->is_damaged(); }
+  [[nodiscard]] bool is_restoring() const { return store_->is_being_replaced(); }
   [[nodiscard]] mvcc::KeyCache& key_cache() const { return store_->key_cache(); }
   /// `observer` is told of each change: mvcc::Store::observe().
   void observe(mvcc::Observer* observer) { store_->observe(observer); }

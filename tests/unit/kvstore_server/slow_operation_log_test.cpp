@@ -17,7 +17,7 @@ TEST_CASE("A batch that takes longer than it should is logged, and measured as b
           "[kvstore][server]") {
   raftkit::Metrics metrics;
   const auto log = std::make_shared<Lines>();
-  const auto sink = log_slow_batches(make_raft_metrics(metrics), milliseconds(100), log);
+  const auto sink = log_slow_batches(make_raft_metrics(metrics), metrics, milliseconds(100), log);
 
   sink->observe(HistogramMetric::apply, 0.1);
   sink->observe(HistogramMetric::log_write, 5);
@@ -26,6 +26,8 @@ TEST_CASE("A batch that takes longer than it should is logged, and measured as b
   sink->observe(HistogramMetric::apply, 0.25);
   CHECK(log->contain("slow_apply: applying a batch of commands took too long"));
   CHECK_THAT(metrics.text(), Contains("etcd_disk_wal_fsync_duration_seconds_count 1"));
+  CHECK_THAT(metrics.text(), Contains("etcd_disk_wal_write_duration_seconds_count 1"));
+  CHECK_THAT(metrics.text(), Contains("etcd_server_slow_apply_total 1"));
 }
 
 TEST_CASE("Of slow requests one in a second is logged, but for those that wait",
@@ -55,7 +57,9 @@ TEST_CASE("Without a limit nothing is slow", "[kvstore][server]") {
 
   raftkit::Metrics metrics;
   const auto sink = make_raft_metrics(metrics);
-  CHECK(log_slow_batches(sink, milliseconds(0), raftkit::null_log_sink()) == sink);
+  const auto log = std::make_shared<Lines>();
+  log_slow_batches(sink, metrics, milliseconds(0), log)->observe(HistogramMetric::apply, 5);
+  CHECK(log->size() == 0);
 }
 
 }  // namespace kvstore::test
