@@ -5,7 +5,9 @@
 namespace raftkit::config {
 
 Result<void> assign(const OptionRow& row, std::string_view text) {
-  if (text.empty() && row.value->is_reset_by_empty_text()) {
+  const bool is_tls_version =
+      row.option.name == "tls-min-version" || row.option.name == "tls-max-version";
+  if (text.empty() && (row.value->is_reset_by_empty_text() || is_tls_version)) {
     row.value->reset();
     return {};
   }

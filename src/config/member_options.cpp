@@ -153,6 +153,11 @@ void add_join_and_backups(OptionTable& table, MemberOptions& options) {
             bind_plain(options.backup_file));
 }
 
+bool is_standard_stream(const std::vector<std::string>& outputs) {
+  return outputs.size() == 1 &&
+         (outputs[0] == "default" || outputs[0] == "stderr" || outputs[0] == "stdout");
+}
+
 void add_logging_group(OptionTable& table, MemberOptions& options) {
   table.add({.name = "logger",
              .group = "Logging",
@@ -162,7 +167,7 @@ void add_logging_group(OptionTable& table, MemberOptions& options) {
   table.add({.name = "log-outputs",
              .group = "Logging",
              .help = "Comma-separated log destinations: default (standard error), stderr, stdout "
-                     "or a file path. A file path requires --logger=zap or --logger=console."},
+                     "or a file path. With a file or several outputs, --logger defaults to zap."},
             bind_plain(options.log_outputs));
   table.add(
       {.name = "log-level",
@@ -264,6 +269,9 @@ void add_member_options(OptionTable& table, MemberOptions& options) {
   add_logging_group(table, options);
   add_unsafe_group(table, options);
   table.add_check([&options](Run& run) -> Result<void> {
+    if (!run.is_set("logger") && options.logger == "capnslog" &&
+        !is_standard_stream(options.log_outputs))
+      options.logger = "zap";  // etcd's default since 3.5
     for (Notice& notice : complete(options))
       run.notices.push_back(std::move(notice));
     warn_of_max_snapshots(options, run);

@@ -1,6 +1,7 @@
 #include "config/yaml.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <fstream>
 #include <system_error>
@@ -104,16 +105,27 @@ struct Entry {
   YAML::Mark place;  // of the key
 };
 
+/// The keys that etcd nests, although the option's own key is the name of its flag.
+constexpr auto kNestedKeys = std::to_array<std::pair<std::string_view, std::string_view>>(
+    {{"discovery-config.token", "discovery-token"},
+     {"discovery-config.client.endpoints", "discovery-endpoints"},
+     {"socket-options.reuse-address", "socket-reuse-address"},
+     {"socket-options.reuse-port", "socket-reuse-port"}});
+
 bool is_key_of(const OptionRow& row, std::string_view key) {
   const bool has_key = row.option.name != kConfigFileOption && row.option.file_key != kNoFileKey;
-  return has_key && row.option.file_key == key;
+  return has_key &&
+         (row.option.file_key == key ||
+          std::ranges::count(kNestedKeys, std::pair(key, std::string_view(row.option.name))) > 0);
 }
 
 bool has_nested_keys(const OptionTable& table, const std::string& key) {
+  const auto is_below = [&](const auto& nested) { return nested.first.starts_with(key + '.'); };
   const auto& rows = table.rows();
-  return std::any_of(rows.begin(), rows.end(), [&](const OptionRow& row) {
-    return row.option.file_key.starts_with(key + '.');
-  });
+  return std::ranges::any_of(kNestedKeys, is_below) ||
+         std::any_of(rows.begin(), rows.end(), [&](const OptionRow& row) {
+           return row.option.file_key.starts_with(key + '.');
+         });
 }
 
 void collect(const OptionTable& table,
@@ -160,7 +172,12 @@ Notice unrecognized(const OptionTable& table, const std::string& path, const Ent
 
 Result<void> apply_entry(const OptionRow& row, const Entry& entry, Run& run) {
   if (is_none(row, entry.node)) return {};
-  const auto text = option_text(row.value->file_type(), entry.node);
+  // etcd takes this list only as one string. Earlier versions of kvstore took it only as a list.
+  const bool is_joined = row.option.name == "feature-gates" && entry.node.IsScalar();
+  const bool is_list = entry.key == "discovery-config.client.endpoints";
+  if (is_list && entry.node.size() == 0) return {};
+  const FileType type = is_list ? FileType::string_list : row.value->file_type();
+  const auto text = option_text(is_joined ? FileType::string : type, entry.node);
   auto assigned = text ? assign(row, *text) : Result<void>(text.error());
   if (!assigned)
     return Error(Errc::invalid_option,

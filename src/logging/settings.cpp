@@ -1,6 +1,7 @@
 #include "logging/settings.hpp"
 
 #include <algorithm>
+#include <cctype>
 #include <optional>
 #include <string_view>
 
@@ -19,12 +20,14 @@ Error refused(std::string_view flag, std::string_view value, std::string_view wh
   return {Errc::invalid_option, std::move(text)};
 }
 
-std::optional<Threshold> threshold_named(std::string_view name) {
+std::optional<Threshold> threshold_named(std::string name) {
+  for (char& letter : name)
+    letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
   if (name == "debug") return Threshold::debug;
-  if (name == "info") return Threshold::info;
-  if (name == "warn") return Threshold::warn;
+  if (name == "info" || name.empty()) return Threshold::info;
+  if (name == "warn" || name == "warning") return Threshold::warn;
   if (name == "error") return Threshold::error;
-  if (name == "panic") return Threshold::panic;
+  if (name == "panic" || name == "dpanic") return Threshold::panic;
   if (name == "fatal") return Threshold::fatal;
   return std::nullopt;
 }

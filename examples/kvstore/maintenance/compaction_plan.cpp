@@ -101,8 +101,10 @@ Result<Retention> parse_time(const std::string& text) {
 
 }  // namespace
 
-Result<Retention> parse_retention(const std::string& mode, const std::string& text) {
-  if (mode == "periodic") return parse_time(text);
+Result<Retention> parse_retention(const std::string& mode, const std::string& given) {
+  // Templates write an option without a value for its default.
+  const std::string text = given.empty() ? "0" : given;
+  if (mode == "periodic" || mode.empty()) return parse_time(text);
   if (mode != "revision") {
     return Error(Errc::invalid_option,
                  "--auto-compaction-mode=" + mode + " must be periodic or revision");

@@ -19,7 +19,7 @@ struct Retention {
 
 /// Reads --auto-compaction-mode and --auto-compaction-retention. Errors: invalid_option.
 [[nodiscard]] raftkit::Result<Retention> parse_retention(const std::string& mode,
-                                                         const std::string& text);
+                                                         const std::string& given);
 
 /// Every member runs a plan, so that it knows where to compact when it becomes the leader. Owner:
 /// one thread at a time.

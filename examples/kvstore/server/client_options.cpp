@@ -23,7 +23,7 @@ class Origins final : public config::OptionValue {
   [[nodiscard]] std::string_view type() const override { return urls_->type(); }
   [[nodiscard]] config::FileType file_type() const override { return urls_->file_type(); }
   [[nodiscard]] Result<void> set(std::string_view text) override {
-    if (text != kAll) return urls_->set(text);
+    if (text != kAll && !text.empty()) return urls_->set(text);
     reset();
     return {};
   }

@@ -4,6 +4,8 @@
 #include <array>
 #include <string_view>
 
+#include <boost/algorithm/string/trim.hpp>
+
 namespace kvstore {
 
 namespace config = raftkit::config;
@@ -70,14 +72,16 @@ void add_log_names(config::OptionTable& table, ServerOptions& options) {
 // --- the gates of etcd 3.6
 
 constexpr std::string_view kInitialCheck = "InitialCorruptCheck";
-constexpr std::array<std::string_view, 8> kOtherGates = {"CompactHashCheck",
-                                                         "FastLeaseKeepAlive",
-                                                         "LeaseCheckpoint",
-                                                         "LeaseCheckpointPersist",
-                                                         "PriorityRequest",
-                                                         "SetMemberLocalAddr",
-                                                         "StopGRPCServiceOnDefrag",
-                                                         "TxnModeWriteWithSharedBuffer"};
+constexpr std::array<std::string_view, 10> kOtherGates = {"AllAlpha",
+                                                          "AllBeta",
+                                                          "CompactHashCheck",
+                                                          "FastLeaseKeepAlive",
+                                                          "LeaseCheckpoint",
+                                                          "LeaseCheckpointPersist",
+                                                          "PriorityRequest",
+                                                          "SetMemberLocalAddr",
+                                                          "StopGRPCServiceOnDefrag",
+                                                          "TxnModeWriteWithSharedBuffer"};
 
 /// A list that each occurrence of the flag appends to, like --feature-gates in etcd.
 class GrowingList final : public config::OptionValue {
@@ -109,12 +113,15 @@ Result<void> set_gate(const std::string& text, ServerOptions& options, config::R
     return Error(Errc::invalid_option, "--feature-gates: " + text + ": " + why);
   };
   const std::size_t equals = text.find('=');
-  const std::string name = text.substr(0, equals);
-  const std::string value = equals == std::string::npos ? "" : text.substr(equals + 1);
-  if (value != "true" && value != "false")
+  const std::string name = boost::algorithm::trim_copy(text.substr(0, equals));
+  const std::string value =
+      equals == std::string::npos ? "" : boost::algorithm::trim_copy(text.substr(equals + 1));
+  if (name.empty() && equals == std::string::npos) return {};
+  bool is_on = false;
+  if (!config::bind(is_on)->set(value))
     return refused("write " + name + "=true or " + name + "=false");
   if (name == kInitialCheck) {
-    options.initial_corrupt_check = value == "true";
+    options.initial_corrupt_check = is_on;
     return {};
   }
   if (std::find(kOtherGates.begin(), kOtherGates.end(), name) == kOtherGates.end())

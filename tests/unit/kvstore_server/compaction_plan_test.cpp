@@ -109,9 +109,9 @@ TEST_CASE("How much is kept is read as etcd reads it", "[kvstore][compaction]") 
 }
 
 TEST_CASE("What makes no sense as a retention is refused", "[kvstore][compaction]") {
-  for (const char* text : {"", "-1", "-1h", "1ns", "x", "99999999999"})
+  for (const char* text : {"-1", "-1h", "1ns", "x", "99999999999"})
     CHECK_FALSE(parse_retention("periodic", text));
-  for (const char* text : {"", "-1", "1h"})
+  for (const char* text : {"-1", "1h"})
     CHECK_FALSE(parse_retention("revision", text));
   CHECK_FALSE(parse_retention("hourly", "1"));
 }

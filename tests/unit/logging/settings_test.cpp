@@ -41,9 +41,9 @@ TEST_CASE("The level says which lines are written", "[logging]") {
 }
 
 TEST_CASE("An unknown level is refused with the flag and the levels that exist", "[logging]") {
-  CHECK(refusal_of({"warning", {"default"}, "capnslog"}) ==
-        "--log-level=warning: must be debug, info, warn, error, panic or fatal");
-  CHECK(refusal_of({"INFO", {"default"}, "capnslog"}) != "accepted");
+  CHECK(refusal_of({"loud", {"default"}, "capnslog"}) ==
+        "--log-level=loud: must be debug, info, warn, error, panic or fatal");
+  CHECK(refusal_of({"INFO", {"default"}, "capnslog"}) == "accepted");
 }
 
 TEST_CASE("An unknown logger is refused with the flag and the loggers that exist", "[logging]") {
