@@ -251,4 +251,25 @@ Result<Identity> plan_host(const config::MemberOptions& options, const TlsOption
                   .is_host = true};
 }
 
+void await_own_names(const config::MemberOptions& options, LogSink& log) {
+  if (!options.initial_join.empty() || options.initial_cluster == config::kDefaultInitialCluster)
+    return;
+  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+  while (std::chrono::steady_clock::now() < end) {
+    std::string unknown;
+    const auto look_up = [&](const std::string& host) {
+      auto addresses = addresses_of_host(host);
+      if (addresses.empty()) unknown = host;
+      return addresses;
+    };
+    if (config::validate_bootstrap(options, look_up) || unknown.empty()) return;
+    log.log(LogLevel::warn,
+            "name_unresolved",
+            "waiting for a name to appear in DNS, to compare --initial-advertise-peer-urls with "
+            "--initial-cluster",
+            {{"name", unknown}});
+    std::this_thread::sleep_for(std::chrono::seconds(1));
+  }
+}
+
 }  // namespace raftkit::assembly

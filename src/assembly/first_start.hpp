@@ -54,4 +54,8 @@ struct FirstStart {
 [[nodiscard]] Result<Identity> plan_host(const config::MemberOptions& options,
                                          const TlsOptions& tls);
 
+/// Waits up to 30 seconds, as etcd does, while this member's URLs cannot be compared with those in
+/// --initial-cluster because a name is not in DNS yet.
+void await_own_names(const config::MemberOptions& options, LogSink& log);
+
 }  // namespace raftkit::assembly

@@ -217,6 +217,7 @@ class Launcher {
       if (auto checked = assembly::check_no_state(disk_, options_.member.data_dir); !checked)
         return checked;
     }
+    if (!is_offline_) assembly::await_own_names(options_.member, *options_.log_sink);
     const bool joins = assembly::is_joining(options_.member);
     if (joins) log_ignored_seed("this member joins a running cluster, which sends it the data");
     auto plan = joins ? assembly::plan_to_join(options_.member,

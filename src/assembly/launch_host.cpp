@@ -105,6 +105,7 @@ class HostLauncher {
     if (!found) return std::move(found).error();
     is_first_start_ = !found->has_value();
     if (is_first_start_) {
+      assembly::await_own_names(options_.member, *options_.log_sink);
       auto planned = assembly::plan_host(options_.member, tls_);
       if (!planned) return std::move(planned).error();
       identity_ = *std::move(planned);
