@@ -11,7 +11,7 @@ add_executable(jepsen-lite
   machines.cpp main.cpp nemesis.cpp network.cpp network_faults.cpp options.cpp power_disk.cpp process_faults.cpp program.cpp
   coordination.cpp lock_holders.cpp service_check.cpp rights.cpp rights_check.cpp rights_root.cpp rights_user.cpp
   registers.cpp replacement.cpp storm.cpp switch.cpp transfers.cpp watchers.cpp workload.cpp
-  metrics.cpp reliance.cpp site_faults.cpp survivor_client.cpp)
+  metrics.cpp reliance.cpp setups.cpp site_faults.cpp survivor_client.cpp)
 target_include_directories(jepsen-lite PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(jepsen-lite PRIVATE raftkit::testing kvstore_client OpenSSL::Crypto raftkit_warnings)
 raftkit_test_code(jepsen-lite)
@@ -111,4 +111,16 @@ if(NOT RAFTKIT_SANITIZE)  # a sanitizer wants to be loaded first
   jepsen_test(power_cut_notices_no_sync kvstore violation --power-cuts 6)
   add_dependencies(jepsen-lite no_sync)
   set_tests_properties(cluster/power_cut_notices_no_sync PROPERTIES ENVIRONMENT LD_PRELOAD=$<TARGET_FILE:no_sync>)
+endif()
+
+# The seed picks the combinations.
+if(NOT RAFTKIT_SANITIZE)
+  raftkit_test_ports(port)
+  set(setups NEEDS released_0.3.0 COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/scenario/setups.py
+             --seed {seed} --older ${RAFTKIT_RELEASE_0.3.0})
+  set(run -- $<TARGET_FILE:jepsen-lite> --server $<TARGET_FILE:kvstore> --port ${port} --members 3
+          --faults members,partition,pause,full-disk,kill,power)
+  raftkit_test(cluster/setups ${setups} ${run} --seconds 15 --directory ${CMAKE_CURRENT_BINARY_DIR}/setups.data)
+  raftkit_test(cluster/setups_long TIMEOUT 3600 ${setups} --every-pair ${run} --seconds 45
+               --directory ${CMAKE_CURRENT_BINARY_DIR}/setups_long.data)
 endif()

@@ -67,6 +67,10 @@ class Cluster {
   [[nodiscard]] const std::string& token() const { return token_; }
   void set_token(std::string token) { token_ = std::move(token); }
 
+  /// The program of the next starts.
+  [[nodiscard]] const std::string& server() const { return options_.server; }
+  void set_server(std::string program) { options_.server = std::move(program); }
+
   /// How it will be started.
   [[nodiscard]] Launch launch(std::size_t member) const;
   /// From its next start on.

@@ -73,11 +73,12 @@ void Machines::provide(Equipment equipment) {
   }
 }
 
-void Machines::provide_disks() {
+void Machines::provide_disks(std::uintmax_t bytes) {
   if (!disks_.empty()) return;
   std::vector<std::unique_ptr<PowerDisk>> disks;
   for (std::size_t member = 0; member < members_; ++member)
-    disks.push_back(std::make_unique<PowerDisk>(path("image", member), path("disk", member)));
+    disks.push_back(
+        std::make_unique<PowerDisk>(path("image", member), path("disk", member), bytes));
   disks_ = std::move(disks);
 }
 

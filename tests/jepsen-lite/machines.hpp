@@ -38,6 +38,8 @@ class Machines {
 
   /// Before the members start. Throws Unavailable, and then they do without.
   void provide(Equipment equipment);
+  /// Does the same for disks of a given size. The first call decides.
+  void provide_disks(std::uintmax_t bytes = PowerDisk::kUsualBytes);
   [[nodiscard]] bool has_certificates() const { return certificates_.has_value(); }
   /// Empty: they share the machine's.
   [[nodiscard]] std::vector<std::string> addresses() const;
@@ -58,7 +60,6 @@ class Machines {
   void set_clock(std::size_t member, std::chrono::seconds offset) const;
 
  private:
-  void provide_disks();
   void provide_slow_disks();
   void provide_clocks();
   [[nodiscard]] std::string path(const std::string& name, std::size_t member) const {

@@ -56,6 +56,7 @@
 #include "jepsen-lite/transfers.hpp"
 #include "jepsen-lite/unavailable.hpp"
 #include "jepsen-lite/watchers.hpp"
+#include "setups.hpp"
 
 namespace raftkit::jepsen {
 namespace {
@@ -218,6 +219,8 @@ int run(const Options& options) {
     disk.emplace(directory + "/disk.ext4", cluster_options.data_directory);
   } else if (!options.faults.empty()) {
     machines.emplace(directory, cluster_options.members);
+    if (options.setups.contains("small-disk")) machines->provide_disks(std::uintmax_t{320} << 20);
+    if (options.setups.contains("tls")) machines->provide(Equipment::certificates);
     faults = equip(*machines, options.faults);
     cluster_options.addresses = machines->addresses();
     cluster_options.peer_scheme = machines->has_certificates() ? "https" : "http";
@@ -225,14 +228,15 @@ int run(const Options& options) {
   cluster_options.equip = [&](std::size_t member, Launch& launch) {
     if (machines) machines->equip(member, launch);
     if (options.has_auth()) Rights::add_flags(launch);
+    if (options.setups.contains("compaction")) launch.flags["auto-compaction-retention"] = "10s";
   };
   Cluster cluster(cluster_options);
-  for (std::size_t i = 0; i < cluster.size(); ++i)
-    cluster.start(i);
-  for (std::size_t i = 0; i < cluster.size(); ++i)
-    cluster.wait_until_serving(i, seconds(30));
+  found_cluster(cluster, options);
 
   Clients clients(options, cluster);
+  std::optional<Backups> backups;
+  if (options.setups.contains("backups")) backups.emplace(cluster, options);
+  if (options.setups.contains("upgraded")) upgrade_cluster(cluster, options);
   ServiceCheck service(cluster);
   // A server that is wrong on purpose has to be noticed by the workloads.
   ServiceCheck* const check = options.convinced.empty() ? &service : nullptr;
@@ -256,8 +260,9 @@ int run(const Options& options) {
     return 0;
   }
   if (check != nullptr) check->finish();
+  const bool has_sound_backups = !backups || backups->finish();
   const int verdict = judge(clients, cluster, options, is_meaningful);
-  return is_timely ? verdict : 1;
+  return is_timely && has_sound_backups ? verdict : 1;
 }
 
 }  // namespace

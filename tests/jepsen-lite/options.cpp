@@ -81,8 +81,24 @@ void fit_to_witness(Options& options, bool wants_all_faults) {
 }
 
 /// What was not said depends on what was.
+void add_setups(Options& options, const std::string& names) {
+  const std::set<std::string> known = {
+      "auth", "tls", "witness", "restored", "upgraded", "small-disk", "compaction", "backups"};
+  std::istringstream list(names);
+  for (std::string name; std::getline(list, name, ',');) {
+    if (!known.contains(name)) throw std::invalid_argument("the set-up " + name);
+    options.setups.insert(name);
+  }
+  if (options.setups.contains("auth")) options.workloads = {"rights"};
+  if (options.setups.contains("witness")) options.cluster.has_witness = true;
+}
+
 void complete(Options& options, bool has_members) {
   if (options.cluster.server.empty()) throw std::invalid_argument("--server is missing");
+  if (!options.setups.empty() && options.faults.empty())
+    throw std::invalid_argument("--setups without --faults");
+  if (options.setups.contains("upgraded") && options.older.empty())
+    throw std::invalid_argument("the set-up upgraded without --older");
   if (options.workloads.empty()) {
     std::string wanted = "registers";  // the others would have nothing to hear of
     for (const std::string& name : options.convinced)
@@ -90,6 +106,8 @@ void complete(Options& options, bool has_members) {
     options.workloads = parse_workloads(options.convinced.empty() ? "all" : wanted);
   }
   if (!options.faults.empty() && !has_members) options.cluster.members = 5;
+  // The watchers are compared with the whole history.
+  if (options.setups.contains("compaction")) std::erase(options.workloads, "watches");
 }
 
 }  // namespace
@@ -120,6 +138,8 @@ Options parse_options(int argc, char** argv) {
        [&](const std::string& value) {
          options.duration = std::chrono::seconds(std::stoul(value));
        }},
+      {"--setups", [&](const std::string& value) { add_setups(options, value); }},
+      {"--older", [&](const std::string& value) { options.older = value; }},
       {"--power-cuts", [&](const std::string& value) { options.power_cuts = std::stoi(value); }},
       {"--clients", [&](const std::string& value) { options.clients = std::stoul(value); }},
       {"--seed", [&](const std::string& value) { options.seed = std::stoull(value); }},
@@ -153,6 +173,9 @@ std::string usage() {
   --members N           (default: 3, and 5 with --faults)
   --witness yes|no      whether the last member is a witness. The others then form two sites, and
                         clients use only them. The fault site needs it (default: no)
+  --setups NAME,...     with --faults, some of auth (the workload rights), tls (between members), witness,
+                        restored, upgraded (under load), small-disk, compaction and backups
+  --older PROGRAM       the server before the upgrade
   --longest-gap MS      fail if the fault site stops writes for longer (default: only print the times)
   --directory DIR       for data and logs, not in memory; removed first, and after a
                         run with the expected verdict (default: ./jepsen-lite.data)

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,8 @@ struct Options {
   /// The workloads that have to see a violation; empty: none may.
   std::vector<std::string> convinced;
   std::optional<std::chrono::milliseconds> longest_gap;  ///< see Scene
+  std::set<std::string> setups;
+  std::string older;  ///< the program before the set-up `upgraded`
 
   /// The workload `rights` enables authentication, so it runs without the anonymous workloads.
   [[nodiscard]] bool has_auth() const { return workloads == std::vector<std::string>{"rights"}; }

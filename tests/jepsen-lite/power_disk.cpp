@@ -18,21 +18,16 @@
 
 namespace raftkit::jepsen {
 
-namespace {
+namespace {}  // namespace
 
-// Sparse: so much room, and little of it used.
-constexpr std::uintmax_t kImageBytes = std::uintmax_t{3} << 30;
-
-}  // namespace
-
-PowerDisk::PowerDisk(std::string image, std::string directory)
+PowerDisk::PowerDisk(std::string image, std::string directory, std::uintmax_t bytes)
     : image_(std::move(image)), directory_(std::move(directory)) {
   if (geteuid() != 0) throw Unavailable("only root can mount a file system");
   std::filesystem::create_directories(directory_);
   const int file = open(image_.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
   if (file < 0) throw Unavailable("cannot create " + image_);
   close(file);
-  std::filesystem::resize_file(image_, kImageBytes);
+  std::filesystem::resize_file(image_, bytes);
   if (!succeeds({"mkfs.ext4", "-q", "-F", image_}))
     throw Unavailable("mkfs.ext4 failed (Debian package e2fsprogs)");
   if (!mount()) throw Unavailable("cannot mount " + image_ + ": are there loop devices?");

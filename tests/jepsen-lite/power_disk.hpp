@@ -1,6 +1,7 @@
 // A disk whose power can be cut while servers write to it, and that can be full.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 namespace raftkit::jepsen {
@@ -8,13 +9,16 @@ namespace raftkit::jepsen {
 /// An ext4 file system in a file, mounted at a directory. Owner: one thread.
 class PowerDisk {
  public:
+  /// The image is sparse, so little of this is used.
+  static constexpr std::uintmax_t kUsualBytes = std::uintmax_t{3} << 30;
+
   /// Keeps this process's mounts from all others; they end with it. A container that starts
   /// meanwhile would copy them, and hold on to a file system that is cut: restore() would get that
   /// one again. To be called before the first thread starts.
   static void keep_mounts_private();
 
   /// Throws Unavailable.
-  PowerDisk(std::string image, std::string directory);
+  PowerDisk(std::string image, std::string directory, std::uintmax_t bytes = kUsualBytes);
   PowerDisk(const PowerDisk&) = delete;
   PowerDisk& operator=(const PowerDisk&) = delete;
   ~PowerDisk();  // unmounts it

@@ -35,6 +35,7 @@ class Caller:
 
     def __init__(self, program: str) -> None:
         self._process = subprocess.Popen([program], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.defaults: Message = {}  # fields for every order, such as its certificates
         self._numbers = itertools.count()
         self._writing = threading.Lock()  # guards the process's input
         self._changed = threading.Condition()  # guards _calls
@@ -47,7 +48,7 @@ class Caller:
         with self._changed:
             call = next(self._numbers)
             self._calls[call] = Outcome([], None)
-        self._write({"id": call, **order})
+        self._write({"id": call, **self.defaults, **order})
         return call
 
     def wait(self, call: int, deadline: float, messages: int | None = None) -> Outcome:

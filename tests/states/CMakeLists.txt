@@ -10,3 +10,10 @@ raftkit_test(cluster/states TIMEOUT 3600 NEEDS go-programs released_0.2.0
   COMMAND sh -c [[older=$("$0" a66942f) && exec "$@" --older "$older"]] ${PROJECT_SOURCE_DIR}/tests/scenario/released.sh
           ${table} --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/states.data)
 set_tests_properties(cluster/states PROPERTIES RUN_SERIAL ON)
+set(with_setups NEEDS go-programs released_0.3.0
+  COMMAND sh -c [[older=$("$0" 3c76560) && exec "$@" --older "$older"]] ${PROJECT_SOURCE_DIR}/tests/scenario/released.sh
+          ${table} --port ${port} --setups {seed})
+raftkit_test(cluster/methods_with_setups TIMEOUT 600 ${with_setups} --state healthy
+             --directory ${CMAKE_CURRENT_BINARY_DIR}/methods_with_setups.data)
+raftkit_test(cluster/states_with_setups_long TIMEOUT 3600 ${with_setups} --directory ${CMAKE_CURRENT_BINARY_DIR}/states_with_setups.data)
+set_tests_properties(cluster/states_with_setups_long PROPERTIES RUN_SERIAL ON)

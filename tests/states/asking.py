@@ -24,7 +24,7 @@ Calls = dict[tuple[Client, Row], int]
 
 
 def rows_of(client: Client, when: When) -> list[Row]:
-    return [row for row in ROWS if row.when is when and row.is_asked_by(client.protocol)]
+    return [row for row in ROWS if row.when is when and row.is_asked_by(client.protocol) and row.name not in client.bed.skipped_rows]
 
 
 def start(client: Client, row: Row) -> int:

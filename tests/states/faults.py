@@ -5,6 +5,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import time
 
 from members import wait_until
 from testbed import FIRST_GROUP, NEWCOMER, Testbed, encoded
@@ -42,7 +43,7 @@ def thaw(bed: Testbed, member: int) -> None:
 
 def cut_off(bed: Testbed, member: int) -> None:
     """Drops all packets between the member and its peers; clients still reach it. Needs Testbed.has_groups."""
-    ports = [bed.peer(each).rpartition(":")[2] for each in range(NEWCOMER + 1)]
+    ports = [bed.peer(each).rpartition(":")[2] for each in range(NEWCOMER + 2)]  # the last one may be a witness
     rules = f"""table ip cut_{bed.host.replace(".", "_")} {{
       chain leaving {{
         type filter hook output priority 0
@@ -72,6 +73,8 @@ def hang_disk(bed: Testbed, member: int) -> None:
 
 def give_small_disk(bed: Testbed, member: int) -> None:
     """Call it before the member's first start."""
+    if os.path.ismount(bed.data(member)):
+        return
     os.mkdir(bed.data(member))
     subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={SMALL_DISK_MIB}m,mode=700", "tmpfs", bed.data(member)], check=True)
     bed.cleanup.callback(subprocess.run, ["umount", "--lazy", bed.data(member)], check=True)
@@ -84,8 +87,17 @@ def fill_disk(bed: Testbed, member: int, through: int) -> None:
         os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(bed.data(member)).free - LEFT_FREE_MIB * MIB)
     request = {"key": encoded("large"), "value": encoded("x" * MIB)}
 
+    def is_full_for_good() -> bool:
+        """kvstore first frees its reserve and its log."""
+        deadline = time.monotonic() + 5
+        while bed.log(member).rfind("log_full") > bed.log(member).rfind("log_has_room"):
+            if time.monotonic() > deadline:
+                return True
+            time.sleep(0.1)
+        return False
+
     def is_full() -> bool:
         bed.attempt(through, "/v3/kv/put", request)
-        return bed.processes[member].poll() is not None or "log_full" in bed.log(member)
+        return bed.processes[member].poll() is not None or is_full_for_good()
 
     wait_until(f"the disk of {bed.names[member]} is full", is_full, 120)

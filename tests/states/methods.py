@@ -114,6 +114,7 @@ BEFORE, IN_TURN = When.BEFORE, When.IN_TURN
 # A name that ends with ! requires a leader. The streams that are opened before the state see what other rows change.
 ROWS = [
     Row("Range", KV + "Range", "/v3/kv/range", lambda c: c.range("read")),
+    Row("RangeStream", KV + "RangeStream", None, lambda c: c.range("read")),
     Row("Range!", KV + "Range", "/v3/kv/range", lambda c: c.range("read")),
     Row("Range.serializable", KV + "Range", "/v3/kv/range", lambda c: {**c.range("read"), "serializable": True}),
     Row("Put", KV + "Put", "/v3/kv/put", lambda c: {"key": c.key("put"), "prev_kv": True}),

@@ -5,6 +5,9 @@ methods.py has the rows of the table, states.py its columns, and differences.txt
 differ. A state with an unexplained cell is tried again with new clusters, since a busy machine can delay any answer;
 the cells that are unexplained in every try fail the test, and the others are printed.
 
+With --setups, a plain cluster of kvstore takes etcd's place, and each state gets one combination of set-ups for the other
+cluster. Together they have every pair. setup_differences.txt explains the cells that differ.
+
 Exit status: 0 every difference is explained and every explanation is needed, 1 not, 77 etcd or go-calls is missing.
 """
 import argparse
@@ -31,6 +34,8 @@ from judges import NOT_INSTALLED
 from members import etcd_version
 from methods import ROWS
 from protos import declared_methods
+from setup_testbed import UNSUITED_STATES, SetupTestbed, without_setups
+from setups import combinations
 from states import HEALTHY, STATES, State, with_older_program
 from testbed import Programs, Testbed
 
@@ -43,6 +48,7 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--kvstore", required=True, help="the program under test")
     parser.add_argument("--older", help="kvstore's last release, for the states of an upgrade")
+    parser.add_argument("--setups", type=int, metavar="SEED", help="compare set-ups with a plain cluster; needs --older and root")
     parser.add_argument("--etcd", default="etcd", help="etcd 3.4 or 3.5")
     parser.add_argument("--calls", help="go-calls; by default the one beside kvstore")
     parser.add_argument("--directory", default="states.data", help="for data, logs and answers.json; removed first")
@@ -63,6 +69,8 @@ def choose_states(options: argparse.Namespace) -> list[State]:
     for state in STATES:
         if options.state and state.name not in options.state and state is not HEALTHY:
             continue
+        if options.setups is not None and state.name in UNSUITED_STATES:
+            continue
         obstacle = faults.why_unavailable(state.tool) if state.tool else None
         if state.begin is with_older_program and not options.older:
             obstacle = "it needs --older"
@@ -82,6 +90,12 @@ class Table:
         self.entries = read_entries(HERE / "differences.txt", release)
         self.programs = {"etcd": Programs(options.etcd, options.etcd, options.calls, ETCD_STATUSES.get(release, {})),
                          "kvstore": Programs(options.kvstore, options.older, options.calls)}
+        self.setups: dict[State, tuple[str, ...]] = {}
+        if options.setups is not None:
+            self.entries = read_entries(HERE / "setup_differences.txt", release)
+            self.programs["etcd"] = self.programs["kvstore"]
+            suited = [state for state in STATES if state.name not in UNSUITED_STATES]
+            self.setups = dict(zip(suited, itertools.cycle(combinations(options.setups))))
         self.networks = itertools.count(1)
         self.tries: dict[str, list[dict[str, Answers]]] = collections.defaultdict(list)  # those that both completed
 
@@ -100,9 +114,12 @@ class Table:
         """Empty if the cluster does not get into the state. Its logs are kept."""
         began = time.monotonic()
         directory = f"{self.options.directory}/{state.name}.{server}.{network}"
-        bed = Testbed(self.programs[server], directory, f"127.1.{network}.1", self.options.port)
+        place = (self.programs[server], directory, f"127.1.{network}.1", self.options.port)
+        setups = self.setups.get(state) if server == "kvstore" else None
+        bed = SetupTestbed(*place, setups) if setups else Testbed(*place)
+        label = "+".join(setups or ["plain"]) if self.setups else server
         try:
-            answers = Survey(bed, state, patience_seconds).take()
+            answers = {cell: without_setups(text) for cell, text in Survey(bed, state, patience_seconds).take().items()}
             verdict = f"{len(answers)} answers"
         except (RuntimeError, subprocess.SubprocessError) as error:
             answers, verdict = {}, f"the state was not reached or not kept: {error}"
@@ -110,7 +127,7 @@ class Table:
             bed.close()
         for member in range(len(bed.names)):
             shutil.rmtree(bed.data(member), ignore_errors=True)
-        print(f"{state.name}, {server} ({time.monotonic() - began:.0f} s): {verdict}\n", end="", flush=True)
+        print(f"{state.name}, {label} ({time.monotonic() - began:.0f} s): {verdict}\n", end="", flush=True)
         return answers
 
     def differences(self, answers: dict[str, Answers]) -> list[Difference]:
@@ -159,9 +176,10 @@ def judge(table: Table, states: list[State]) -> bool:
     show("These cells were unexplained in some tries only:", passing)
     show("FAILED: no entry explains these cells (state | rows | place | protocols | etcd | kvstore):", lasting)
     problems = [f"the state {state.name} could not be asked" for state in states if not table.tries[state.name]]
-    problems += [f"differences.txt:{entry.line} explains no cell; remove it" for entry in table.needless_entries()]
-    problems += [f"docs/configuration.md does not say: {reason}"
-                 for reason in undocumented(table.entries, ROOT / "docs/configuration.md")]
+    if not table.setups:  # Otherwise the seed decides which entries are needed.
+        problems += [f"differences.txt:{entry.line} explains no cell; remove it" for entry in table.needless_entries()]
+        problems += [f"docs/configuration.md does not say: {reason}"
+                     for reason in undocumented(table.entries, ROOT / "docs/configuration.md")]
     problems += [f"{method} has no row in methods.py" for method in methods_without_row()]
     for problem in problems:
         print("FAILED:", problem)
@@ -177,6 +195,9 @@ def main() -> int:
         print("SKIPPED: needs etcd, and go-calls, which is built with the Debian packages golang-go and golang-etcd-server-dev")
         return NOT_INSTALLED
     faults.enter_namespaces()
+    if options.setups is not None and (obstacle := faults.why_unavailable("mount")):
+        print(f"SKIPPED: {obstacle}")
+        return NOT_INSTALLED
     shutil.rmtree(options.directory, ignore_errors=True)
     table = Table(options, etcd_version(options.etcd).rpartition(".")[0])
     states = choose_states(options)

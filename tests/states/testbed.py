@@ -41,6 +41,7 @@ class Testbed(Cluster):
         self.host = host
         self.processes.append(None)
         self.has_groups = False  # whether each member runs with a group ID of its own, by which a firewall can tell it
+        self.skipped_rows: set[str] = set()
         self.ids: dict[int, str] = {}
         self.compacted = 1  # the last revision that was given out to be compacted
         self.cleanup = contextlib.ExitStack()

@@ -1,0 +1,37 @@
+#!/usr/bin/env python3
+"""The set-ups that a cluster of a test can have, and their combinations. As a program, it runs jepsen-lite with them."""
+import argparse
+import itertools
+import random
+import subprocess
+import sys
+
+from releases import released_program
+
+SETUPS = ("auth", "tls", "witness", "restored", "upgraded", "small-disk", "compaction", "backups")
+
+
+def combinations(seed: int) -> list[tuple[str, ...]]:
+    """Returns six combinations of four set-ups, which together have every pair, and then the one that has all."""
+    order = random.Random(seed).sample(SETUPS, len(SETUPS))
+    couples = list(zip(order[::2], order[1::2]))
+    return [one + other for one, other in itertools.combinations(couples, 2)] + [SETUPS]
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seed", type=int, required=True)
+    parser.add_argument("--older", required=True, help="the last release, as a program or a commit")
+    parser.add_argument("--every-pair", action="store_true", help="run all combinations instead of the first")
+    parser.add_argument("command", nargs="+", help="jepsen-lite with its other options, after --")
+    options = parser.parse_args()
+    command = [*options.command, "--seed", str(options.seed), "--older", released_program(options.older)]
+    for combination in combinations(options.seed)[:None if options.every_pair else 1]:
+        print("set-ups:", *combination, flush=True)
+        if status := subprocess.run([*command, "--setups", ",".join(combination)], check=False).returncode:
+            return status
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
