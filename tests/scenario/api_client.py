@@ -14,6 +14,7 @@ PROTOCOLS = ("gRPC", "JSON")
 # Tests name a method without its service.
 METHODS = {method.partition("/")[2]: method for method in declared_methods()} | {
     "HealthCheck": "grpc.health.v1.Health/Check", "HealthWatch": "grpc.health.v1.Health/Watch"}
+ONLY_GRPC = {"RangeStream"}  # etcd's gateway has no path for it
 PATHS = {
     "Range": "kv/range", "Put": "kv/put", "DeleteRange": "kv/deleterange", "Txn": "kv/txn", "Compact": "kv/compaction",
     "Watch": "watch", "LeaseGrant": "lease/grant", "LeaseRevoke": "lease/revoke", "LeaseKeepAlive": "lease/keepalive",
@@ -112,7 +113,7 @@ class Client:
                                  headers=headers, **order)
 
     def start(self, method: str, /, **request) -> int:
-        target = {"method": METHODS[method]} if self.protocol == "gRPC" else {"path": f"/v3/{PATHS[method]}"}
+        target = {"method": METHODS[method]} if self.protocol == "gRPC" or method in ONLY_GRPC else {"path": f"/v3/{PATHS[method]}"}
         return self._start(requests=[request], **target)
 
     def wait(self, call: int, messages: int | None = 1) -> Outcome:

@@ -7,7 +7,7 @@ import contextlib
 import itertools
 import sys
 
-from api_client import (DENIED, INVALID_ARGUMENT, INVALID_TOKEN, METHODS, NO_IDENTITY, NOT_FOUND, OK, OUT_OF_RANGE, PATHS,
+from api_client import (DENIED, INVALID_ARGUMENT, INVALID_TOKEN, METHODS, NO_IDENTITY, NOT_FOUND, OK, ONLY_GRPC, OUT_OF_RANGE, PATHS,
                         error, expect_equal, prefix)
 from auth_cluster import permission, run_with_auth
 from auth_rules import Needs, prepare_rules
@@ -38,7 +38,7 @@ def expect_no_user(client, rules, refusal):
             client.must(rule.method, **rule.request)
         elif rule.needs is Needs.VALID_TOKEN and not client.token:
             fields = {field for member in client.must(rule.method, **rule.request)["members"] for field in member}
-            expect_equal(f"the fields of {rule.method} {client}", fields, {"ID", "clientURLs"})
+            expect_equal(f"the fields of {rule.method} {client}", fields - {"isLearner"}, {"ID", "name", "clientURLs"})
         else:
             client.expect(refusal, rule.method, **rule.request)
 
@@ -48,7 +48,7 @@ def every_method_obeys_its_rule(auth):
     auth.start("--max-learners=2")
     nobody = auth.clients(auth.add_user("nobody"))
     rules = prepare_rules(auth)
-    covered = {METHODS[rule.method] for rule in rules if rule.method in PATHS}
+    covered = {METHODS[rule.method] for rule in rules if rule.method in PATHS.keys() | ONLY_GRPC}
     expect_equal("the methods without a row in auth_rules.py and a path in api_client.py", set(declared_methods()) - covered, set())
     auth.settle()
 
@@ -100,7 +100,7 @@ def certificate_is_an_identity_only_for_a_grpc_call_without_a_token(auth):
 
     with nothing_changes(auth):
         for client in by_json:
-            expect_no_user(client.but(certificate=root), rules, NO_IDENTITY)
+            expect_no_user(client.but(certificate=root), [rule for rule in rules if rule.method in PATHS], NO_IDENTITY)
         for client in by_grpc:
             expect_no_user(client, rules, DENIED)  # the common name is no user's
             expect_no_user(client.but(certificate=root, token=BAD_TOKEN), rules, INVALID_TOKEN)

@@ -39,6 +39,8 @@ def prepare_rules(auth: AuthCluster) -> list[Rule]:
 def _key_rules() -> list[Rule]:
     key = {"key": b"data/7"}
     return [
+        Rule("RangeStream", Needs.RIGHTS, key),
+        Rule("RangeStream", Needs.RIGHTS, {**prefix(b"data/"), "serializable": True}),
         Rule("Range", Needs.RIGHTS, key),
         Rule("Range", Needs.RIGHTS, {**key, "serializable": True}),
         Rule("Range", Needs.RIGHTS, {**prefix(b"data/"), "count_only": True}),

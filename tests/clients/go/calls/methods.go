@@ -57,14 +57,19 @@ func describe(name string) methodTypes {
 	return methodTypes{signature.In(0).Elem(), send.Type.In(0).Elem(), false}
 }
 
-// The rest of this file declares the methods and fields of etcd 3.5 that Debian 12's client, 3.4, lacks.
+// The rest of this file declares the methods and fields of etcd 3.5 and later that Debian 12's client, 3.4, lacks.
 
 type laterMethods interface {
+	RangeStream(*pb.RangeRequest, interface{ Send(*rangeStreamResponse) error }) error
 	Downgrade(context.Context, *downgradeRequest) (*downgradeResponse, error)
 	AuthStatus(context.Context, *authStatusRequest) (*authStatusResponse, error)
 	UserAdd(context.Context, *userAddRequest) (*pb.AuthUserAddResponse, error)
 	UserChangePassword(context.Context, *changePasswordRequest) (*pb.AuthUserChangePasswordResponse, error)
 	MemberList(context.Context, *memberListRequest) (*pb.MemberListResponse, error)
+}
+
+type rangeStreamResponse struct {
+	RangeResponse *pb.RangeResponse `protobuf:"bytes,1,opt,name=range_response,proto3"`
 }
 
 type downgradeRequest struct {
@@ -137,3 +142,7 @@ func (*changePasswordRequest) ProtoMessage()    {}
 func (m *memberListRequest) Reset()         { *m = memberListRequest{} }
 func (m *memberListRequest) String() string { return fmt.Sprint(*m) }
 func (*memberListRequest) ProtoMessage()    {}
+
+func (m *rangeStreamResponse) Reset()         { *m = rangeStreamResponse{} }
+func (m *rangeStreamResponse) String() string { return fmt.Sprint(*m) }
+func (*rangeStreamResponse) ProtoMessage()    {}
