@@ -1,6 +1,8 @@
 #include "mvcc/database.hpp"
 
 #include <algorithm>
+#include <set>
+#include <sstream>
 #include <string>
 
 #include <leveldb/cache.h>
@@ -8,6 +10,7 @@
 
 #include "raftkit/storage.hpp"
 
+#include "mvcc/db/block_cache.hpp"
 #include "mvcc/db/verified_db.hpp"
 #include "mvcc/records.hpp"
 
@@ -21,6 +24,22 @@ namespace {
 
 constexpr int kFilterBitsPerKey = 10;
 
+/// LevelDB lists each table on a line of the form " NUMBER:SIZE[KEYS]".
+std::set<std::string> table_names(leveldb::DB& db) {
+  constexpr std::size_t least_digits = 6;
+  std::string text;
+  (void)db.GetProperty("leveldb.sstables", &text);
+  std::set<std::string> names;
+  std::istringstream lines(text);
+  for (std::string line; std::getline(lines, line);) {
+    if (!line.starts_with(' ')) continue;
+    const std::string number = line.substr(1, line.find(':') - 1);
+    names.insert(std::string(least_digits - std::min(least_digits, number.size()), '0') + number +
+                 ".ldb");
+  }
+  return names;
+}
+
 }  // namespace
 
 Result<std::shared_ptr<Database>> Database::open(raftkit::storage::Disk& disk,
@@ -30,7 +49,7 @@ Result<std::shared_ptr<Database>> Database::open(raftkit::storage::Disk& disk,
   database->directory_ = directory;
   database->env_ = raftkit::storage::make_leveldb_env(disk);
   database->filter_.reset(leveldb::NewBloomFilterPolicy(kFilterBitsPerKey));
-  database->cache_.reset(leveldb::NewLRUCache(options.cache_bytes));
+  database->cache_ = make_block_cache(options.cache_bytes);
 
   leveldb::Options settings;
   settings.create_if_missing = true;
@@ -101,6 +120,17 @@ void Database::merge_tables(std::string_view begin, std::string_view end) {
   const leveldb::Slice first = slice(begin);
   const leveldb::Slice last = slice(end);
   db_->CompactRange(&first, &last);
+}
+
+Result<void> Database::verify_table_ends() {
+  for (const std::string& name : table_names(*db_)) {
+    leveldb::RandomAccessFile* opened = nullptr;
+    const leveldb::Status status = env_->NewRandomAccessFile(directory_ + "/" + name, &opened);
+    const std::unique_ptr<leveldb::RandomAccessFile> file(opened);
+    // A merge may have removed it meanwhile.
+    if (!status.ok() && table_names(*db_).contains(name)) return error(status);
+  }
+  return {};
 }
 
 std::uint64_t Database::used_bytes() {

@@ -7,6 +7,8 @@
 
 #include <boost/asio/post.hpp>
 
+#include "mvcc/db/block_cache.hpp"
+
 namespace kvstore::mvcc {
 
 using raftkit::Errc;
@@ -44,6 +46,7 @@ void Hasher::start(std::shared_ptr<const View> view, std::int64_t revision, Pace
 Result<std::uint32_t> Hasher::compute(std::shared_ptr<const View> view,
                                       std::int64_t revision,
                                       Pace pace) const {
+  bypass_block_caches_on_this_thread();
   HistoryHash hash(std::move(view), revision);
   while (!is_stopping_) {
     const auto begin = Clock::now();
