@@ -69,6 +69,10 @@ def fill_disk(cluster: Cluster, member: int, left_mib: int = 0) -> pathlib.Path:
     return filler
 
 
+def as_json(request: Message) -> str:
+    return json.dumps(request, default=lambda raw: base64.b64encode(raw).decode())
+
+
 class Member:
     """Calls one member by JSON. Values of the type bytes are sent in base64."""
 
@@ -86,7 +90,16 @@ class Member:
                 return 0, str(error)
 
     def post(self, path: str, **request) -> tuple[int, str]:
-        return self.page(f"/v3/{path}", json.dumps(request, default=lambda raw: base64.b64encode(raw).decode()))
+        return self.page(f"/v3/{path}", as_json(request))
+
+    @contextlib.contextmanager
+    def watch(self, **request) -> Iterator[Iterator[bytes]]:
+        """Yields the lines that follow the watcher's creation."""
+        with contextlib.closing(http.client.HTTPConnection(self.cluster.client(self.number), timeout=START_SECONDS)) as connection:
+            connection.request("POST", "/v3/watch", as_json({"create_request": request}))
+            lines = connection.getresponse()
+            next(lines)
+            yield lines
 
     def must(self, path: str, **request) -> Message:
         status, text = self.post(path, **request)

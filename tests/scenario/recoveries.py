@@ -7,12 +7,11 @@ import os
 import pathlib
 import shutil
 import sys
-import urllib.request
 
 from api_client import expect_equal
 from bad_days import Member, ctl, exit_status, restore, snapshot_command, start, with_members
 from cases import Skipped, expect, run
-from members import START_SECONDS, Cluster
+from members import Cluster
 
 BUMP = 1000000000
 
@@ -24,10 +23,7 @@ def save(cluster: Cluster, *flags: str) -> str:
 
 
 def first_event(cluster: Cluster, revision: int) -> dict:
-    request = {"create_request": {"key": "a2V5", "start_revision": revision, "prev_kv": True}}
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    with opener.open(f"{cluster.client_url(0)}/v3/watch", json.dumps(request).encode(), START_SECONDS) as lines:
-        next(lines)
+    with Member(cluster).watch(key=b"key", start_revision=revision, prev_kv=True) as lines:
         response = json.loads(next(lines))["result"]
     expect(str(response), "events")
     return response["events"][0]

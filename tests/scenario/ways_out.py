@@ -87,7 +87,9 @@ def removed_member(cluster: Cluster) -> None:
 def damaged_value_is_overwritten(cluster: Cluster) -> None:
     member = with_damaged_value(cluster)
     sound = Member(cluster, members_of(cluster)[-1])
-    expect(member.post("kv/put", key=b"key7", value=b"new", prev_kv=True)[1], "was carried out")
+    with member.watch(key=b"key7", prev_kv=True) as lines:
+        expect(member.post("kv/put", key=b"key7", value=b"new", prev_kv=True)[1], "was carried out")
+        expect_equal("a watcher gets the damaged value", b"prev_kv" in next(lines), False)
     expect_equal("/readyz", member.page("/readyz")[0], 503)
     expect_equal("an error line names the key", bool(re.search(r" E \| store_damaged.*'key7'", cluster.log(0))), True)
     if sound.number != 0:

@@ -109,7 +109,7 @@ void Quarantine::name_self() {
   });
   const bool is_wanted =
       is_damaged && may_quarantine(static_cast<std::size_t>(others) + 1, *status.membership);
-  if (!is_named) has_named_self_ = is_wanted;
+  if (!is_named || is_wanted) has_named_self_ = is_wanted;
   if (!has_named_self_ || is_wanted == is_named) return;
   using etcdserverpb::AlarmRequest;
   propose_alarm(

@@ -49,18 +49,22 @@ Result<etcdserverpb::PutResponse> put(Writer& writer, const etcdserverpb::PutReq
   if (!previous) return previous.error();
   const bool keeps_value = request.ignore_value() && *previous;
   const bool keeps_lease = request.ignore_lease() && *previous;
-  if ((keeps_value || request.prev_kv()) && *previous && !(*previous)->view().is_loaded()) {
-    const auto read_one = keeps_value ? &Writer::read_value : &Writer::read_for_response;
-    if (auto read = (writer.*read_one)(request.key(), (*previous)->ref, (*previous)->value); !read)
+  etcdserverpb::PutResponse response;
+  // The response gets a copy of its own, because watchers must not see it if it is damaged.
+  if (request.prev_kv() && *previous) {
+    if (auto read = load_to(writer, (*previous)->view(), *response.mutable_prev_kv()); !read)
+      return read.error();
+  }
+  if (keeps_value && !(*previous)->view().is_loaded()) {
+    if (auto read = writer.read_value(request.key(), (*previous)->ref, (*previous)->value); !read)
       return read.error();
   }
   writer.put(request.key(),
              *previous,
              keeps_value ? (*previous)->value : request.value(),
              keeps_lease ? (*previous)->info.lease : request.lease());
-  etcdserverpb::PutResponse response;
   response.mutable_header()->set_revision(writer.next_revision());
-  if (request.prev_kv() && *previous) copy_to((*previous)->view(), *response.mutable_prev_kv());
+
   return response;
 }
 
