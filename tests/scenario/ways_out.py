@@ -134,7 +134,7 @@ def write_needs_a_damaged_value(cluster: Cluster) -> None:
     member_id = root.header()["member_id"]
     root.must("lease/grant", ID=7, TTL=600)
     root.must("kv/put", key=b"leased", lease=7)
-    root.post("kv/put", key=b"key7", ignore_value=True)
+    root.post("kv/txn", compare=[{"key": b"key7", "target": "VALUE", "value": b"other"}], success=[{"request_put": {"key": b"result"}}])
     expect_equal("the exit status", exit_status(cluster, 0), 1)
     expect(cluster.log(0), "'key7'", "--salvage")
     if len(cluster.names) > 1:
@@ -142,7 +142,7 @@ def write_needs_a_damaged_value(cluster: Cluster) -> None:
         expect_values(replace_first(cluster, member_id), {**LARGE, b"leased": b""})
         return
     listed, member = salvage(cluster)
-    expect(listed, "the value of the key 'key7'")
+    expect(listed, "the value of the key 'key7'", "wrong branch for 'result'")
     expect_values(member.login(), {**INTACT, b"leased": b""})
     member.login().must("lease/revoke", ID=7)
     expect_values(member.login(), INTACT)

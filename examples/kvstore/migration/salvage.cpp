@@ -14,6 +14,8 @@
 #include "mvcc/records.hpp"
 #include "proto/kvstore.pb.h"
 #include "state_machine/features.hpp"
+#include "state_machine/ranges.hpp"
+#include "state_machine/result.hpp"
 
 namespace kvstore::migration {
 namespace {
@@ -49,6 +51,31 @@ std::string describe_gap(std::string_view first, std::string_view last) {
   if (covers(mvcc::kLeaseTable)) text += ", leases";
   if (covers(auth::kAuthTable)) text += ", users, roles, whether authentication is enabled";
   return text.empty() ? text : text.substr(2);
+}
+
+/// Returns whether `txn` compares the value of one of `keys`, and adds the keys that it may write
+/// to `written`.
+bool compares_any(const etcdserverpb::TxnRequest& txn,
+                  const std::set<std::string>& keys,
+                  std::string& written) {
+  bool compares = std::any_of(txn.compare().begin(), txn.compare().end(), [&](const auto& compare) {
+    const auto next = keys.lower_bound(compare.key());
+    return compare.target() == etcdserverpb::Compare::VALUE && next != keys.end() &&
+           (compare.range_end().empty()
+                ? *next == compare.key()
+                : range_of(compare.key(), compare.range_end()).contains(*next));
+  });
+  for (const auto* branch : {&txn.success(), &txn.failure()}) {
+    for (const etcdserverpb::RequestOp& each : *branch) {
+      const auto& deleted = each.request_delete_range();
+      if (each.has_request_put()) written += " " + quoted_key(each.request_put().key());
+      if (each.has_request_delete_range()) written += " " + quoted_key(deleted.key());
+      if (!deleted.range_end().empty()) written += " to " + quoted_key(deleted.range_end());
+      if (each.has_request_txn())
+        compares = compares_any(each.request_txn(), keys, written) || compares;
+    }
+  }
+  return compares;
 }
 
 void apply_as_server(KvStateMachine& machine, Command command) {
@@ -156,7 +183,10 @@ class Salvage::Copier {
     }
     mvcc::KeyValue found(version->of(mvcc::key_of_current(stored)));
     if (find_deletion(deletions_, found.view()) != nullptr) return {};
-    if (!load_value(*values_, found)) found.value = salvage_.placeholder_;
+    if (!load_value(*values_, found)) {
+      found.value = salvage_.placeholder_;
+      salvage_.damaged_keys_.insert(found.key);
+    }
     found.ref = {};
     std::string encoded;
     encode(mvcc::StoredVersion{found.info, 0, found.value}, encoded);
@@ -211,6 +241,14 @@ Result<bool> Salvage::copy(const std::string& directory, KvStateMachine& machine
     done = machine.import_records(copier.applied(), std::bind_front(&Copier::write, &copier));
   if (!done) return done.error();
   return copier.knows_applied();
+}
+
+void Salvage::examine(const raftkit::Bytes& command) {
+  Command parsed;
+  std::string written;
+  if (parse(command.span(), parsed) && compares_any(parsed.txn(), damaged_keys_, written))
+    lose("a transaction compared a damaged value, so it may have taken the wrong branch for" +
+         written);
 }
 
 Result<void> Salvage::finish(KvStateMachine& machine) {

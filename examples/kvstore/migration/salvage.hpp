@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "raftkit/disk.hpp"
@@ -23,6 +24,8 @@ class Salvage {
   /// applied to the result. A key with a damaged value exists until finish(), so that the log has
   /// the same effect as it had on the member. Errors: not_found · out_of_space · io_error.
   [[nodiscard]] raftkit::Result<bool> copy(const std::string& directory, KvStateMachine& machine);
+  /// Lists the keys that a command of the log may set wrongly, because it compares a damaged value.
+  void examine(const raftkit::Bytes& command);
   /// Deletes and lists the keys whose values are still damaged, and compacts the history. Throws as
   /// KvStateMachine::apply() does.
   [[nodiscard]] raftkit::Result<void> finish(KvStateMachine& machine);
@@ -37,6 +40,7 @@ class Salvage {
   raftkit::storage::Disk& disk_;
   raftkit::LogSink& log_;
   const std::string placeholder_;  // stands for a damaged value
+  std::set<std::string> damaged_keys_;
   std::uint64_t loss_count_ = 0;
 };
 

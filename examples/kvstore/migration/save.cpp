@@ -155,6 +155,10 @@ Result<void> replay_log(KvStateMachine& machine, Disk& overlay, const SaveOption
     }
     const auto entries = (*log)->read({{}, next, held.last, kReplayBatchBytes});
     if (!entries) return entries.error();
+    for (const raftkit::Entry& entry : *entries) {
+      if (options.salvage != nullptr && entry.type == raftkit::EntryType::normal)
+        options.salvage->examine(entry.payload);
+    }
     if (auto applied = apply_entries(machine, *entries); !applied) return applied;
     next = entries->back().id.index + 1;
   }
