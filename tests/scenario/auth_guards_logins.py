@@ -193,7 +193,7 @@ def auth_without_tls_is_warned_of(auth):
 
 def auth_with_mutual_tls_is_not_warned_of(auth):
     auth.use_tls()
-    auth.start_alone("--client-cert-auth", "--peer-client-cert-auth")
+    auth.start_alone("--client-cert-auth", "--peer-client-cert-auth", "--peer-cert-allowed-cn=root")
     auth.restart_all()
     expect_equal("the warnings", auth.log_lines(0, "auth_unprotected"), [])
 

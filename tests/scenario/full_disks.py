@@ -217,6 +217,7 @@ def full_follower_serves_its_users_and_gives_no_backup(cluster: Cluster) -> None
         expect_equal("the renewal", user.must("lease/keepalive", ID=7)["result"]["TTL"], "600")
         user.must("lease/timetolive", ID=7)
         expect(str(user.must("maintenance/status")), "NOSPACE")
+        expect(str(user.must("maintenance/alarm")), "NOSPACE")
         saved = etcdctl(["--user=root:secret", "snapshot", "save", f"{cluster.directory}/backup.db"], cluster.client(2))
         expect(saved.stderr.decode(), "cannot catch up")
         root.must("auth/user/changepw", name="root", password="new")

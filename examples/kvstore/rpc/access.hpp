@@ -78,4 +78,17 @@ void if_permitted(const ServiceContext& context,
   if_confirmed(context, call, check, std::move(then));
 }
 
+/// Like if_confirmed(), for a call that needs only the policy to be current: see
+/// async_confirm_policy().
+template <class Unary, class Then>
+void if_user(const ServiceContext& context, const std::shared_ptr<Unary>& call, Then then) {
+  async_confirm_policy(context, [&context, call, then](raftkit::error_code failed) {
+    const Call& untyped = *call->untyped();
+    const Status status =
+        failed ? report(context, untyped, raftkit::Error(failed))
+               : report(context, untyped, judge_locally(context, untyped, needs_user));
+    status.is_ok() ? then() : call->finish(status);
+  });
+}
+
 }  // namespace kvstore

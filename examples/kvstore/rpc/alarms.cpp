@@ -92,7 +92,7 @@ void propose_alarm(const ServiceContext& context,
 
 void serve_alarms(const ServiceContext& context, const std::shared_ptr<AlarmCall>& call) {
   if (call->request.action() == AlarmRequest::GET)
-    return if_confirmed(context, call, needs_user, [&context, call] { list(context, *call); });
+    return if_user(context, call, [&context, call] { list(context, *call); });
   if_permitted(context, call, needs_root, [&context, call] { change(context, call); });
 }
 

@@ -203,4 +203,19 @@ TEST_CASE("Refusals are all counted, and logged at a bounded rate", "[kvstore][a
   CHECK(log.first_fields.at(RefusalLog::kLinesPerSecond) == "990");
 }
 
+TEST_CASE("A full lane does not reveal which passwords wait in it", "[kvstore][auth]") {
+  const auto queue = std::make_shared<LoginQueue>(
+      LoginQueue::Time{[] { return LoginQueue::Clock::time_point(); }, [](auto, const auto&) {}});
+  std::string refused;
+  for (const char guess : std::string("xyzabacdbeab")) {
+    queue->add("address",
+               "user",
+               {.run = [](const LoginQueue::Done& done) { done(false); },
+                .refuse = [&refused, guess] { refused += guess; },
+                .is_given_up = [] { return false; },
+                .guess = {guess}});
+  }
+  CHECK(refused == "eab");
+}
+
 }  // namespace kvstore::test::login_queue_test

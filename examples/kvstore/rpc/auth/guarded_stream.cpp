@@ -137,7 +137,8 @@ void GuardedStream::on_round(raftkit::error_code failed, std::size_t messages) {
   if (failed) {
     const raftkit::NodeStatus status = context_.replica.status();
     if (status.leader && (status.leader != status.id || status.applied < status.commit)) {
-      return refuse({StatusCode::unavailable,
+      // etcdctl would repeat the call at this member for minutes after UNAVAILABLE.
+      return refuse({StatusCode::failed_precondition,
                      "kvstore: this member has a leader but cannot catch up with it, so it may "
                      "lack acknowledged writes; ask another member"});
     }

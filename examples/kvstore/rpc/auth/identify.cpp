@@ -19,8 +19,13 @@ Identification with_genuine_token(const auth::Policy& policy, auth::Claims claim
   const bool is_ahead = is_tagged && claims.revision > policy.settings.revision();
   const StoredUser* user = policy.find_user(claims.user);
   if (is_ahead || (is_tagged && user != nullptr &&
-                   auth::password_tag(user->password_hash()) != claims.password_tag))
+                   auth::password_tag(user->password_hash()) != claims.password_tag)) {
+    // Only an imported user can be that old.
+    if (user != nullptr && user->credentials_revision() <= before_any_user)
+      return {{.kind = auth::Caller::Kind::bad_token, .flaw = "the token is of another password"},
+              is_ahead};
     claims.revision = before_any_user;
+  }
   return {{.kind = auth::Caller::Kind::token,
            .user = std::move(claims.user),
            .token_revision = claims.revision},

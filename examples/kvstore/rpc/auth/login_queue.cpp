@@ -25,7 +25,7 @@ void LoginQueue::add(const std::string& address, const std::string& user, Attemp
     return waiting >= kMaxWaitingPerAddress;
   };
   if (is_full() || lane->is_slowed()) drop_given_up(*lane);
-  if (is_full()) return attempt.refuse();
+  if (is_full() || lane->is_closed) return attempt.refuse();
   lane->waiting.push_back(std::move(attempt));
   if (lane->is_slowed()) drop_surplus_guesses(*lane);
   advance(lane);
@@ -82,6 +82,7 @@ void LoginQueue::advance(const LanePtr& lane) {
 void LoginQueue::on_done(const LanePtr& lane, bool has_succeeded) {
   const auto resume = [weak = weak_from_this(), lane] {
     lane->is_busy = false;
+    lane->is_closed = false;
     if (const auto self = weak.lock()) self->advance(lane);
   };
   if (has_succeeded) return resume();
@@ -97,12 +98,15 @@ void LoginQueue::on_done(const LanePtr& lane, bool has_succeeded) {
 void LoginQueue::drop_surplus_guesses(Lane& lane) {
   if (lane.waiting.size() <= kMaxWaitingWhenSlowed) return;
   std::vector<std::string> kept;
-  std::erase_if(lane.waiting, [&](const Attempt& attempt) {
-    if (!attempt.guess.empty() && std::ranges::count(kept, attempt.guess) > 0) return false;
-    const bool is_surplus = kept.size() == kMaxWaitingWhenSlowed;
-    is_surplus ? attempt.refuse() : kept.push_back(attempt.guess);
-    return is_surplus;
+  const auto surplus = std::ranges::find_if(lane.waiting, [&](const Attempt& attempt) {
+    if (attempt.guess.empty() || std::ranges::count(kept, attempt.guess) == 0)
+      kept.push_back(attempt.guess);
+    return kept.size() > kMaxWaitingWhenSlowed;
   });
+  if (surplus == lane.waiting.end()) return;
+  lane.is_closed = true;
+  std::for_each(surplus, lane.waiting.end(), [](const Attempt& attempt) { attempt.refuse(); });
+  lane.waiting.erase(surplus, lane.waiting.end());
 }
 
 void LoginQueue::drop_given_up(Lane& lane) {

@@ -64,6 +64,9 @@ class LoginQueue : public std::enable_shared_from_this<LoginQueue> {
     Clock::time_point last_failure;
     bool is_busy = false;  // An attempt is running, or the lane pauses.
     bool is_advancing = false;
+    /// Too many guesses have come during this pause. If the lane still admitted a repeated one, a
+    /// client could find the waiting passwords by trying.
+    bool is_closed = false;
 
     [[nodiscard]] bool is_slowed() const { return failures >= kFreeFailures; }
   };

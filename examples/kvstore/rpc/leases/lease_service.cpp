@@ -114,14 +114,7 @@ void tell_time_to_live(const ServiceContext& context,
     if (call->request.keys() && answer->ttl() >= 0) return read(context, call, add_keys);
     call->response.mutable_header()->set_revision(context.state_machine.revision());
     if (!context.state_machine.policy()->is_enabled()) return call->finish();
-    const auto judge = [&context, call](error_code failed) {
-      const Call& untyped = *call->untyped();
-      const Status status =
-          failed ? to_status(Error(failed))
-                 : report(context, untyped, judge_locally(context, untyped, needs_user));
-      status.is_ok() ? call->finish() : call->finish(status);
-    };
-    async_confirm_policy(context, judge);
+    if_user(context, call, [call] { call->finish(); });
   });
 }
 
