@@ -6,6 +6,7 @@ import gzip
 import os
 import pathlib
 import re
+import resource
 import socket
 import subprocess
 import sys
@@ -59,7 +60,7 @@ def unfinished(head: bytes) -> bytes:
                                for stream in range(1, 401, 2))
 
 
-# By name: the number of connections, and the pieces that each of them sends. Each load would hold 150 MiB or more.
+# By name: the number of connections, and the pieces that each of them sends. Each load would hold more than the cap.
 LOADS = {
     "compressed puts": (8, [calls(b"/etcdserverpb.KV/Put")]),
     "cancelled reads": (200, [calls(b"/etcdserverpb.KV/Range", is_cancelled=True)]),
@@ -68,6 +69,7 @@ LOADS = {
     "unfinished calls": (15, [unfinished(grpc_headers(b"/etcdserverpb.KV/Put"))]),
     "unfinished JSON over HTTP/2": (15, [unfinished(b"\x83\x86\x04\x0a/v3/kv/put\x01\x01a")]),
     "header fields in pieces": (10, [b"GET /version HTTP/1.1\r\nHost: x\r\na", *[b":\r\na" * 500] * 500]),
+    "unfinished HTTP/2 headers": (900, [GREETING + frame(HEADERS, 0, 1, grpc_headers(b"/") + b"\x00\x01a\x00" * 1900)]),
     "unfinished bodies": (100, [b"POST /v3/kv/put HTTP/1.1\r\nHost: x\r\nContent-Length: 2000001\r\n\r\n", bytes(2000000)]),
     "waiting bodies": (150, [b'POST /v3/kv/range HTTP/1.1\r\nHost: x\r\nContent-Length: 1600010\r\n\r\n{"key":"', b"a" * 1600000, b'"}']),
     "unfinished WebSocket messages": (100, [b"GET /v3/watch HTTP/1.1\r\nHost: x\r\n" + UPGRADE + b"\r\n",
@@ -165,4 +167,5 @@ CASES = [
 ]
 
 if __name__ == "__main__":
+    resource.setrlimit(resource.RLIMIT_NOFILE, resource.getrlimit(resource.RLIMIT_NOFILE)[1:] * 2)
     sys.exit(run(CASES, __doc__, "memory_caps.data"))

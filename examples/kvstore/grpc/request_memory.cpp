@@ -5,7 +5,7 @@ namespace kvstore {
 bool HeldMemory::resize(std::size_t bytes) {
   constexpr std::size_t small_bytes = std::size_t{4} << 10;
   constexpr std::size_t bytes_of_a_call = std::size_t{2} << 10;
-  constexpr int few_requests = 16;
+  constexpr int few_requests = 18;  // including two references of the connection
   const std::size_t before = bytes_;
   release();
   if (bytes <= small_bytes && (account_->is_known || account_.use_count() <= few_requests))

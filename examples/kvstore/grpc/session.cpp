@@ -70,9 +70,15 @@ struct Session::Callbacks {
                        std::size_t value_size,
                        std::uint8_t /*flags*/,
                        void* user) {
-    if (frame->headers.cat == NGHTTP2_HCAT_REQUEST)  // and not a client's trailers
-      self(user).head_.add(text(name, name_size), text(value, value_size));
-    return 0;
+    if (frame->headers.cat != NGHTTP2_HCAT_REQUEST) return 0;  // a client's trailers
+    RequestHead& head = self(user).head_;
+    head.add(text(name, name_size), text(value, value_size));
+    // The end of the head may never come. The usual ones are too small to matter.
+    constexpr std::size_t usual_bytes = 2048;
+    if (head.bytes <= usual_bytes) return 0;
+    const std::size_t held =
+        std::min(head.bytes, kMaxHeadBytes) + head.fields.capacity() * sizeof(Field);
+    return self(user).held_head_.resize(held) ? 0 : NGHTTP2_ERR_CALLBACK_FAILURE;
   }
 
   // NOLINTNEXTLINE(readability-function-size): nghttp2's signature
@@ -268,6 +274,7 @@ void Session::tick() {
 }
 
 void Session::open(std::int32_t id) {
+  held_head_.release();
   const bool is_plain = options_.plain.serve && !(options_.offers_grpc && head_.is_grpc);
   has_plain_request_ |= is_plain;
   std::shared_ptr<Exchange> exchange =

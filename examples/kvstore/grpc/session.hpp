@@ -91,6 +91,7 @@ class Session {
   SessionOptions options_;
   ConnectionState connection_;
   RequestHead head_;  // HTTP/2 sends one header block at a time
+  HeldMemory held_head_{connection_.account};
   std::unordered_map<std::int32_t, std::shared_ptr<Exchange>> exchanges_;
   std::map<std::int32_t, Http2Call*> held_;  // those of exchanges_ that wait for release_calls()
   std::size_t extra_streams_ = 0;            // announced for waiting calls
