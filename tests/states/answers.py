@@ -19,7 +19,8 @@ BROKEN = re.compile(r"connection error|connection closed|transport is closing|er
 PRESENT = {"create_revision", "mod_revision", "rev", "hash", "dbSize", "dbSizeInUse", "raftIndex", "raftTerm",
            "raftAppliedIndex", "blob", "hash_revision", "compact_revision"}
 # Whether more follows the first piece of a snapshot depends on the size of the file.
-OMITTED = {"header", "remaining_bytes"}
+# The others are fields of etcd 3.6, which tests/scenario/current_etcd.py checks.
+OMITTED = {"header", "remaining_bytes", "dbSizeQuota", "storageVersion", "downgradeInfo"}
 BYTES = {"key", "range_end", "value", "name"}
 GAUGES = ("etcd_server_has_leader", "etcd_server_is_learner")
 

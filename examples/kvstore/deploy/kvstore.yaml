@@ -285,8 +285,8 @@
 # or to several outputs.
 #logger: "capnslog"
 
-# Comma-separated log destinations: default (standard error), stderr, stdout or a file path. A file
-# path requires --logger=zap or --logger=console.
+# Comma-separated log destinations: default (standard error), stderr, stdout or a file path. With a
+# file or several outputs, --logger defaults to zap.
 #log-outputs: ["default"]
 
 # Minimum severity of the messages to log: debug, info, warn, error, panic or fatal.
