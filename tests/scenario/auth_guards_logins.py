@@ -135,8 +135,8 @@ def refusals_are_all_counted_but_logged_at_a_bounded_rate(auth):
 
 def start_guessing(client, user):
     """Uses up the failures that are not delayed, and then starts more guesses than the member lets wait."""
-    for _ in range(FREE_FAILURES):
-        client.expect(LOGIN_FAILED, "Authenticate", name=user, password="wrong")
+    for number in range(FREE_FAILURES):
+        client.expect(LOGIN_FAILED, "Authenticate", name=user, password=f"wrong{number}")
     calls = [client.start("Authenticate", name=user, password=f"guess{number}") for number in range(GUESSES)]
     wait_until("a surplus guess is refused", lambda: TOO_MANY_LOGINS in verdicts_so_far(client, calls))
     return calls
