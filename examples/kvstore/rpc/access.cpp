@@ -72,7 +72,7 @@ Status report(const ServiceContext& context, const Call& call, auth::Verdict ver
 
 void async_confirm_policy(const ServiceContext& context, Replica::ReadDone done) {
   const raftkit::NodeStatus status = context.replica.status();
-  if (!status.log_full || !status.leader || status.leader == status.id)
+  if (can_write(status) || !status.leader || status.leader == status.id)
     return context.replica.read_index(std::move(done));
   MemberRequest question;
   question.mutable_policy();

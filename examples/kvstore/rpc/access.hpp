@@ -40,8 +40,8 @@ template <class Check>
 }
 
 /// Calls `done` when this member's policy includes every change that was acknowledged before. That
-/// takes a read round, which a member with a full disk cannot finish. Such a member asks the leader
-/// whether the policy has changed. Errors: those of Replica::read_index().
+/// takes a read round, which a member whose disk is full or hangs cannot finish. Such a member asks
+/// the leader whether the policy has changed. Errors: those of Replica::read_index().
 void async_confirm_policy(const ServiceContext& context, Replica::ReadDone done);
 /// The leader's side of that.
 void answer_policy_question(const ServiceContext& context,
