@@ -88,8 +88,8 @@ def fill_disk(bed: Testbed, member: int, through: int) -> None:
     request = {"key": encoded("large"), "value": encoded("x" * MIB)}
 
     def is_full_for_good() -> bool:
-        """kvstore first frees its reserve and its log."""
-        deadline = time.monotonic() + 5
+        """kvstore first frees its reserve and its log, and tries the log again later."""
+        deadline = time.monotonic() + 20
         while bed.log(member).rfind("log_full") > bed.log(member).rfind("log_has_room"):
             if time.monotonic() > deadline:
                 return True
@@ -100,4 +100,4 @@ def fill_disk(bed: Testbed, member: int, through: int) -> None:
         bed.attempt(through, "/v3/kv/put", request)
         return bed.processes[member].poll() is not None or is_full_for_good()
 
-    wait_until(f"the disk of {bed.names[member]} is full", is_full, 120)
+    wait_until(f"the disk of {bed.names[member]} is full", is_full, 240)
