@@ -187,14 +187,14 @@ void if_admitted(const ServiceContext& context,
   });
 }
 
-void range(const ServiceContext& context, std::shared_ptr<RangeCall> call) {
+void range(const ServiceContext& context, const std::shared_ptr<RangeCall>& call) {
   if (const auto refused = validate(call->request)) return call->finish(to_status(*refused));
   const auto consistency =
       call->request.serializable() ? Consistency::serializable : Consistency::linearizable;
-  read(context, consistency, std::move(call));
+  read(context, consistency, call);
 }
 
-void put(const ServiceContext& context, std::shared_ptr<PutCall> call) {
+void put(const ServiceContext& context, const std::shared_ptr<PutCall>& call) {
   if (const auto refused = validate(call->request)) return call->finish(to_status(*refused));
   if_admitted(context, call, space_of(call->request), [&context, call] {
     Command command;
@@ -203,7 +203,7 @@ void put(const ServiceContext& context, std::shared_ptr<PutCall> call) {
   });
 }
 
-void erase(const ServiceContext& context, std::shared_ptr<DeleteRangeCall> call) {
+void erase(const ServiceContext& context, const std::shared_ptr<DeleteRangeCall>& call) {
   if (const auto refused = validate(call->request)) return call->finish(to_status(*refused));
   if_admitted(context, call, 0, [&context, call] {
     Command command;
@@ -212,14 +212,14 @@ void erase(const ServiceContext& context, std::shared_ptr<DeleteRangeCall> call)
   });
 }
 
-void transact(const ServiceContext& context, std::shared_ptr<TxnCall> call) {
+void transact(const ServiceContext& context, const std::shared_ptr<TxnCall>& call) {
   if (const auto refused = validate(call->request, context.max_txn_operations)) {
     return call->finish(to_status(*refused));
   }
   if (is_read_only(call->request)) {
     const auto consistency =
         is_serializable(call->request) ? Consistency::serializable : Consistency::linearizable;
-    return read(context, consistency, std::move(call));
+    return read(context, consistency, call);
   }
   if_admitted(context, call, space_of(call->request), [&context, call] {
     Command command;
@@ -228,7 +228,7 @@ void transact(const ServiceContext& context, std::shared_ptr<TxnCall> call) {
   });
 }
 
-void compact(const ServiceContext& context, std::shared_ptr<CompactCall> call) {
+void compact(const ServiceContext& context, const std::shared_ptr<CompactCall>& call) {
   Command command;
   *command.mutable_compaction() = call->request;
   propose(context, command, call, [&context, call] {
@@ -246,12 +246,12 @@ void add(Methods& methods,
          const std::string& name,
          Rule rule,
          const ServiceContext& context,
-         void (*serve)(const ServiceContext&, Call)) {
+         void (*serve)(const ServiceContext&, const Call&)) {
   using Unary = typename Call::element_type;
   methods.add("/etcdserverpb.KV/" + name,
               rule,
               unary<typename Unary::Request, typename Unary::Response>(
-                  context, [&context, serve](Call call) { serve(context, std::move(call)); }));
+                  context, [&context, serve](const Call& call) { serve(context, call); }));
 }
 
 }  // namespace
