@@ -2,10 +2,12 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <string>
 
 #include "raftkit/stream.hpp"
 
+#include "grpc/request_memory.hpp"
 #include "http/access.hpp"
 #include "http/page.hpp"
 #include "server/asio.hpp"

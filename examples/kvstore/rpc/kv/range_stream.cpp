@@ -12,6 +12,7 @@
 #include "rpc/propose.hpp"
 #include "rpc/status.hpp"
 #include "rpc/unary_call.hpp"
+#include "state_machine/auth_commands.hpp"
 #include "state_machine/ranges.hpp"
 #include "state_machine/reads.hpp"
 #include "state_machine/validate.hpp"
