@@ -20,6 +20,10 @@
 
 namespace raftkit {
 
+namespace runtime {
+class GroupManager;
+}
+
 /// Ranks a host as the leader of a group. The voter with the highest rank is preferred. The
 /// function must give the same results on all hosts. It runs on the host's strand, and must not
 /// block. An exception counts as the rank 0.
@@ -225,8 +229,7 @@ class Host {
                          std::function<void(GroupId, const NodeStatus&)> observer);
 
  private:
-  class Impl;
-  explicit Host(std::shared_ptr<Impl> impl);
+  explicit Host(std::shared_ptr<runtime::GroupManager> impl);
 
   [[nodiscard]] boost::asio::any_io_executor executor() const;
   void start_group(GroupId group,
@@ -236,7 +239,7 @@ class Host {
   void erase_group(GroupId group, detail::Completion<Result<void>> done);
   void stop(detail::Completion<error_code> done);
 
-  std::shared_ptr<Impl> impl_;
+  std::shared_ptr<runtime::GroupManager> impl_;
 };
 
 }  // namespace raftkit

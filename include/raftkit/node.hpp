@@ -35,7 +35,7 @@
 namespace raftkit {
 
 namespace runtime {
-class Engine;
+class Group;
 }
 
 /// Answers a request that is not in the log. `from` may be this node itself. `reply` is called at
@@ -522,9 +522,7 @@ class Node {
  private:
   friend class Session;  // may be there when the node is gone
   friend class Host;
-  friend class runtime::Engine;
-  class Impl;
-  explicit Node(std::shared_ptr<Impl> impl);
+  explicit Node(std::shared_ptr<runtime::Group> impl);
 
   [[nodiscard]] boost::asio::any_io_executor executor() const;
   void propose(Bytes command, detail::Completion<error_code, ProposeResult> done);
@@ -549,7 +547,7 @@ class Node {
   void capture(detail::Completion<error_code, std::unique_ptr<SnapshotSource>> done);
   void snapshot(detail::Completion<error_code, Index> done);
 
-  std::shared_ptr<Impl> impl_;
+  std::shared_ptr<runtime::Group> impl_;
 };
 
 }  // namespace raftkit

@@ -137,13 +137,13 @@ void Engine::release(GroupId group) {
   listener_->on_stopped(group);
 }
 
-std::shared_ptr<Engine::Group> Engine::find(GroupId group) const {
+std::shared_ptr<Group> Engine::find(GroupId group) const {
   const std::lock_guard lock(mutex_);
   const auto at = groups_.find(group);
   return at == groups_.end() ? nullptr : at->second;
 }
 
-std::vector<std::shared_ptr<Engine::Group>> Engine::groups() const {
+std::vector<std::shared_ptr<Group>> Engine::groups() const {
   const std::lock_guard lock(mutex_);
   std::vector<std::shared_ptr<Group>> nodes;
   nodes.reserve(groups_.size());

@@ -27,6 +27,8 @@
 
 namespace raftkit::runtime {
 
+class Group;
+
 struct EngineOptions {
   hub::HubOptions hub;
   LocalIdentity identity;
@@ -67,7 +69,6 @@ class Engine final : private hub::HostPorts,
                      private RequestHandler,
                      public std::enable_shared_from_this<Engine> {
  public:
-  using Group = Node::Impl;
   using Work = base::UniqueFunction<void()>;
 
   /// A job for the strand.

@@ -28,7 +28,7 @@ std::array<std::uint64_t, kHostGaugeMetrics.size()> gauges_of(const HostStatus& 
 
 // --- the front door
 
-Host::Host(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
+Host::Host(std::shared_ptr<runtime::GroupManager> impl) : impl_(std::move(impl)) {}
 
 Host::~Host() {
   impl_->close();
@@ -41,8 +41,14 @@ Result<std::unique_ptr<Host>> Host::create(boost::asio::any_io_executor executor
   if (parts.log == nullptr || parts.stores == nullptr || !parts.transport)
     return Error(Errc::invalid_argument, "HostParts: log, stores and transport are required");
   return base::no_throw(Errc::io_error, [&]() -> Result<std::unique_ptr<Host>> {
-    std::unique_ptr<Host> host(
-        new Host(std::make_shared<Impl>(std::move(executor), options, std::move(parts))));
+    auto engine = std::make_shared<runtime::Engine>(std::move(executor),
+                                                    runtime::engine_options(options),
+                                                    runtime::EngineParts{std::move(parts.log),
+                                                                         std::move(parts.transport),
+                                                                         std::move(parts.log_sink),
+                                                                         std::move(parts.metrics)});
+    std::unique_ptr<Host> host(new Host(std::make_shared<runtime::GroupManager>(
+        std::move(engine), options, std::move(parts.stores))));
     if (auto started = host->impl_->start(); !started) return std::move(started).error();
     return host;
   });
@@ -73,7 +79,11 @@ void Host::start_group(GroupId group,
                        GroupOptions options,
                        StateMachine& state_machine,
                        detail::Completion<Result<std::unique_ptr<Node>>> done) {
-  impl_->start_group(group, std::move(options), state_machine, std::move(done));
+  auto wrap = [done = std::move(done)](Result<std::shared_ptr<runtime::Group>> started) mutable {
+    if (!started) return done(std::move(started).error());
+    done(std::unique_ptr<Node>(new Node(*std::move(started))));
+  };
+  impl_->start_group(group, std::move(options), state_machine, std::move(wrap));
 }
 
 void Host::erase_group(GroupId group, detail::Completion<Result<void>> done) {
@@ -84,21 +94,18 @@ void Host::stop(detail::Completion<error_code> done) {
   impl_->stop(std::move(done));
 }
 
+namespace runtime {
+
 // --- starting
 
-Host::Impl::Impl(boost::asio::any_io_executor executor, HostOptions options, HostParts parts)
-    : options_(std::move(options)),
-      stores_(std::move(parts.stores)),
-      engine_(std::make_shared<runtime::Engine>(std::move(executor),
-                                                runtime::engine_options(options_),
-                                                runtime::EngineParts{std::move(parts.log),
-                                                                     std::move(parts.transport),
-                                                                     std::move(parts.log_sink),
-                                                                     std::move(parts.metrics)})) {
+GroupManager::GroupManager(std::shared_ptr<Engine> engine,
+                           HostOptions options,
+                           std::unique_ptr<GroupStores> stores)
+    : options_(std::move(options)), stores_(std::move(stores)), engine_(std::move(engine)) {
   engine_->set_listener(*this);
 }
 
-Result<void> Host::Impl::start() {
+Result<void> GroupManager::start() {
   if (auto whole = engine_->check(); !whole) return whole;
   const hub::Catalog& catalog = engine_->hub().catalog();
   const auto with_files = stores_->list();
@@ -117,22 +124,22 @@ Result<void> Host::Impl::start() {
 
 // --- status
 
-std::vector<GroupId> Host::Impl::stored_groups() const {
+std::vector<GroupId> GroupManager::stored_groups() const {
   const std::lock_guard lock(mutex_);
   return {stored_.begin(), stored_.end()};
 }
 
-bool Host::Impl::is_stored(GroupId group) const {
+bool GroupManager::is_stored(GroupId group) const {
   const std::lock_guard lock(mutex_);
   return stored_.contains(group);
 }
 
-HostStatus Host::Impl::status() const {
+HostStatus GroupManager::status() const {
   const std::lock_guard lock(mutex_);
   return status_;
 }
 
-void Host::Impl::on_status(const NodeStatus& status) {
+void GroupManager::on_status(const NodeStatus& status) {
   if (status.failure && *status.failure != Errc::removed) {
     failed_.insert_or_assign(status.group,
                              FailedReplica{status.group, status.applied + 1, *status.failure});
@@ -142,7 +149,7 @@ void Host::Impl::on_status(const NodeStatus& status) {
   observers_.notify(status);
 }
 
-void Host::Impl::publish_status() {
+void GroupManager::publish_status() {
   hub::HubStatus hub = engine_->hub().status();
   HostStatus status{.id = options_.self.id,
                     .groups = hub.groups,
@@ -169,9 +176,9 @@ void Host::Impl::publish_status() {
   }
 }
 
-Subscription Host::Impl::subscribe(boost::asio::any_io_executor on,
-                                   std::function<void(GroupId, const NodeStatus&)> observer) {
-  auto token = std::make_shared<runtime::Observer>(
+Subscription GroupManager::subscribe(boost::asio::any_io_executor on,
+                                     std::function<void(GroupId, const NodeStatus&)> observer) {
+  auto token = std::make_shared<Observer>(
       std::move(on),
       [call = std::move(observer)](const NodeStatus& status) { call(status.group, status); });
   in_strand([this, weak = std::weak_ptr(token)] {
@@ -186,7 +193,7 @@ Subscription Host::Impl::subscribe(boost::asio::any_io_executor on,
 
 // --- stopping
 
-void Host::Impl::stop(detail::Completion<error_code> done) {
+void GroupManager::stop(detail::Completion<error_code> done) {
   in_strand([this, done = std::move(done)]() mutable {
     if (is_closed_) return done({});
     stop_done_.push_back(std::move(done));
@@ -194,25 +201,25 @@ void Host::Impl::stop(detail::Completion<error_code> done) {
   });
 }
 
-void Host::Impl::on_failed() {
+void GroupManager::on_failed() {
   publish_status();
   in_strand([this] { begin_stop(); });
 }
 
-void Host::Impl::begin_stop() {
+void GroupManager::begin_stop() {
   if (is_closed_ || std::exchange(is_stopping_, true)) return;
   for (const auto& node : engine_->groups())
     left_to_stop_.push_back(node->status().group);
   go_on_stopping();
 }
 
-void Host::Impl::on_stopped(GroupId group) {
+void GroupManager::on_stopped(GroupId group) {
   stopping_.erase(group);
   unreserve(group);
 }
 
 /// Each leader that stops causes an election, so only so many groups stop at a time.
-void Host::Impl::go_on_stopping() {
+void GroupManager::go_on_stopping() {
   if (!is_stopping_ || is_disconnected_) return;
   for (; !left_to_stop_.empty() && stopping_.size() < options_.max_waking;
        left_to_stop_.pop_back()) {
@@ -238,7 +245,7 @@ void Host::Impl::go_on_stopping() {
   });
 }
 
-void Host::Impl::close() {
+void GroupManager::close() {
   const bool has_stopped = engine_->is_finished();
   engine_->close();
   if (!has_stopped) {
@@ -254,5 +261,7 @@ void Host::Impl::close() {
   }
   stores_.reset();
 }
+
+}  // namespace runtime
 
 }  // namespace raftkit

@@ -10,7 +10,7 @@
 #include "hub/catalog.hpp"
 #include "runtime/host_impl.hpp"
 
-namespace raftkit {
+namespace raftkit::runtime {
 
 namespace {
 
@@ -67,9 +67,7 @@ Result<void> resolve_new(GroupId group, GroupOptions& options, NodeId host) {
 
 /// Returns the snapshot after which the log of a new replica begins. A founder gets its final
 /// member ID and the seed's data here.
-Result<SnapshotMeta> prepare_beginning(GroupOptions& options,
-                                       runtime::GroupParts& parts,
-                                       NodeId host) {
+Result<SnapshotMeta> prepare_beginning(GroupOptions& options, GroupParts& parts, NodeId host) {
   NodeOptions& node = options.node;
   const bool has_seed = options.seed && !node.join;
   if (auto empty = has_seed ? Result<void>() : driver::check_empty(parts.state_machine); !empty)
@@ -108,18 +106,18 @@ Result<void> survive(LogStorage& log, GroupId group, const Member& self) {
 
 }  // namespace
 
-Result<void> Host::Impl::reserve(GroupId group) {
+Result<void> GroupManager::reserve(GroupId group) {
   if (is_closed_ || is_stopping_) return Error(Errc::stopped, "the host has stopped");
   return engine_->hub().catalog().reserve(group);
 }
 
-void Host::Impl::unreserve(GroupId group) {
+void GroupManager::unreserve(GroupId group) {
   engine_->hub().catalog().unreserve(group);
   publish_status();
   go_on_stopping();
 }
 
-void Host::Impl::note_stored(GroupId group) {
+void GroupManager::note_stored(GroupId group) {
   const bool is_stored = engine_->hub().catalog().member_of(group).has_value();
   const std::lock_guard lock(mutex_);
   if (is_stored) {
@@ -132,11 +130,11 @@ void Host::Impl::note_stored(GroupId group) {
 
 // --- starting
 
-void Host::Impl::start_group(GroupId group,
-                             GroupOptions options,
-                             StateMachine& machine,
-                             StartCompletion done) {
-  StateMachine& used = runtime::state_machine_of(options.node.self, machine);
+void GroupManager::start_group(GroupId group,
+                               GroupOptions options,
+                               StateMachine& machine,
+                               StartCompletion done) {
+  StateMachine& used = state_machine_of(options.node.self, machine);
   Start start{group, std::move(options), {nullptr, used, {}}, std::move(done)};
   in_strand([this, start = std::move(start)]() mutable {
     if (auto reserved = reserve(start.group); !reserved)
@@ -146,17 +144,17 @@ void Host::Impl::start_group(GroupId group,
   });
 }
 
-void Host::Impl::begin_start(Start& start) {
+void GroupManager::begin_start(Start& start) {
   const NodeId host = options_.self.id;
   const auto stored = engine_->hub().catalog().member_of(start.group);
   if (stored) warn_of_ignored(start.group, start.options, host, *stored, engine_->log_sink());
   auto valid = stored ? resolve_stored(start.group, start.options, host, *stored)
                       : resolve_new(start.group, start.options, host);
-  if (valid) valid = runtime::check_group_options(start.options.node, options_);
+  if (valid) valid = check_group_options(start.options.node, options_);
   if (!valid) return end_start(start, std::move(valid).error());
   if (stored) {
     return engine_->in_background(
-        [this, &start] { then(start, open_stores(start), &Impl::recover); });
+        [this, &start] { then(start, open_stores(start), &GroupManager::recover); });
   }
   const auto prepare = [this, &start, host] {
     auto outcome = base::no_throw(Errc::state_machine_failed, [&]() -> Result<void> {
@@ -167,13 +165,13 @@ void Host::Impl::begin_start(Start& start) {
       if (start.options.seed) start.seed = beginning->last;
       return {};
     });
-    then(start, std::move(outcome), &Impl::create_log);
+    then(start, std::move(outcome), &GroupManager::create_log);
   };
   // A seed may take long, and other groups' followers wait for the background thread.
   start.options.seed ? engine_->apply_pool().write(prepare) : engine_->in_background(prepare);
 }
 
-Result<void> Host::Impl::open_stores(Start& start) {
+Result<void> GroupManager::open_stores(Start& start) {
   auto snapshots = base::no_throw(Errc::io_error, [&] {
     return base::not_null(Errc::io_error, "GroupStores::open", stores_->open(start.group));
   });
@@ -185,7 +183,7 @@ Result<void> Host::Impl::open_stores(Start& start) {
   });
 }
 
-void Host::Impl::then(Start& start, Result<void> outcome, Step next) {
+void GroupManager::then(Start& start, Result<void> outcome, Step next) {
   in_strand([this, &start, outcome = std::move(outcome), next] {
     if (is_closed_) return;
     if (!outcome) return end_start(start, outcome.error());
@@ -194,17 +192,17 @@ void Host::Impl::then(Start& start, Result<void> outcome, Step next) {
   });
 }
 
-void Host::Impl::create_log(Start& start) {
+void GroupManager::create_log(Start& start) {
   engine_->hub().create_log({start.options.node.self.id, std::move(start.first).value()},
                             [this, &start](const Result<void>& outcome) {
                               note_stored(start.group);
                               if (outcome || outcome.error() == Errc::storage_failed)
                                 start.seed.reset();
-                              then(start, outcome, &Impl::recover);
+                              then(start, outcome, &GroupManager::recover);
                             });
 }
 
-void Host::Impl::recover(Start& start) {
+void GroupManager::recover(Start& start) {
   Member& self = start.options.node.self;
   self.host = self.id == options_.self.id ? NodeId{} : options_.self.id;
   start.parts.is_forced = std::exchange(start.options.force_new_group, false);
@@ -212,31 +210,31 @@ void Host::Impl::recover(Start& start) {
     auto recovered = runtime::recover(*engine_, start.group, start.options.node.self, start.parts);
     if (!recovered) return then(start, std::move(recovered).error(), nullptr);
     start.recovered = *std::move(recovered);
-    then(start, {}, start.parts.is_forced ? &Impl::force : &Impl::run);
+    then(start, {}, start.parts.is_forced ? &GroupManager::force : &GroupManager::run);
   });
 }
 
 /// Forcing cannot be undone, so it follows a first recovery that has checked the state machine.
-void Host::Impl::force(Start& start) {
+void GroupManager::force(Start& start) {
   engine_->after_writes([this, &start] {
     const auto call = [&] { return survive(engine_->log(), start.group, start.options.node.self); };
-    then(start, base::no_throw(Errc::storage_failed, call), &Impl::recover);
+    then(start, base::no_throw(Errc::storage_failed, call), &GroupManager::recover);
   });
 }
 
-void Host::Impl::run(Start& start) {
-  auto node = Node::Impl::create(engine_,
-                                 start.group,
-                                 std::move(start.options.node),
-                                 std::move(start.parts),
-                                 std::move(start.recovered).value());
+void GroupManager::run(Start& start) {
+  auto node = Group::create(engine_,
+                            start.group,
+                            std::move(start.options.node),
+                            std::move(start.parts),
+                            std::move(start.recovered).value());
   if (!node) return end_start(start, std::move(node).error());
   (*node)->start();
   on_status((*node)->status());
-  end_start(start, std::unique_ptr<Node>(new Node(*std::move(node))));
+  end_start(start, std::move(node));
 }
 
-void Host::Impl::end_start(Start& start, Result<std::unique_ptr<Node>> result) {
+void GroupManager::end_start(Start& start, Result<std::shared_ptr<Group>> result) {
   // The group is not stored, so no erasure could remove the snapshot of its seed later.
   if (const auto seed = std::exchange(start.seed, std::nullopt)) {
     return engine_->in_background([this, &start, seed, error = result.error()] {
@@ -258,7 +256,7 @@ void Host::Impl::end_start(Start& start, Result<std::unique_ptr<Node>> result) {
 
 // --- erasing. The tombstone comes first, so that a start removes what a crash leaves.
 
-void Host::Impl::erase_group(GroupId group, EraseCompletion done) {
+void GroupManager::erase_group(GroupId group, EraseCompletion done) {
   in_strand([this, group, done = std::move(done)]() mutable {
     if (auto reserved = reserve(group); !reserved) return done(std::move(reserved));
     erasures_.emplace(group, std::move(done));
@@ -272,7 +270,7 @@ void Host::Impl::erase_group(GroupId group, EraseCompletion done) {
   });
 }
 
-void Host::Impl::remove_files(GroupId group) {
+void GroupManager::remove_files(GroupId group) {
   engine_->in_background([this, group] {
     in_strand([this, group, outcome = base::no_throw(Errc::io_error, [&] {
                               return stores_->erase(group);
@@ -282,10 +280,10 @@ void Host::Impl::remove_files(GroupId group) {
   });
 }
 
-void Host::Impl::end_erasure(GroupId group, Result<void> outcome) {
+void GroupManager::end_erasure(GroupId group, Result<void> outcome) {
   EraseCompletion done = std::move(erasures_.extract(group).mapped());
   unreserve(group);
   done(std::move(outcome));
 }
 
-}  // namespace raftkit
+}  // namespace raftkit::runtime

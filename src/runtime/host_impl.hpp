@@ -16,25 +16,23 @@
 #include "runtime/node_impl.hpp"
 #include "runtime/observers.hpp"
 
-namespace raftkit {
-
-namespace runtime {
+namespace raftkit::runtime {
 
 /// `options` must be valid.
 [[nodiscard]] EngineOptions engine_options(const HostOptions& options);
 /// Checks a group's options, and that they agree with the host's. Errors: invalid_option.
 [[nodiscard]] Result<void> check_group_options(const NodeOptions& group, const HostOptions& host);
 
-}  // namespace runtime
-
 /// Owner: the engine's strand, unless a method says otherwise.
-class Host::Impl final : private runtime::EngineListener,
-                         public std::enable_shared_from_this<Host::Impl> {
+class GroupManager final : private EngineListener,
+                           public std::enable_shared_from_this<GroupManager> {
  public:
-  using StartCompletion = detail::Completion<Result<std::unique_ptr<Node>>>;
+  using StartCompletion = base::UniqueFunction<void(Result<std::shared_ptr<Group>>)>;
   using EraseCompletion = detail::Completion<Result<void>>;
 
-  Impl(boost::asio::any_io_executor executor, HostOptions options, HostParts parts);
+  GroupManager(std::shared_ptr<Engine> engine,
+               HostOptions options,
+               std::unique_ptr<GroupStores> stores);
 
   /// Removes what an interrupted erasure has left, and listens. Called by Host::create().
   [[nodiscard]] Result<void> start();
@@ -57,21 +55,21 @@ class Host::Impl final : private runtime::EngineListener,
   [[nodiscard]] const boost::asio::any_io_executor& executor() const { return engine_->executor(); }
 
  private:
-  using Work = runtime::Engine::Work;
+  using Work = Engine::Work;
 
   /// A group that is being started. Its steps run one after the other, each on one thread.
   struct Start {
     GroupId group;
     GroupOptions options;
-    runtime::GroupParts parts;
+    GroupParts parts;
     StartCompletion done;
     std::optional<PersistBatch> first = {};  ///< of a new replica
     std::optional<driver::Recovered> recovered = {};
     std::optional<EntryId> seed = {};  ///< its snapshot, while the log certainly does not need it
   };
-  using Step = void (Impl::*)(Start&);
+  using Step = void (GroupManager::*)(Start&);
 
-  // runtime::EngineListener
+  // EngineListener
   void on_tick() override { publish_status(); }
   void on_status(const NodeStatus& status) override;
   void on_stopped(GroupId group) override;
@@ -95,19 +93,19 @@ class Host::Impl final : private runtime::EngineListener,
   void recover(Start& start);
   void force(Start& start);
   void run(Start& start);
-  void end_start(Start& start, Result<std::unique_ptr<Node>> result);
+  void end_start(Start& start, Result<std::shared_ptr<Group>> result);
   [[nodiscard]] Result<void> open_stores(Start& start);
   void remove_files(GroupId group);
   void end_erasure(GroupId group, Result<void> outcome);
 
   const HostOptions options_;
   std::unique_ptr<GroupStores> stores_;
-  const std::shared_ptr<runtime::Engine> engine_;
+  const std::shared_ptr<Engine> engine_;
 
   std::map<GroupId, Start> starts_;
   std::map<GroupId, EraseCompletion> erasures_;
   std::map<GroupId, FailedReplica> failed_;
-  runtime::Observers observers_;
+  Observers observers_;
 
   bool is_stopping_ = false;
   std::vector<GroupId> left_to_stop_;
@@ -121,4 +119,4 @@ class Host::Impl final : private runtime::EngineListener,
   HostStatus status_;
 };
 
-}  // namespace raftkit
+}  // namespace raftkit::runtime

@@ -17,18 +17,6 @@ using base::no_throw;
 
 namespace {
 
-/// A single Node is the only group of a host of its own.
-runtime::EngineOptions private_host(const NodeOptions& options) {
-  const Member& self = options.self;
-  const auto ticks = options.election_timeout / options.heartbeat_interval;
-  return {.hub = {.self = self.id,
-                  .election_timeout_ticks = static_cast<std::uint32_t>(ticks),
-                  .requests_per_turn = std::numeric_limits<std::size_t>::max()},
-          .identity = {options.cluster, self.id, self.store, self.name, self.peer_urls},
-          .heartbeat_interval = options.heartbeat_interval,
-          .worker_spin = options.worker_spin};
-}
-
 Result<void> begin_if_empty(LogStorage& log, StateMachine& machine, const NodeOptions& options) {
   const auto loaded = log.load({});
   if (!loaded) return loaded.error();
@@ -52,7 +40,7 @@ std::vector<std::string> split_urls(const std::string& list) {
 
 // --- the front door
 
-Node::Node(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
+Node::Node(std::shared_ptr<runtime::Group> impl) : impl_(std::move(impl)) {}
 
 Node::~Node() {
   impl_->close();
@@ -65,30 +53,18 @@ Result<std::unique_ptr<Node>> Node::create(boost::asio::any_io_executor executor
   if (parts.log == nullptr || parts.snapshots == nullptr || !parts.transport) {
     return Error(Errc::invalid_argument, "NodeParts: log, snapshots and transport are required");
   }
-  StateMachine& machine = runtime::state_machine_of(options.self, parts.state_machine);
-  const auto kind = no_throw(Errc::state_machine_failed,
-                             [&]() -> Result<StateMachineKind> { return machine.kind(); });
-  if (!kind) return kind.error();
   return no_throw(Errc::io_error, [&]() -> Result<std::unique_ptr<Node>> {
     const auto engine =
         std::make_shared<runtime::Engine>(std::move(executor),
-                                          private_host(options),
+                                          runtime::engine_options(options),
                                           runtime::EngineParts{std::move(parts.log),
                                                                std::move(parts.transport),
                                                                std::move(parts.log_sink),
                                                                std::move(parts.metrics)});
-    if (auto whole = engine->check(); !whole) return std::move(whole).error();
-    runtime::GroupParts own{std::move(parts.snapshots), machine, *kind};
-    auto recovered = runtime::recover(*engine, {}, options.self, own, [&] {
-      return begin_if_empty(engine->log(), machine, options);
-    });
-    if (!recovered) return std::move(recovered).error();
-    const auto impl = Impl::create(engine, {}, options, std::move(own), *std::move(recovered));
-    if (!impl) return impl.error();
-    std::unique_ptr<Node> node(new Node(*impl));
-    auto listening = engine->listen({*impl, [&group = **impl] { group.start(); }});
-    if (!listening) return std::move(listening).error();
-    return node;
+    auto group =
+        runtime::start_alone(engine, options, std::move(parts.snapshots), parts.state_machine);
+    if (!group) return std::move(group).error();
+    return std::unique_ptr<Node>(new Node(*std::move(group)));
   });
 }
 
@@ -163,15 +139,72 @@ void Node::request(NodeId to, Bytes request, detail::Completion<error_code, Byte
   impl_->request(to, std::move(request), std::move(done));
 }
 
+void Node::wait_applied(Index index,
+                        std::chrono::milliseconds timeout,
+                        detail::Completion<error_code, Index> done) {
+  impl_->wait_applied(index, timeout, std::move(done));
+}
+
+void Node::capture(detail::Completion<error_code, std::unique_ptr<SnapshotSource>> done) {
+  impl_->capture(std::move(done));
+}
+
+void Node::snapshot(detail::Completion<error_code, Index> done) {
+  impl_->snapshot(std::move(done));
+}
+
+void Node::shrink_log() {
+  impl_->shrink_log();
+}
+
 void Node::stop(detail::Completion<error_code> done) {
   impl_->stop(std::move(done));
 }
 
+namespace runtime {
+
+EngineOptions engine_options(const NodeOptions& options) {
+  const Member& self = options.self;
+  const auto ticks = options.election_timeout / options.heartbeat_interval;
+  return {.hub = {.self = self.id,
+                  .election_timeout_ticks = static_cast<std::uint32_t>(ticks),
+                  .requests_per_turn = std::numeric_limits<std::size_t>::max()},
+          .identity = {options.cluster, self.id, self.store, self.name, self.peer_urls},
+          .heartbeat_interval = options.heartbeat_interval,
+          .worker_spin = options.worker_spin};
+}
+
+Result<std::shared_ptr<Group>> start_alone(const std::shared_ptr<Engine>& engine,
+                                           const NodeOptions& options,
+                                           std::unique_ptr<SnapshotStore> snapshots,
+                                           StateMachine& state_machine) {
+  if (auto whole = engine->check(); !whole) return std::move(whole).error();
+  StateMachine& machine = state_machine_of(options.self, state_machine);
+  const auto kind = no_throw(Errc::state_machine_failed,
+                             [&]() -> Result<StateMachineKind> { return machine.kind(); });
+  if (!kind) return kind.error();
+
+  GroupParts parts{std::move(snapshots), machine, *kind};
+  auto recovered = recover(*engine, {}, options.self, parts, [&] {
+    return begin_if_empty(engine->log(), machine, options);
+  });
+  if (!recovered) return std::move(recovered).error();
+  auto group = Group::create(engine, {}, options, std::move(parts), *std::move(recovered));
+  if (!group) return group;
+
+  const auto listening = no_throw(Errc::io_error, [&] {
+    return engine->listen({*group, [&only = **group] { only.start(); }});
+  });
+  if (listening) return group;
+  engine->close();
+  return listening.error();
+}
+
 // --- requests
 
-void Node::Impl::propose(Bytes command,
-                         detail::Completion<error_code, ProposeResult> done,
-                         std::optional<Term> only_in) {
+void Group::propose(Bytes command,
+                    detail::Completion<error_code, ProposeResult> done,
+                    std::optional<Term> only_in) {
   if (command.empty()) return done(Errc::invalid_argument, {});
   if (command.size() > max_command_bytes_) return done(Errc::command_too_large, {});
   as_request([this, command = std::move(command), done = std::move(done), only_in]() mutable {
@@ -184,12 +217,12 @@ void Node::Impl::propose(Bytes command,
   });
 }
 
-void Node::Impl::read_index(detail::Completion<error_code, Index> done) {
+void Group::read_index(detail::Completion<error_code, Index> done) {
   as_request([this, done = std::move(done)]() mutable { driver().read_index(std::move(done)); });
 }
 
-void Node::Impl::read_state(std::function<void()> read, std::function<void(error_code)> done) {
-  const auto asked = std::make_shared<runtime::StateRead>(std::move(read), std::move(done));
+void Group::read_state(std::function<void()> read, std::function<void(error_code)> done) {
+  const auto asked = std::make_shared<StateRead>(std::move(read), std::move(done));
   as_request([this, asked] {
     driver().read_index([this, asked](error_code failed, Index) {
       if (failed) return asked->end(failed);
@@ -202,15 +235,14 @@ void Node::Impl::read_state(std::function<void()> read, std::function<void(error
   });
 }
 
-void Node::Impl::transfer_leadership(std::optional<NodeId> target,
-                                     detail::Completion<error_code> done) {
+void Group::transfer_leadership(std::optional<NodeId> target, detail::Completion<error_code> done) {
   as_request([this, target, done = std::move(done)]() mutable {
     driver().transfer_leadership(target, std::move(done));
   });
 }
 
-void Node::Impl::change_membership(const MembershipChange& change,
-                                   detail::Completion<error_code, MembershipPtr> done) {
+void Group::change_membership(const MembershipChange& change,
+                              detail::Completion<error_code, MembershipPtr> done) {
   const std::size_t most = std::max(max_command_bytes_, kMaxMembershipBytes);
   if (change.context.size() > max_command_bytes_ || encode(change).size() > most)
     return done(Errc::command_too_large, nullptr);
@@ -224,7 +256,7 @@ void Node::Impl::change_membership(const MembershipChange& change,
   });
 }
 
-Result<void> Node::Impl::check_hosts(const MembershipChange& change) const {
+Result<void> Group::check_hosts(const MembershipChange& change) const {
   const Membership& membership = *replica_->driver().membership();
   for (const MemberStep& step : change.steps) {
     const bool adds =
@@ -235,7 +267,7 @@ Result<void> Node::Impl::check_hosts(const MembershipChange& change) const {
   return {};
 }
 
-void Node::Impl::add_member(Member member, detail::Completion<error_code, NodeId> done) {
+void Group::add_member(Member member, detail::Completion<error_code, NodeId> done) {
   // It would never be reached, and count as one that is down once it votes.
   if (member.peer_urls.empty()) return done(make_error_code(Errc::invalid_argument), {});
   // Only group 0 can have members that run on no host.
@@ -246,7 +278,7 @@ void Node::Impl::add_member(Member member, detail::Completion<error_code, NodeId
              "or async_add_witness()");
     return done(make_error_code(Errc::invalid_argument), {});
   }
-  const NodeId id{runtime::draw_number() | 1U};
+  const NodeId id{draw_number() | 1U};
   member.id = id;
   const auto operation =
       member.is_witness ? MemberOperation::make_witness : MemberOperation::make_learner;
@@ -257,7 +289,7 @@ void Node::Impl::add_member(Member member, detail::Completion<error_code, NodeId
                      executor()});
 }
 
-void Node::Impl::promote(NodeId learner, detail::Completion<error_code> done) {
+void Group::promote(NodeId learner, detail::Completion<error_code> done) {
   as_request([this, learner, done = std::move(done)]() mutable {
     driver().promote(
         learner,
@@ -265,7 +297,7 @@ void Node::Impl::promote(NodeId learner, detail::Completion<error_code> done) {
   });
 }
 
-void Node::Impl::remove(NodeId member, detail::Completion<error_code> done) {
+void Group::remove(NodeId member, detail::Completion<error_code> done) {
   as_request([this, member, done = std::move(done)]() mutable {
     driver().remove(
         member,
@@ -275,19 +307,19 @@ void Node::Impl::remove(NodeId member, detail::Completion<error_code> done) {
 
 // --- status
 
-Subscription Node::Impl::subscribe(boost::asio::any_io_executor on,
-                                   std::function<void(const NodeStatus&)> observer) {
-  auto token = std::make_shared<runtime::Observer>(std::move(on), std::move(observer));
+Subscription Group::subscribe(boost::asio::any_io_executor on,
+                              std::function<void(const NodeStatus&)> observer) {
+  auto token = std::make_shared<Observer>(std::move(on), std::move(observer));
   in_strand([this, weak = std::weak_ptr(token)] { observers_.add(weak, status()); });
   return Subscription(std::move(token));
 }
 
-NodeStatus Node::Impl::status() const {
+NodeStatus Group::status() const {
   const std::lock_guard lock(status_mutex_);
   return status_;
 }
 
-void Node::Impl::publish_status() {
+void Group::publish_status() {
   const driver::Driver& driver = replica_->driver();
   const RaftStatus raft = driver.status();
   NodeStatus now{.id = raft.id,
@@ -323,7 +355,9 @@ void Node::Impl::publish_status() {
   }
   if (!std::exchange(notify_due_, false)) return;
   observers_.notify(now);
-  if (runtime::EngineListener* host = engine_->listener()) host->on_status(now);
+  if (EngineListener* host = engine_->listener()) host->on_status(now);
 }
+
+}  // namespace runtime
 
 }  // namespace raftkit

@@ -24,9 +24,7 @@
 #include "runtime/snapshot_gate.hpp"
 #include "runtime/state_read.hpp"
 
-namespace raftkit {
-
-namespace runtime {
+namespace raftkit::runtime {
 
 /// What a group needs beside its engine.
 struct GroupParts {
@@ -50,25 +48,27 @@ struct GroupParts {
     GroupParts& parts,
     const std::function<Result<void>()>& prepare_log = {});
 
-}  // namespace runtime
+/// A single Node is the only group of a host of its own. `options` must be valid.
+[[nodiscard]] EngineOptions engine_options(const NodeOptions& options);
+/// Starts that group and its engine. Errors: those of Node::create().
+[[nodiscard]] Result<std::shared_ptr<Group>> start_alone(const std::shared_ptr<Engine>& engine,
+                                                         const NodeOptions& options,
+                                                         std::unique_ptr<SnapshotStore> snapshots,
+                                                         StateMachine& state_machine);
 
 /// Owner: the engine's strand, unless a method says otherwise; worker threads only post to it.
-class Node::Impl final : private hub::GroupPorts,
-                         private runtime::ApplyWorker::Reports,
-                         public std::enable_shared_from_this<Node::Impl> {
+class Group final : private hub::GroupPorts,
+                    private ApplyWorker::Reports,
+                    public std::enable_shared_from_this<Group> {
  public:
   /// Adds the group to `engine`. start() must follow. Errors: those of hub::Hub::add().
-  [[nodiscard]] static Result<std::shared_ptr<Impl>> create(
-      const std::shared_ptr<runtime::Engine>& engine,
-      GroupId group,
-      NodeOptions options,
-      runtime::GroupParts parts,
-      driver::Recovered recovered);
+  [[nodiscard]] static Result<std::shared_ptr<Group>> create(const std::shared_ptr<Engine>& engine,
+                                                             GroupId group,
+                                                             NodeOptions options,
+                                                             GroupParts parts,
+                                                             driver::Recovered recovered);
 
-  Impl(std::shared_ptr<runtime::Engine> engine,
-       GroupId group,
-       NodeOptions& options,
-       runtime::GroupParts parts);
+  Group(std::shared_ptr<Engine> engine, GroupId group, NodeOptions& options, GroupParts parts);
 
   // Any thread.
   void propose(Bytes command,
@@ -122,22 +122,19 @@ class Node::Impl final : private hub::GroupPorts,
   [[nodiscard]] bool tick_requests();
 
  private:
-  using Work = runtime::Engine::Work;
+  using Work = Engine::Work;
   enum class Life : std::uint8_t { running, stopping, stopped };
 
   /// Most groups never make an unreplicated request, so this is made when it is first needed.
   struct Exchanges {
-    Exchanges(const runtime::Engine& engine,
-              GroupId group,
-              const hub::Peers& peers,
-              runtime::RequestOptions options)
+    Exchanges(const Engine& engine, GroupId group, const hub::Peers& peers, RequestOptions options)
         : route(group, peers, engine.request_transport(), engine.group_transport()),
           requests(engine.strand(), engine.executor(), std::move(options)) {
       requests.use(route);
     }
 
-    runtime::RequestRoute route;
-    runtime::Requests requests;
+    RequestRoute route;
+    Requests requests;
   };
 
   // hub::GroupPorts
@@ -153,7 +150,7 @@ class Node::Impl final : private hub::GroupPorts,
   void flushed() override { publish_status(); }
   void failed(const Error& error) override;
 
-  // runtime::ApplyWorker::Reports
+  // ApplyWorker::Reports
   void on_applied(driver::ApplyBatch batch, Result<void> outcome) override;
   void on_restored(SnapshotMeta snapshot, Result<void> outcome) override;
   void on_saved(SnapshotMeta snapshot, Result<void> outcome) override;
@@ -181,23 +178,23 @@ class Node::Impl final : private hub::GroupPorts,
   void log_reliance(const NodeStatus& now);
   void log_saved(const SnapshotMeta& snapshot, const Result<void>& outcome);
 
-  const std::shared_ptr<runtime::Engine> engine_;
+  const std::shared_ptr<Engine> engine_;
   const GroupId group_;
   const std::size_t max_command_bytes_;
   const bool applies_on_strand_;
   const bool is_witness_;
   const bool restores_by_copy_;  // the state machine writes a snapshot to the disk once more
-  runtime::GroupLog log_;
+  GroupLog log_;
   StateMachine& state_machine_;
   std::unique_ptr<SnapshotStore> snapshots_;
-  const std::shared_ptr<runtime::SnapshotGate> gate_ = std::make_shared<runtime::SnapshotGate>();
+  const std::shared_ptr<SnapshotGate> gate_ = std::make_shared<SnapshotGate>();
   std::unique_ptr<hub::Replica> replica_;  // set once, by create()
-  runtime::RequestOptions request_options_;
+  RequestOptions request_options_;
   std::shared_ptr<char> answer_permit_;  // on a host, close() ends the calls of `answer` with it
   std::unique_ptr<Exchanges> exchanges_;
-  std::unique_ptr<runtime::FirstWait> first_wait_;  // null unless it is shortened
+  std::unique_ptr<FirstWait> first_wait_;  // null unless it is shortened
 
-  runtime::WaitingReads waiting_reads_;
+  WaitingReads waiting_reads_;
   bool notify_due_ = false;
   std::size_t pending_captures_ = 0;  // calls of async_capture() that the apply worker has not run
   Life life_ = Life::running;
@@ -207,9 +204,9 @@ class Node::Impl final : private hub::GroupPorts,
 
   mutable std::mutex status_mutex_;  // guards status_: written by the strand, read by any thread
   NodeStatus status_;
-  runtime::Observers observers_;
+  Observers observers_;
 
-  runtime::ApplyWorker apply_;  // last: its jobs use the others
+  ApplyWorker apply_;  // last: its jobs use the others
 };
 
-}  // namespace raftkit
+}  // namespace raftkit::runtime

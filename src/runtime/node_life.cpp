@@ -10,12 +10,12 @@
 #include "runtime/node_impl.hpp"
 #include "runtime/snapshot_room.hpp"
 
-namespace raftkit {
+namespace raftkit::runtime {
 
 namespace {
 
 /// An entry that is appended but cannot be sent would stop the group for good.
-void fit_to_transport(NodeOptions& options, runtime::Engine& engine, GroupId group) {
+void fit_to_transport(NodeOptions& options, Engine& engine, GroupId group) {
   constexpr std::size_t envelope_bytes = 1024;
   const std::size_t carried = engine.max_message_bytes();
   if (carried == 0) return;
@@ -40,11 +40,11 @@ void fit_to_transport(NodeOptions& options, runtime::Engine& engine, GroupId gro
 
 // --- starting
 
-Result<driver::Recovered> runtime::recover(Engine& engine,
-                                           GroupId group,
-                                           const Member& self,
-                                           GroupParts& parts,
-                                           const std::function<Result<void>()>& prepare_log) {
+Result<driver::Recovered> recover(Engine& engine,
+                                  GroupId group,
+                                  const Member& self,
+                                  GroupParts& parts,
+                                  const std::function<Result<void>()>& prepare_log) {
   const auto applied = base::no_throw(Errc::state_machine_failed,
                                       [&] { return parts.state_machine.applied_index(); });
   if (!applied) return applied.error();
@@ -63,17 +63,16 @@ Result<driver::Recovered> runtime::recover(Engine& engine,
   });
 }
 
-Result<std::shared_ptr<Node::Impl>> Node::Impl::create(
-    const std::shared_ptr<runtime::Engine>& engine,
-    GroupId group,
-    NodeOptions options,
-    runtime::GroupParts parts,
-    driver::Recovered recovered) {
+Result<std::shared_ptr<Group>> Group::create(const std::shared_ptr<Engine>& engine,
+                                             GroupId group,
+                                             NodeOptions options,
+                                             GroupParts parts,
+                                             driver::Recovered recovered) {
   const StateMachineKind kind = parts.kind;
   fit_to_transport(options, *engine, group);
-  auto node = std::make_shared<Impl>(engine, group, options, std::move(parts));
+  auto node = std::make_shared<Group>(engine, group, options, std::move(parts));
   auto replica =
-      engine->hub().add(group, runtime::driver_options(options, kind), std::move(recovered), *node);
+      engine->hub().add(group, driver_options(options, kind), std::move(recovered), *node);
   if (!replica) return std::move(replica).error();
   node->replica_ = *std::move(replica);
   node->publish_status();
@@ -81,21 +80,18 @@ Result<std::shared_ptr<Node::Impl>> Node::Impl::create(
   return node;
 }
 
-Node::Impl::Impl(std::shared_ptr<runtime::Engine> engine,
-                 GroupId group,
-                 NodeOptions& options,
-                 runtime::GroupParts parts)
+Group::Group(std::shared_ptr<Engine> engine, GroupId group, NodeOptions& options, GroupParts parts)
     : engine_(std::move(engine)),
       group_(group),
       max_command_bytes_(options.max_command_bytes),
       applies_on_strand_(options.apply_on_strand),
       is_witness_(options.self.is_witness),
       restores_by_copy_(parts.kind == StateMachineKind::on_disk &&
-                        (engine_->is_shared() || !runtime::takes_files_over(parts.state_machine))),
+                        (engine_->is_shared() || !takes_files_over(parts.state_machine))),
       log_(engine_->log_sink(), engine_->is_shared() ? std::optional(group) : std::nullopt),
       state_machine_(parts.state_machine),
       snapshots_(std::move(parts.snapshots)),
-      request_options_(runtime::take_request_options(options)),
+      request_options_(take_request_options(options)),
       apply_(engine_->apply_pool(),
              state_machine_,
              parts.kind,
@@ -112,22 +108,22 @@ Node::Impl::Impl(std::shared_ptr<runtime::Engine> engine,
   }
   // On a host, the voter with the highest rank campaigns at once.
   if (options.shorten_first_wait && !options.lease_reads && !engine_->is_shared())
-    first_wait_ = std::make_unique<runtime::FirstWait>();
+    first_wait_ = std::make_unique<FirstWait>();
 }
 
-void Node::Impl::start() {
+void Group::start() {
   replica_->start();
   if (first_wait_ != nullptr) first_wait_->on_start(driver());
 }
 
-void Node::Impl::shorten_first_wait(const PeerReport& report) {
+void Group::shorten_first_wait(const PeerReport& report) {
   if (first_wait_ != nullptr) first_wait_->on_peer(report, driver());
 }
 
 // --- stopping. What was taken is finished: the leadership first, then the disk, then the state
 // machine. The engine keeps this object until finish_stop(), so the steps can use `this`.
 
-void Node::Impl::stop(detail::Completion<error_code> done) {
+void Group::stop(detail::Completion<error_code> done) {
   in_strand([this, done = std::move(done)]() mutable {
     if (is_closed_) return done({});
     stop_done_.push_back(std::move(done));
@@ -135,18 +131,18 @@ void Node::Impl::stop(detail::Completion<error_code> done) {
   });
 }
 
-void Node::Impl::begin_stop() {
+void Group::begin_stop() {
   if (life_ != Life::running) return;
   life_ = Life::stopping;
   replica_->begin_stop([this] { in_strand([this] { drain_then_end(); }); });
 }
 
-void Node::Impl::drain_then_end() {
+void Group::drain_then_end() {
   if (life_ == Life::stopped) return;
   engine_->turn();
   // A failure may end the stop sooner, so these steps keep the object.
   engine_->after_writes([self = shared_from_this()]() mutable {
-    Impl& node = *self;
+    Group& node = *self;
     node.engine_->in_strand({std::move(self), [&node] {
                                if (node.life_ == Life::stopped) return;
                                node.engine_->turn();  // passes on what the writes have committed
@@ -156,7 +152,7 @@ void Node::Impl::drain_then_end() {
   });
 }
 
-void Node::Impl::failed(const Error& error) {
+void Group::failed(const Error& error) {
   if (engine_->is_shared() && error == Errc::removed) {  // Every move of a replica ends like this.
     log_.log(LogLevel::info, "replica_removed", "the group has removed this host's replica");
   } else if (!engine_->is_shared() || !engine_->hub().failure()) {
@@ -169,7 +165,7 @@ void Node::Impl::failed(const Error& error) {
   in_strand([this] { end_stop(); });
 }
 
-void Node::Impl::end_stop() {
+void Group::end_stop() {
   if (life_ == Life::stopped) return;
   life_ = Life::stopped;
   replica_->end_stop();
@@ -185,7 +181,7 @@ void Node::Impl::end_stop() {
 }
 
 /// Any thread.
-void Node::Impl::leave_hub() {
+void Group::leave_hub() {
   in_strand([this] {
     if (engine_->is_finished()) return;
     engine_->hub().remove(*replica_, [this](const Result<void>&) { drain_workers(); });
@@ -193,11 +189,11 @@ void Node::Impl::leave_hub() {
 }
 
 /// After a failure the workers may still be busy with the embedder's code.
-void Node::Impl::drain_workers() {
+void Group::drain_workers() {
   apply_.when_drained([this] {
     engine_->in_background([this] {
       gate_->close([this] {
-        runtime::Engine::Job last{shared_from_this(), [this] { finish_stop(); }};
+        Engine::Job last{shared_from_this(), [this] { finish_stop(); }};
         engine_->is_shared() ? engine_->in_strand(std::move(last))
                              : engine_->finish(std::move(last));
       });
@@ -205,7 +201,7 @@ void Node::Impl::drain_workers() {
   });
 }
 
-void Node::Impl::finish_stop() {
+void Group::finish_stop() {
   if (is_closed_) return;
   apply_.stop();
   if (engine_->is_shared()) {
@@ -220,7 +216,7 @@ void Node::Impl::finish_stop() {
 
 // --- destruction
 
-void Node::Impl::close() {
+void Group::close() {
   if (!engine_->is_shared()) return engine_->close();
   answer_permit_.reset();
   leave_state_machine();
@@ -228,7 +224,7 @@ void Node::Impl::close() {
   if (!is_closed_) in_strand([this] { end_stop(); });
 }
 
-void Node::Impl::end_abruptly() {
+void Group::end_abruptly() {
   life_ = Life::stopped;
   replica_->end_stop();
   if (exchanges_ != nullptr) exchanges_->requests.stop();
@@ -240,11 +236,11 @@ void Node::Impl::end_abruptly() {
     done({});
 }
 
-void Node::Impl::leave_state_machine() {
+void Group::leave_state_machine() {
   apply_.stop();
   const auto closed = std::make_shared<std::promise<void>>();
   gate_->close([closed] { closed->set_value(); });
   closed->get_future().wait();
 }
 
-}  // namespace raftkit
+}  // namespace raftkit::runtime

@@ -2,7 +2,7 @@
 #include "core/vote_tally.hpp"
 #include "runtime/node_impl.hpp"
 
-namespace raftkit {
+namespace raftkit::runtime {
 
 namespace {
 
@@ -76,7 +76,7 @@ struct LogEvent {
 
 }  // namespace
 
-void Node::Impl::observe(const Event& event) {
+void Group::observe(const Event& event) {
   const bool is_of_the_log = std::holds_alternative<event::LogFull>(event) ||
                              std::holds_alternative<event::LogHasRoom>(event);
   if (is_of_the_log && engine_->is_shared()) return;  // the engine logs it once for all groups
@@ -94,7 +94,7 @@ void Node::Impl::observe(const Event& event) {
   std::visit(LogEvent{log_}, event);
 }
 
-void Node::Impl::observe_stall(const driver::StallReport& report) {
+void Group::observe_stall(const driver::StallReport& report) {
   using Stage = driver::StallReport::Stage;
   const bool is_log = report.part == driver::StallReport::Part::log;
   const std::string part = is_log ? "the log's disk" : "the state machine";
@@ -120,7 +120,7 @@ void Node::Impl::observe_stall(const driver::StallReport& report) {
   }
 }
 
-void Node::Impl::log_reliance(const NodeStatus& now) {
+void Group::log_reliance(const NodeStatus& now) {
   // The loss of a site concerns all groups of a host at once, which the metric shows.
   const bool is_one_of_many = engine_->is_shared();
   if (now.relies_on_witness) {
@@ -135,7 +135,7 @@ void Node::Impl::log_reliance(const NodeStatus& now) {
   }
 }
 
-void Node::Impl::log_saved(const SnapshotMeta& snapshot, const Result<void>& outcome) {
+void Group::log_saved(const SnapshotMeta& snapshot, const Result<void>& outcome) {
   if (outcome) return;
   if (outcome.error() == Errc::not_supported) {
     if (!replica_->driver().is_snapshot_awaited()) return;
@@ -150,4 +150,4 @@ void Node::Impl::log_saved(const SnapshotMeta& snapshot, const Result<void>& out
            {{"index", to_string(snapshot.last.index)}, {"error", outcome.error().message()}});
 }
 
-}  // namespace raftkit
+}  // namespace raftkit::runtime

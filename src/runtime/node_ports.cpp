@@ -3,13 +3,13 @@
 #include "runtime/node_impl.hpp"
 #include "runtime/snapshot_room.hpp"
 
-namespace raftkit {
+namespace raftkit::runtime {
 
 using base::no_throw;
 
 // --- the log and the snapshot store
 
-void Node::Impl::fetch(const FetchRequest& request) {
+void Group::fetch(const FetchRequest& request) {
   engine_->in_background([this, request] {
     auto entries = no_throw(Errc::storage_failed, [&] {
       return engine_->log().read({group_, request.first, request.last, request.max_bytes});
@@ -20,7 +20,7 @@ void Node::Impl::fetch(const FetchRequest& request) {
   });
 }
 
-void Node::Impl::drop_snapshot(EntryId last) {
+void Group::drop_snapshot(EntryId last) {
   engine_->in_background([this, last] {
     const auto removed = no_throw(Errc::io_error, [&] { return snapshots_->remove(last); });
     if (!removed) {
@@ -34,17 +34,17 @@ void Node::Impl::drop_snapshot(EntryId last) {
 
 // --- the state machine
 
-void Node::Impl::apply(driver::ApplyBatch batch) {
+void Group::apply(driver::ApplyBatch batch) {
   applies_on_strand_ ? apply_.apply_here(std::move(batch)) : apply_.apply(std::move(batch));
 }
 
-void Node::Impl::on_applied(driver::ApplyBatch batch, Result<void> outcome) {
+void Group::on_applied(driver::ApplyBatch batch, Result<void> outcome) {
   in_strand([this, batch = std::move(batch), outcome = std::move(outcome)]() mutable {
     driver().applied(std::move(batch), outcome);
   });
 }
 
-void Node::Impl::restore(const SnapshotMeta& snapshot) {
+void Group::restore(const SnapshotMeta& snapshot) {
   log_.log(LogLevel::info,
            "snapshot_restore",
            "restoring the state machine from a snapshot",
@@ -52,17 +52,17 @@ void Node::Impl::restore(const SnapshotMeta& snapshot) {
   apply_.restore(snapshot);
 }
 
-void Node::Impl::on_restored(SnapshotMeta snapshot, Result<void> outcome) {
+void Group::on_restored(SnapshotMeta snapshot, Result<void> outcome) {
   in_strand([this, snapshot = std::move(snapshot), outcome = std::move(outcome)] {
     driver().restored(snapshot, outcome);
   });
 }
 
-void Node::Impl::save_snapshot(const SnapshotMeta& snapshot) {
+void Group::save_snapshot(const SnapshotMeta& snapshot) {
   apply_.save(snapshot);
 }
 
-void Node::Impl::on_saved(SnapshotMeta snapshot, Result<void> outcome) {
+void Group::on_saved(SnapshotMeta snapshot, Result<void> outcome) {
   in_strand([this, snapshot = std::move(snapshot), outcome = std::move(outcome)] {
     log_saved(snapshot, outcome);
     driver().snapshot_saved(snapshot, outcome);
@@ -71,11 +71,11 @@ void Node::Impl::on_saved(SnapshotMeta snapshot, Result<void> outcome) {
 
 // --- sending a snapshot
 
-void Node::Impl::send_snapshot(Envelope request, const SnapshotMeta& current) {
+void Group::send_snapshot(Envelope request, const SnapshotMeta& current) {
   apply_.capture(std::move(request), current);
 }
 
-void Node::Impl::on_captured(Envelope request, Result<std::unique_ptr<SnapshotSource>> source) {
+void Group::on_captured(Envelope request, Result<std::unique_ptr<SnapshotSource>> source) {
   auto guarded = no_throw(Errc::state_machine_failed, [&] {
     if (source) std::get<SnapshotRequest>(request.message).state_bytes = (*source)->state_bytes();
     return gate_->guard(std::move(source));
@@ -85,7 +85,7 @@ void Node::Impl::on_captured(Envelope request, Result<std::unique_ptr<SnapshotSo
   });
 }
 
-void Node::Impl::send_captured(Envelope request, Result<std::unique_ptr<SnapshotSource>> source) {
+void Group::send_captured(Envelope request, Result<std::unique_ptr<SnapshotSource>> source) {
   if (life_ == Life::stopped || !engine_->hub().begin_transfer(group_, request.to)) return;
   const std::string peer = to_string(hub::receiver_of(request));
   if (!source) {
@@ -115,8 +115,8 @@ void Node::Impl::send_captured(Envelope request, Result<std::unique_ptr<Snapshot
 
 // --- receiving a snapshot
 
-Result<std::unique_ptr<SnapshotSink>> Node::Impl::accept_snapshot(const Envelope& envelope,
-                                                                  std::shared_ptr<void> slot) {
+Result<std::unique_ptr<SnapshotSink>> Group::accept_snapshot(const Envelope& envelope,
+                                                             std::shared_ptr<void> slot) {
   const auto* request = std::get_if<SnapshotRequest>(&envelope.message);
   if (request == nullptr) return Errc::malformed;
   const NodeStatus now = status();
@@ -147,14 +147,14 @@ Result<std::unique_ptr<SnapshotSink>> Node::Impl::accept_snapshot(const Envelope
                         }});
   };
   const auto create = [&] {
-    return runtime::create_if_room(*snapshots_, *request, restores_by_copy_, on_no_space);
+    return create_if_room(*snapshots_, *request, restores_by_copy_, on_no_space);
   };
   return no_throw(Errc::io_error,
                   [&] { return gate_->guard(request->snapshot.last, create, std::move(slot)); });
 }
 
-bool Node::Impl::admit_snapshot(EntryId last) {
+bool Group::admit_snapshot(EntryId last) {
   return gate_->take_stored(last) || last.index <= status().commit;
 }
 
-}  // namespace raftkit
+}  // namespace raftkit::runtime

@@ -10,7 +10,7 @@
 #include "base/no_throw.hpp"
 #include "runtime/node_impl.hpp"
 
-namespace raftkit {
+namespace raftkit::runtime {
 
 namespace {
 
@@ -40,31 +40,13 @@ class PendingCapture {
 
 }  // namespace
 
-void Node::wait_applied(Index index,
-                        std::chrono::milliseconds timeout,
-                        detail::Completion<error_code, Index> done) {
-  impl_->wait_applied(index, timeout, std::move(done));
-}
-
-void Node::capture(CaptureCompletion done) {
-  impl_->capture(std::move(done));
-}
-
-void Node::snapshot(detail::Completion<error_code, Index> done) {
-  impl_->snapshot(std::move(done));
-}
-
-void Node::shrink_log() {
-  impl_->shrink_log();
-}
-
-void Node::Impl::shrink_log() {
+void Group::shrink_log() {
   as_request([this] { driver().free_disk(); });
 }
 
-void Node::Impl::wait_applied(Index index,
-                              std::chrono::milliseconds timeout,
-                              detail::Completion<error_code, Index> done) {
+void Group::wait_applied(Index index,
+                         std::chrono::milliseconds timeout,
+                         detail::Completion<error_code, Index> done) {
   if (timeout.count() < 0) return done(Errc::invalid_argument, {});
   const auto interval = engine_->options().heartbeat_interval;
   const auto ticks =
@@ -79,7 +61,7 @@ void Node::Impl::wait_applied(Index index,
   });
 }
 
-void Node::Impl::snapshot(detail::Completion<error_code, Index> done) {
+void Group::snapshot(detail::Completion<error_code, Index> done) {
   as_request([this, done = std::move(done)]() mutable {
     driver().request_snapshot([this, done = std::move(done)](error_code code, Index index) mutable {
       if (!code) publish_status();  // so that the caller sees the compacted log
@@ -88,7 +70,7 @@ void Node::Impl::snapshot(detail::Completion<error_code, Index> done) {
   });
 }
 
-void Node::Impl::capture(CaptureCompletion done) {
+void Group::capture(CaptureCompletion done) {
   if (is_witness_) return done(Errc::is_witness, nullptr);
   as_request([this, pending = std::make_shared<PendingCapture>(std::move(done))] {
     const auto meta = driver().state_to_capture();
@@ -103,7 +85,7 @@ void Node::Impl::capture(CaptureCompletion done) {
   });
 }
 
-Result<std::unique_ptr<SnapshotSource>> Node::Impl::capture_now(const SnapshotMeta& meta) {
+Result<std::unique_ptr<SnapshotSource>> Group::capture_now(const SnapshotMeta& meta) {
   auto source = base::no_throw(Errc::state_machine_failed, [&] {
     return base::not_null(
         Errc::state_machine_failed, "StateMachine::capture", state_machine_.capture(meta));
@@ -118,4 +100,4 @@ Result<std::unique_ptr<SnapshotSource>> Node::Impl::capture_now(const SnapshotMe
   return source;
 }
 
-}  // namespace raftkit
+}  // namespace raftkit::runtime

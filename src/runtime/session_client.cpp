@@ -46,7 +46,7 @@ class Session::Attempts : public std::enable_shared_from_this<Session::Attempts>
   /// Where requests go, and what they are stamped with.
   struct Way {
     Strand strand;
-    std::weak_ptr<Node::Impl> node;
+    std::weak_ptr<runtime::Group> node;
     std::shared_ptr<ClusterClock> clock;
     /// When the youngest attempt began that the session was used by for certain.
     std::shared_ptr<steady_clock::time_point> last_use;
