@@ -15,6 +15,7 @@
 
 #include "raftkit/result.hpp"
 
+#include "base/scheduler.hpp"
 #include "base/thread_name_linux.hpp"
 
 namespace raftkit::base {
@@ -30,8 +31,14 @@ class Worker {
   /// `name` is the thread name that `top -H`, debuggers and profilers show, at most 15 characters.
   /// As long as each job arrives within `spin` of the end of the previous one, the thread
   /// busy-waits for up to `spin` before it sleeps.
-  Worker(const char* name, Work work, std::chrono::microseconds spin = {})
-      : work_(std::move(work)), spin_(spin) {
+  /// With a `scheduler` there is no thread, and each call of `work` is a `task`.
+  Worker(const char* name,
+         Work work,
+         std::chrono::microseconds spin = {},
+         Scheduler* scheduler = nullptr,
+         Scheduler::Task task = {})
+      : work_(std::move(work)), spin_(spin), scheduler_(scheduler), task_(task) {
+    if (scheduler_ != nullptr) return;
     try {
       thread_ = std::thread([this] { run(); });
       set_thread_name(thread_, name);
@@ -40,11 +47,15 @@ class Worker {
     }
   }
   /// Creates a worker whose jobs are functions.
-  explicit Worker(const char* name)
-      : Worker(name, [](std::vector<Job>& jobs) {
-          for (Job& job : jobs)
-            std::exchange(job, nullptr)();
-        }) {}
+  explicit Worker(const char* name, Scheduler* scheduler = nullptr)
+      : Worker(name,
+               [](std::vector<Job>& jobs) {
+                 for (Job& job : jobs)
+                   std::exchange(job, nullptr)();
+               },
+               {},
+               scheduler,
+               {Scheduler::Task::Kind::background}) {}
   Worker(const Worker&) = delete;
   Worker& operator=(const Worker&) = delete;
   Worker(Worker&&) = delete;
@@ -62,7 +73,7 @@ class Worker {
       jobs_.push_back(std::move(job));
       is_due_ = true;
     }
-    wake_.notify_one();  // under the lock, the thread would wake up only to wait for that
+    notify();  // under the lock, the thread would wake up only to wait for that
   }
 
   /// Adds a job without waking the thread. The job waits for the next add() or wake().
@@ -76,7 +87,7 @@ class Worker {
       if (jobs_.empty()) return;
       is_due_ = true;
     }
-    wake_.notify_one();
+    notify();
   }
 
   /// Replaces `taken` with the jobs that are queued now, without waiting. Only `work` may call it.
@@ -100,6 +111,17 @@ class Worker {
 
  private:
   enum class State : std::uint8_t { running, finishing, stopped };
+
+  void notify() {
+    if (scheduler_ == nullptr) return wake_.notify_one();
+    if (!is_due_ || jobs_.empty() || std::exchange(is_working_, true)) return;
+    is_due_ = false;
+    scheduler_->run(task_, [this, taken = std::exchange(jobs_, {})]() mutable {
+      work_(taken);
+      is_working_ = false;
+      notify();
+    });
+  }
 
   void end(State how) {
     {
@@ -142,6 +164,8 @@ class Worker {
 
   Work work_;
   std::chrono::microseconds spin_;
+  Scheduler* scheduler_;
+  Scheduler::Task task_;
   bool are_jobs_frequent_ = false;  // used by the thread alone
   Result<void> started_;
   std::mutex mutex_;  // guards what follows

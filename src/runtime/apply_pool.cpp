@@ -8,6 +8,8 @@ namespace raftkit::runtime {
 
 namespace {
 
+using TaskKind = base::Scheduler::Task::Kind;
+
 bool is_restore(const ApplyPool::Job& job) {
   const auto* of_the_state = std::get_if<driver::ApplyQueue::Job>(&job);
   return of_the_state != nullptr &&
@@ -27,8 +29,13 @@ std::vector<ApplyPool::Job> take_batch(std::vector<ApplyPool::Job>& jobs) {
 
 }  // namespace
 
-ApplyPool::ApplyPool(std::size_t threads, std::chrono::microseconds spin)
-    : width_(threads), spin_(spin), max_restores_(std::max<std::size_t>(threads, 2) - 1) {
+ApplyPool::ApplyPool(std::size_t threads,
+                     std::chrono::microseconds spin,
+                     base::Scheduler* scheduler)
+    : width_(threads),
+      spin_(spin),
+      scheduler_(scheduler),
+      max_restores_(std::max<std::size_t>(threads, 2) - 1) {
   while (threads_.size() < threads)
     add_thread();
   add_writer();
@@ -36,8 +43,12 @@ ApplyPool::ApplyPool(std::size_t threads, std::chrono::microseconds spin)
 
 void ApplyPool::add_thread() {
   const std::size_t thread = threads_.size();
-  threads_.push_back(std::make_unique<Thread>(
-      "raftkit-apply", [this, thread](std::vector<Nudge>&) { serve(thread); }, spin_));
+  const auto work = [this, thread](std::vector<Nudge>&) {
+    std::unique_lock lock(mutex_);
+    is_waking_ = false;
+    serve(thread, std::move(lock));
+  };
+  threads_.push_back(std::make_unique<Thread>("raftkit-apply", work, spin_, scheduler_));
   if (threads_.back()->started()) idle_threads_.push_back(thread);
 }
 
@@ -119,27 +130,39 @@ ApplyPool::Lane* ApplyPool::take_next() {
   return nullptr;
 }
 
-void ApplyPool::serve(std::size_t thread) {
-  std::unique_lock lock(mutex_);
-  is_waking_ = false;
+void ApplyPool::serve(std::size_t thread, std::unique_lock<std::mutex> lock) {
   while (Lane* const lane = take_next()) {
     std::vector<Job> jobs = take_batch(lane->jobs_);
+    lane->state_ = Lane::State::running;
     lane->ticks_ = 0;
     lane->is_restoring_ = is_restore(jobs.front());
     if (lane->is_restoring_) ++restores_;
     running_.push_back(lane);
-    run(*lane, jobs, lock);
-    std::erase(running_, lane);
-    if (std::exchange(lane->is_restoring_, false)) --restores_;
-    if (std::exchange(lane->is_overdue_, false)) --overdue_;
+    if (scheduler_ != nullptr) {
+      const TaskKind kind = lane->is_restoring_ ? TaskKind::restore : TaskKind::apply;
+      return scheduler_->run({kind, lane->group_}, [=, this, jobs = std::move(jobs)]() mutable {
+        std::unique_lock again(mutex_);
+        run_taken(*lane, jobs, again);
+        serve(thread, std::move(again));
+      });
+    }
+    run_taken(*lane, jobs, lock);
   }
   idle_threads_.push_back(thread);
 }
 
+void ApplyPool::run_taken(Lane& lane, std::vector<Job>& jobs, std::unique_lock<std::mutex>& lock) {
+  run(lane, jobs, lock);
+  std::erase(running_, &lane);
+  if (std::exchange(lane.is_restoring_, false)) --restores_;
+  if (std::exchange(lane.is_overdue_, false)) --overdue_;
+}
+
 void ApplyPool::run(Lane& lane, std::vector<Job>& jobs, std::unique_lock<std::mutex>& lock) {
   lane.state_ = Lane::State::running;
+  const bool is_wanted = !lane.is_closed_;
   lock.unlock();
-  lane.work(jobs);
+  if (is_wanted) lane.work(jobs);
   jobs.clear();
   lock.lock();
   lane.state_ = lane.jobs_.empty() ? Lane::State::idle : Lane::State::ready;
@@ -149,8 +172,11 @@ void ApplyPool::run(Lane& lane, std::vector<Job>& jobs, std::unique_lock<std::mu
 
 void ApplyPool::add_writer() {
   const std::size_t writer = writers_.size();
-  writers_.push_back(std::make_unique<Thread>(
-      "raftkit-save", [this, writer](std::vector<Nudge>&) { serve_writes(writer); }));
+  const auto work = [this, writer](std::vector<Nudge>&) {
+    serve_writes(writer, std::unique_lock(mutex_));
+  };
+  writers_.push_back(
+      std::make_unique<Thread>("raftkit-save", work, std::chrono::microseconds(0), scheduler_));
   if (writers_.back()->started()) idle_writers_.push_back(writer);
 }
 
@@ -177,23 +203,35 @@ std::deque<ApplyPool::Write>::iterator ApplyPool::next_write() {
   });
 }
 
-void ApplyPool::serve_writes(std::size_t writer) {
-  std::unique_lock lock(mutex_);
+void ApplyPool::serve_writes(std::size_t writer, std::unique_lock<std::mutex> lock) {
   for (auto next = next_write(); next != waiting_writes_.end(); next = next_write()) {
     Write write = std::move(*next);
     waiting_writes_.erase(next);
     writing_.push_back(write.lane);
     write_ticks_ = 0;
-    const bool is_wanted = write.lane == nullptr || !write.lane->is_closed_;
-    lock.unlock();
-    if (is_wanted) write.job();
-    write.job = nullptr;  // it holds a state of the state machine, which close() must outlast
-    lock.lock();
-    std::erase(writing_, write.lane);
-    if (write.lane != nullptr) --write.lane->writes_;
-    lane_rests_.notify_all();
+    if (scheduler_ != nullptr) {
+      base::Scheduler::Task task{TaskKind::background};
+      if (write.lane != nullptr) task = {TaskKind::save, write.lane->group_};
+      return scheduler_->run(task, [this, writer, write = std::move(write)]() mutable {
+        std::unique_lock again(mutex_);
+        run_taken(write, again);
+        serve_writes(writer, std::move(again));
+      });
+    }
+    run_taken(write, lock);
   }
   idle_writers_.push_back(writer);
+}
+
+void ApplyPool::run_taken(Write& write, std::unique_lock<std::mutex>& lock) {
+  const bool is_wanted = write.lane == nullptr || !write.lane->is_closed_;
+  lock.unlock();
+  if (is_wanted) write.job();
+  write.job = nullptr;  // it holds a state of the state machine, which close() must outlast
+  lock.lock();
+  std::erase(writing_, write.lane);
+  if (write.lane != nullptr) --write.lane->writes_;
+  lane_rests_.notify_all();
 }
 
 void ApplyPool::after_writes(Lane& lane, std::function<void()> done) {
@@ -206,12 +244,18 @@ void ApplyPool::after_writes(Lane& lane, std::function<void()> done) {
 void ApplyPool::close(Lane& lane) {
   std::vector<Job> dropped;  // destroyed outside the lock: a job's destructor may answer a caller
   std::unique_lock lock(mutex_);
-  lane.is_closed_ = true;
+  const bool was_closed = std::exchange(lane.is_closed_, true);
   dropped = std::exchange(lane.jobs_, {});
   if (lane.state_ == Lane::State::ready) {
     std::erase(ready_, &lane);
     std::erase(waiting_restores_, &lane);
     lane.state_ = Lane::State::idle;
+  }
+  if (scheduler_ != nullptr) {
+    std::erase_if(waiting_writes_, [&lane](const Write& write) { return write.lane == &lane; });
+    lock.unlock();
+    if (!was_closed) scheduler_->join(lane.group_);
+    return;
   }
   lane_rests_.wait(lock, [&lane] { return lane.state_ == Lane::State::idle && lane.writes_ == 0; });
 }

@@ -34,7 +34,7 @@ class ApplyPool {
   /// Its data is guarded by the pool's mutex. It must be closed before it is destroyed.
   class Lane {
    public:
-    Lane() = default;
+    explicit Lane(GroupId group = {}) : group_(group) {}
     Lane(const Lane&) = delete;
     Lane(Lane&&) = delete;
     Lane& operator=(const Lane&) = delete;
@@ -47,6 +47,7 @@ class ApplyPool {
 
     virtual void work(std::vector<Job>& jobs) = 0;
 
+    GroupId group_;
     std::vector<Job> jobs_;
     std::size_t writes_ = 0;  // on the writer's thread, or queued for it
     State state_ = State::idle;
@@ -56,8 +57,10 @@ class ApplyPool {
     bool is_closed_ = false;
   };
 
-  /// `spin`: see base::Worker.
-  ApplyPool(std::size_t threads, std::chrono::microseconds spin);
+  /// base::Worker explains `spin` and `scheduler`.
+  ApplyPool(std::size_t threads,
+            std::chrono::microseconds spin,
+            base::Scheduler* scheduler = nullptr);
 
   /// Errors: overloaded: there is no thread to be had.
   [[nodiscard]] Result<void> started() const;
@@ -102,16 +105,19 @@ class ApplyPool {
   void wake_writer();
   /// Returns the oldest write whose lane has none running.
   [[nodiscard]] std::deque<Write>::iterator next_write();
-  void serve_writes(std::size_t writer);
+  void serve_writes(std::size_t writer, std::unique_lock<std::mutex> lock);
   void admit_restore();
-  void serve(std::size_t thread);
+  void serve(std::size_t thread, std::unique_lock<std::mutex> lock);
   [[nodiscard]] bool may_run_more() const { return running_.size() - overdue_ < width_; }
   [[nodiscard]] Lane* take_next();
   /// The caller holds `lock` before and afterwards.
   void run(Lane& lane, std::vector<Job>& jobs, std::unique_lock<std::mutex>& lock);
+  void run_taken(Lane& lane, std::vector<Job>& jobs, std::unique_lock<std::mutex>& lock);
+  void run_taken(Write& write, std::unique_lock<std::mutex>& lock);
 
   std::size_t width_;  // so many lanes run at a time, apart from the overdue ones
   std::chrono::microseconds spin_;
+  base::Scheduler* scheduler_;
   std::size_t max_restores_;
   std::mutex mutex_;  // guards the lanes and what follows, up to the workers
   std::condition_variable lane_rests_;

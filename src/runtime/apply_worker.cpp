@@ -24,8 +24,10 @@ ApplyWorker::ApplyWorker(ApplyPool& pool,
                          StateMachineKind kind,
                          SnapshotStore& snapshots,
                          MetricsSink& metrics,
-                         Reports& reports)
-    : pool_(pool),
+                         Reports& reports,
+                         GroupId group)
+    : Lane(group),
+      pool_(pool),
       state_machine_(state_machine),
       kind_(kind),
       steps_(state_machine, kind, snapshots),

@@ -43,7 +43,8 @@ class ApplyWorker final : private ApplyPool::Lane {
               StateMachineKind kind,
               SnapshotStore& snapshots,
               MetricsSink& metrics,
-              Reports& reports);
+              Reports& reports,
+              GroupId group = {});
   ApplyWorker(const ApplyWorker&) = delete;
   ApplyWorker(ApplyWorker&&) = delete;
   ApplyWorker& operator=(const ApplyWorker&) = delete;

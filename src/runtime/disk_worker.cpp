@@ -11,14 +11,16 @@ namespace raftkit::runtime {
 DiskWorker::DiskWorker(LogStorage& log,
                        MetricsSink& metrics,
                        Reports reports,
-                       std::chrono::microseconds spin,
-                       SharedLog* shared)
+                       DiskWorkerOptions options)
     : log_(log),
-      shared_(shared),
+      shared_(options.shared),
       metrics_(metrics),
       reports_(std::move(reports)),
-      worker_(
-          "raftkit-disk", [this](std::vector<Job>& jobs) { work(jobs); }, spin) {}
+      worker_("raftkit-disk",
+              [this](std::vector<Job>& jobs) { work(jobs); },
+              options.spin,
+              options.scheduler,
+              {base::Scheduler::Task::Kind::log}) {}
 
 void DiskWorker::work(std::vector<Job>& jobs) {
   using LogJob = driver::DiskQueue::Job;

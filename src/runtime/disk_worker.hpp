@@ -16,6 +16,12 @@
 
 namespace raftkit::runtime {
 
+struct DiskWorkerOptions {
+  std::chrono::microseconds spin = {};  ///< see base::Worker
+  SharedLog* shared = nullptr;          ///< the log, if several groups write to it
+  base::Scheduler* scheduler = nullptr;
+};
+
 /// Carries out a driver::DiskQueue, which says what happens to writes that gather, that find no
 /// room, or that fail. Thread-safe.
 class DiskWorker final : private driver::DiskPorts {
@@ -31,12 +37,10 @@ class DiskWorker final : private driver::DiskPorts {
     std::function<void(hub::UpkeepReport)> kept_up = {};
   };
 
-  /// `spin`: see base::Worker. `shared` is `log` if several groups write to it, and else null.
   DiskWorker(LogStorage& log,
              MetricsSink& metrics,
              Reports reports,
-             std::chrono::microseconds spin = {},
-             SharedLog* shared = nullptr);
+             DiskWorkerOptions options = {});
 
   /// Errors: overloaded: there is no thread to be had.
   [[nodiscard]] const Result<void>& started() const { return worker_.started(); }

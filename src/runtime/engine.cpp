@@ -28,20 +28,19 @@ hub::StoredLog stored_in(SharedLog* log) {
 Engine::Engine(boost::asio::any_io_executor executor, EngineOptions options, EngineParts parts)
     : options_(std::move(options)),
       executor_(std::move(executor)),
-      strand_(boost::asio::make_strand(executor_)),
+      loop_(executor_, parts.system),
+      tracer_(parts.tracer),
       log_sink_(parts.log_sink ? std::move(parts.log_sink) : null_log_sink()),
       metrics_(guard_metrics(std::move(parts.metrics))),
       log_(std::move(parts.log)),
       shared_log_(is_shared() ? dynamic_cast<SharedLog*>(log_.get()) : nullptr),
-      transport_(parts.transport(strand_)),
+      transport_(parts.transport(strand())),
       request_transport_(dynamic_cast<RequestTransport*>(transport_.get())),
       group_transport_(is_shared() ? dynamic_cast<GroupTransport*>(transport_.get()) : nullptr),
       hub_(options_.hub, stored_in(shared_log_), *this, *metrics_),
-      disk_(*log_, *metrics_, disk_reports(), options_.worker_spin, shared_log_),
-      apply_pool_(options_.apply_threads, options_.worker_spin),
-      tick_timer_(strand_),
-      alarm_timer_(strand_),
-      turn_timer_(strand_) {}
+      disk_(*log_, *metrics_, disk_reports(), {options_.worker_spin, shared_log_, parts.system}),
+      apply_pool_(options_.apply_threads, options_.worker_spin, parts.system),
+      background_("raftkit-fetch", parts.system) {}
 
 // --- life
 
@@ -67,10 +66,10 @@ Result<void> Engine::listen(Job first) {
   if (group_transport_ != nullptr) group_transport_->set_group_handler(*this);
   transport_->set_metrics(metrics_);
   if (auto listening = transport_->start(*this, options_.identity); !listening) return listening;
-  boost::asio::post(strand_, [self = shared_from_this(), first = std::move(first)]() mutable {
+  loop_.post([self = shared_from_this(), first = std::move(first)]() mutable {
     if (self->life_ != Life::running) return;  // closed before the executor ran
     first.work();
-    self->next_tick_ = std::chrono::steady_clock::now();
+    self->next_tick_ = self->loop_.now();
     self->arm_tick();
     self->turn();  // the first request must find the peers in the transport
   });
@@ -92,7 +91,7 @@ void Engine::disconnect(std::function<void()> done) {
 /// The caller that waits for `last` may destroy everything, so neither the transport nor a turn may
 /// be on its stack.
 void Engine::finish(Job last) {
-  boost::asio::post(strand_, [self = shared_from_this(), last = std::move(last)]() mutable {
+  loop_.post([self = shared_from_this(), last = std::move(last)]() mutable {
     if (self->is_finished()) return;
     self->life_ = Life::finished;
     self->ending_.reset();
@@ -158,15 +157,14 @@ std::vector<std::shared_ptr<Group>> Engine::groups() const {
 void Engine::arm_tick() {
   next_tick_ += options_.heartbeat_interval;
   const std::chrono::steady_clock::duration pause = options_.heartbeat_interval;
-  tick_timer_.expires_at(std::max(next_tick_, std::chrono::steady_clock::now() + pause / 4));
-  tick_timer_.async_wait([weak = weak_from_this()](error_code code) {
+  tick_timer_.wait_until(std::max(next_tick_, loop_.now() + pause / 4), [weak = weak_from_this()] {
     const auto self = weak.lock();
-    if (!code && self != nullptr && self->life_ == Life::running) self->on_tick();
+    if (self != nullptr && self->life_ == Life::running) self->on_tick();
   });
 }
 
 void Engine::on_tick() {
-  const auto now = std::chrono::steady_clock::now();
+  const auto now = loop_.now();
   // A process that was stopped for a while has missed ticks, not lived through them: catching up in
   // a burst would let it time out, or campaign, before it has read a single waiting message.
   if (now - next_tick_ > options_.heartbeat_interval) {
@@ -175,6 +173,7 @@ void Engine::on_tick() {
         "slow_loop", "work on the event loop that sends heartbeats", now - next_tick_);
     next_tick_ = now;
   }
+  if (tracer_ != nullptr) tracer_->before_tick();
   hub_.tick();
   apply_pool_.tick(options_.hub.election_timeout_ticks);
   std::erase_if(asking_, [this](GroupId group) {
@@ -189,7 +188,7 @@ void Engine::on_tick() {
 
 void Engine::in_strand(Job job) {
   inbox_.add(std::move(job), [this](auto burst) {
-    boost::asio::post(strand_, [self = shared_from_this(), burst = std::move(burst)] {
+    loop_.post([self = shared_from_this(), burst = std::move(burst)] {
       std::size_t count = 0;
       for (Job& each : self->inbox_.take(burst)) {
         each.replica == nullptr ? each.work() : each.replica->request(std::move(each.work));
@@ -206,7 +205,7 @@ void Engine::schedule_turn() {
 }
 
 void Engine::post_turn(unsigned delays) {
-  boost::asio::post(strand_, [self = shared_from_this(), delays] {
+  loop_.post([self = shared_from_this(), delays] {
     if (delays > 0) return self->post_turn(delays - 1);
     self->is_turn_scheduled_ = false;
     self->turn();
@@ -215,10 +214,9 @@ void Engine::post_turn(unsigned delays) {
 
 void Engine::turn_soon() {
   if (life_ != Life::running || std::exchange(is_turn_timed_, true)) return;
-  turn_timer_.expires_after(std::chrono::milliseconds(5));
-  turn_timer_.async_wait([weak = weak_from_this()](error_code code) {
+  turn_timer_.wait_until(loop_.now() + std::chrono::milliseconds(5), [weak = weak_from_this()] {
     const auto self = weak.lock();
-    if (code || self == nullptr) return;
+    if (self == nullptr) return;
     self->is_turn_timed_ = false;
     self->turn();
   });
@@ -226,7 +224,9 @@ void Engine::turn_soon() {
 
 void Engine::turn() {
   if (is_finished()) return;
+  const std::size_t awake = hub_.awake_groups();
   if (hub_.turn()) schedule_turn();
+  if (tracer_ != nullptr) tracer_->after_turn(awake);
   if (apply_pool_.wake()) turn_soon();
   if (!std::exchange(has_ticked_, false) || life_ != Life::running) return;
   if (listener_ != nullptr) listener_->on_tick();

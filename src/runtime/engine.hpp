@@ -23,7 +23,9 @@
 #include "runtime/apply_pool.hpp"
 #include "runtime/asio.hpp"
 #include "runtime/disk_worker.hpp"
+#include "runtime/event_loop.hpp"
 #include "runtime/inbox.hpp"
+#include "runtime/tracer.hpp"
 
 namespace raftkit::runtime {
 
@@ -38,10 +40,13 @@ struct EngineOptions {
 };
 
 struct EngineParts {
-  std::unique_ptr<LogStorage> log;  ///< a SharedLog if the hub is shared
+  std::shared_ptr<LogStorage> log;  ///< a SharedLog if the hub is shared
   TransportFactory transport;
   std::shared_ptr<LogSink> log_sink;     ///< may be null
   std::shared_ptr<MetricsSink> metrics;  ///< may be null
+  // Both are set only in a simulation.
+  SimulatedSystem* system = nullptr;
+  EngineTracer* tracer = nullptr;
 };
 
 /// What a Host learns from its engine, on the strand.
@@ -132,7 +137,11 @@ class Engine final : private hub::HostPorts,
   [[nodiscard]] bool is_finished() const { return life_ == Life::finished; }
   [[nodiscard]] const EngineOptions& options() const { return options_; }
   [[nodiscard]] const boost::asio::any_io_executor& executor() const { return executor_; }
-  [[nodiscard]] boost::asio::any_io_executor strand() const { return strand_; }
+  [[nodiscard]] boost::asio::any_io_executor strand() const { return loop_.strand(); }
+  [[nodiscard]] std::uint64_t draw_number() const { return loop_.draw_number(); }
+  [[nodiscard]] GroupTracer* tracer_of(GroupId group) const {
+    return tracer_ == nullptr ? nullptr : &tracer_->tracer_of(group);
+  }
   [[nodiscard]] hub::Hub& hub() { return hub_; }
   [[nodiscard]] LogStorage& log() { return *log_; }
   [[nodiscard]] LogSink& log_sink() const { return *log_sink_; }
@@ -153,7 +162,7 @@ class Engine final : private hub::HostPorts,
   void queue_notices(NodeId host, Bytes notices) override;
   [[nodiscard]] std::size_t queued_bytes(NodeId host) const override;
   void report_when_drained(NodeId host) override;
-  void write(PersistBatch batch) override { disk_.write_later(std::move(batch)); }
+  void write(PersistBatch batch) override;
   void wake_disk() override { disk_.wake(); }
   void compact(const SnapshotMeta& snapshot, Index keep_from) override;
   void try_held() override { disk_.try_held(); }
@@ -195,11 +204,12 @@ class Engine final : private hub::HostPorts,
 
   const EngineOptions options_;
   const boost::asio::any_io_executor executor_;
-  boost::asio::strand<boost::asio::any_io_executor> strand_;
+  EventLoop loop_;
+  EngineTracer* tracer_;
   Inbox<Job> inbox_;
   std::shared_ptr<LogSink> log_sink_;
   std::shared_ptr<MetricsSink> metrics_;
-  std::unique_ptr<LogStorage> log_;
+  std::shared_ptr<LogStorage> log_;
   SharedLog* shared_log_;  // null unless the hub is shared
   std::unique_ptr<Transport> transport_;
   RequestTransport* request_transport_;  // null if the transport carries no requests
@@ -209,13 +219,13 @@ class Engine final : private hub::HostPorts,
 
   DiskWorker disk_;
   ApplyPool apply_pool_;
-  base::FunctionWorker background_{"raftkit-fetch"};
+  base::FunctionWorker background_;
 
   SlownessLog slow_loop_{log_sink_, options_.heartbeat_interval};
-  boost::asio::steady_timer tick_timer_;
+  EventLoop::Timer tick_timer_{loop_};
   std::chrono::steady_clock::time_point next_tick_;
-  boost::asio::steady_timer alarm_timer_;
-  boost::asio::steady_timer turn_timer_;
+  EventLoop::Timer alarm_timer_{loop_};
+  EventLoop::Timer turn_timer_{loop_};
   bool is_turn_timed_ = false;
   bool is_turn_scheduled_ = false;
   bool has_ticked_ = false;  // the next turn arms the timer again

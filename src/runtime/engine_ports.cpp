@@ -2,7 +2,6 @@
 #include <utility>
 
 #include "base/no_throw.hpp"
-#include "runtime/boot_clock.hpp"
 #include "runtime/engine.hpp"
 
 namespace raftkit::runtime {
@@ -55,11 +54,17 @@ void Engine::send_snapshot(Envelope request,
 
 // --- the disk
 
+void Engine::write(PersistBatch batch) {
+  if (GroupTracer* tracer = tracer_of(batch.group)) tracer->on_write(batch);
+  disk_.write_later(std::move(batch));
+}
+
 void Engine::compact(const SnapshotMeta& snapshot, Index keep_from) {
   disk_.compact(snapshot, keep_from);
 }
 
 void Engine::keep_up(hub::Upkeep upkeep) {
+  if (tracer_ != nullptr) tracer_->on_maintenance(upkeep);
   // A host disconnects after its last group, and then only waits for the disk to become idle.
   if (!is_shared() || life_ == Life::running) disk_.keep_up(std::move(upkeep));
 }
@@ -106,18 +111,18 @@ void Engine::failed(const Error& error) {
 // --- time
 
 std::uint64_t Engine::now() const {
-  return boot_clock_nanoseconds();
+  return loop_.boot_nanoseconds();
 }
 
 void Engine::set_alarm(std::uint32_t milliseconds) {
   if (life_ != Life::running) return;
-  alarm_timer_.expires_after(std::chrono::milliseconds(milliseconds));
-  alarm_timer_.async_wait([weak = weak_from_this()](error_code code) {
-    const auto self = weak.lock();
-    if (code || self == nullptr || self->life_ != Life::running) return;
-    self->hub_.alarm();
-    self->schedule_turn();
-  });
+  alarm_timer_.wait_until(loop_.now() + std::chrono::milliseconds(milliseconds),
+                          [weak = weak_from_this()] {
+                            const auto self = weak.lock();
+                            if (self == nullptr || self->life_ != Life::running) return;
+                            self->hub_.alarm();
+                            self->schedule_turn();
+                          });
 }
 
 }  // namespace raftkit::runtime

@@ -278,7 +278,7 @@ void Group::add_member(Member member, detail::Completion<error_code, NodeId> don
              "or async_add_witness()");
     return done(make_error_code(Errc::invalid_argument), {});
   }
-  const NodeId id{draw_number() | 1U};
+  const NodeId id{engine_->draw_number() | 1U};
   member.id = id;
   const auto operation =
       member.is_witness ? MemberOperation::make_witness : MemberOperation::make_learner;
@@ -317,6 +317,16 @@ Subscription Group::subscribe(boost::asio::any_io_executor on,
 NodeStatus Group::status() const {
   const std::lock_guard lock(status_mutex_);
   return status_;
+}
+
+void Group::status_changed() {
+  if (tracer_ != nullptr) tracer_->on_status_changed();
+  notify_due_ = true;
+}
+
+void Group::flushed() {
+  if (tracer_ != nullptr) tracer_->on_flushed();
+  publish_status();
 }
 
 void Group::publish_status() {

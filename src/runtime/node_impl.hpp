@@ -104,6 +104,8 @@ class Group final : private hub::GroupPorts,
   /// The Node is destroyed. The state machine is not in use afterwards. Not from a worker.
   void close();
 
+  [[nodiscard]] hub::Replica& replica() const { return *replica_; }
+
   // node_life.cpp
   void start();
   void begin_stop();
@@ -146,8 +148,8 @@ class Group final : private hub::GroupPorts,
   void drop_snapshot(EntryId last) override;
   void observe(const Event& event) override;
   void observe_stall(const driver::StallReport& report) override;
-  void status_changed() override { notify_due_ = true; }
-  void flushed() override { publish_status(); }
+  void status_changed() override;
+  void flushed() override;
   void failed(const Error& error) override;
 
   // ApplyWorker::Reports
@@ -180,6 +182,7 @@ class Group final : private hub::GroupPorts,
 
   const std::shared_ptr<Engine> engine_;
   const GroupId group_;
+  GroupTracer* const tracer_ = engine_->tracer_of(group_);  // null outside a simulation
   const std::size_t max_command_bytes_;
   const bool applies_on_strand_;
   const bool is_witness_;

@@ -71,8 +71,9 @@ Result<std::shared_ptr<Group>> Group::create(const std::shared_ptr<Engine>& engi
   const StateMachineKind kind = parts.kind;
   fit_to_transport(options, *engine, group);
   auto node = std::make_shared<Group>(engine, group, options, std::move(parts));
-  auto replica =
-      engine->hub().add(group, driver_options(options, kind), std::move(recovered), *node);
+  if (node->tracer_ != nullptr) node->tracer_->on_recovered(*node, recovered);
+  const auto given = driver_options(options, kind, engine->draw_number());
+  auto replica = engine->hub().add(group, given, std::move(recovered), *node);
   if (!replica) return std::move(replica).error();
   node->replica_ = *std::move(replica);
   node->publish_status();
@@ -97,7 +98,8 @@ Group::Group(std::shared_ptr<Engine> engine, GroupId group, NodeOptions& options
              parts.kind,
              *snapshots_,
              engine_->metrics(),
-             *this) {
+             *this,
+             group) {
   if (engine_->is_shared() && request_options_.answer) {
     answer_permit_ = std::make_shared<char>();
     request_options_.answer = [permit = std::weak_ptr(answer_permit_),
@@ -153,6 +155,7 @@ void Group::drain_then_end() {
 }
 
 void Group::failed(const Error& error) {
+  if (tracer_ != nullptr) tracer_->on_failed(error);
   if (engine_->is_shared() && error == Errc::removed) {  // Every move of a replica ends like this.
     log_.log(LogLevel::info, "replica_removed", "the group has removed this host's replica");
   } else if (!engine_->is_shared() || !engine_->hub().failure()) {

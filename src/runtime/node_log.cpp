@@ -77,6 +77,7 @@ struct LogEvent {
 }  // namespace
 
 void Group::observe(const Event& event) {
+  if (tracer_ != nullptr) tracer_->on_event(event);
   const bool is_of_the_log = std::holds_alternative<event::LogFull>(event) ||
                              std::holds_alternative<event::LogHasRoom>(event);
   if (is_of_the_log && engine_->is_shared()) return;  // the engine logs it once for all groups
@@ -95,6 +96,7 @@ void Group::observe(const Event& event) {
 }
 
 void Group::observe_stall(const driver::StallReport& report) {
+  if (tracer_ != nullptr) tracer_->on_stall(report);
   using Stage = driver::StallReport::Stage;
   const bool is_log = report.part == driver::StallReport::Part::log;
   const std::string part = is_log ? "the log's disk" : "the state machine";

@@ -125,7 +125,9 @@ RequestOptions take_request_options(NodeOptions& given) {
           .answer = std::exchange(given.answer, nullptr)};
 }
 
-driver::DriverOptions driver_options(const NodeOptions& given, StateMachineKind kind) {
+driver::DriverOptions driver_options(const NodeOptions& given,
+                                     StateMachineKind kind,
+                                     std::uint64_t incarnation) {
   const auto ticks = [&](milliseconds time) {
     constexpr auto kMost = std::numeric_limits<std::uint32_t>::max();
     return static_cast<std::uint32_t>(
@@ -161,8 +163,7 @@ driver::DriverOptions driver_options(const NodeOptions& given, StateMachineKind 
   options.raft.entry_memory_bytes = kEntryMemoryBytes;
   options.self = given.self;
   options.kind = kind;
-  options.incarnation =
-      draw_number();  // even with a fixed seed: a restarted node is not its predecessor
+  options.incarnation = incarnation;
   options.request_timeout_ticks = std::max(1U, ticks(request_timeout));
   options.stall_timeout_ticks =
       ticks(given.stall_timeout > milliseconds(0)

@@ -39,6 +39,7 @@ void Group::apply(driver::ApplyBatch batch) {
 }
 
 void Group::on_applied(driver::ApplyBatch batch, Result<void> outcome) {
+  if (tracer_ != nullptr && outcome) tracer_->on_applied(batch);
   in_strand([this, batch = std::move(batch), outcome = std::move(outcome)]() mutable {
     driver().applied(std::move(batch), outcome);
   });
@@ -53,6 +54,7 @@ void Group::restore(const SnapshotMeta& snapshot) {
 }
 
 void Group::on_restored(SnapshotMeta snapshot, Result<void> outcome) {
+  if (tracer_ != nullptr && outcome) tracer_->on_restored(snapshot);
   in_strand([this, snapshot = std::move(snapshot), outcome = std::move(outcome)] {
     driver().restored(snapshot, outcome);
   });
@@ -63,6 +65,7 @@ void Group::save_snapshot(const SnapshotMeta& snapshot) {
 }
 
 void Group::on_saved(SnapshotMeta snapshot, Result<void> outcome) {
+  if (tracer_ != nullptr) tracer_->on_saved(snapshot, outcome);
   in_strand([this, snapshot = std::move(snapshot), outcome = std::move(outcome)] {
     log_saved(snapshot, outcome);
     driver().snapshot_saved(snapshot, outcome);

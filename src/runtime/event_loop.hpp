@@ -1,0 +1,91 @@
+// An engine's strand, timers, clocks and random numbers: those of the system, or of a simulation.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+#include "base/scheduler.hpp"
+#include "runtime/asio.hpp"
+#include "runtime/boot_clock.hpp"
+#include "runtime/driver_options.hpp"
+
+namespace raftkit::runtime {
+
+/// Stands in for the operating system. Owner: the simulation.
+class SimulatedSystem : public base::Scheduler {
+ public:
+  /// Handlers run in the order of these calls.
+  virtual void post(base::UniqueFunction<void()> handler) = 0;
+  virtual void post_at(std::chrono::nanoseconds time, base::UniqueFunction<void()> handler) = 0;
+  [[nodiscard]] virtual std::chrono::nanoseconds now() const = 0;
+  [[nodiscard]] virtual std::uint64_t draw_number() = 0;
+};
+
+/// Whatever the runtime decides must depend on the system only through this class and through
+/// base::Worker. Otherwise a seed would not repeat its simulation. Thread-safe.
+class EventLoop {
+ public:
+  using Time = std::chrono::steady_clock::time_point;
+
+  /// Owner: the strand.
+  class Timer {
+   public:
+    explicit Timer(const EventLoop& loop) : system_(loop.system_) {
+      if (system_ == nullptr) real_.emplace(loop.strand_);
+    }
+
+    /// Replaces the previous wait, whose handler may still run if it was due already.
+    template <class Handler>
+    void wait_until(Time time, Handler handler) {
+      if (system_ != nullptr) {
+        return system_->post_at(time.time_since_epoch(), [this, handler, wait = ++waits_] {
+          if (wait == waits_) handler();
+        });
+      }
+      real_->expires_at(time);
+      real_->async_wait([handler = std::move(handler)](error_code code) {
+        if (!code) handler();
+      });
+    }
+
+    void cancel() {
+      ++waits_;
+      if (real_) real_->cancel();
+    }
+
+   private:
+    SimulatedSystem* system_;
+    std::optional<boost::asio::steady_timer> real_;
+    std::uint64_t waits_ = 0;
+  };
+
+  /// `system` is null outside a simulation.
+  EventLoop(const boost::asio::any_io_executor& executor, SimulatedSystem* system)
+      : strand_(boost::asio::make_strand(executor)), system_(system) {}
+
+  template <class Handler>
+  void post(Handler handler) const {
+    if (system_ != nullptr) return system_->post(std::move(handler));
+    boost::asio::post(strand_, std::move(handler));
+  }
+
+  [[nodiscard]] boost::asio::any_io_executor strand() const { return strand_; }
+  [[nodiscard]] Time now() const {
+    return system_ != nullptr ? Time(system_->now()) : Time::clock::now();
+  }
+  [[nodiscard]] std::uint64_t boot_nanoseconds() const {
+    return system_ != nullptr ? static_cast<std::uint64_t>(system_->now().count())
+                              : boot_clock_nanoseconds();
+  }
+  [[nodiscard]] std::uint64_t draw_number() const {
+    return system_ != nullptr ? system_->draw_number() : runtime::draw_number();
+  }
+
+ private:
+  boost::asio::strand<boost::asio::any_io_executor> strand_;
+  SimulatedSystem* system_;
+};
+
+}  // namespace raftkit::runtime
