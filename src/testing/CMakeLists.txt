@@ -13,13 +13,18 @@ raftkit_layer(testing
           disk/disk_image.cpp disk/memory_disk.cpp
           history/history.cpp history/history_check.cpp history/history_page.cpp history/linearizability.cpp
           history/list_machine.cpp
-          simulation/fault_plan.cpp simulation/scenario.cpp simulation/shrink.cpp simulation/sim_checks.cpp
-          simulation/sim_clients.cpp simulation/sim_cluster.cpp simulation/sim_faults.cpp simulation/sim_files.cpp
-          simulation/sim_history.cpp simulation/sim_hung_leader.cpp simulation/sim_impostors.cpp simulation/sim_limits.cpp simulation/sim_log.cpp
-          simulation/sim_marks.cpp simulation/sim_network.cpp simulation/sim_node.cpp simulation/sim_session_clients.cpp
-          simulation/sim_transfer.cpp simulation/sim_transport.cpp simulation/sim_workers.cpp simulation/simulation.cpp
-          simulation/sim_backup.cpp simulation/sim_embedder.cpp simulation/sim_member_files.cpp simulation/sim_states.cpp
-  PUBLIC raftkit::driver raftkit::sessions raftkit::transport Threads::Threads
+          simulation/fault_plan.cpp simulation/scenario.cpp simulation/shrink.cpp simulation/sim_backup.cpp
+          simulation/sim_checks.cpp simulation/sim_clients.cpp simulation/sim_cluster.cpp simulation/sim_faults.cpp
+          simulation/sim_faults_groups.cpp simulation/sim_faults_hosts.cpp simulation/sim_faults_network.cpp
+          simulation/sim_files.cpp simulation/sim_history.cpp simulation/sim_host.cpp simulation/sim_limits.cpp
+          simulation/sim_log.cpp simulation/sim_log_faults.cpp simulation/sim_marks.cpp simulation/sim_member_files.cpp
+          simulation/sim_network.cpp simulation/sim_operator.cpp simulation/sim_operator_changes.cpp
+          simulation/sim_progress.cpp simulation/sim_recovery.cpp simulation/sim_replica.cpp
+          simulation/sim_replica_checks.cpp simulation/sim_rest.cpp simulation/sim_session_clients.cpp
+          simulation/sim_settings.cpp simulation/sim_states.cpp simulation/sim_system.cpp simulation/sim_traffic.cpp
+          simulation/sim_transfer.cpp simulation/sim_transport.cpp simulation/sim_world.cpp simulation/simulation.cpp
+          simulation/witness_checks.cpp
+  PUBLIC raftkit::runtime raftkit::transport Threads::Threads
   PRIVATE raftkit::storage raftkit::wire)
 target_include_directories(raftkit_testing PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
 raftkit_private_names(history/history_page.cpp or_null)

@@ -31,26 +31,16 @@ if(RAFTKIT_SANITIZE)
   set_tests_properties(property/plans PROPERTIES ENVIRONMENT RC_PARAMS=max_success=100)
 endif()
 
-# The simulation of hosts with many groups. Only raftkit-sim uses it, so it is not part of raftkit::testing.
-set(host_sources group_clients.cpp group_faults.cpp host_disk.cpp host_faults.cpp host_goals.cpp host_settings.cpp
-                 host_simulation.cpp network_faults.cpp placement.cpp sim_host.cpp sim_host_disk.cpp
-                 sim_host_network.cpp sim_replica.cpp site_faults.cpp site_loss.cpp witness_checks.cpp)
-list(TRANSFORM host_sources PREPEND ${PROJECT_SOURCE_DIR}/src/testing/hosts/)
-add_library(raftkit_host_simulation STATIC ${host_sources})
-target_include_directories(raftkit_host_simulation PRIVATE ${PROJECT_SOURCE_DIR}/src)
-target_link_libraries(raftkit_host_simulation PUBLIC raftkit::testing PRIVATE raftkit::hub raftkit::storage raftkit_warnings)
-target_compile_options(raftkit_host_simulation PRIVATE ${RAFTKIT_BUSY_TEST_OPTIONS})
-
 # Whole clusters under faults, from the seed of the run. To replay: raftkit-sim --help.
-add_library(raftkit_sim_main OBJECT raftkit_sim.cpp host_runs.cpp)
+add_library(raftkit_sim_main OBJECT raftkit_sim.cpp)
 target_include_directories(raftkit_sim_main PRIVATE ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(raftkit_sim_main PRIVATE raftkit::testing raftkit_warnings)
 target_compile_options(raftkit_sim_main PRIVATE ${RAFTKIT_BUSY_TEST_OPTIONS})
 if(NOT RAFTKIT_BUSY_TEST_OPTIONS)
-  raftkit_test_code(property_cores raftkit_host_simulation raftkit_sim_main)
+  raftkit_test_code(property_cores raftkit_sim_main)
 endif()
 add_executable(raftkit-sim $<TARGET_OBJECTS:raftkit_sim_main>)
-target_link_libraries(raftkit-sim PRIVATE raftkit_host_simulation raftkit_warnings)
+target_link_libraries(raftkit-sim PRIVATE raftkit::testing raftkit_warnings)
 raftkit_test(property/simulation COMMAND $<TARGET_FILE:raftkit-sim> --first {seed} --seeds ${simulation_seeds} --jobs 2)
 
 # Hosts with several groups.
@@ -124,7 +114,7 @@ function(wrong_simulator name mutant property)
   target_link_libraries(raftkit_core_wrong_${name} PRIVATE raftkit::base)
   add_executable(raftkit-sim-wrong-${name}
     $<TARGET_OBJECTS:raftkit_sim_main> $<TARGET_OBJECTS:raftkit_core_wrong_${name}>)
-  target_link_libraries(raftkit-sim-wrong-${name} PRIVATE raftkit_host_simulation raftkit_warnings)
+  target_link_libraries(raftkit-sim-wrong-${name} PRIVATE raftkit::testing raftkit_warnings)
   raftkit_test(property/simulation_notices_${name}
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation_notices.sh $<TARGET_FILE:raftkit-sim-wrong-${name}> ${property})
   raftkit_busy_tests(property/simulation_notices_${name})

@@ -119,7 +119,7 @@
 
 #include "raftkit/testing/scenario.hpp"
 
-#include "host_runs.hpp"
+#include "base/random.hpp"
 #include "testing/history/history_page.hpp"
 
 using namespace raftkit;  // NOLINT(google-build-using-namespace): domain words of the program
@@ -178,7 +178,7 @@ struct Arguments {
   std::uint64_t first = 1;
   unsigned jobs = std::max(1U, std::thread::hardware_concurrency());
   std::size_t nodes = 0;
-  std::uint64_t seconds = 60;
+  std::optional<std::uint64_t> seconds;
   std::optional<std::uint64_t> rate;
   std::optional<std::uint64_t> until_event;
   bool verbose = false;
@@ -191,6 +191,10 @@ struct Arguments {
   std::string html;
   std::string plan;
   std::string shrink;
+
+  [[nodiscard]] std::uint64_t duration() const {
+    return seconds.value_or(groups || witness ? 20 : 60);
+  }
 };
 
 [[noreturn]] void refuse(const std::string& why) {
@@ -214,16 +218,6 @@ void refuse_what_would_be_ignored(const std::vector<std::string>& given) {
     std::string_view option;
     std::vector<std::string_view> without;
   };
-  static const std::vector<std::string_view> kNotForHosts = {"--plan",
-                                                             "--check",
-                                                             "--shrink",
-                                                             "--nodes",
-                                                             "--seconds",
-                                                             "--rate",
-                                                             "--restore",
-                                                             "--until-event",
-                                                             "--history",
-                                                             "--html"};
   static const std::vector<Pair> kPairs = {
       {"--seed", {"--first", "--fresh", "--jobs"}},
       {"--seeds", {"--history", "--html", "--shrink"}},
@@ -242,9 +236,8 @@ void refuse_what_would_be_ignored(const std::vector<std::string>& given) {
         "--history",
         "--shrink"}},
       {"--shrink", {"--verbose", "--until-event", "--marks", "--history", "--html"}},
-      {"--groups", kNotForHosts},
-      {"--witness", kNotForHosts},
-      {"--witness", {"--groups"}},
+      {"--groups", {"--plan", "--check"}},
+      {"--witness", {"--plan", "--check"}},
       {"--first", {"--fresh"}}};
   const auto has = [&](std::string_view option) {
     return std::find(given.begin(), given.end(), option) != given.end();
@@ -264,10 +257,8 @@ void validate(const Arguments& arguments) {
   if (arguments.nodes > 9) refuse("--nodes must be from 1 to 9");
   if (arguments.rate && (*arguments.rate < 1 || *arguments.rate > 1'000'000))
     refuse("--rate must be from 1 to 1000000");
-  if (arguments.groups && arguments.verbose && !arguments.seed)
-    refuse("--groups --verbose needs --seed");
-  if (arguments.witness && arguments.verbose && !arguments.seed)
-    refuse("--witness --verbose needs --seed");
+  if (arguments.witness && arguments.nodes > 0 && (arguments.nodes < 3 || arguments.nodes % 2 == 0))
+    refuse("with --witness, --nodes must be 3, 5, 7 or 9");
   if (arguments.jobs == 0) refuse("--jobs must be at least 1");
 }
 
@@ -335,7 +326,12 @@ testing::SimulationOptions options_for(const Arguments& arguments, std::uint64_t
   testing::SimulationOptions options;
   options.seed = seed;
   options.nodes = arguments.nodes > 0 ? arguments.nodes : kSizes[seed % std::size(kSizes)];
-  options.duration = std::chrono::seconds(arguments.seconds);
+  options.duration = std::chrono::seconds(arguments.duration());
+  options.witness = arguments.witness;
+  if (options.witness && options.nodes == 4) options.nodes = 3;
+  base::Random random(seed ^ 0x960);
+  if (arguments.groups || (arguments.witness && random.below(2) == 0))
+    options.groups = 1 + random.below(arguments.witness ? 3 : 8);
   options.operations_per_second = arguments.rate;
   // A log that grows keeps those who are cut off from being elected: that hides what else does.
   if (!arguments.rate && testing::cuts_paths_in_turn(seed)) options.operations_per_second = 1;
@@ -371,7 +367,9 @@ class Output {
 std::string command_for(const Arguments& arguments, std::uint64_t seed) {
   std::string command = "raftkit-sim --seed " + std::to_string(seed);
   if (arguments.nodes > 0) command += " --nodes " + std::to_string(arguments.nodes);
-  if (arguments.seconds != 60) command += " --seconds " + std::to_string(arguments.seconds);
+  if (arguments.groups) command += " --groups";
+  if (arguments.witness) command += " --witness";
+  if (arguments.seconds) command += " --seconds " + std::to_string(*arguments.seconds);
   if (arguments.rate) command += " --rate " + std::to_string(*arguments.rate);
   if (arguments.restore) command += " --restore";
   if (arguments.until_event) command += " --until-event " + std::to_string(*arguments.until_event);
@@ -535,6 +533,9 @@ class Summary {
     ++seeds_;
     events_ += report.events;
     faults_ += report.faults;
+    progress_checks_ += report.progress_checks;
+    for (const auto gap : report.write_gaps)
+      gaps_.emplace_back(gap.count(), seed);
     operations_ += report.appended + report.read;
     if (report.restored_from) ++restored_;
     if (report.has_left_model) {
@@ -575,6 +576,13 @@ class Summary {
               << " histories not searched to the end\n"
               << faults_ << " faults" << at_least(fewest_kinds_, " kinds") << "; not counting "
               << beyond_model_ << " runs with more damage than a cluster can take\n";
+    std::cout << progress_checks_ << " times a group had to commit while faults lasted\n";
+    std::sort(gaps_.begin(), gaps_.end());
+    if (!gaps_.empty()) {
+      std::cout << gaps_.size() << " losses of a site stopped writes for "
+                << gaps_[gaps_.size() / 2].first << " ms (median), at most " << gaps_.back().first
+                << " ms (seed " << gaps_.back().second << ")\n";
+    }
     if (arguments_.restore) std::cout << restored_ << " clusters restored from a backup\n";
     if (arguments_.marks) marks_.print_table();
     marks_.print_summary();
@@ -613,6 +621,8 @@ class Summary {
   std::uint64_t failed_ = 0;
   std::uint64_t events_ = 0;
   std::uint64_t faults_ = 0;
+  std::uint64_t progress_checks_ = 0;
+  std::vector<NumberAndSeed> gaps_;
   std::uint64_t operations_ = 0;
   NumberAndSeed fewest_operations_ = kNoRun;
   NumberAndSeed fewest_kinds_ = kNoRun;
@@ -628,7 +638,7 @@ class Summary {
 
 int run_many(const Arguments& arguments) {
   std::cout << "seeds " << arguments.first << " to " << arguments.first + arguments.seeds - 1
-            << ", " << arguments.seconds << " simulated seconds of faults each\n";
+            << ", " << arguments.duration() << " simulated seconds of faults each\n";
   Summary summary(arguments);
   std::atomic<std::uint64_t> next = arguments.first;
   const auto work = [&] {
@@ -648,23 +658,10 @@ int run_many(const Arguments& arguments) {
   return summary.finish();
 }
 
-int run_groups(const Arguments& arguments) {
-  if (arguments.seed)
-    return testing::run_hosts(
-        {*arguments.seed, 1, 1, arguments.verbose, arguments.marks, arguments.witness});
-  return testing::run_hosts({arguments.first,
-                             arguments.seeds,
-                             arguments.jobs,
-                             false,
-                             arguments.marks,
-                             arguments.witness});
-}
-
 }  // namespace
 
 int main(int argc, char** argv) {
   const Arguments arguments = parse({argv + 1, argv + argc});
-  if (arguments.groups || arguments.witness) return run_groups(arguments);
   if (!arguments.check.empty()) return check(arguments);
   if (!arguments.plan.empty() && std::filesystem::is_directory(arguments.plan))
     return run_directory(arguments);

@@ -24,7 +24,7 @@ namespace raftkit::testing {
 /// `join`, `remove`, `demote`, `replay`, `oversize`, `wipe`, `garble`, `broken_disk`, `full_disk`
 /// and `failed_sync` happen once. What happens to disks, except that they are slow, hang or are
 /// lost, does nothing to stores in memory, which three quarters of the seeds have; the others have
-/// the production stores.
+/// the production stores, as hosts always do.
 enum class SimFault : std::uint8_t {
   split,           ///< two halves that do not hear each other
   isolate_leader,  ///< the leader hears nobody, and nobody hears it
@@ -65,8 +65,31 @@ enum class SimFault : std::uint8_t {
   unreadable,      ///< kill, and a sector cannot be read
   failed_sync,     ///< one fails, and what it should have made durable is lost
   hung_leader,     ///< the leader's log writes (even `b`) or its state machine (odd) do not return
+  /// No fault: the plan waits, and the faults of this moment stay, until each group with a healthy
+  /// quorum has committed. docs/testing.md states the conditions and the time limit.
+  check_progress,
+  cut_link,         ///< two nodes do not hear each other
+  deafen_leader,    ///< the leader hears nobody, and all hear it
+  thin_link,        ///< the paths to a node (even `b`) or from it (odd) carry 50 to 400 KB/s
+  crawling_disk,    ///< writes take over an election timeout; with even `b`, the leader's
+  block_group,      ///< all state machines of a group (even `b`), or one, do not return
+  join_while_away,  ///< a member comes back to a leader that it has never heard of
+  // These need SimulationOptions::groups.
+  upgrade,       ///< a single Node restarts as a host
+  end_group,     ///< a replica is destroyed; with odd `b`, the notices of that are lost
+  stop_group,    ///< a replica stops in good order, and its host goes on
+  lose_notices,  ///< a host's next notices are lost
+  failed_apply,  ///< a built-in state machine throws
+  bad_batch,     ///< a replica writes entries that do not continue its log
+  // These need SimulationOptions::witness.
+  lose_site,       ///< site `a` loses power, is killed or is cut off, as `b` says
+  lose_last_site,  ///< a data site is lost, and then the other one restarts
+  cut_sites,       ///< the data sites reach the witness, but not each other
+  slow_site,       ///< the disks of a data site hang, and are slow while it catches up
+  change_alone,    ///< a data site is lost, and the other one changes the members
+  bad_request,     ///< a change that the rules of witnesses forbid, or a write to a witness
 };
-inline constexpr std::size_t kSimFaults = 39;
+inline constexpr std::size_t kSimFaults = 58;
 
 [[nodiscard]] std::string_view to_string(SimFault fault);
 
@@ -77,10 +100,11 @@ struct SimFaultStep {
   std::uint32_t a = 0;
   std::uint32_t b = 0;
   std::chrono::milliseconds lasts{0};
+  std::uint32_t group = 0;  ///< whose leader, replica or members are meant
 };
 using SimFaultPlan = std::vector<SimFaultStep>;  ///< ascending by time
 
-/// "at 1200 ms: split(3, 5) for 800 ms".
+/// "at 1200 ms: split(3, 5) for 800 ms", followed by " in group 2" unless the group is 0.
 std::ostream& operator<<(std::ostream& out, const SimFaultStep& step);
 
 /// Whether the plan of this seed cuts paths one after the other, and does nothing else. Every
@@ -102,6 +126,7 @@ struct SimMember {
   bool is_new = false;    ///< This is the member's first start, and the directory is empty.
   /// The clock to pass to SessionStateMachine or StoredSessions. It runs in simulated time.
   std::shared_ptr<ClusterClock> clock = {};
+  GroupId group = {};  ///< Members of different groups may have the same ID.
 };
 
 /// What a simulated client has learned about one of its commands.
@@ -114,8 +139,9 @@ struct SimAnswer {
   std::size_t client = 0;
   std::uint64_t number = 0;  ///< The argument of SimulationOptions::command.
   Outcome outcome = Outcome::applied;
-  Index index = {};   ///< Where the command was applied; 0 for the other outcomes.
-  Bytes result = {};  ///< The state machine's result, without the envelope of a session.
+  Index index = {};    ///< Where the command was applied; 0 for the other outcomes.
+  Bytes result = {};   ///< The state machine's result, without the envelope of a session.
+  GroupId group = {};  ///< Each group has its own clients, and its own indexes.
 };
 
 /// A linearizable read that a simulated client has completed.
@@ -125,6 +151,7 @@ struct SimRead {
   /// The member's applied index. The result must include exactly the commands up to this index.
   Index index = {};
   Bytes result = {};
+  GroupId group = {};
 };
 
 /// The verdict of an embedder's check: a description of what is wrong, or nullopt.
@@ -133,14 +160,14 @@ using SimComplaint = std::optional<std::string>;
 struct SimulationOptions {
   /// Of everything that the other options leave open: timings, tuning of the nodes, the workload.
   std::uint64_t seed = 0;
-  std::size_t nodes = 3;  ///< voters at the beginning, 1 to 9
+  std::size_t nodes = 3;  ///< machines at the beginning, 1 to 9; without `groups`, all vote
   /// Of the faults. After it everything heals, or with odd seeds everything but a few voters that
   /// stay dead, mute or deaf, and the cluster must come to itself again. The run ends when each
   /// client has had 50 answers per minute of it on average, or fails after two more minutes.
   std::chrono::milliseconds duration{60'000};
-  /// None: make_fault_plan(seed, duration).
+  /// None: make_fault_plan(*this).
   std::optional<SimFaultPlan> faults = std::nullopt;
-  std::size_t clients = 4;
+  std::size_t clients = 4;  ///< of each group
 
   /// Makes a node's state machine, at every start of the node. None: lists of numbers, whose every
   /// answer and state is checked against what was committed. Of others it is checked that all nodes
@@ -209,7 +236,18 @@ struct SimulationOptions {
   /// Called before the second cluster starts, with the backup's index. Commands that the first
   /// cluster applied after that index are lost. The numbers of commands and reads are not reused.
   std::function<void(Index)> on_restore = {};
+
+  /// From 1 to 16: each machine is a Host, and the seed spreads so many groups over them. The first
+  /// groups are the busiest. Group 0 is the one that is backed up and restored. The history and the
+  /// page show the group that failed, or else group 0. With 0, each machine is a single Node.
+  std::size_t groups = 0;
+  /// One machine runs only witnesses, and the others stand in two sites. `nodes` must be odd and at
+  /// least 3. The simulator makes no state machine for a witness.
+  bool witness = false;
 };
+
+/// A random plan of the faults that fit the options' groups and witness.
+[[nodiscard]] SimFaultPlan make_fault_plan(const SimulationOptions& options);
 
 /// Rare situations that a run may get into, e.g. "leader: two at once": what a test that means to
 /// cover everything should have seen.
@@ -242,16 +280,21 @@ struct SimulationReport {
   /// The index of the backup that a second cluster started from. The counts above then cover both
   /// clusters.
   std::optional<Index> restored_from = std::nullopt;
+  /// How often a group had to commit while a fault lasted.
+  std::uint64_t progress_checks = 0;
+  /// For how long each loss of a site stopped the writes of a group that was in step.
+  std::vector<std::chrono::milliseconds> write_gaps = {};
 };
 
-/// Runs the cluster: the production driver, core, codec, frames and links on simulated sockets,
-/// disks and clocks. Checked wherever it could break: one leader per term, one vote per term, log
-/// matching, leader completeness, the commit rule, state machine safety, nothing promised that is
-/// not durable, equal answers everywhere; of the built-in clients: linearizability, nothing applied
-/// that was refused, nothing applied twice, in some runs although clients propose until they are
-/// answered (then they have sessions); after the faults: a leader, a commit and an answer to
-/// everybody in time, and equal states. With even seeds and a random plan, or a plan that has
-/// `hung_leader`, the leader then hangs once more, and the other members must go on serving.
+/// Runs the cluster: the production runtime, hub, driver, core, stores and links on simulated
+/// threads, sockets, disks and clocks. Checked wherever it could break: one leader per term, one
+/// vote per term, log matching, leader completeness, the commit rule, state machine safety, nothing
+/// promised that is not durable, equal answers everywhere; of the built-in clients:
+/// linearizability, nothing applied that was refused, nothing applied twice, in some runs although
+/// clients propose until they are answered (then they have sessions); after the faults: a leader, a
+/// commit and an answer to everybody in time, and equal states. With even seeds and a random plan,
+/// or a plan that has `hung_leader`, the leader then hangs once more, and the other members must go
+/// on serving.
 ///
 /// Deterministic, as long as the state machine is. What that throws becomes
 /// the failure. Blocks; no threads: `async_sync` must complete on the thread that calls it.

@@ -1,8 +1,7 @@
 #include "testing/history/list_machine.hpp"
 
 #include <cstring>
-
-#include "raftkit/sessions.hpp"
+#include <stdexcept>
 
 namespace raftkit::testing {
 
@@ -61,6 +60,7 @@ StateMachineKind ListMachine::kind() const {
 }
 
 void ListMachine::apply(std::span<const Command> commands, EntryId last, std::span<Bytes> results) {
+  if (is_failing_) throw std::runtime_error(kInjectedFault);
   for (std::size_t i = 0; i < commands.size(); ++i) {
     const auto command = ListCommand::decode(commands[i].payload);
     if (!command) continue;
@@ -94,11 +94,6 @@ Result<std::unique_ptr<SnapshotSink>> ListMachine::restore(const SnapshotMeta& m
     if (disk_ != nullptr) disk_->durable = state_;
     return {};
   });
-}
-
-const ListMachine* lists_of(const StateMachine& machine) {
-  const auto* sessions = dynamic_cast<const SessionStateMachine*>(&machine);
-  return dynamic_cast<const ListMachine*>(sessions != nullptr ? &sessions->machine() : &machine);
 }
 
 }  // namespace raftkit::testing

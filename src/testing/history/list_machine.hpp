@@ -70,15 +70,17 @@ class ListMachine final : public StateMachine {
   [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override;
   [[nodiscard]] Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& meta) override;
 
+  /// While this is set, apply() throws kInjectedFault.
+  void set_failing(bool is_failing) { is_failing_ = is_failing; }
+  static constexpr const char* kInjectedFault = "an injected fault";
+
   [[nodiscard]] const State& state() const { return state_; }
 
  private:
   Disk* disk_;
   base::Random random_;
   State state_;
+  bool is_failing_ = false;
 };
-
-/// What a node keeps its lists in, also behind sessions; null: something else.
-[[nodiscard]] const ListMachine* lists_of(const StateMachine& machine);
 
 }  // namespace raftkit::testing

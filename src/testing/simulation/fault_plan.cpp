@@ -4,45 +4,157 @@
 
 #include "raftkit/testing/simulation.hpp"
 
+#include "testing/simulation/fault_kinds.hpp"
 #include "testing/simulation/sim_clock.hpp"
 
 namespace raftkit::testing {
 
 namespace {
 
-constexpr std::array<std::string_view, kSimFaults> kNames = {
-    "split",       "isolate_leader", "mute",       "deafen",       "bridge",      "slow_path",
-    "corrupt",     "reset",          "kill",       "kill_leader",  "kill_all",    "power_cut",
-    "kill_amid",   "stop",           "pause",      "pause_leader", "slow_disk",   "hung_disk",
-    "broken_disk", "full_disk",      "clock",      "transfer",     "join",        "remove",
-    "demote",      "ring",           "flap",       "replay",       "oversize",    "wipe",
-    "duplicate",   "garble",         "rot",        "lost_write",   "misdirected", "truncated",
-    "unreadable",  "failed_sync",    "hung_leader"};
+using Part = FaultKind::Part;
 
-/// Whether it needs more than a cluster that runs: other stores, a leader, more than three voters,
-/// members that all know each other.
-bool may_find_nothing(SimFault fault) {
-  constexpr std::array kKinds = {
-      SimFault::kill_amid, SimFault::broken_disk, SimFault::full_disk,   SimFault::transfer,
-      SimFault::join,      SimFault::remove,      SimFault::demote,      SimFault::ring,
-      SimFault::replay,    SimFault::oversize,    SimFault::garble,      SimFault::wipe,
-      SimFault::duplicate, SimFault::rot,         SimFault::lost_write,  SimFault::misdirected,
-      SimFault::truncated, SimFault::unreadable,  SimFault::failed_sync, SimFault::hung_leader};
-  return std::find(kKinds.begin(), kKinds.end(), fault) != kKinds.end();
-}
+constexpr std::array<FaultKind, kSimFaults> kFaultKinds = {{
+    {"split", Part::path, true, true},
+    {"isolate_leader", Part::path, true, true},
+    {"mute", Part::path, true, true},
+    {"deafen", Part::path, true, true},
+    {"bridge", Part::path, true, true},
+    {"slow_path", Part::path, true, true},
+    {"corrupt", Part::connection, false, true},
+    {"reset", Part::connection, false, true},
+    {"kill", Part::process, true, true},
+    {"kill_leader", Part::process, true, true},
+    {"kill_all", Part::process, true, true},
+    {"power_cut", Part::process, true, true},
+    {"kill_amid", Part::process, true, false},
+    {"stop", Part::process, true, true},
+    {"pause", Part::process, true, true},
+    {"pause_leader", Part::process, true, true},
+    {"slow_disk", Part::disk, true, true},
+    {"hung_disk", Part::disk, true, true},
+    {"broken_disk", Part::disk, false, false},
+    {"full_disk", Part::disk, true, false},
+    {"clock", Part::process, false, true},
+    {"transfer", Part::members, false, false},
+    {"join", Part::members, false, false},
+    {"remove", Part::members, false, false},
+    {"demote", Part::members, false, false},
+    {"ring", Part::path, true, false},
+    {"flap", Part::path, true, true},
+    {"replay", Part::connection, false, false},
+    {"oversize", Part::connection, false, false},
+    {"wipe", Part::identity, false, false},
+    {"duplicate", Part::identity, true, false},
+    {"garble", Part::connection, false, false},
+    {"rot", Part::identity, true, false},
+    {"lost_write", Part::identity, true, false},
+    {"misdirected", Part::identity, true, false},
+    {"truncated", Part::identity, true, false},
+    {"unreadable", Part::identity, true, false},
+    {"failed_sync", Part::disk, false, false},
+    {"hung_leader", Part::disk, true, false},
+    {"check_progress", Part::none, false, false},
+    {"cut_link", Part::path, true, true},
+    {"deafen_leader", Part::path, true, true},
+    {"thin_link", Part::path, true, true},
+    {"crawling_disk", Part::disk, true, true},
+    {"block_group", Part::members, true, true},
+    {"join_while_away", Part::members, true, false},
+    {"upgrade", Part::replica, true, false},
+    {"end_group", Part::replica, true, false},
+    {"stop_group", Part::replica, true, false},
+    {"lose_notices", Part::replica, false, false},
+    {"failed_apply", Part::replica, false, false},
+    {"bad_batch", Part::replica, false, false},
+    {"lose_site", Part::site, true, true},
+    {"lose_last_site", Part::site, true, true},
+    {"cut_sites", Part::site, true, true},
+    {"slow_site", Part::site, true, true},
+    {"change_alone", Part::site, true, false},
+    {"bad_request", Part::site, false, false},
+}};
 
 /// Few kinds at a time, since many at once hide what each of them does; three are sure to happen.
-std::vector<SimFault> draw_kinds(base::Random& random) {
+std::vector<SimFault> draw_kinds(base::Random& random, const SimulationOptions& options) {
   std::vector<SimFault> kinds;
+  const auto add = [&](SimFault first, SimFault last, std::uint32_t percent) {
+    for (auto kind = static_cast<unsigned>(first); kind <= static_cast<unsigned>(last); ++kind) {
+      if (random.below(100) < percent) kinds.push_back(static_cast<SimFault>(kind));
+    }
+  };
+  if (options.groups > 0 || options.witness) add(SimFault::join, SimFault::remove, 60);
+  if (options.witness) add(SimFault::lose_site, SimFault::bad_request, 50);
+  if (options.groups > 0 && random.below(5) == 0) {
+    // Only faults of single groups leave the other groups alone.
+    add(SimFault::block_group, SimFault::bad_batch, 100);
+    return kinds;
+  }
+  if (options.groups > 0) add(SimFault::full_disk, SimFault::full_disk, 25);
+
   const std::size_t count = 3 + random.below(5);
   std::size_t certain = 0;
   while (kinds.size() < count || certain < 3) {
     const auto kind = static_cast<SimFault>(random.below(kSimFaults));
-    if (std::find(kinds.begin(), kinds.end(), kind) != kinds.end()) continue;
+    if (std::ranges::count(kinds, kind) > 0 || !FaultKind::of(kind).fits(options)) continue;
     kinds.push_back(kind);
-    if (!may_find_nothing(kind)) ++certain;
+    if (FaultKind::of(kind).is_certain) ++certain;
   }
   return kinds;
+}
+
+SimFaultStep draw_step(base::Random& random,
+                       const SimulationOptions& options,
+                       milliseconds at,
+                       SimFault kind,
+                       milliseconds lasts) {
+  const auto groups = static_cast<std::uint32_t>(std::max<std::size_t>(options.groups, 1));
+  return {at,
+          kind,
+          random.below(1U << 16),
+          random.below(1U << 16),
+          lasts,
+          random.below(1 + random.below(groups))};
+}
+
+/// One long fault after the other, each with a check of progress, and often with a restart before
+/// it.
+SimFaultPlan long_faults_in_turn(base::Random& random, const SimulationOptions& options) {
+  using F = SimFault;
+  std::vector kinds = {F::deafen_leader,
+                       F::isolate_leader,
+                       F::cut_link,
+                       F::mute,
+                       F::bridge,
+                       F::thin_link,
+                       F::crawling_disk,
+                       F::hung_leader,
+                       F::full_disk,
+                       F::kill,
+                       F::pause_leader};
+  if (options.groups > 1) kinds.insert(kinds.end(), {F::block_group, F::block_group, F::kill});
+  if (options.witness)
+    kinds.insert(kinds.end(),
+                 {F::lose_site,
+                  F::lose_site,
+                  F::lose_site,
+                  F::cut_sites,
+                  F::cut_sites,
+                  F::cut_sites,
+                  F::deafen_leader});
+  constexpr std::array kRestarts = {F::kill_leader, F::kill_all, F::kill};
+
+  SimFaultPlan plan;
+  for (milliseconds at(4000 + random.below(3000)); at + milliseconds(3000) < options.duration;) {
+    const auto lasts = std::min(milliseconds(2500 + random.below(10'000)), options.duration - at);
+    plan.push_back(draw_step(random, options, at, any_of(random, kinds), lasts));
+    at += lasts;
+    if (random.below(2) == 0)
+      plan.push_back(draw_step(
+          random, options, at - milliseconds(1500), any_of(random, kRestarts), milliseconds(500)));
+    plan.push_back({at - milliseconds(100), F::check_progress});
+    at += milliseconds(4000 + random.below(3000));
+  }
+  return plan;
 }
 
 /// Paths that are cut, one after the other, with time to recover in between: leaders should stay.
@@ -84,29 +196,39 @@ SimFaultPlan come_late(std::uint64_t seed) {
 
 }  // namespace
 
+const FaultKind& FaultKind::of(SimFault fault) {
+  return kFaultKinds.at(static_cast<std::size_t>(fault));
+}
+
 std::string_view to_string(SimFault fault) {
-  return kNames.at(static_cast<std::size_t>(fault));
+  return FaultKind::of(fault).name;
 }
 
 std::ostream& operator<<(std::ostream& out, const SimFaultStep& step) {
-  return out << "at " << step.at.count() << " ms: " << to_string(step.fault) << '(' << step.a
-             << ", " << step.b << ") for " << step.lasts.count() << " ms";
+  out << "at " << step.at.count() << " ms: " << to_string(step.fault) << '(' << step.a << ", "
+      << step.b << ") for " << step.lasts.count() << " ms";
+  return step.group == 0 ? out : out << " in group " << step.group;
 }
 
 SimFaultPlan make_fault_plan(std::uint64_t seed, std::chrono::milliseconds duration) {
-  if (cuts_paths_in_turn(seed)) return cut_paths_in_turn(seed, duration);
-  base::Random random(seed ^ 0xfa017);
-  const std::vector<SimFault> kinds = draw_kinds(random);
+  return make_fault_plan({.seed = seed, .duration = duration});
+}
+
+SimFaultPlan make_fault_plan(const SimulationOptions& options) {
+  if (cuts_paths_in_turn(options.seed)) return cut_paths_in_turn(options.seed, options.duration);
+  base::Random random(options.seed ^ 0xfa017);
+  if (random.below(options.groups > 0 || options.witness ? 3 : 12) == 0)
+    return long_faults_in_turn(random, options);
+
+  const std::vector<SimFault> kinds = draw_kinds(random, options);
   const std::uint32_t most_pause = 500U << random.below(4);
   const std::uint32_t most_length = 500U << random.below(4);
-  SimFaultPlan plan = come_late(seed);
-  milliseconds at(random.below(2000));
-  for (; at < duration; at += milliseconds(50 + random.below(most_pause))) {
-    plan.push_back({at,
-                    any_of(random, kinds),
-                    random.below(1U << 16),
-                    random.below(1U << 16),
-                    milliseconds(50 + random.below(most_length))});
+  SimFaultPlan plan = come_late(options.seed);
+  for (milliseconds at(random.below(2000)); at < options.duration;
+       at += milliseconds(50 + random.below(most_pause))) {
+    const SimFault kind = random.below(16) == 0 ? SimFault::check_progress : any_of(random, kinds);
+    plan.push_back(
+        draw_step(random, options, at, kind, milliseconds(50 + random.below(most_length))));
   }
   return plan;
 }

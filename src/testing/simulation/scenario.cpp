@@ -58,6 +58,8 @@ class Reader {
     line.erase(line.find_last_not_of(" \t\r") + 1);
     if (line.empty()) return {};
     if (const auto found = match(line, "at # ms: @(#, #) for # ms")) return step(*found);
+    if (const auto found = match(line, "at # ms: @(#, #) for # ms in group #")) return step(*found);
+    if (const auto found = match(line, "groups #")) return groups(found->front());
     if (const auto found = match(line, "seed #")) return seed(found->front());
     if (const auto found = match(line, "nodes #")) return nodes(found->front());
     if (const auto found = match(line, "duration # ms")) return duration(found->front());
@@ -66,14 +68,14 @@ class Reader {
       return expect(found->front(), scenario_.expected_faults);
     if (const auto found = match(line, "expect term #"))
       return expect(found->front(), scenario_.least_term);
-    if (line == "restore") {
-      scenario_.back_up_and_restore = true;
+    if (line == "restore" || line == "witness") {
+      (line == "restore" ? scenario_.back_up_and_restore : scenario_.witness) = true;
       return {};
     }
     return refuse("'" + line +
                   "' is not understood; lines look like 'seed 7', 'nodes 3', 'duration 9000 ms', "
                   "'rate 50 per second', 'expect 2 faults', 'expect term 3', 'at 1200 ms: split(3, "
-                  "5) for 800 ms', 'restore'");
+                  "5) for 800 ms', 'restore', 'groups 4', 'witness'");
   }
 
   Result<SimScenario> finish() {
@@ -115,11 +117,14 @@ class Reader {
     if (!b) return b.error();
     const auto lasts = number(words[4], kMostMilliseconds);
     if (!lasts) return lasts.error();
+    const auto group = number(words.size() > 5 ? words[5] : "0", kMostChoice);
+    if (!group) return group.error();
     const SimFaultStep made{milliseconds(*at),
                             *fault,
                             static_cast<std::uint32_t>(*a),
                             static_cast<std::uint32_t>(*b),
-                            milliseconds(*lasts)};
+                            milliseconds(*lasts),
+                            static_cast<std::uint32_t>(*group)};
     SimFaultPlan& plan = scenario_.faults;
     if (!plan.empty() && made.at < plan.back().at)
       return refuse("'at " + words[0] + " ms' comes before the step above it, at " +
@@ -141,6 +146,13 @@ class Reader {
     scenario_.nodes = *value;
     return once("nodes", nodes_line_);
   }
+  Result<void> groups(const std::string& text) {
+    const auto value = number(text, 16);
+    if (!value) return value.error();
+    scenario_.groups = *value;
+    return once("groups", groups_line_);
+  }
+
   Result<void> duration(const std::string& text) {
     const auto value = number(text, kMostMilliseconds);
     if (!value) return value.error();
@@ -175,6 +187,7 @@ class Reader {
   std::size_t nodes_line_ = 0;
   std::size_t duration_line_ = 0;
   std::size_t rate_line_ = 0;
+  std::size_t groups_line_ = 0;
   SimScenario scenario_;
 };
 
@@ -183,6 +196,8 @@ class Reader {
 void SimScenario::apply_to(SimulationOptions& options) const {
   options.seed = seed;
   options.nodes = nodes;
+  options.groups = groups;
+  options.witness = witness;
   options.duration = duration;
   options.faults = faults;
   options.operations_per_second = operations_per_second;
@@ -204,6 +219,8 @@ std::ostream& operator<<(std::ostream& out, const SimScenario& scenario) {
       << scenario.duration.count() << " ms\n";
   if (scenario.operations_per_second)
     out << "rate " << *scenario.operations_per_second << " per second\n";
+  if (scenario.groups > 0) out << "groups " << scenario.groups << '\n';
+  if (scenario.witness) out << "witness\n";
   if (scenario.back_up_and_restore) out << "restore\n";
   if (scenario.expected_faults) out << "expect " << *scenario.expected_faults << " faults\n";
   if (scenario.least_term) out << "expect term " << *scenario.least_term << '\n';

@@ -27,11 +27,12 @@ class Shrinker {
     options_.until_event.reset();
     best_.seed = options.seed;
     best_.nodes = options.nodes;
+    best_.groups = options.groups;
+    best_.witness = options.witness;
     best_.duration = options.duration;
     best_.operations_per_second = options.operations_per_second;
     best_.back_up_and_restore = options.back_up_and_restore;
-    best_.faults =
-        options.faults ? *options.faults : make_fault_plan(options.seed, options.duration);
+    best_.faults = options.faults ? *options.faults : make_fault_plan(options);
   }
 
   std::optional<SimScenario> run() {
@@ -109,6 +110,8 @@ class Shrinker {
       scenario.nodes = 3;
       is_simpler = takes(scenario);
     }
+    while (best_.groups > 1 && takes_change([](SimScenario& its) { its.groups /= 2; }))
+      is_simpler = true;
     for (std::size_t i = 0; i <= best_.faults.size(); ++i)
       is_simpler = simplify(i) || is_simpler;
     return is_simpler;
@@ -137,7 +140,8 @@ class Shrinker {
     while (is_there() && best_.faults[i].lasts >= 2 * kFine &&
            takes_change([&](SimScenario& its) { its.faults[i].lasts /= 2; }))
       is_simpler = true;
-    for (std::uint32_t SimFaultStep::*const number : {&SimFaultStep::a, &SimFaultStep::b}) {
+    for (std::uint32_t SimFaultStep::*const number :
+         {&SimFaultStep::a, &SimFaultStep::b, &SimFaultStep::group}) {
       for (std::uint32_t less = 0; less < 4 && is_there() && less < best_.faults[i].*number; ++less)
         is_simpler =
             takes_change([&](SimScenario& its) { its.faults[i].*number = less; }) || is_simpler;

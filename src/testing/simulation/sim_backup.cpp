@@ -1,81 +1,67 @@
-// The parts of SimCluster that take a backup, and that start a cluster from one.
 #include "testing/simulation/sim_backup.hpp"
 
-#include "testing/simulation/sim_cluster.hpp"
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "driver/recovery.hpp"
+#include "testing/simulation/sim_host.hpp"
 
 namespace raftkit::testing {
 
-void SimCluster::plan_backup() {
-  // A generator of its own keeps the first run the same as it is without a backup.
-  base::Random random(options_.seed ^ 0xbac09);
-  const SimTime moment = between(random, SimTime(0), options_.duration);
-  clock_.after(moment, [this, random] { try_backup(random); });
-}
+namespace {
 
-void SimCluster::try_backup(base::Random random) {
+void try_backup(SimWorld& world, std::optional<SimBackup>& taken, base::Random random) {
   constexpr SimTime longest_wait = milliseconds(400);
-  if (backup_) return;
+  if (taken) return;
   // The member may crash before its state has been read.
-  clock_.after(2 * longest_wait, [this, next = base::Random(random.next())] { try_backup(next); });
-  std::vector<SimNode*> nodes = members_up();
-  std::erase_if(nodes, [this](const SimNode* node) {
-    const Index applied = node->driver().applied_index();
-    return applied <= driver::kBootstrap.index || applied != checks_.applied_index(node->id());
+  world.clock.after(2 * longest_wait,
+                    [&, next = base::Random(random.next())] { try_backup(world, taken, next); });
+
+  SimGroup& group = world.group({});
+  std::vector<SimReplica*> nodes = group.serving();
+  std::erase_if(nodes, [](const SimReplica* node) {
+    return node->applied() <= driver::kBootstrap.index ||
+           node->applied() != node->driver().applied_index();
   });
   if (nodes.empty()) return;
-  SimNode& node = *any_of(random, nodes);
+  SimReplica& node = *any_of(random, nodes);
   SimBackup backup;
-  backup.meta = checks_.oracle().meta_at(node.driver().applied_index());
-  backup.digest = digest_of(options_, node.state_machine(), backup.meta);
-  backup.lists = checks_.lists_at(backup.meta.last.index);
-  replay_.add(backup.meta.last.index, {node.id(), std::nullopt, backup.digest});
+  backup.meta = group.checks.oracle().meta_at(node.driver().applied_index());
+  backup.digest = digest_of(world.options, node.state_machine(), backup.meta);
+  backup.lists = group.checks.lists_at(backup.meta.last.index);
+  group.replay.add(backup.meta.last.index, {node.id(), std::nullopt, backup.digest});
   // The member applies more commands meanwhile, and they must not get into the backup.
   node.read_later(capture_state(node.state_machine(), backup.meta),
                   between(random, SimTime(0), longest_wait),
-                  [this, backup](SnapshotSource& source) {
-                    backup_ = backup;
-                    backup_->content = Bytes::copy_of(read_content(source));
+                  [&taken, backup](SnapshotSource& source) {
+                    taken = backup;
+                    taken->content = Bytes::copy_of(read_content(source));
                   });
 }
 
-std::optional<SimBackup> SimCluster::backup() const {
-  std::optional<SimBackup> backup = backup_;
-  if (!backup) return backup;
-  backup->next_operation = clients_->next_number();
-  backup->events = clock_.events();
-  return backup;
+}  // namespace
+
+void plan_backup(SimWorld& world, std::optional<SimBackup>& taken) {
+  // A generator of its own keeps the first run the same as it is without a backup.
+  base::Random random(world.options.seed ^ 0xbac09);
+  const SimTime moment = between(random, SimTime(0), world.options.duration);
+  world.clock.after(moment, [&, random] { try_backup(world, taken, random); });
 }
 
-void SimCluster::restore_backup(StateMachine& machine) const {
-  const SnapshotMeta meta{origin_->meta.last, bootstrap_};
-  auto sink = machine.restore(meta);
+void restore_backup(SimWorld& world, StateMachine& machine) {
+  auto sink = machine.restore(world.group({}).first);
   if (!sink) fail("restore: the state machine refuses the backup: " + sink.error().message());
   require(*sink != nullptr, "state machine: restore() returns null");
-  const std::string_view content = origin_->content.view();
+  const std::string_view content = world.origin->content.view();
   Result<void> outcome = (*sink)->write(std::as_bytes(std::span(content)));
   if (outcome) outcome = (*sink)->commit();
   if (!outcome) fail("restore: the state machine refuses the backup: " + outcome.error().message());
   sink->reset();
-  const std::string restored = digest_of(options_, machine, origin_->meta);
-  if (restored == origin_->digest) return;
+  const std::string restored = digest_of(world.options, machine, world.origin->meta);
+  if (restored == world.origin->digest) return;
   fail("restore: the restored state is not the state that was captured: " +
-       describe_difference(restored, origin_->digest));
-}
-
-/// A member that joins before the first compaction must get the backup's state too, although the
-/// leader still has every entry that it has ever appended.
-void SimCluster::join_after_restore(std::uint32_t count) {
-  // For join(), these numbers mean a learner that is promoted, and one that stays a learner.
-  constexpr std::uint32_t promoted = 70;
-  constexpr std::uint32_t not_promoted = 326;
-  if (count == 0 || is_healed_) return;
-  SimNode* const by = leader();
-  const bool is_ready = by != nullptr && !checks_.has_pending_change() &&
-                        by->driver().applied_index() > first_entry().index;
-  if (is_ready &&
-      join(*by, base::Random(options_.seed + count).below(2) == 0 ? promoted : not_promoted))
-    --count;
-  clock_.after(milliseconds(50), [this, count] { join_after_restore(count); });
+       describe_difference(restored, world.origin->digest));
 }
 
 }  // namespace raftkit::testing

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "raftkit/bytes.hpp"
@@ -21,5 +22,12 @@ struct SimBackup {
   std::uint64_t next_operation = 1;
   std::uint64_t events = 0;
 };
+
+class SimWorld;
+
+/// Has a member of group 0 capture its state at a random moment. Sets `taken` when it is read.
+void plan_backup(SimWorld& world, std::optional<SimBackup>& taken);
+/// Restores the backup that `world` starts from, and checks the restored state.
+void restore_backup(SimWorld& world, StateMachine& machine);
 
 }  // namespace raftkit::testing

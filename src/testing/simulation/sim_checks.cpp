@@ -456,6 +456,12 @@ void SimChecks::restored(NodeId id, const SnapshotMeta& snapshot) {
           " does not match the committed entries");
 }
 
+void SimChecks::forced(NodeId node) {
+  const LogImage& log = at(node).durable;
+  for (Index index = oracle_.last_chosen() + 1; index <= log.hard.commit; ++index)
+    oracle_.committed(index, log.hard.term, log);
+}
+
 ListValue SimChecks::value_at(std::uint8_t key, Index index) const {
   const auto& versions = versions_.at(key);
   const auto after = std::upper_bound(

@@ -64,6 +64,8 @@ class SimChecks {
   /// With the results.
   void applied(NodeId node, const driver::ApplyBatch& batch);
   void restored(NodeId node, const SnapshotMeta& snapshot);
+  /// A forced recovery has committed all that the node's log holds.
+  void forced(NodeId node);
   /// What a ListMachine holds after `index`.
   void holds(NodeId node, Index index, const Lists& lists) const;
 

@@ -7,11 +7,19 @@
 
 namespace raftkit::testing {
 
-SimClients::SimClients(const SimWorld& world, Options options, Nodes nodes)
-    : world_(world), options_(std::move(options)), nodes_(std::move(nodes)) {
-  const SimBackup* const origin = options_.origin;
+SimClients::SimClients(SimWorld& world, SimGroup& group)
+    : world_(world), group_(group), options_(world.options) {
+  group.clients = this;
+  for (std::size_t client = 0; client < options_.clients; ++client)
+    resting_.push_back(client);
+  if (options_.operations_per_second)
+    interval_ = SimTime(seconds(1)) * options_.clients * world.groups.size() /
+                *options_.operations_per_second;
+  if (group.has_sessions)
+    session_clients_ = options_.sessions ? options_.clients : (options_.clients + 1) / 2;
+
+  const SimBackup* const origin = world.origin;
   if (origin == nullptr) return;
-  next_id_ = origin->next_operation;
   last_position_ = origin->meta.last.index;
   for (std::size_t key = 0; key < history_.size(); ++key) {
     ListOperation& restore = history_[key].emplace_back();
@@ -22,39 +30,46 @@ SimClients::SimClients(const SimWorld& world, Options options, Nodes nodes)
 }
 
 void SimClients::start() {
-  for (std::size_t client = 0; client < options_.clients; ++client)
+  is_stopped_ = false;
+  for (const std::size_t client : std::exchange(resting_, {}))
     plan_next(client);
 }
 
+std::size_t SimClients::draw_padding() {
+  return world_.random.below(static_cast<std::uint32_t>(world_.settings.max_padding_bytes) + 1);
+}
+
 void SimClients::plan_next(std::size_t client) {
-  if (is_stopped_) return;
+  if (is_stopped_) return resting_.push_back(client);
   world_.clock.after(pause(client), [this, client] { begin(client); });
 }
 
 SimTime SimClients::pause(std::size_t client) {
-  if (!options_.interval) return between(world_.random, options_.least_pause, options_.most_pause);
+  const SimTime longest =
+      world_.settings.client_pause * (1 + 4 * static_cast<int>(group_.id.value));
+  if (!interval_) return between(world_.random, longest / 20, longest);
   // From one beginning to the next: how long an answer takes must not change the rate.
   SimTime& due = due_[client];
-  due += between(world_.random, *options_.interval / 2, *options_.interval * 3 / 2);
+  due += between(world_.random, *interval_ / 2, *interval_ * 3 / 2);
   due = std::max(due, world_.clock.now());
   return due - world_.clock.now();
 }
 
 void SimClients::begin(std::size_t client) {
-  if (is_stopped_) return;
-  const auto nodes = nodes_();
+  if (is_stopped_) return resting_.push_back(client);
+  const auto nodes = group_.serving();
   if (nodes.empty()) return plan_next(client);
   // Whoever leads in an old term, cut off, believes it too.
   auto leaders = nodes;
-  std::erase_if(leaders, [](const SimNode* each) { return !each->leads(); });
-  const bool asks_leader = !leaders.empty() && chance(world_.random, options_.leader_percent);
-  SimNode& node = *any_of(world_.random, asks_leader ? leaders : nodes);
-  const std::uint64_t id = next_id_++;
-  const bool reads =
-      (!options_.command || options_.read) && chance(world_.random, options_.read_percent);
+  std::erase_if(leaders, [](const SimReplica* each) { return !each->leads(); });
+  const bool asks_leader =
+      !leaders.empty() && chance(world_.random, world_.settings.leader_percent);
+  SimReplica& node = *any_of(world_.random, asks_leader ? leaders : nodes);
+  const std::uint64_t id = world_.next_operation++;
+  const bool reads = (!options_.command || options_.read) && chance(world_.random, 40);
   Pending& pending = pending_[id];
   pending.client = client;
-  pending.node = node.id();
+  pending.node = node.host().id();
   pending.seen = last_position_;
   pending.term = node.driver().term();
   pending.asks_leader = node.leads();
@@ -63,8 +78,8 @@ void SimClients::begin(std::size_t client) {
   pending.operation.input.key = static_cast<std::uint8_t>(world_.random.below(kSpareList));
   if (!reads) pending.operation.input.number = id;
   if (!reads && has_session(client)) return attempt(id);
-  world_.trace.note(reads ? "read" : "append", node.id(), id);
-  world_.clock.after(options_.give_up_after, [this, id] {
+  world_.trace.note(reads ? "read" : "append", node.host().id(), id);
+  world_.clock.after(seconds(15), [this, id] {
     if (!is_stopped_ && pending_.contains(id)) became_unknown(id);
   });
   if (reads) {
@@ -74,47 +89,65 @@ void SimClients::begin(std::size_t client) {
   }
 }
 
-void SimClients::propose(std::uint64_t id, SimNode& node, std::uint64_t number) {
+void SimClients::propose(std::uint64_t id, SimReplica& node, std::uint64_t number) {
   const ListCommand command{pending_.at(id).operation.input.key, number};
-  const std::size_t padding =
-      world_.random.below(static_cast<std::uint32_t>(options_.max_padding_bytes) + 1);
+  const std::size_t padding = draw_padding();
   Bytes payload =
-      options_.command ? options_.command(number) : as_proposed(node, command.encode(padding));
-  node.propose(std::move(payload), [this, id](error_code code, const driver::Proposed& proposed) {
+      options_.command ? options_.command(number) : node.as_proposed(command.encode(padding));
+  node.propose(std::move(payload), [this, id](error_code code, const ProposeResult& proposed) {
     if (!pending_.contains(id)) return;
     if (code) return failed(id, code);
     if (options_.command) return succeeded(id, proposed.index, {}, proposed.result);
     const auto answer = decode_session_answer(proposed.result);
-    const bool is_in_sessions = options_.session_clients > 0;
     const auto value =
-        decode_list_value(is_in_sessions && answer ? answer->response : proposed.result);
+        decode_list_value(group_.has_sessions && answer ? answer->response : proposed.result);
     require(value.has_value(), "results: a proposal is answered without its result");
     succeeded(id, proposed.index, *value);
   });
 }
 
-void SimClients::read(std::uint64_t id, SimNode& node) {
-  node.read_index([this, id, &node](error_code code, Index index) {
-    if (!pending_.contains(id)) return;
-    if (code) return failed(id, code);
-    const Index applied = node.driver().applied_index();
-    require(applied >= index, "reads: index ", index, " is not applied yet");
-    const Pending& pending = pending_.at(id);
-    world_.marks.hit_if(node.driver().term() != pending.term,
-                        "read answered across a change of leaders");
-    world_.marks.hit_if(node.leads(), "read answered by a leader");
-    world_.marks.hit_if(!node.leads(), "read answered by a follower");
-    if (options_.read) options_.read(node, {pending.client, id, applied});
-    const auto* lists = lists_of(node.state_machine());
-    if (lists == nullptr) return succeeded(id, applied, {});
-    const std::uint8_t key = pending.operation.input.key;
-    const ListValue value = lists->state().lists[key];
-    succeeded(id, applied, value);
-    world_.checks.saw(key, applied, value);
-  });
+void SimClients::read(std::uint64_t id, SimReplica& node) {
+  node.read([this, id, &node] { look(id, node); },
+            [this, id](error_code code) {
+              if (code && pending_.contains(id)) failed(id, code);
+            });
+}
+
+void SimClients::look(std::uint64_t id, SimReplica& node) {
+  if (!pending_.contains(id)) return;
+  world_.last_group = group_.id;
+  const Index applied = node.applied();
+  const Pending& pending = pending_.at(id);
+  world_.marks.hit_if(node.driver().term() != pending.term,
+                      "read answered across a change of leaders");
+  world_.marks.hit_if(node.leads(), "read answered by a leader");
+  world_.marks.hit_if(!node.leads(), "read answered by a follower");
+
+  if (options_.read) {
+    const SimRead read{
+        pending.client, id, applied, options_.read(node.state_machine(), id), group_.id};
+    group_.replay.add(applied, {node.id(), id, std::string(read.result.view())});
+    if (const SimComplaint complaint =
+            options_.check_read ? options_.check_read(read) : std::nullopt)
+      require(false,
+              "reads: read ",
+              id,
+              " on node ",
+              node.id(),
+              " at index ",
+              applied,
+              ": ",
+              *complaint);
+    return succeeded(id, applied, {});
+  }
+  const std::uint8_t key = pending.operation.input.key;
+  const ListValue value = node.lists()->state().lists[key];
+  succeeded(id, applied, value);
+  group_.checks.saw(key, applied, value);
 }
 
 SimClients::Pending SimClients::take(std::uint64_t id) {
+  world_.last_group = group_.id;
   Pending pending = std::move(pending_.at(id));
   pending_.erase(id);
   plan_next(pending.client);
@@ -149,8 +182,10 @@ void SimClients::tell(const Pending& pending,
                       Index index,
                       Bytes result) const {
   const std::optional<std::uint64_t>& number = pending.operation.input.number;
-  if (options_.on_answer && number)
-    options_.on_answer({pending.client, *number, outcome, index, std::move(result)});
+  if (!options_.check_answer || !number) return;
+  if (const SimComplaint complaint = options_.check_answer(
+          {pending.client, *number, outcome, index, std::move(result), group_.id}))
+    fail("answers: command " + std::to_string(*number) + ": " + *complaint);
 }
 
 void SimClients::failed(std::uint64_t id, error_code code) {
@@ -161,7 +196,7 @@ void SimClients::failed(std::uint64_t id, error_code code) {
   ++counts_.refused;
   world_.marks.refused(!pending.operation.input.number, code);
   world_.trace.note("refused", pending.node, id, static_cast<std::uint64_t>(code.value()));
-  if (pending.operation.input.number) world_.checks.refused(id);
+  if (pending.operation.input.number) group_.checks.refused(id);
   tell(pending, SimAnswer::Outcome::refused);
 }
 
@@ -177,11 +212,24 @@ void SimClients::became_unknown(std::uint64_t id) {
     history_.at(pending.operation.input.key).push_back(pending.operation);
 }
 
+bool SimClients::waits_for(const Pending& pending, NodeId host) const {
+  const bool asks_again = has_session(pending.client) && pending.operation.input.number;
+  return pending.node == host && !asks_again;
+}
+
+void SimClients::require_answers_from(const SimReplica& replica) const {
+  for (const auto& [id, pending] : pending_)
+    require(!waits_for(pending, replica.host().id()),
+            "callers: ",
+            replica.id(),
+            " has stopped without answering operation ",
+            id);
+}
+
 void SimClients::node_crashed(NodeId node) {
   std::vector<std::uint64_t> lost;
   for (const auto& [id, pending] : pending_) {
-    const bool asks_again = has_session(pending.client) && pending.operation.input.number;
-    if (pending.node == node && !asks_again) lost.push_back(id);
+    if (waits_for(pending, node)) lost.push_back(id);
   }
   for (const std::uint64_t id : lost)
     became_unknown(id);
@@ -202,7 +250,7 @@ void SimClients::record(std::uint64_t id,
   recorded.input = operation.input;
   recorded.index = position;
   if (position && !options_.command) recorded.output = operation.output;
-  world_.history.add(recorded);
+  group_.history.add(recorded);
 }
 
 void SimClients::record_pending() const {
@@ -221,7 +269,7 @@ bool SimClients::check_history() const {
     }
     // What was never applied has no effect on anybody; the search would try it at every place.
     std::erase_if(history, [this](const ListOperation& operation) {
-      return !operation.returned && !world_.checks.was_applied(*operation.input.number);
+      return !operation.returned && !group_.checks.was_applied(*operation.input.number);
     });
     std::stable_sort(history.begin(), history.end(), [](const auto& left, const auto& right) {
       return left.call < right.call;

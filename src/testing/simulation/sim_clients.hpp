@@ -14,38 +14,13 @@
 #include "testing/history/list_model.hpp"
 #include "testing/simulation/sim_backup.hpp"
 #include "testing/simulation/sim_history.hpp"
-#include "testing/simulation/sim_node.hpp"
+#include "testing/simulation/sim_host.hpp"
 
 namespace raftkit::testing {
 
-/// What is to be proposed to this node, so that its state machine sees `command`.
-[[nodiscard]] Bytes as_proposed(const SimNode& node, Bytes command);
-
-/// Owner: the simulation.
+/// The clients of one group. Owner: the simulation.
 class SimClients {
  public:
-  struct Options {
-    std::size_t clients = 4;
-    /// Of a client, from one beginning to the next, on average. None: it pauses as below.
-    std::optional<SimTime> interval = std::nullopt;
-    SimTime least_pause = milliseconds(20);  ///< of a client between two operations
-    SimTime most_pause = milliseconds(500);
-    std::uint32_t read_percent = 40;
-    std::uint32_t leader_percent =
-        0;  ///< of the requests go to somebody who leads, if anybody does
-    std::size_t max_padding_bytes = 200;
-    SimTime give_up_after = seconds(15);
-    /// So many of them have sessions, and propose again until they are answered.
-    std::size_t session_clients = 0;
-    SessionOptions session = {};
-    /// What is proposed instead of appends to the built-in lists.
-    std::function<Bytes(std::uint64_t)> command = {};
-    /// Queries the embedder's state machine. With `command` and without this, nothing is read.
-    std::function<void(SimNode&, SimRead)> read = {};
-    std::function<void(const SimAnswer&)> on_answer = {};
-    /// What the cluster starts from; null if it starts empty.
-    const SimBackup* origin = nullptr;
-  };
   struct Counts {
     std::uint64_t appended = 0;
     std::uint64_t read = 0;
@@ -54,21 +29,20 @@ class SimClients {
     std::uint64_t replayed = 0;
     std::uint64_t expired = 0;  ///< sessions
   };
-  using Nodes = std::function<std::vector<SimNode*>()>;  ///< those that are up
-
-  SimClients(const SimWorld& world, Options options, Nodes nodes);
+  SimClients(SimWorld& world, SimGroup& group);
 
   void start();
   /// No new operations.
   void stop() { is_stopped_ = true; }
   /// From now on they pause as if there was no interval.
-  void forget_interval() { options_.interval.reset(); }
+  void forget_interval() { interval_.reset(); }
   /// Its process has ended: whoever waits for it will never hear.
   void node_crashed(NodeId node);
+  /// The replica has stopped in good order, so nobody may still be waiting for it.
+  void require_answers_from(const SimReplica& replica) const;
 
   [[nodiscard]] const Counts& counts() const { return counts_; }
   [[nodiscard]] std::size_t pending() const { return pending_.size(); }
-  [[nodiscard]] std::uint64_t next_number() const { return next_id_; }
 
   /// The whole history against the model. False: some list was too much for the search.
   bool check_history() const;
@@ -107,8 +81,9 @@ class SimClients {
   void plan_next(std::size_t client);
   [[nodiscard]] SimTime pause(std::size_t client);
   void begin(std::size_t client);
-  void propose(std::uint64_t id, SimNode& node, std::uint64_t number);
-  void read(std::uint64_t id, SimNode& node);
+  void propose(std::uint64_t id, SimReplica& node, std::uint64_t number);
+  void read(std::uint64_t id, SimReplica& node);
+  void look(std::uint64_t id, SimReplica& node);
   void succeeded(std::uint64_t id, Index position, const ListValue& value, Bytes result = {});
   void tell(const Pending& pending,
             SimAnswer::Outcome outcome,
@@ -122,25 +97,28 @@ class SimClients {
               HistoryOperation::Outcome outcome,
               std::optional<Index> position = std::nullopt) const;
 
+  [[nodiscard]] bool waits_for(const Pending& pending, NodeId host) const;
+  [[nodiscard]] std::size_t draw_padding();
+
   // sim_session_clients.cpp
   void attempt(std::uint64_t id);
   void attempt_later(std::uint64_t id, SimTime least, SimTime most);
-  void open_session(std::uint64_t id, SimNode& node);
-  void propose_in_session(std::uint64_t id, SimNode& node);
-  void close_session(SessionId session, SimNode& node);
+  void open_session(std::uint64_t id, SimReplica& node);
+  void propose_in_session(std::uint64_t id, SimReplica& node);
+  void close_session(SessionId session, SimReplica& node);
   void attempt_failed(const Attempt& attempt, error_code code);
   void attempt_answered(const Attempt& attempt, Index at, const SessionAnswer& answer);
   void command_applied(const Attempt& attempt, Index at, const SessionAnswer& answer);
   void session_expired(std::uint64_t id);
-  [[nodiscard]] bool has_session(std::size_t client) const {
-    return client < options_.session_clients;
-  }
+  [[nodiscard]] bool has_session(std::size_t client) const { return client < session_clients_; }
 
-  SimWorld world_;
-  Options options_;
-  Nodes nodes_;
+  SimWorld& world_;
+  SimGroup& group_;
+  const SimulationOptions& options_;
+  std::optional<SimTime> interval_;   // from one beginning of a client to the next, on average
+  std::size_t session_clients_ = 0;   // so many propose again until they are answered
+  std::vector<std::size_t> resting_;  // until start()
   bool is_stopped_ = false;
-  std::uint64_t next_id_ = 1;  // of operations, and what they append
   std::map<std::uint64_t, Pending> pending_;
   std::map<std::size_t, SimTime> due_;              // its next operation, by client
   std::map<std::size_t, Session> sessions_;         // by client

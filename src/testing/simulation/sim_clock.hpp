@@ -92,10 +92,7 @@ class SimClock {
 class SimProcess {
  public:
   explicit SimProcess(SimClock& clock) : clock_(clock) {}
-  ~SimProcess() {
-    state_->is_alive = false;
-    state_->waiting.clear();
-  }
+  ~SimProcess() { end(); }
   SimProcess(const SimProcess&) = delete;
   SimProcess& operator=(const SimProcess&) = delete;
 
@@ -148,6 +145,10 @@ class SimProcess {
     door().run(std::move(action));
   }
 
+  void end() {
+    state_->is_alive = false;
+    state_->waiting.clear();
+  }
   void pause() { state_->is_paused = true; }
   void resume() {
     const Door own = door();  // one of the actions may end the process

@@ -5,6 +5,7 @@
 #include "raftkit/storage.hpp"
 
 #include "storage/leveldb/leveldb_log.hpp"
+#include "storage/snapshots/group_directory.hpp"
 #include "storage/wal/log.hpp"
 #include "testing/check.hpp"
 
@@ -14,16 +15,41 @@ namespace {
 
 constexpr std::uint64_t kCapacity = std::uint64_t{1} << 40;
 constexpr std::uint64_t kReserve = std::uint64_t{8} << 20;
-// The least that the logs take for what they write at a time: much happens then.
-constexpr std::size_t kLeast = std::size_t{64} << 10;
 constexpr const char* kLog = "member/log";
-constexpr const char* kSnapshots = "member/snapshots";
+constexpr const char* kGroups = "member/groups";
+
+/// A single Node uses the same place, so that a host finds its snapshots after an upgrade.
+std::string snapshot_directory(GroupId group) {
+  return storage::group_directory(kGroups, group) + "/snapshots";
+}
 
 Survivors draw_survivors(base::Random& random) {
   return static_cast<Survivors>(random.below(static_cast<std::uint32_t>(Survivors::all) + 1));
 }
 
 }  // namespace
+
+SimFiles::SimFiles(SimLogKind kind, const DiskImage& image) : kind_(kind) {
+  static_cast<void>(disk_.create_directories(kLog));
+  for (GroupId group; group.value < kMostSimGroups; ++group.value)
+    static_cast<void>(disk_.create_directories(snapshot_directory(group)));
+  restore(image);
+}
+
+Result<std::unique_ptr<SnapshotStore>> SimFiles::open_snapshots(GroupId group) {
+  return storage::open_file_snapshot_store(disk_, snapshot_directory(group));
+}
+
+Result<std::unique_ptr<GroupStores>> SimFiles::open_group_stores() {
+  return storage::open_file_group_stores(disk_, kGroups);
+}
+
+std::uint64_t SimFiles::largest_segment() {
+  std::uint64_t largest = 0;
+  for (const std::string& path : disk_.files())
+    largest = std::max(largest, *disk_.file_size(path));
+  return largest;
+}
 
 void SimFiles::work() {
   while (!background_.empty()) {
@@ -38,18 +64,20 @@ std::size_t SimFiles::lose_power(base::Random& random) {
   // One after the other: compilers differ in which argument they look at first.
   const std::uint64_t seed = random.next();
   disk_.lose_power(seed, draw_survivors(random));
+  // Damage must keep off the last write, which no log can tell from a torn one. After a recovery
+  // has synced the file, the disk no longer knows which sectors that write changed.
+  image_ = disk_.image();
   disk_.set_capacity(kCapacity);
   constexpr std::uint32_t kMostChanges = 40;  // that recovery needs
   std::size_t interrupted = 0;
   base::Random own(seed ^ 0x9ec07e9);
   while (own.below(4) == 0) {
     disk_.fail_after(own.below(kMostChanges));
-    if (!try_open()) ++interrupted;
+    if (!try_open() || !open_snapshots({})) ++interrupted;
     close();
     const std::uint64_t again = own.next();
     disk_.lose_power(again, draw_survivors(own));
   }
-  image_ = disk_.image();
   if (disk_.is_damaged()) {
     static_cast<void>(try_open());
   } else {
@@ -60,39 +88,35 @@ std::size_t SimFiles::lose_power(base::Random& random) {
 
 void SimFiles::restore(const DiskImage& image) {
   close();
-  static_cast<void>(disk_.create_directories(kLog));
-  static_cast<void>(disk_.create_directories(kSnapshots));
   disk_.restore(image);
 }
 
-Result<SimFiles::Content> SimFiles::read_all() {
+Result<SimFiles::Content> SimFiles::read_all(GroupId group) {
   Content content;
-  auto loaded = log_->load({});
+  auto loaded = log_->load(group);
   if (!loaded) return std::move(loaded).error();
   content.log = *std::move(loaded);
-  if (content.log) {
-    auto entries = read_entries(*content.log);
-    if (!entries) return std::move(entries).error();
-    content.entries = *std::move(entries);
+  const LoadedLog held = content.log.value_or(LoadedLog{});
+  for (Index next = held.base.index + 1; next <= held.last;) {
+    const auto part = log_->read({group, next, held.last, kCapacity});
+    if (!part) return part.error();
+    content.entries.insert(content.entries.end(), part->begin(), part->end());
+    next = part->back().id.index + 1;
   }
-  auto snapshots = read_snapshots();
+  auto snapshots = read_snapshots(group);
   if (!snapshots) return std::move(snapshots).error();
   content.snapshots = *std::move(snapshots);
   return content;
 }
 
-Result<std::vector<Entry>> SimFiles::read_entries(const LoadedLog& held) {
-  if (held.last == held.base.index) return std::vector<Entry>();
-  constexpr std::size_t kAll = std::size_t{1} << 40;
-  return log_->read({{}, held.base.index + 1, held.last, kAll});
-}
-
-Result<SimFiles::Snapshots> SimFiles::read_snapshots() {
+Result<SimFiles::Snapshots> SimFiles::read_snapshots(GroupId group) {
   Snapshots found;
-  const auto stored = snapshots_->list();
+  const auto store = open_snapshots(group);
+  if (!store) return store.error();
+  const auto stored = (*store)->list();
   if (!stored) return stored.error();
   for (const SnapshotMeta& meta : *stored) {
-    auto source = snapshots_->open(meta.last);
+    auto source = (*store)->open(meta.last);
     if (!source) return std::move(source).error();
     std::vector<std::byte> buffer(std::size_t{64} << 10);
     std::string& content = found[meta.last];
@@ -108,8 +132,10 @@ Result<SimFiles::Snapshots> SimFiles::read_snapshots() {
 
 void SimFiles::fill() {
   // At times entries would leave less than the reserve, at times a write-ahead log's next segment.
+  // At times even freeing segments does not help.
   const bool is_for_segments = kind_ == SimLogKind::wal && numbers_.below(2) == 0;
-  const std::uint64_t room = is_for_segments ? kReserve + kLeast - 1 : kReserve - 1;
+  const std::uint64_t lacking = numbers_.below(2) == 0 ? 1 : kReserve / 2;
+  const std::uint64_t room = is_for_segments ? kReserve + kSegmentBytes - 1 : kReserve - lacking;
   disk_.set_capacity(kCapacity - *disk_.free_bytes("") + room);
 }
 
@@ -129,18 +155,20 @@ Result<std::unique_ptr<LogStorage>> SimFiles::open_log() {
     background_.push_back(std::move(work));
   };
   switch (kind_) {
+    case SimLogKind::memory:
+      return std::unique_ptr<LogStorage>();
     case SimLogKind::leveldb:
       return storage::open_leveldb_log(
           disk_,
-          {.directory = kLog, .write_buffer_bytes = kLeast, .reserve_bytes = kReserve},
+          {.directory = kLog, .write_buffer_bytes = kSegmentBytes, .reserve_bytes = kReserve},
           background);
     case SimLogKind::wal:
       return storage::open_wal_log(
           disk_,
           {.directory = kLog,
-           .segment_bytes = kLeast,
+           .segment_bytes = kSegmentBytes,
            .reserve_bytes = kReserve,
-           .window_bytes = kLeast / 4},
+           .window_bytes = kSegmentBytes / 4},
           {.background = background, .draw = [this] { return numbers_.next(); }});
   }
   return Errc::invalid_argument;
@@ -153,19 +181,12 @@ Result<void> SimFiles::try_open() {
     return std::move(log).error();
   }
   log_ = *std::move(log);
-  auto snapshots = storage::open_file_snapshot_store(disk_, kSnapshots);
-  if (!snapshots) {
-    close();
-    return std::move(snapshots).error();
-  }
-  snapshots_ = *std::move(snapshots);
   work();
   return {};
 }
 
 void SimFiles::close() {
   work();
-  snapshots_.reset();
   log_.reset();
 }
 

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "raftkit/group_stores.hpp"
 #include "raftkit/log_storage.hpp"
 #include "raftkit/snapshot.hpp"
 
@@ -17,23 +18,32 @@
 
 namespace raftkit::testing {
 
-enum class SimLogKind : std::uint8_t { leveldb, wal };
+inline constexpr std::size_t kMostSimGroups = 16;
+
+/// With `memory`, only snapshots are on the disk, and SimLog's model stands for the log.
+enum class SimLogKind : std::uint8_t { memory, leveldb, wal };
 
 /// Owner: SimLog.
 class SimFiles {
  public:
+  /// The least that the logs take for what they write at a time: much happens then.
+  static constexpr std::size_t kSegmentBytes = std::size_t{64} << 10;
+
   explicit SimFiles(SimLogKind kind) : kind_(kind) { open(); }
   /// Closed.
-  SimFiles(SimLogKind kind, const DiskImage& image) : kind_(kind) { restore(image); }
+  SimFiles(SimLogKind kind, const DiskImage& image);
   ~SimFiles() { close(); }  // the database waits for its own work
   SimFiles(const SimFiles&) = delete;
   SimFiles& operator=(const SimFiles&) = delete;
 
   [[nodiscard]] SimLogKind kind() const { return kind_; }
   [[nodiscard]] LogStorage& log() { return *log_; }
-  [[nodiscard]] SnapshotStore& snapshots() { return *snapshots_; }
+  [[nodiscard]] Result<std::unique_ptr<SnapshotStore>> open_snapshots(GroupId group);
+  [[nodiscard]] Result<std::unique_ptr<GroupStores>> open_group_stores();
+  /// A segment is longer than kSegmentBytes if a single write was.
+  [[nodiscard]] std::uint64_t largest_segment();
   [[nodiscard]] MemoryDisk& disk() { return disk_; }
-  [[nodiscard]] bool is_open() const { return snapshots_ != nullptr; }
+  [[nodiscard]] bool is_open() const { return log_ != nullptr; }
   /// Errors: those of the stores, which are closed then.
   [[nodiscard]] Result<void> try_open();
 
@@ -54,7 +64,7 @@ class SimFiles {
     std::vector<Entry> entries;
     Snapshots snapshots;
   };
-  [[nodiscard]] Result<Content> read_all();
+  [[nodiscard]] Result<Content> read_all(GroupId group);
   /// So that a batch with entries is refused, and everything else has room.
   void fill();
   void make_room();
@@ -63,8 +73,7 @@ class SimFiles {
   void open();
   void close();
   [[nodiscard]] Result<std::unique_ptr<LogStorage>> open_log();
-  [[nodiscard]] Result<std::vector<Entry>> read_entries(const LoadedLog& held);
-  [[nodiscard]] Result<Snapshots> read_snapshots();
+  [[nodiscard]] Result<Snapshots> read_snapshots(GroupId group);
 
   const SimLogKind kind_;
   MemoryDisk disk_;
@@ -72,7 +81,6 @@ class SimFiles {
   base::Random numbers_{0x3a11};  // of logs and of their lives
   std::deque<std::function<void()>> background_;
   std::unique_ptr<LogStorage> log_;
-  std::unique_ptr<SnapshotStore> snapshots_;
 };
 
 }  // namespace raftkit::testing

@@ -12,6 +12,13 @@ void SimHistory::fault(std::string name, std::string who, std::optional<SimTime>
   history_.faults.push_back({std::move(name), std::move(who), now(), end});
 }
 
+void SimHistory::release_faults() {
+  const std::uint64_t since = std::exchange(held_since_, std::nullopt).value_or(now());
+  for (auto& fault : history_.faults) {
+    if (fault.end > since) fault.end += now() - since;
+  }
+}
+
 void SimHistory::healed() {
   for (auto& fault : history_.faults)
     fault.end = std::min(fault.end, now());
@@ -38,6 +45,7 @@ void SimHistory::end_leadership(NodeId node) {
 }
 
 History SimHistory::take() {
+  release_faults();
   history_.end = now();
   for (auto& fault : history_.faults)
     fault.end = std::min(fault.end, now());

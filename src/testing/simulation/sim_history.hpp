@@ -19,6 +19,9 @@ class SimHistory {
   void add(const HistoryOperation& operation) { history_.operations.push_back(operation); }
   /// No time: to the end of the run.
   void fault(std::string name, std::string who, std::optional<SimTime> lasts);
+  /// The faults that last at the first call go on for longer by the time until the second.
+  void hold_faults() { held_since_ = now(); }
+  void release_faults();
   /// All faults are over now.
   void healed();
   void is_up(NodeId node);
@@ -36,6 +39,7 @@ class SimHistory {
 
   const SimClock& clock_;
   History history_;
+  std::optional<std::uint64_t> held_since_;
 };
 
 }  // namespace raftkit::testing

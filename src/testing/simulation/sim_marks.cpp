@@ -47,9 +47,7 @@ void SimMarks::started(NodeId id, SimTime now, const driver::Recovered& recovere
          "start: nothing but a snapshot");
 }
 
-void SimMarks::crashed(SimTime now,
-                       const driver::Driver& driver,
-                       std::span<const PersistBatch> unfinished) {
+void SimMarks::crashed(SimTime now, const driver::Driver& driver) {
   const RaftStatus status = driver.status();
   Node& node = nodes_.at(status.id);
   node.is_up = false;
@@ -59,14 +57,6 @@ void SimMarks::crashed(SimTime now,
   hit_if(status.transfer_target.has_value(), "crash: leader hands over");
   hit_if(driver.membership()->is_joint(), "crash: member in a joint phase");
   hit_if(driver.applied_index() < status.commit, "crash: committed entries not applied");
-  for (const PersistBatch& batch : unfinished) {
-    hit_if(batch.snapshot.has_value(), "crash: a snapshot being installed");
-    hit_if(batch.truncate_from.has_value(), "crash: replacement of entries not yet durable");
-    hit_if(batch.sync_hard_state && batch.hard_state->voted_for.has_value(),
-           "crash: vote not yet durable");
-    hit_if(!batch.append.empty() && status.role == Role::follower,
-           "crash: acknowledgement not yet durable");
-  }
   const auto is_down = [](const auto& each) { return !each.second.is_up; };
   hit_if(std::all_of(nodes_.begin(), nodes_.end(), is_down), "crash: nobody is left");
 }
@@ -184,6 +174,8 @@ void SimMarks::happened(NodeId id, const Event& event) {
   } else if (const auto* aborted = std::get_if<event::TransferAborted>(&event)) {
     hit("transfer aborted", aborted->reason);
   } else if (const auto* refused = std::get_if<event::MembershipChangeRefused>(&event)) {
+    if (refused->reason.find("witness") != std::string::npos)
+      return hit("witness: invalid change refused");
     hit("membership: change refused", refused->reason);
   }
 }
@@ -191,7 +183,9 @@ void SimMarks::happened(NodeId id, const Event& event) {
 void SimMarks::changed_role(Node& node, const event::RoleChanged& change) {
   switch (change.role) {
     case Role::follower:
-      hit("follower", change.reason);
+      // These reasons concern witnesses, and have no marks.
+      if (!change.reason.starts_with("no data voter") && !change.reason.ends_with("witness"))
+        hit("follower", change.reason);
       break;
     case Role::pre_candidate:
       hit("campaign", change.reason);
@@ -283,10 +277,16 @@ void SimMarks::committed(Node& node, Index commit) {
   node.commit = commit;
 }
 
-void SimMarks::finished(std::span<const PersistBatch> batches, Term term) {
-  hit_if(batches.size() > 1, "disk: several writes in one sync");
-  for (const PersistBatch& batch : batches)
-    hit_if(batch.stamp && batch.stamp->term < term, "disk: write finished in a later term");
+void SimMarks::finished(NodeId id, const PersistBatch& batch, const Result<void>& outcome) {
+  const Node& node = nodes_[id];
+  hit_if(batch.stamp && batch.stamp->term < node.term, "disk: write finished in a later term");
+  if (outcome) return;
+  hit_if(batch.snapshot.has_value(), "crash: a snapshot being installed");
+  hit_if(batch.truncate_from.has_value(), "crash: replacement of entries not yet durable");
+  hit_if(batch.sync_hard_state && batch.hard_state->voted_for.has_value(),
+         "crash: vote not yet durable");
+  hit_if(!batch.append.empty() && node.role == Role::follower,
+         "crash: acknowledgement not yet durable");
 }
 
 // --- what it looks like afterwards
@@ -308,6 +308,7 @@ void SimMarks::follow_progress(Node& node, std::vector<ProgressStatus> progress)
     hit_if(now.state == ProgressState::probe, "progress: probing");
     hit_if(now.state == ProgressState::probe && now.paused, "progress: waits for a probe");
     hit_if(now.state == ProgressState::snapshot, "progress: waits for a snapshot");
+    hit_if(now.fetching, "append read from the disk");
     hit_if(now.inflight_full, "progress: window full");
     const auto before = std::find_if(node.progress.begin(),
                                      node.progress.end(),

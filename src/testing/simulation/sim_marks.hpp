@@ -95,11 +95,21 @@ inline constexpr auto kMarks = std::to_array<std::string_view>({
     "forwarded proposal at a node that leads no more",
     "heartbeat from an old term",
     "heartbeat round confirmed late",
+    "host: another one is silent",
+    "host: disk is hung",
+    "host: entries moved",
+    "host: erased replica refused",
+    "host: group forced",
+    "host: log is held",
+    "host: message for an erased replica",
+    "host: notices lost",
+    "host: replica erased",
     "identity: another data directory refused",
     "identity: member replaced whose disk was lost",
     "leader: elected during a joint phase",
     "leader: elected with committed entries not applied",
     "leader: elected with entries that nobody committed",
+    "leader: must keep its term",
     "leader: of an old term is told",
     "leader: two at once",
     "leader: was no voter when it started",
@@ -166,6 +176,13 @@ inline constexpr auto kMarks = std::to_array<std::string_view>({
     "vote refused: the candidate's log is behind",
     "vote refused: the candidate's priority is lower",
     "vote refused: the current leader is still active",
+    "witness: added as a learner",
+    "witness: installs a snapshot",
+    "witness: invalid change refused",
+    "witness: leader falls asleep while it relies on it",
+    "witness: leader relies on it",
+    "witness: leader stops relying on it",
+    "witness: voters change while the leader relies on it",
 });
 
 /// Counts. Owner: the simulation.
@@ -202,10 +219,10 @@ class SimMarks {
   void members_changed(NodeId node, const driver::Driver& driver, const MembershipPtr& members);
   /// To the log.
   void wrote(NodeId node, const PersistBatch& batch, const driver::Driver& driver);
-  void finished(std::span<const PersistBatch> batches, Term term);
+  void finished(NodeId node, const PersistBatch& batch, const Result<void>& outcome);
   /// After whatever the driver did.
   void looked(NodeId node, const driver::Driver& driver);
-  void crashed(SimTime now, const driver::Driver& driver, std::span<const PersistBatch> unfinished);
+  void crashed(SimTime now, const driver::Driver& driver);
 
   // What clients are told.
 

@@ -11,13 +11,14 @@
 namespace raftkit::testing {
 
 SimMemberFiles::SimMemberFiles(const SimulationOptions& options,
-                               NodeId id,
+                               const ReplicaId& id,
                                std::function<std::uint64_t()> local_time)
     : options_(options),
       id_(id),
       local_time_(std::move(local_time)),
       // A generator of its own keeps the rest of the run independent of these choices.
-      random_(base::Random(options.seed ^ 0xf11e5).next() + id.value),
+      random_(base::Random(options.seed ^ 0xf11e5).next() + id.member.value +
+              (id.group.value << 32U)),
       real_disk_(options.real_files ? storage::make_unsynced_disk(storage::posix_disk())
                                     : nullptr) {}
 
@@ -45,10 +46,11 @@ std::unique_ptr<StateMachine> SimMemberFiles::start() {
   if (is_new) create_directory();
   clock_ = std::make_shared<ClusterClock>(local_time_);
   storage::Disk& disk = real_disk_ != nullptr ? *real_disk_ : memory_disk_;
-  auto machine = options_.member_state_machine
-                     ? options_.member_state_machine({id_, disk, directory_, is_new, clock_})
-                     : options_.state_machine(id_);
-  require(machine != nullptr, "state machine: the factory returns null for node ", id_);
+  auto machine =
+      options_.member_state_machine
+          ? options_.member_state_machine({id_.member, disk, directory_, is_new, clock_, id_.group})
+          : options_.state_machine(id_.member);
+  require(machine != nullptr, "state machine: the factory returns null for node ", id_.member);
   made_durable();
   return machine;
 }

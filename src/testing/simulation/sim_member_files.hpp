@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "raftkit/shared_log.hpp"
 #include "raftkit/testing/simulation.hpp"
 
 #include "base/random.hpp"
@@ -22,7 +23,7 @@ class SimMemberFiles {
  public:
   /// `local_time` is the member's own clock, in milliseconds.
   SimMemberFiles(const SimulationOptions& options,
-                 NodeId id,
+                 const ReplicaId& id,
                  std::function<std::uint64_t()> local_time);
   ~SimMemberFiles();  // Removes the temporary directory.
   SimMemberFiles(const SimMemberFiles&) = delete;
@@ -51,7 +52,7 @@ class SimMemberFiles {
   void write_real_files() const;
 
   const SimulationOptions& options_;
-  NodeId id_;
+  ReplicaId id_;
   std::function<std::uint64_t()> local_time_;
   base::Random random_;
   MemoryDisk memory_disk_;

@@ -9,9 +9,23 @@ bool SimNetwork::is_cut(NodeId from, NodeId to) const {
   return found != paths_.end() && found->second.is_cut;
 }
 
+bool SimNetwork::is_slow(NodeId from, NodeId to) const {
+  const auto found = paths_.find({from, to});
+  return found != paths_.end() && (found->second.extra > SimTime(0) || found->second.bandwidth > 0);
+}
+
+SimTime SimNetwork::transmit(NodeId from, NodeId to, std::size_t bytes) {
+  const auto found = paths_.find({from, to});
+  if (found == paths_.end() || found->second.bandwidth == 0) return SimTime(0);
+  Path& thin = found->second;
+  thin.busy_until =
+      std::max(thin.busy_until, clock_.now()) + microseconds(1000 * bytes / thin.bandwidth);
+  return thin.busy_until - clock_.now();
+}
+
 SimTime SimNetwork::delay(NodeId from, NodeId to) {
   const auto found = paths_.find({from, to});
-  const SimTime extra = found == paths_.end() ? SimTime(0) : found->second.extra;
+  const SimTime extra = distance_ + (found == paths_.end() ? SimTime(0) : found->second.extra);
   SimTime time = between(random_, microseconds(100), milliseconds(1));
   if (extra > SimTime(0)) time += between(random_, SimTime(0), extra);
   return time;
@@ -114,13 +128,13 @@ void SimNetwork::send(const SimStreamPtr& stream, std::vector<std::byte> bytes, 
     if (keeps_sent_) remember(*stream, bytes);
     stream->in_flight += bytes.size();
   }
+  plan_arrival(stream, transmit(stream->from, stream->to, bytes.size()));
   stream->on_the_way.push_back({std::move(bytes), origin});
-  plan_arrival(stream);
 }
 
-void SimNetwork::plan_arrival(const SimStreamPtr& stream) {
+void SimNetwork::plan_arrival(const SimStreamPtr& stream, SimTime wait) {
   stream->last_arrival =
-      std::max(stream->last_arrival, clock_.now() + delay(stream->from, stream->to));
+      std::max(stream->last_arrival, clock_.now() + wait + delay(stream->from, stream->to));
   clock_.after(stream->last_arrival - clock_.now(), [this, stream] { arrive(stream); });
 }
 

@@ -74,6 +74,12 @@ class SimNetwork {
   void slow(NodeId from, NodeId to, SimTime extra, Fault fault) {
     path(from, to) = {.fault = fault, .extra = extra};
   }
+  /// All connections on the path share the bandwidth.
+  void throttle(NodeId from, NodeId to, std::uint32_t bytes_per_millisecond, Fault fault) {
+    path(from, to) = {.fault = fault, .bandwidth = bytes_per_millisecond};
+  }
+  /// Adds up to this time on every path. It is no fault.
+  void set_distance(SimTime distance) { distance_ = distance; }
   /// The next bytes on it arrive with one bit turned over.
   void corrupt(NodeId from, NodeId to) { path(from, to).is_corrupting = true; }
   /// The next record of a snapshot, on whatever path, arrives with one bit turned over. False: that
@@ -96,6 +102,10 @@ class SimNetwork {
   bool replay(NodeId from, NodeId to, std::uint32_t choice);
 
   [[nodiscard]] bool is_cut(NodeId from, NodeId to) const;
+  /// Returns whether the path is delayed or throttled.
+  [[nodiscard]] bool is_slow(NodeId from, NodeId to) const;
+  /// Occupies the path with so many bytes. Returns how long it takes until the last one has left.
+  [[nodiscard]] SimTime transmit(NodeId from, NodeId to, std::size_t bytes);
   /// How long something takes that leaves now.
   [[nodiscard]] SimTime delay(NodeId from, NodeId to);
 
@@ -126,6 +136,8 @@ class SimNetwork {
     bool is_cut = false;
     bool is_corrupting = false;
     SimTime extra{0};
+    std::uint32_t bandwidth = 0;  // in bytes per millisecond; 0: no limit
+    SimTime busy_until{0};
   };
 
   /// What was sent, for replay(): each of `present` and `earlier` begins with the connection's
@@ -138,7 +150,7 @@ class SimNetwork {
 
   Path& path(NodeId from, NodeId to) { return paths_[{from, to}]; }
   void heal(NodeId from, NodeId to);
-  void plan_arrival(const SimStreamPtr& stream);
+  void plan_arrival(const SimStreamPtr& stream, SimTime wait = {});
   void arrive(const SimStreamPtr& stream);
   void remember(const SimStream& stream, const std::vector<std::byte>& bytes);
   void tell_sender(const SimStreamPtr& stream);
@@ -148,6 +160,7 @@ class SimNetwork {
   base::Random& random_;
   std::map<std::pair<NodeId, NodeId>, Path> paths_;
   std::set<NodeId> powerless_;
+  SimTime distance_{0};
   std::optional<std::uint32_t> bit_of_next_record_;
   SimTime next_garbling_{0};  // not before
   std::vector<std::weak_ptr<SimStream>> streams_;

@@ -8,13 +8,7 @@ namespace raftkit::testing {
 
 namespace {
 
-Bytes encode(const SimNode& node, const SessionRequest& request) {
-  auto encoded = encode_session_request(request, node.cluster_time());
-  require(static_cast<bool>(encoded), "sessions: a request cannot be encoded");
-  return *std::move(encoded);
-}
-
-SessionAnswer decode(const driver::Proposed& proposed) {
+SessionAnswer decode(const ProposeResult& proposed) {
   const auto answer = decode_session_answer(proposed.result);
   require(static_cast<bool>(answer), "sessions: no answer at ", proposed.index);
   return *answer;
@@ -22,20 +16,14 @@ SessionAnswer decode(const driver::Proposed& proposed) {
 
 }  // namespace
 
-Bytes as_proposed(const SimNode& node, Bytes command) {
-  const bool has_sessions =
-      dynamic_cast<const SessionStateMachine*>(&node.state_machine()) != nullptr;
-  return has_sessions ? encode(node, PlainCommand{std::move(command)}) : command;
-}
-
 void SimClients::attempt(std::uint64_t id) {
   if (!pending_.contains(id)) return;
-  const auto nodes = nodes_();
+  const auto nodes = group_.serving();
   if (nodes.empty()) return attempt_later(id, milliseconds(100), milliseconds(500));
   Pending& pending = pending_.at(id);
   Session& session = sessions_[pending.client];
-  SimNode& node = *any_of(world_.random, nodes);
-  pending.node = node.id();
+  SimReplica& node = *any_of(world_.random, nodes);
+  pending.node = node.host().id();
   // Whom it asked may be gone, or hear nobody.
   attempt_later(id, milliseconds(500), seconds(3));
   if (!session.id) return open_session(id, node);
@@ -53,12 +41,12 @@ void SimClients::attempt_later(std::uint64_t id, SimTime least, SimTime most) {
   });
 }
 
-void SimClients::open_session(std::uint64_t id, SimNode& node) {
-  world_.trace.note("open session", node.id(), id);
+void SimClients::open_session(std::uint64_t id, SimReplica& node) {
+  world_.trace.note("open session", node.host().id(), id);
   // An answer that comes too late leaves a session that nobody uses, until it expires.
-  node.propose(encode(node, OpenSession{options_.session}),
+  node.propose(node.encode(OpenSession{world_.settings.session}),
                [this, id, number = pending_.at(id).attempts](error_code code,
-                                                             const driver::Proposed& proposed) {
+                                                             const ProposeResult& proposed) {
                  const auto pending = pending_.find(id);
                  if (pending == pending_.end() || pending->second.attempts != number) return;
                  if (code) return attempt_later(id, milliseconds(10), milliseconds(500));
@@ -71,25 +59,24 @@ void SimClients::open_session(std::uint64_t id, SimNode& node) {
                });
 }
 
-void SimClients::propose_in_session(std::uint64_t id, SimNode& node) {
+void SimClients::propose_in_session(std::uint64_t id, SimReplica& node) {
   Pending& pending = pending_.at(id);
   Session& session = sessions_.at(pending.client);
   const std::uint64_t sequence = pending.sequence;
   // It has all answers before this one, and does not always say so.
   const std::uint64_t behind = session.acknowledges_all ? 0 : world_.random.below(4);
   const ListCommand command{pending.operation.input.key, id};
-  const std::size_t padding =
-      world_.random.below(static_cast<std::uint32_t>(options_.max_padding_bytes) + 1);
+  const std::size_t padding = draw_padding();
   if (options_.command && pending.command.empty()) pending.command = options_.command(id);
   const SessionCommand request{*session.id,
                                sequence,
                                sequence - std::min(behind, sequence - 1),
                                options_.command ? pending.command : command.encode(padding)};
   ++pending.unanswered;
-  world_.trace.note("append in session", node.id(), id, sequence);
-  node.propose(encode(node, request),
+  world_.trace.note("append in session", node.host().id(), id, sequence);
+  node.propose(node.encode(request),
                [this, attempt = Attempt{id, pending.attempts, request.session}](
-                   error_code code, const driver::Proposed& proposed) {
+                   error_code code, const ProposeResult& proposed) {
                  if (code) return attempt_failed(attempt, code);
                  attempt_answered(attempt, proposed.index, decode(proposed));
                });
@@ -140,16 +127,16 @@ void SimClients::command_applied(const Attempt& attempt, Index at, const Session
   Session& session = sessions_.at(pending->second.client);
   session.acknowledges_all = false;
   succeeded(attempt.operation, answer.index, *value, answer.response);
-  const auto nodes = nodes_();
+  const auto nodes = group_.serving();
   if (nodes.empty() || !chance(world_.random, 2)) return;
   session = {};
   close_session(attempt.session, *any_of(world_.random, nodes));
 }
 
-void SimClients::close_session(SessionId session, SimNode& node) {
-  world_.trace.note("close session", node.id(), session.value);
-  node.propose(encode(node, CloseSession{session}),
-               [](error_code code, const driver::Proposed& proposed) {
+void SimClients::close_session(SessionId session, SimReplica& node) {
+  world_.trace.note("close session", node.host().id(), session.value);
+  node.propose(node.encode(CloseSession{session}),
+               [](error_code code, const ProposeResult& proposed) {
                  require(code || decode(proposed).status == SessionStatus::closed,
                          "sessions: a session was not closed at ",
                          proposed.index);

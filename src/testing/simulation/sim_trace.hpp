@@ -18,16 +18,21 @@ class SimTrace {
   SimTrace(const SimClock& clock, std::ostream* out) : clock_(clock), out_(out) {}
 
   /// `what` is a literal; the numbers are whatever makes two different runs differ.
-  void note(std::string_view what, NodeId node, std::uint64_t first = 0, std::uint64_t second = 0) {
+  void note(std::string_view what,
+            NodeId node,
+            std::uint64_t first = 0,
+            std::uint64_t second = 0,
+            GroupId group = {}) {
     mix(static_cast<std::uint64_t>(clock_.now().count()));
     for (const char letter : what)
       mix(static_cast<unsigned char>(letter));
-    mix(node.value);
+    mix(node.value ^ group.value << 32U);
     mix(first);
     mix(second);
     if (out_ == nullptr) return;
-    *out_ << clock_.events() << ' ' << clock_.now().count() << "ns n" << node.value << ' ' << what
-          << ' ' << first << ' ' << second << '\n';
+    *out_ << clock_.events() << ' ' << clock_.now().count() << "ns n" << node.value;
+    if (group != GroupId{0}) *out_ << " g" << group.value;
+    *out_ << ' ' << what << ' ' << first << ' ' << second << '\n';
   }
 
   [[nodiscard]] std::uint64_t hash() const { return hash_; }

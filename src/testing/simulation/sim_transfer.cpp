@@ -1,6 +1,7 @@
 // Snapshots on their way from one simulated node to another.
 #include <utility>
 
+#include "testing/simulation/sim_traffic.hpp"
 #include "testing/simulation/sim_transport.hpp"
 #include "wire/snapshot_records.hpp"
 
@@ -60,10 +61,8 @@ void SimTransport::send_snapshot(Envelope envelope,
                                  std::unique_ptr<SnapshotSource> source,
                                  std::function<void(Result<void>)> done) {
   const NodeId to = envelope.to;
-  if (transfers_.contains(to)) {
-    process_.post(SimTime(0), [done = std::move(done)] { done(Errc::already_exists); });
-    return;
-  }
+  require(!transfers_.contains(to), "snapshot slots: two snapshots are captured for host ", to);
+  handler_.sends_snapshot(envelope, *source, transfers_.size());
   auto transfer = std::make_shared<Transfer>();
   transfer->to = to;
   transfer->envelope = std::move(envelope);
@@ -169,7 +168,8 @@ void SimTransport::send_chunk(const TransferPtr& transfer) {
   const std::uint64_t position = std::exchange(transfer->sent, transfer->sent + chunk.size());
   constexpr std::size_t kBytesPerMicrosecond = 10;
   const SimTime on_the_way =
-      is_end ? milliseconds(1) : microseconds(chunk.size() / kBytesPerMicrosecond);
+      network_.transmit(identity_.node, transfer->to, chunk.size()) +
+      (is_end ? handler_.snapshot_time() : microseconds(chunk.size() / kBytesPerMicrosecond));
   ask_receiver(
       transfer,
       on_the_way,
@@ -179,6 +179,7 @@ void SimTransport::send_chunk(const TransferPtr& transfer) {
        position,
        store = identity_.store,
        record = make_record(position, chunk)](SimTransport& receiver) -> Result<void> {
+        if (!is_end) receiver.handler_.stores_snapshot_content();
         Record arrived = record;
         network_.take_record(arrived);
         const bool is_damaged = arrived != record;
@@ -199,6 +200,7 @@ void SimTransport::end_transfer(const TransferPtr& transfer, const Result<void>&
   transfer->source.reset();
   transfer->sink.reset();
   transfers_.erase(transfer->to);
+  handler_.sent_snapshot(transfer->envelope, outcome);
   transfer->done(outcome);
 }
 

@@ -3,7 +3,9 @@
 #include <array>
 #include <utility>
 
+#include "base/founders.hpp"
 #include "testing/check.hpp"
+#include "testing/simulation/sim_traffic.hpp"
 
 namespace raftkit::testing {
 
@@ -26,28 +28,34 @@ std::vector<std::byte> bytes_of(wire::WriteBatch& batch) {
 
 }  // namespace
 
-SimTransport::SimTransport(const Surroundings& around,
-                           SimProcess& process,
-                           TransportHandler& handler,
-                           LocalIdentity identity)
+SimTransport::SimTransport(const Surroundings& around, SimProcess& process, SimTraffic& traffic)
     : network_(around.network),
       directory_(around.directory),
       random_(around.random),
       marks_(around.marks),
       link_options_(around.link),
       process_(process),
-      handler_(handler),
-      identity_(std::move(identity)),
+      handler_(traffic),
       is_listening_(around.is_listening),
-      groups_(around.groups),
+
       window_bytes_(around.window_bytes),
-      decoder_(kMaxMessageBytes) {
+      decoder_(kMaxMessageBytes) {}
+
+Result<void> SimTransport::start(TransportHandler& handler, LocalIdentity identity) {
+  handler_.pass_on_to(handler);
+  identity_ = std::move(identity);
   if (is_listening_) directory_[identity_.node] = this;
   next_tick_ = process_.now();
   tick();
+  return {};
 }
 
-SimTransport::~SimTransport() {
+void SimTransport::stop(std::function<void()> done) {
+  close();
+  process_.post(SimTime(0), std::move(done));
+}
+
+void SimTransport::close() {
   abandon_transfers();
   if (is_listening_) directory_.erase(identity_.node);
   for (auto& [id, peer] : peers_) {
@@ -55,6 +63,8 @@ SimTransport::~SimTransport() {
   }
   for (auto& [id, caller] : callers_)
     network_.leave_receiver(caller.stream, farewell_);
+  peers_.clear();
+  callers_.clear();
 }
 
 transport::TimePoint SimTransport::now() const {
@@ -63,7 +73,7 @@ transport::TimePoint SimTransport::now() const {
 
 // --- calling
 
-void SimTransport::set_peers(const std::vector<PeerAddress>& peers) {
+void SimTransport::set_peers(std::vector<PeerAddress> peers) {
   std::map<NodeId, const PeerAddress*> wanted;
   for (const PeerAddress& address : peers) {
     if (address.node != identity_.node) wanted.emplace(address.node, &address);
@@ -134,6 +144,7 @@ void SimTransport::call(NodeId to) {
   transport::Hello hello = transport::make_hello(
       identity_, to, transport::StreamKind::messages, handler_.knows_up_to(), peer.nonce);
   hello.versions = versions();
+  hello.founding_digest = base::founding_digest_for(handler_.membership(), to);
   // Whoever is called answers in its own process; a machine that is cut off does not answer.
   process_.post(network_.delay(identity_.node, to), [this, to, attempt, hello] {
     if (network_.is_cut(identity_.node, to) || network_.is_cut(to, identity_.node)) return;
@@ -200,6 +211,7 @@ void SimTransport::answered(NodeId to, std::uint64_t attempt, Result<Welcomed> a
 void SimTransport::send(std::span<Envelope> envelopes) {
   std::vector<NodeId> touched = std::exchange(with_notices_, {});
   for (Envelope& envelope : envelopes) {
+    handler_.sends(envelope);
     const auto peer = peers_.find(envelope.to);
     if (peer == peers_.end()) continue;
     touched.push_back(envelope.to);
@@ -224,12 +236,12 @@ bool SimTransport::carries_groups(NodeId to) const {
 
 void SimTransport::queue_notices(NodeId to, Bytes notices) {
   const auto peer = peers_.find(to);
-  if (peer == peers_.end()) return;
+  if (!handler_.sends_notices(to, notices) || peer == peers_.end()) return;
   peer->second->link.send(wire::Notices{identity_.node, to, std::move(notices)});
   with_notices_.push_back(to);
 }
 
-std::size_t SimTransport::queued_bulk_bytes(NodeId to) const {
+std::size_t SimTransport::queued_bytes(NodeId to) const {
   const auto peer = peers_.find(to);
   return peer == peers_.end() ? 0 : peer->second->link.queued_bytes(MessageClass::bulk);
 }
@@ -292,7 +304,9 @@ void SimTransport::pump(NodeId to) {
   Peer& peer = *found->second;
   settle(peer);
   wire::WriteBatch batch;
-  while (peer.stream->in_flight < window_bytes_) {
+  // TCP keeps little more in flight than a slow path carries.
+  const bool is_slow = network_.is_slow(identity_.node, to);
+  while (peer.stream->in_flight < std::min(window_bytes_, is_slow ? kChunkBytes : window_bytes_)) {
     batch.clear();
     transport::gather(batch, *peer.writer, peer);
     maybe_report_drained(peer);
@@ -432,6 +446,7 @@ Result<void> SimTransport::deliver(NodeId from, const wire::ReceivedMessage& rec
     require(groups_ != nullptr, "old members: ", from, " sends notices to ", identity_.node);
     auto notices = wire::decode_notices(received);
     if (!notices) return std::move(notices).error();
+    handler_.hears(from);
     groups_->on_notices(from, store, std::move(notices->body));
     return {};
   }

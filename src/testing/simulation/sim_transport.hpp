@@ -22,12 +22,13 @@
 namespace raftkit::testing {
 
 class SimTransport;
+class SimTraffic;
 
 /// Who can be called. Owner: the simulation.
 using SimDirectory = std::map<NodeId, SimTransport*>;
 
 /// What the TCP transport does, on one process of the simulation. Owner: that process.
-class SimTransport {
+class SimTransport final : public Transport, public GroupTransport {
  public:
   struct Surroundings {
     SimNetwork& network;
@@ -36,30 +37,27 @@ class SimTransport {
     SimMarks& marks;
     transport::PeerLinkOptions link;
     bool is_listening = true;
-    GroupHandler* groups = nullptr;                   ///< set on a host of many groups
     std::size_t window_bytes = std::size_t{1} << 20;  ///< as a socket's buffers
   };
 
-  /// Listens from now on, if it does at all.
-  SimTransport(const Surroundings& around,
-               SimProcess& process,
-               TransportHandler& handler,
-               LocalIdentity identity);
-  ~SimTransport();
+  SimTransport(const Surroundings& around, SimProcess& process, SimTraffic& traffic);
+  ~SimTransport() override { close(); }
   SimTransport(const SimTransport&) = delete;
   SimTransport& operator=(const SimTransport&) = delete;
 
-  // As in Transport.
-  void set_peers(const std::vector<PeerAddress>& peers);
-  void send(std::span<Envelope> envelopes);
+  Result<void> start(TransportHandler& handler, LocalIdentity identity) override;
+  void set_peers(std::vector<PeerAddress> peers) override;
+  void send(std::span<Envelope> envelopes) override;
   void send_snapshot(Envelope envelope,
                      std::unique_ptr<SnapshotSource> source,
-                     std::function<void(Result<void>)> done);
+                     std::function<void(Result<void>)> done) override;
+  void stop(std::function<void()> done) override;
+
   /// Sends a frame, as valid as any, whose message is over the limit. False: not connected.
   bool announce_too_much(NodeId to, std::uint32_t choice);
   [[nodiscard]] bool sends_snapshot() const { return !transfers_.empty(); }
   /// What waits for its turn on the connection to this node.
-  [[nodiscard]] std::size_t queued_bytes(NodeId to) const {
+  [[nodiscard]] std::size_t all_queued_bytes(NodeId to) const {
     const auto peer = peers_.find(to);
     return peer == peers_.end() ? 0 : peer->second->link.queued_bytes();
   }
@@ -68,11 +66,17 @@ class SimTransport {
   /// does, until it is reset or times out.
   [[nodiscard]] bool is_called_by(NodeId from) const { return callers_.contains(from); }
 
-  // As in GroupTransport.
-  [[nodiscard]] bool carries_groups(NodeId to) const;
-  void queue_notices(NodeId to, Bytes notices);
-  [[nodiscard]] std::size_t queued_bulk_bytes(NodeId to) const;
-  void report_when_drained(NodeId to);
+  void set_group_handler(GroupHandler& handler) override { groups_ = &handler; }
+  [[nodiscard]] bool carries_groups(NodeId to) const override;
+  void queue_notices(NodeId to, Bytes notices) override;
+  [[nodiscard]] std::size_t queued_bytes(NodeId to) const override;
+  void report_when_drained(NodeId to) override;
+  Result<void> send_group_request(GroupId, NodeId, std::uint64_t, Bytes) override {
+    return Errc::not_supported;
+  }
+  Result<void> send_group_reply(GroupId, NodeId, std::uint64_t, Result<Bytes>) override {
+    return Errc::not_supported;
+  }
 
   /// How the others learn that this end is gone, when this is destroyed.
   void set_farewell(SimNetwork::Farewell farewell) { farewell_ = farewell; }
@@ -154,6 +158,7 @@ class SimTransport {
                     std::function<Result<void>(SimTransport&)> at_receiver,
                     std::function<void()> then);
 
+  void close();
   void tick();
   void keep_alive(Peer& peer);
   [[nodiscard]] transport::TimePoint now() const;
@@ -167,10 +172,10 @@ class SimTransport {
   SimMarks& marks_;
   transport::PeerLinkOptions link_options_;
   SimProcess& process_;
-  TransportHandler& handler_;
+  SimTraffic& handler_;
   LocalIdentity identity_;
   bool is_listening_;
-  GroupHandler* groups_;
+  GroupHandler* groups_ = nullptr;
   std::size_t window_bytes_;
   std::vector<NodeId> with_notices_;  // peers whose notices leave with the next send()
   SimNetwork::Farewell farewell_ = SimNetwork::Farewell::close;

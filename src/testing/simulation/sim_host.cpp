@@ -1,0 +1,322 @@
+#include "testing/simulation/sim_host.hpp"
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+
+#include "driver/recovery.hpp"
+
+namespace raftkit::testing {
+
+SimHost::SimHost(SimWorld& world, NodeId id, Site site, Kind kind)
+    : world_(world),
+      id_(id),
+      site_(site),
+      kind_(kind),
+      is_node_(!world.has_hosts()),
+      store_{is_impostor() ? 2000 + world.impostors.size() : 1000 + id.value},
+      clock_(world.clock),
+      log_(world,
+           id,
+           world.settings.log,
+           {[this](GroupId each) -> SimGroup& { return group(each); },
+            [this] { cut_compaction_short(); }}) {}
+
+SimHost::Life::Life(SimHost& host)
+    : system(host.world_.clock,
+             host.clock_,
+             host.world_.random,
+             {host.world_.settings.loop_delay,
+              [&host](Task task) { return host.begin(task); },
+              [&host](Task task) { return host.hangs(task); }}),
+      traffic(host.world_, host) {}
+
+Member SimHost::describe(NodeId member) const {
+  const NodeId host = member == id_ ? NodeId{0} : id_;
+  return {member,
+          "n" + to_string(id_),
+          {SimTransport::url_of(id_)},
+          store_,
+          {},
+          host,
+          runs_witnesses()};
+}
+
+// --- starting
+
+void SimHost::start() {
+  if (kind_ != Kind::duplicate) world_.network.set_power(id_, true);
+  life_ = std::make_unique<Life>(*this);
+  const bool was_damaged = log_.is_damaged();
+  Result<void> started = log_.files().is_open() ? Result<void>() : log_.files().try_open();
+  if (started) started = is_node_ ? start_node() : start_host();
+  if (started) return world_.marks.hit_if(was_damaged, "damage: of nothing that the start needs");
+
+  end_process();
+  require_disk_fault(started.error(), "cannot start");
+  world_.marks.hit("damage: found at the start");
+  for (const auto& [group, replica] : current_)
+    replica->release();
+  life_.reset();
+}
+
+void SimHost::make_engine(runtime::EngineOptions options) {
+  const auto transport = [this](const boost::asio::any_io_executor& /*strand*/) {
+    const SimTransport::Surroundings around{world_.network,
+                                            world_.directory,
+                                            world_.random,
+                                            world_.marks,
+                                            world_.settings.link,
+                                            kind_ != Kind::duplicate,
+                                            world_.settings.socket_bytes};
+    auto made = std::make_unique<SimTransport>(around, process(), traffic());
+    life_->transport = made.get();
+    return made;
+  };
+  const std::shared_ptr<LogStorage> borrowed(std::shared_ptr<void>(), &log_);
+  life_->engine = std::make_shared<runtime::Engine>(
+      life_->system.executor(),
+      std::move(options),
+      runtime::EngineParts{borrowed, transport, nullptr, life_->metrics, &life_->system, this});
+}
+
+Result<void> SimHost::start_node() {
+  SimReplica& replica = *(current_[{}] = replicas_.front().get());
+  const GroupOptions options = replica.prepare();
+  if (auto valid = options.node.validate(); !valid) return valid;
+  auto snapshots = log_.files().open_snapshots({});
+  if (!snapshots) return snapshots.error();
+  StateMachine& machine = replica.state_machine();
+  if (options.seed) {  // For a single Node, launch() does this.
+    const SnapshotMeta& first = replica.group().first;
+    static_cast<void>(options.seed()->install(machine, first));
+    if (auto begun = driver::bootstrap_from_seed(log_, **snapshots, machine, {}, first); !begun)
+      return begun;
+  }
+
+  make_engine(runtime::engine_options(options.node));
+  const auto started =
+      runtime::start_alone(life_->engine, options.node, *std::move(snapshots), machine);
+  return started ? Result<void>() : started.error();
+}
+
+Result<void> SimHost::start_host() {
+  auto stores = log_.files().open_group_stores();
+  if (!stores) return stores.error();
+  HostOptions options = world_.settings.host;
+  options.self = describe(id_);
+
+  runtime::EngineOptions engine = runtime::engine_options(options);
+  const hub::HubOptions& small = world_.settings.hub;
+  engine.hub.epoch = world_.random.next();
+  engine.hub.balance_after_timeouts = small.balance_after_timeouts;
+  engine.hub.send_window_bytes = small.send_window_bytes;
+  engine.hub.requests_per_turn = small.requests_per_turn;
+  engine.hub.max_move_bytes = small.max_move_bytes;
+  make_engine(std::move(engine));
+  life_->manager =
+      std::make_shared<runtime::GroupManager>(life_->engine, options, *std::move(stores));
+  return life_->manager->start();
+}
+
+// --- ending
+
+void SimHost::stop() {
+  if (!is_up() || std::exchange(life_->is_stopping, true)) return;
+  if (is_node_) return current_.at({})->stop();
+  world_.trace.note("stop", id_);
+  const auto end = [this](error_code /*code*/) {
+    process().post(SimTime(0), [this] { crash(SimNetwork::Farewell::close); });
+  };
+  life_->manager->stop({end, life_->system.executor()});
+}
+
+void SimHost::crash(SimNetwork::Farewell farewell) {
+  constexpr std::uint32_t most_changes = 12;  // that a job makes to its files, as a rule
+  if (!is_up()) return;
+  world_.trace.note("crash", id_);
+  if (kind_ != Kind::duplicate)
+    world_.network.set_power(id_, farewell == SimNetwork::Farewell::close);
+  transport().set_farewell(farewell);
+  world_.marks.hit_if(transport().sends_snapshot(), "crash: snapshot on its way to a follower");
+  for (const auto& [group, replica] : current_) {
+    world_.marks.hit_if(life_->system.is_busy({Task::Kind::save, group}),
+                        "crash: a snapshot being saved");
+    world_.marks.hit_if(life_->system.is_busy({Task::Kind::restore, group}),
+                        "crash: a snapshot being restored");
+  }
+
+  // The jobs that are writing get part of the way. After that, no destructor may tidy up.
+  log_.fail_after(world_.random.below(most_changes));
+  life_->system.finish_now(
+      [](Task task) { return task.kind == Task::Kind::log || task.kind == Task::Kind::save; });
+  log_.files().disk().fail_after(0);
+  for (const auto& [group, replica] : current_)
+    replica->begin_crash();
+  end_process();
+  for (const auto& [group, replica] : current_)
+    replica->release();
+  life_.reset();
+  log_.crash();
+}
+
+void SimHost::end_process() {
+  if (!is_up()) return;
+  life_->has_ended = true;
+  process().end();
+  if (life_->engine != nullptr)
+    life_->manager != nullptr ? life_->manager->close() : life_->engine->close();
+  life_->system.clear();
+}
+
+void SimHost::require_disk_fault(const Error& error, const char* what) {
+  // The runtime turns exceptions into errors, also those of the checks.
+  constexpr std::string_view thrown = "exception: ";
+  const std::string message = error.message();
+  if (const auto at = message.find(thrown); at != std::string::npos)
+    fail(error == Errc::state_machine_failed ? "state machine: " + message
+                                             : message.substr(at + thrown.size()));
+  require(log_.is_excused(error), "node ", id_, " ", what, ": ", message);
+
+  world_.marks.hit_if(log_.is_failing(), "disk: writes fail, and the node stops");
+  faults.is_lost = faults.is_lost || log_.is_damaged();
+  world_.faults_ended = world_.now();
+  for (auto& [id, each] : world_.groups)
+    each.disturb();
+}
+
+// --- groups
+
+SimReplica& SimHost::add_replica(SimGroup& group, NodeId member) {
+  return *replicas_.emplace_back(std::make_unique<SimReplica>(world_, *this, group, member));
+}
+
+SimReplica* SimHost::find(GroupId group) const {
+  const auto found = current_.find(group);
+  return found != current_.end() && found->second->is_up() ? found->second : nullptr;
+}
+
+void SimHost::start_group(SimReplica& replica) {
+  SimReplica*& current = current_[replica.group().id];
+  if (current != nullptr && current->is_in_use()) return;
+  current = &replica;
+  const auto done = [this, &replica](const Result<std::shared_ptr<runtime::Group>>& started) {
+    if (started) return traffic().deliver_late_message(replica);
+    const Error& error = started.error();
+    const bool may_retry =
+        error == Errc::stopped || error == Errc::already_exists || error == Errc::out_of_space;
+    if (!may_retry) require_disk_fault(error, "cannot start");
+    post([&replica] { replica.release(); });
+  };
+  GroupOptions options = replica.prepare();
+  life_->manager->start_group(
+      replica.group().id, std::move(options), replica.state_machine(), done);
+}
+
+void SimHost::start_erased(const ReplicaId& replica) {
+  GroupOptions options{.node = world_.settings.node};
+  options.node.self = describe(replica.member);
+  options.node.join = true;
+  // SimLog fails the run if the replica gets as far as its first record.
+  life_->manager->start_group(
+      replica.group, std::move(options), witness_state_machine(), [this](const auto& started) {
+        world_.marks.hit_if(!started && started.error() == Errc::removed,
+                            "host: erased replica refused");
+      });
+}
+
+// --- how long work takes, and faults in the middle of it
+
+SimTime SimHost::disk_time() {
+  const SimTime timeout = world_.settings.node.election_timeout;
+  if (faults.crawling_disk > 0) return between(world_.random, timeout * 3 / 2, timeout * 9 / 5);
+  return between(world_.random,
+                 microseconds(200),
+                 faults.slow_disk > 0 ? faults.slowest_write : milliseconds(3));
+}
+
+SimTime SimHost::begin(Task task) {
+  switch (task.kind) {
+    case Task::Kind::wake_up:
+      break;
+    case Task::Kind::log:
+      return disk_time();
+    case Task::Kind::background:
+      return disk_time() / 4;
+    case Task::Kind::apply:
+      return between(world_.random, microseconds(10), world_.settings.apply_delay);
+    case Task::Kind::restore: {
+      reach(SimMoment::restore);
+      const SimTime reading = disk_time();
+      return reading + between(world_.random, SimTime(0), world_.settings.restore_delay);
+    }
+    case Task::Kind::save:
+      reach(SimMoment::save);
+      return 4 * disk_time();
+  }
+  return SimTime(0);
+}
+
+bool SimHost::hangs(Task task) const {
+  if (task.kind == Task::Kind::log) return faults.hung_disk > 0;
+  return task.is_of(task.group) && current_.at(task.group)->faults.blocked > 0;
+}
+
+void SimHost::reach(SimMoment moment) {
+  auto trap = life_->traps.extract(moment);
+  if (!trap.empty())
+    process().post(between(world_.random, SimTime(0), disk_time()), std::move(trap.mapped()));
+}
+
+void SimHost::cut_compaction_short() {
+  constexpr std::uint32_t most_changes = 10;  // that a compaction makes, as a rule
+  auto trap = life_->traps.extract(SimMoment::compacting);
+  if (trap.empty()) return;
+  log_.fail_after(world_.random.below(most_changes));
+  process().post(SimTime(0), std::move(trap.mapped()));
+}
+
+// --- what the engine reports
+
+void SimHost::before_tick() {
+  for (const auto& [group, replica] : current_) {
+    if (replica->is_up() && !is_node_ && !is_impostor()) replica->check_sleep(life_->last_tick);
+  }
+  life_->last_tick = world_.now();
+}
+
+void SimHost::after_turn(std::size_t awake_before) {
+  const hub::Hub& hub = engine().hub();
+  // One group may wake on each tick, however many are awake.
+  require(hub.awake_groups() <= std::max(awake_before + 1, world_.settings.host.max_waking),
+          "waking: host ",
+          id_,
+          " wakes more groups from its queue than max_waking allows");
+  if (!hub.failure() || life_->is_stopping) return;
+  require_disk_fault(*hub.failure(), "stopped with an error");
+  stop();
+}
+
+void SimHost::on_maintenance(const hub::Upkeep& upkeep) {
+  // The last maintenance has made the survey on which this one is based.
+  require(upkeep.move.empty() || !life_->was_full,
+          "moves: host ",
+          id_,
+          " moves entries although its disk is full");
+  life_->was_full = engine().hub().status().log_full;
+  if (!upkeep.move.empty()) reach(SimMoment::move);
+  if (!upkeep.begin.empty()) reach(SimMoment::begin);
+  if (!upkeep.erase.empty()) reach(SimMoment::erase);
+}
+
+void SimHost::on_event(const hub::HostEvent& event) {
+  using Event = hub::HostEvent::Kind;
+  world_.trace.note("host event", id_, static_cast<std::uint64_t>(event.kind), event.peer.value);
+  if (event.kind == Event::log_has_room) life_->was_full = false;
+  world_.marks.hit_if(event.kind == Event::log_has_room, "disk: full, and has room again");
+  world_.marks.hit_if(event.kind == Event::log_held, "host: log is held");
+  world_.marks.hit_if(event.kind == Event::disk_hung, "host: disk is hung");
+  world_.marks.hit_if(event.kind == Event::peer_silent, "host: another one is silent");
+}
+
+}  // namespace raftkit::testing

@@ -1,0 +1,130 @@
+#include "testing/simulation/sim_operator.hpp"
+
+#include <algorithm>
+#include <vector>
+
+namespace raftkit::testing {
+
+void SimOperator::start() {
+  world_.clock.after(milliseconds(200), [this] { start(); });
+  for (const auto& [id, host] : world_.hosts)
+    look_after(*host);
+  for (auto& [id, group] : world_.groups)
+    look_after(group);
+}
+
+// --- processes and replicas
+
+void SimOperator::look_after(SimHost& host) {
+  const bool is_retired =
+      !world_.has_hosts() && !should_run(*world_.groups.at({}).replicas.at(host.id()));
+  if (host.faults.is_lost || is_retired) return host.crash(SimNetwork::Farewell::close);
+  if (!host.is_up() && host.faults.down == 0) host.start();
+  if (host.is_node() || !host.is_responsive()) return;
+
+  for (auto& [id, group] : world_.groups)
+    look_after(host, group);
+  for (const ReplicaId& erased : host.log().erased()) {
+    const bool is_gone =
+        hub::member_on(world_.group(erased.group).membership(), host.id()) == nullptr &&
+        !host.log().member_of(erased.group);
+    if (is_gone && chance(world_.random, 5)) host.start_erased(erased);
+  }
+}
+
+void SimOperator::look_after(SimHost& host, SimGroup& group) {
+  const Member* member = hub::member_on(group.membership(), host.id());
+  const auto stored = host.log().member_of(group.id);
+  if (!stored && member == nullptr) return;
+
+  SimReplica& replica = *group.replicas.at(stored ? *stored : member->id);
+  if (should_run(replica)) {
+    if (replica.faults.down == 0) host.start_group(replica);
+  } else if (replica.is_up()) {
+    replica.end();
+  } else if (!replica.is_in_use()) {
+    host.erase_group(group.id);
+  }
+}
+
+/// A removed replica runs until it reports its removal, because the others may need its vote until
+/// they have applied that. It may never learn of it, for example if it was removed before it had
+/// any data. A single Node that is to join runs for a while, too, unless it is a witness.
+bool SimOperator::should_run(const SimReplica& replica) {
+  const SimGroup& group = world_.groups.at(replica.group().id);
+  if (group.membership().contains(replica.id())) {
+    outside_since_.erase(&replica);
+    retired_.erase(&replica);
+    return true;
+  }
+  if (replica.is_dismissed() || retired_.contains(&replica)) return false;
+  if (replica.is_witness() && !replica.host().log().member_of(group.id)) return false;
+
+  const auto has_forgotten = [&](const SimReplica* other) {
+    return other->is_up() && *other->driver().membership() == group.membership();
+  };
+  const SimTime since = outside_since_.emplace(&replica, world_.now()).first->second;
+  if (world_.now() >= since + seconds(6) && std::ranges::all_of(group.members(), has_forgotten))
+    retired_.insert(&replica);
+  return true;
+}
+
+// --- groups
+
+void SimOperator::look_after(SimGroup& group) {
+  watch_steadiness(group);
+  const std::vector<SimReplica*> serving = group.serving();
+  if (serving.empty() || world_.now() < next_order_[group.id]) return;
+  next_order_[group.id] = world_.now() + milliseconds(500);
+
+  SimReplica& by = *any_of(world_.random, serving);
+  const Membership& members = group.membership();
+  if (members.is_joint() && !members.auto_leave) return by.change_membership({});
+  for (const Member& member : members.members) {
+    if (world_.hosts.at(member.host_id())->faults.is_lost)
+      replace(by, *group.replicas.at(member.id));
+  }
+  if (lacks_witness(group) && group.settled_leader() != nullptr &&
+      !group.checks.has_pending_change())
+    add_witness(by, world_.random.below(2));
+}
+
+bool SimOperator::awaits_replacements() const {
+  const auto is_lost = [this](const Member& member) {
+    return world_.hosts.at(member.host_id())->faults.is_lost;
+  };
+  return std::ranges::any_of(world_.groups, [&](const auto& each) {
+    return std::ranges::any_of(each.second.membership().members, is_lost);
+  });
+}
+
+bool SimOperator::is_placed(const SimGroup& group) const {
+  const auto is_left_over = [&](const auto& each) {
+    SimHost& host = each.second->host();
+    return !group.membership().contains(each.first) && host.is_up() &&
+           host.log().member_of(group.id) == each.first;
+  };
+  return !group.membership().is_joint() && !lacks_witness(group) &&
+         std::ranges::none_of(group.replicas, is_left_over);
+}
+
+void SimOperator::watch_steadiness(SimGroup& group) const {
+  if (group.keeps_quiet) return;
+  const SimReplica* leader = group.settled_leader();
+  // After a power cut, a sender may keep its dead connection for seconds after the restart.
+  const auto is_in_touch = [&, since = world_.now() - milliseconds(300)](const SimReplica* each) {
+    const SimHost& host = each->host();
+    return each->driver().is_published() &&
+           (each == leader || (host.traffic().was_heard(leader->host().id(), since) &&
+                               leader->host().traffic().was_heard(host.id(), since)));
+  };
+  const bool is_steady = leader != nullptr && group.faults == 0 && world_.is_calm_for(seconds(1)) &&
+                         is_placed(group) && !group.checks.has_pending_change() &&
+                         std::ranges::all_of(group.members(), is_in_touch);
+  if (!is_steady) group.steady_since = world_.now();
+  if (world_.now() < group.steady_since + milliseconds(2'500)) return;
+  group.keeps_term = group.keeps_quiet = true;
+  world_.marks.hit("leader: must keep its term");
+}
+
+}  // namespace raftkit::testing

@@ -1,0 +1,245 @@
+#include "testing/simulation/sim_recovery.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "testing/simulation/sim_clients.hpp"
+#include "testing/simulation/sim_limits.hpp"
+#include "testing/simulation/sim_rest.hpp"
+
+namespace raftkit::testing {
+
+namespace {
+
+/// The longest randomised election timeout, on the slowest clock.
+constexpr SimTime kLongestElection = 2 * milliseconds(1000) * 100 / 90;
+
+/// With odd seeds some voters stay away for good, and the leader cannot be spared.
+bool hangs_leader_once_more(const SimulationOptions& options) {
+  const auto hangs = [](const SimFaultStep& step) { return step.fault == SimFault::hung_leader; };
+  return options.seed % 2 == 0 &&
+         (!options.faults || std::any_of(options.faults->begin(), options.faults->end(), hangs));
+}
+
+}  // namespace
+
+void SimRecovery::stop_clients() {
+  for (auto& [id, group] : world_.groups)
+    group.clients->stop();
+}
+
+// --- serving again
+
+void SimRecovery::serve_again() {
+  SimGroup& first = world_.group({});
+  if (!is_plain()) stop_clients();
+  faults_.heal();
+  world_.await(20 * kLongestElection,
+               "a member whose disk is lost or damaged is not replaced",
+               [this] { return !operator_.awaits_replacements(); });
+  if (!is_plain()) await_rest(world_, operator_);
+  if (is_plain() && options_.seed % 2 == 1) forsake_some(first);
+  for (auto& [id, group] : world_.groups)
+    commit_everywhere(group);
+  if (is_plain() && hangs_leader_once_more(options_)) hang_leader(first);
+
+  // Under some faults hardly anything gets done; every run is to show something.
+  SimClients& clients = *first.clients;
+  clients.forget_interval();
+  clients.start();
+  const auto wanted =
+      options_.clients * 50 * static_cast<std::uint64_t>(options_.duration.count()) / 60'000;
+  world_.await(seconds(120), "too few requests are answered", [&] {
+    return clients.counts().appended + clients.counts().read >= wanted;
+  });
+}
+
+void SimRecovery::forsake_some(SimGroup& group) {
+  // Members that do not know the newest membership may need voters that it has removed.
+  const auto knows = [&](const SimReplica* each) {
+    return each->is_up() && *each->driver().membership() == group.membership();
+  };
+  world_.await(20 * kLongestElection, "some member does not know the others", [&] {
+    return std::ranges::all_of(group.members(), knows);
+  });
+
+  // Without check-quorum a leader that hears nobody leads for ever, and nobody else can.
+  // Without pre-votes one that hears nobody may depose every leader.
+  const std::vector<NodeId> voters = group.membership().voters;
+  if (voters.size() < 3 || !world_.settings.are_leaders_stable()) return;
+  // One fewer than a minority: a change that is under way may still remove a voter.
+  std::set<NodeId> chosen;
+  while (chosen.size() < std::max<std::size_t>(1, (voters.size() - 1) / 2 - 1))
+    chosen.insert(any_of(world_.random, voters));
+  for (const NodeId id : chosen)
+    faults_.forsake(*world_.hosts.at(id), world_.random.below(3));
+}
+
+void SimRecovery::commit_everywhere(SimGroup& group) {
+  world_.await(10 * kLongestElection, "no leader is followed by all members", [&] {
+    return world_.group(group.id).settled_leader() != nullptr;
+  });
+
+  // A late answer may come when this function has returned.
+  const auto committed = std::make_shared<std::optional<Index>>();
+  SimTime next_attempt = world_.now();
+  world_.await(20 * kLongestElection, "nothing is committed on all members", [&] {
+    SimReplica* const leader = world_.group(group.id).settled_leader();
+    if (!*committed && leader != nullptr && world_.now() >= next_attempt) {
+      next_attempt = world_.now() + milliseconds(500);
+      leader->propose(world_.spare_command(*leader),
+                      [committed](error_code code, const ProposeResult& result) {
+                        if (!code) *committed = result.index;
+                      });
+    }
+    return *committed && std::ranges::all_of(group.members(), [&](const SimReplica* each) {
+      return each->is_up() && each->driver().applied_index() >= **committed;
+    });
+  });
+}
+
+/// Asks `replica` again and again until it has answered one proposal and one read.
+void SimRecovery::await_service(SimReplica& replica, const char* otherwise) {
+  const auto has_written = std::make_shared<bool>(false);
+  const auto has_read = std::make_shared<bool>(false);
+  SimTime next_attempt = world_.now();
+  world_.await(seconds(10), otherwise, [&] {
+    if (replica.is_up() && world_.now() >= next_attempt) {
+      next_attempt = world_.now() + milliseconds(500);
+      replica.propose(world_.spare_command(replica),
+                      [has_written](error_code code, const ProposeResult&) {
+                        *has_written = *has_written || !code;
+                      });
+      replica.read([has_read] { *has_read = true; }, [](error_code) {});
+    }
+    return *has_written && *has_read;
+  });
+}
+
+/// Another member must take over, each of the other voters must serve, and the hung member must not
+/// lead again.
+void SimRecovery::hang_leader(SimGroup& group) {
+  SimReplica* const hung = group.settled_leader();
+  if (hung == nullptr || !group.is_membership_settled() || group.membership().voters.size() < 3)
+    return;
+  faults_.apply({{},
+                 SimFault::hung_leader,
+                 0,
+                 static_cast<std::uint32_t>(options_.seed / 2),
+                 std::chrono::hours(1)});
+  hung->propose(world_.spare_command(*hung), [](error_code, const ProposeResult&) {});
+  // Five stall timeouts if the disk was slow a moment ago, and a few attempts to hand over.
+  world_.await(seconds(25), "a hung leader does not step down", [&] { return !hung->leads(); });
+
+  for (SimReplica* each : group.serving()) {
+    if (each != hung && group.membership().is_voter(each->id()))
+      await_service(*each, "a healthy member does not answer requests while another member hangs");
+  }
+  world_.run_for(seconds(3));
+  require(!hung->leads() || world_.is_cut_short(),
+          "liveness: node ",
+          hung->id(),
+          " stepped down, and leads again while it hangs");
+  faults_.heal();
+  commit_everywhere(group);
+}
+
+// --- the end
+
+void SimRecovery::converge() {
+  stop_clients();
+  for (auto& [id, group] : world_.groups)
+    compare_states(group);
+  if (world_.is_cut_short()) return;
+  if (world_.has_hosts()) return lose_host();
+  check_idle();
+  check_limits(world_);
+}
+
+void SimRecovery::compare_states(SimGroup& group) {
+  world_.await(seconds(16), "a request is not answered", [&] {
+    return world_.group(group.id).clients->pending() == 0;
+  });
+  world_.await(10 * kLongestElection, "the members do not converge to the same state", [&] {
+    const auto members = world_.group(group.id).members();
+    return std::ranges::all_of(members, [&](const SimReplica* each) {
+      return each->is_up() && each->driver().applied_index() == each->applied() &&
+             each->applied() == members.front()->applied();
+    });
+  });
+  if (world_.is_cut_short()) return;
+  const std::vector<SimReplica*> nodes = group.serving();
+  for (const SimReplica* each : nodes)
+    each->check_state(each->applied());
+  if (!compares_states(options_)) return;
+
+  SimReplica& first = *nodes.front();
+  const SnapshotMeta meta = group.checks.oracle().meta_at(first.driver().applied_index());
+  const std::string expected = digest_of(options_, first.state_machine(), meta);
+  for (SimReplica* other : std::span(nodes).subspan(1)) {
+    const std::string found = digest_of(options_, other->state_machine(), meta);
+    if (found == expected) continue;
+    fail("states: nodes " + to_string(first.id()) + " and " + to_string(other->id()) +
+         " end with different states at index " + to_string(meta.last.index) + ": " +
+         describe_difference(expected, found));
+  }
+  group.replay.add(meta.last.index, {first.id(), std::nullopt, expected});
+}
+
+/// Hardly anything may happen when nobody asks for anything.
+void SimRecovery::check_idle() {
+  constexpr std::uint64_t ticks = 20;
+  constexpr std::uint64_t most = 30;  // per node and tick; heartbeats are half of it
+  const std::uint64_t before = world_.clock.events();
+  world_.run_for(ticks * world_.settings.node.heartbeat_interval);
+  const std::uint64_t events = world_.clock.events() - before;
+  require(events <= most * ticks * world_.hosts.size(),
+          "no spin: ",
+          events,
+          " events in ",
+          ticks,
+          " ticks without any client request");
+}
+
+/// With odd seeds, the groups must also serve and sleep while one host is dead.
+void SimRecovery::lose_host() {
+  await_rest(world_, operator_);
+  if (options_.seed % 2 == 0 || world_.is_cut_short()) return;
+  faults_.forsake(any_of(world_.random, world_.group({}).members())->host(), 0);
+  await_rest(world_, operator_);
+  for (auto& [id, group] : world_.groups) {
+    if (has_quorum(group)) commit_everywhere(group);
+  }
+  faults_.heal();
+  await_rest(world_, operator_);
+}
+
+void SimRecovery::force_new_group() {
+  SimGroup& old = world_.group({});
+  if (world_.is_cut_short() || old.has_single_node()) return;
+  SimReplica& survivor = *any_of(world_.random, old.serving());
+  SimHost& host = survivor.host();
+  world_.trace.note("force", host.id());
+  old.disturb();
+  ++old.faults;
+
+  ++survivor.faults.down;
+  survivor.end();
+  SimGroup& branch = host.branch_off(old);
+  world_.await(seconds(10), "a replica does not stop", [&] { return !survivor.is_in_use(); });
+  survivor.force(branch);
+  --survivor.faults.down;
+  await_service(survivor, "a forced group does not serve");
+
+  if (survivor.is_up()) survivor.end();
+  await_service(survivor, "a forced group does not serve after a restart");
+  world_.marks.hit("host: group forced");
+}
+
+}  // namespace raftkit::testing

@@ -1,0 +1,219 @@
+#include "testing/simulation/sim_replica.hpp"
+
+#include "driver/recovery.hpp"
+#include "testing/simulation/sim_backup.hpp"
+#include "testing/simulation/sim_clients.hpp"
+#include "testing/simulation/sim_host.hpp"
+
+namespace raftkit::testing {
+
+SimReplica::SimReplica(SimWorld& world, SimHost& host, SimGroup& group, NodeId member)
+    : world_(world),
+      host_(host),
+      group_(&group),
+      id_(member),
+      witness_checks_(group, member, is_witness()) {
+  group.replicas.emplace(member, this);
+  SnapshotMeta beginning{{}, std::make_shared<const Membership>()};
+  if (knows_founders())
+    beginning = {is_founder() ? group.first.last : driver::kBootstrap, group.first.membership};
+  group.checks.added(member, beginning);
+  if (is_witness()) group.checks.runs_as_witness(member);
+  if (world.options.command && !is_witness() && !host.is_impostor())
+    files_.emplace(
+        world.options, ReplicaId{group.id, member}, [&host] { return host.own_milliseconds(); });
+}
+
+// --- life
+
+GroupOptions SimReplica::prepare() {
+  is_in_use_ = true;
+  witness_checks_ = {*group_, id_, is_witness()};
+  if (!is_witness()) make_state_machine();
+
+  GroupOptions options{.node = world_.settings.node, .force_new_group = is_forced_};
+  options.node.self = host_.describe(is_founder() ? host_.id() : id_);
+  options.node.seed = world_.random.next();
+  options.node.join = !is_founder();
+  if (knows_founders()) options.node.bootstrap = group_->bootstrap;
+  if (world_.settings.has_priorities)
+    options.node.priority = static_cast<std::uint32_t>(host_.id().value);
+  if (is_founder() && group_->first.last != driver::kBootstrap &&
+      !host_.log().member_of(group_->id))
+    options.seed = [this] { return make_seed(); };
+  return options;
+}
+
+void SimReplica::make_state_machine() {
+  if (files_) {
+    machine_ = files_->start();
+    return;
+  }
+  auto lists = std::make_unique<ListMachine>(group_->is_on_disk ? &list_disk_ : nullptr,
+                                             world_.random.next());
+  lists_ = lists.get();
+  machine_ = std::move(lists);
+  if (!group_->has_sessions) return;
+  auto clock = std::make_shared<ClusterClock>([this] { return host_.own_milliseconds(); });
+  auto made = SessionStateMachine::create(std::move(machine_), std::move(clock));
+  require(made.has_value(), "sessions: cannot add sessions to the in-memory state machine");
+  machine_ = *std::move(made);
+}
+
+Seed SimReplica::make_seed() {
+  const auto install = [this](StateMachine& machine, const SnapshotMeta& /*meta*/) {
+    if (!is_witness()) world_.guarded([&] { restore_backup(world_, machine); });
+    if (files_) files_->made_durable();
+    return Result<std::string>(std::string());
+  };
+  return {install, group_->first.last};
+}
+
+void SimReplica::stop() {
+  if (runtime_ == nullptr || std::exchange(is_stopping_, true)) return;
+  note("stop");
+  const auto finish = [this] {
+    if (group_->clients != nullptr) group_->clients->require_answers_from(*this);
+    host_.is_node() ? host_.crash(SimNetwork::Farewell::close) : release();
+  };
+  // The runtime must not be on the stack when it is destroyed.
+  runtime_->stop({[this, finish](error_code /*code*/) { host_.process().post(SimTime(0), finish); },
+                  runtime_->executor()});
+}
+
+void SimReplica::end() {
+  is_ending_ = true;
+  runtime_->close();
+  stop();
+}
+
+void SimReplica::begin_crash() {
+  if (files_ && is_in_use_) files_->begin_crash();
+  if (is_up()) group_->marks.crashed(world_.now(), driver());
+  is_ending_ = is_in_use_;
+}
+
+void SimReplica::release() {
+  if (!std::exchange(is_in_use_, false)) return;
+  if (files_) files_->begin_crash();
+  if (runtime_ != nullptr) group_->history.is_down(host_.id());
+  runtime_.reset();
+  being_read_.reset();
+  lists_ = nullptr;
+  machine_.reset();
+  if (files_) files_->end_crash();
+  is_stopping_ = is_ending_ = spoils_batch_ = has_spoiled_batch_ = false;
+  if (group_->clients != nullptr) group_->clients->node_crashed(host_.id());
+}
+
+void SimReplica::force(SimGroup& branch) {
+  group_ = &branch;
+  is_forced_ = true;
+}
+
+// --- requests
+
+void SimReplica::read(std::function<void()> look, Done done) {
+  if (chance(world_.random, 50)) {
+    return runtime_->read_state([this, look = std::move(look)] { world_.guarded(look); },
+                                [this, done = std::move(done)](error_code code) {
+                                  host_.post([done, code] { done(code); });
+                                });
+  }
+  auto handler = [this, look = std::move(look), done = std::move(done)](error_code code,
+                                                                        Index index) {
+    require(
+        code || driver().applied_index() >= index, "reads: index ", index, " is not applied yet");
+    if (!code) look();
+    done(code);
+  };
+  runtime_->read_index({std::move(handler), runtime_->executor()});
+}
+
+void SimReplica::ask_driver(std::function<void(driver::Driver&, driver::ProposeHandler)> call,
+                            Done done) {
+  group_->disturb();
+  const auto check = [this, done = std::move(done)](error_code code,
+                                                    const driver::Proposed& proposed) {
+    if (!code) checks().acknowledged_change(id_, proposed.index);
+    if (done) done(code);
+  };
+  hub::Replica* replica = &runtime_->replica();
+  host_.engine().in_strand(
+      {runtime_,
+       [replica, call = std::move(call), check] { call(replica->input(), check); },
+       replica});
+}
+
+void SimReplica::change_membership(const MembershipChange& change, Done done) {
+  ask_driver([change](driver::Driver& own,
+                      auto handler) { own.request_change(change, std::move(handler)); },
+             std::move(done));
+}
+
+void SimReplica::promote(NodeId learner) {
+  ask_driver(
+      [learner](driver::Driver& own, auto handler) { own.promote(learner, std::move(handler)); },
+      {});
+}
+
+void SimReplica::read_later(std::unique_ptr<SnapshotSource> source,
+                            SimTime delay,
+                            std::function<void(SnapshotSource&)> use) {
+  being_read_ = std::move(source);
+  host_.process().post(delay, [this, use = std::move(use), weak = std::weak_ptr(being_read_)] {
+    if (!weak.expired()) use(*std::exchange(being_read_, nullptr));
+  });
+}
+
+// --- queries
+
+bool SimReplica::is_witness() const {
+  return host_.runs_witnesses();
+}
+
+Bytes SimReplica::as_proposed(Bytes command) const {
+  return group_->has_sessions ? encode(PlainCommand{std::move(command)}) : command;
+}
+
+Bytes SimReplica::encode(const SessionRequest& request) const {
+  const auto* sessions = dynamic_cast<const SessionStateMachine*>(machine_.get());
+  const bool has_clock = sessions != nullptr && sessions->clock() != nullptr;
+  auto encoded = encode_session_request(
+      request, has_clock ? sessions->clock()->now() : files_->cluster_time());
+  require(encoded.has_value(), "sessions: a request cannot be encoded");
+  return *std::move(encoded);
+}
+
+void SimReplica::note(std::string_view what, std::uint64_t first, std::uint64_t second) const {
+  world_.trace.note(what, host_.id(), first, second, group_->id);
+}
+
+std::string SimReplica::describe() const {
+  std::string text = to_string(id_);
+  const auto add_if = [&text](bool condition, const std::string& words) {
+    text += condition ? words : "";
+  };
+  add_if(id_ != host_.id(), " on host " + to_string(host_.id()));
+  add_if(is_witness(), ", a witness");
+  add_if(group_->membership().is_learner(id_), ", a learner");
+  add_if(!group_->membership().contains(id_), ", not a member");
+  if (!is_up()) return text + ": down";
+
+  const RaftStatus status = driver().status();
+  text += ": " + std::string(to_string(status.role)) + " in term " + to_string(status.term) +
+          ", follows " + (status.leader ? to_string(*status.leader) : "nobody") + ", log " +
+          to_string(status.first) + " to " + to_string(status.last) + ", commit " +
+          to_string(status.commit) + ", applied " + to_string(driver().applied_index());
+  add_if(state() != hub::Replica::State::awake, ", asleep");
+  add_if(!driver().is_published(), ", not published");
+  add_if(driver().is_stalled(), ", stalled");
+  add_if(driver().is_log_full(), ", full");
+  add_if(status.relies_on_witness, ", relies on a witness");
+  for (const ProgressStatus& progress : status.progress)
+    text += "; " + to_string(progress.node) + " has " + to_string(progress.match) + ", " +
+            std::string(to_string(progress.state)) + (progress.paused ? " (paused)" : "");
+  return text;
+}
+
+}  // namespace raftkit::testing

@@ -1,0 +1,155 @@
+// One member of a simulated group: the application's side of a production runtime::Group.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "runtime/node_impl.hpp"
+#include "testing/simulation/sim_member_files.hpp"
+#include "testing/simulation/sim_world.hpp"
+#include "testing/simulation/witness_checks.hpp"
+
+namespace raftkit::testing {
+
+/// Owns the member's state machine, and passes all that the member does to its group's checks. It
+/// lasts for the whole simulation, whether the member runs or not. Owner: its host.
+class SimReplica final : public runtime::GroupTracer {
+ public:
+  using Done = std::function<void(error_code)>;
+
+  /// The numbers of the faults that last.
+  struct Faults {
+    std::uint32_t down = 0;
+    std::uint32_t blocked = 0;  ///< no call of the state machine returns
+  };
+
+  SimReplica(SimWorld& world, SimHost& host, SimGroup& group, NodeId member);
+
+  // --- life
+
+  /// Makes a new state machine, and returns the options to start with. release() must follow.
+  [[nodiscard]] GroupOptions prepare();
+  /// Hands leadership over, finishes what was begun, and ends.
+  void stop();
+  /// Ends at once, as a Node on a host does that is destroyed.
+  void end();
+  /// The process is about to be killed.
+  void begin_crash();
+  /// Destroys the state machine, whose files lose power.
+  void release();
+  /// The next start forces a new group, whose history is `branch`.
+  void force(SimGroup& branch);
+
+  // --- requests; only while it is up. They are never answered if the process ends first.
+
+  template <class Handler>
+  void propose(Bytes command, Handler handler) {
+    runtime_->propose(std::move(command), {std::move(handler), runtime_->executor()});
+  }
+  /// Calls `look` when the state machine may be read, and then `done`.
+  void read(std::function<void()> look, Done done);
+  void change_membership(const MembershipChange& change, Done done = {});
+  void promote(NodeId learner);
+  void transfer_leadership(NodeId target) { runtime_->transfer_leadership(target, {}); }
+  /// Holds `source`, and passes it to `use` after `delay`, unless the replica ends first or this
+  /// function is called again.
+  void read_later(std::unique_ptr<SnapshotSource> source,
+                  SimTime delay,
+                  std::function<void(SnapshotSource&)> use);
+
+  // --- faults and checks
+
+  /// The next batch with entries does not continue the log.
+  void set_spoiling(bool spoils) { spoils_batch_ = spoils; }
+  /// Checks that the state machine holds the result of the committed commands up to `index`.
+  void check_state(Index index) const;
+  /// Checks the rules of sleep, before each tick of the host.
+  void check_sleep(SimTime last_tick);
+
+  // --- queries
+
+  [[nodiscard]] NodeId id() const { return id_; }
+  [[nodiscard]] SimHost& host() const { return host_; }
+  [[nodiscard]] SimGroup& group() const { return *group_; }
+  [[nodiscard]] bool is_witness() const;
+  /// Returns whether it is between prepare() and release().
+  [[nodiscard]] bool is_in_use() const { return is_in_use_; }
+  [[nodiscard]] bool is_up() const {
+    return runtime_ != nullptr && !is_ending_ && state() != hub::Replica::State::ended;
+  }
+  /// Returns whether it has reported Errc::removed.
+  [[nodiscard]] bool is_dismissed() const { return is_dismissed_; }
+  [[nodiscard]] bool leads() const { return is_up() && driver().soft_state().role == Role::leader; }
+  [[nodiscard]] const driver::Driver& driver() const { return runtime_->replica().driver(); }
+  [[nodiscard]] hub::Replica::State state() const { return runtime_->replica().state(); }
+  /// Of the state machine itself. The driver learns of it a little later.
+  [[nodiscard]] Index applied() const { return group_->checks.applied_index(id_); }
+  [[nodiscard]] StateMachine& state_machine() const {
+    return is_witness() ? witness_state_machine() : *machine_;
+  }
+  /// Returns null unless the state machine is the built-in one.
+  [[nodiscard]] ListMachine* lists() const { return lists_; }
+  [[nodiscard]] const WitnessChecks& witness_checks() const { return witness_checks_; }
+  /// Returns what to propose here, so that the state machine sees `command` or `request`.
+  [[nodiscard]] Bytes as_proposed(Bytes command) const;
+  [[nodiscard]] Bytes encode(const SessionRequest& request) const;
+  [[nodiscard]] std::string describe() const;
+
+  Faults faults;
+
+ private:
+  // sim_replica_checks.cpp: runtime::GroupTracer
+  void on_recovered(runtime::Group& group, const driver::Recovered& recovered) override;
+  void on_write(PersistBatch& batch) override;
+  void on_applied(const driver::ApplyBatch& batch) override;
+  void on_restored(const SnapshotMeta& snapshot) override;
+  void on_saved(const SnapshotMeta& snapshot, const Result<void>& outcome) override;
+  void on_event(const Event& event) override;
+  void on_stall(const driver::StallReport& report) override;
+  void on_status_changed() override;
+  void on_flushed() override;
+  void on_failed(const Error& error) override;
+  [[nodiscard]] bool is_expected(const Error& error) const;
+  [[nodiscard]] SimChecks& checks() const;
+
+  void make_state_machine();
+  [[nodiscard]] Seed make_seed();
+  [[nodiscard]] bool is_founder() const { return group_->first.membership->contains(id_); }
+  /// Every second Node that joins is given the founders. The others begin with an empty log.
+  [[nodiscard]] bool knows_founders() const {
+    return is_founder() || (!world_.has_hosts() && id_.value % 2 == 0);
+  }
+  /// Runs `call` as a request. Only the driver tells at which index a change was committed.
+  void ask_driver(std::function<void(driver::Driver&, driver::ProposeHandler)> call, Done done);
+  void note(std::string_view what, std::uint64_t first = 0, std::uint64_t second = 0) const;
+
+  SimWorld& world_;
+  SimHost& host_;
+  SimGroup* group_;
+  NodeId id_;
+  WitnessChecks witness_checks_;
+  ListMachine::Disk list_disk_;
+  std::optional<SimMemberFiles> files_;  // of an embedder's state machine
+  bool is_dismissed_ = false;
+  bool is_forced_ = false;
+
+  // What release() ends.
+  bool is_in_use_ = false;
+  std::unique_ptr<StateMachine> machine_;
+  ListMachine* lists_ = nullptr;
+  std::shared_ptr<SnapshotSource> being_read_;
+  std::shared_ptr<runtime::Group> runtime_;
+  bool is_stopping_ = false;
+  bool is_ending_ = false;
+  bool spoils_batch_ = false;
+  bool has_spoiled_batch_ = false;
+  std::uint32_t ticks_without_leader_ = 0;  // asleep under a leader that is none
+  std::uint32_t ticks_of_silence_ = 0;      // following a leader whose host sends nothing
+};
+
+}  // namespace raftkit::testing

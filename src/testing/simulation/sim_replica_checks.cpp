@@ -1,0 +1,178 @@
+// What the runtime reports about one member, on its way to the checks.
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "testing/simulation/sim_host.hpp"
+#include "testing/simulation/sim_replica.hpp"
+
+namespace raftkit::testing {
+
+SimChecks& SimReplica::checks() const {
+  world_.last_group = group_->id;
+  return group_->checks;
+}
+
+void SimReplica::check_state(Index index) const {
+  if (lists_ != nullptr) checks().holds(id_, index, lists_->state().lists);
+}
+
+void SimReplica::on_recovered(runtime::Group& group, const driver::Recovered& recovered) {
+  if (std::exchange(is_forced_, false)) checks().forced(id_);
+  checks().started(id_, recovered);
+  if (lists_ != nullptr && group_->is_on_disk) check_state(lists_->state().applied);
+  group_->marks.started(id_, world_.now(), recovered);
+  group_->history.is_up(host_.id());
+  note("start", recovered.initial.applied.value, id_.value);
+  runtime_ = group.shared_from_this();
+  ticks_without_leader_ = ticks_of_silence_ = 0;
+}
+
+void SimReplica::on_write(PersistBatch& batch) {
+  witness_checks_.stores(batch);
+  checks().wrote(id_, batch, driver().soft_state(), driver().membership());
+  group_->marks.wrote(id_, batch, driver());
+  if (batch.sync_hard_state) host_.reach(SimMoment::vote);
+  if (!batch.append.empty()) host_.reach(SimMoment::append);
+  if (batch.truncate_from) host_.reach(SimMoment::truncation);
+  if (batch.snapshot) host_.reach(SimMoment::install);
+
+  if (batch.append.empty() || !std::exchange(spoils_batch_, false)) return;
+  for (Entry& entry : batch.append)
+    ++entry.id.index;
+  has_spoiled_batch_ = true;
+  group_->disturb();
+}
+
+// --- the state machine
+
+void SimReplica::on_applied(const driver::ApplyBatch& batch) {
+  checks().applied(id_, batch);
+  note("applied", batch.last.index.value, batch.last.term.value);
+}
+
+void SimReplica::on_restored(const SnapshotMeta& snapshot) {
+  world_.marks.hit_if(checks().durable_log(id_).base().index > snapshot.last.index,
+                      "snapshot: followed by a newer one before it was restored");
+  if (files_) files_->made_durable();
+  checks().restored(id_, snapshot);
+  check_state(snapshot.last.index);
+  note("restored", snapshot.last.index.value);
+}
+
+void SimReplica::on_saved(const SnapshotMeta& snapshot, const Result<void>& outcome) {
+  if (!outcome) {
+    const Error& error = outcome.error();
+    return require(files_ || error == Errc::state_machine_failed || host_.log().is_excused(error),
+                   "storage: a snapshot cannot be saved: ",
+                   error.message());
+  }
+  if (files_ && machine_->kind() == StateMachineKind::on_disk) files_->made_durable();
+  note("snapshot", snapshot.last.index.value);
+  host_.reach(SimMoment::compaction);
+}
+
+// --- the driver
+
+void SimReplica::on_event(const Event& event) {
+  group_->marks.happened(id_, event);
+  world_.marks.hit_if(
+      std::holds_alternative<event::TransferStarted>(event) && driver().is_log_full(),
+      "disk: full leader hands over");
+  const auto* change = std::get_if<event::RoleChanged>(&event);
+  if (change == nullptr) return;
+
+  world_.last_group = group_->id;
+  group_->history.has_role(host_.id(), change->role, change->term);
+  note(to_string(change->role), change->term.value, change->leader ? change->leader->value : 0);
+  witness_checks_.takes_role(change->role);
+  const bool is_allowed = change->role == Role::candidate
+                              ? !group_->keeps_term
+                              : change->role != Role::pre_candidate || !group_->keeps_quiet;
+  require(is_allowed, "isolation: ", id_, " campaigns in a group that no fault has touched");
+}
+
+void SimReplica::on_stall(const driver::StallReport& report) {
+  world_.marks.hit_if(report.stage == driver::StallReport::Stage::handing_over,
+                      "disk: hung leader hands over");
+  note("stall", static_cast<std::uint64_t>(report.part), static_cast<std::uint64_t>(report.stage));
+}
+
+void SimReplica::on_status_changed() {
+  if (!host_.is_up()) return;
+  const MembershipPtr members = driver().status().membership;
+  checks().members_changed(id_, members);
+  group_->marks.members_changed(id_, driver(), members);
+  if (members->is_joint()) host_.reach(SimMoment::joint);
+}
+
+void SimReplica::on_flushed() {
+  group_->marks.looked(id_, driver());
+  if (driver().soft_state().role != Role::leader) return;
+  require(!host_.is_impostor(), "identity: ", id_, " leads with a new data directory");
+  checks().leads(id_, driver().term());
+  if (world_.options.witness) witness_checks_.flushed(driver(), state());
+}
+
+bool SimReplica::is_expected(const Error& error) const {
+  // A heartbeat may tell an impostor of its lost entries before it is refused.
+  if (host_.is_impostor())
+    return error == Errc::store_mismatch || error == Errc::removed ||
+           (error == Errc::corrupt_data && !host_.is_node());
+  return error == Errc::removed || (error == Errc::invariant_violated && has_spoiled_batch_) ||
+         error.message().find(ListMachine::kInjectedFault) != std::string::npos;
+}
+
+void SimReplica::on_failed(const Error& error) {
+  world_.last_group = group_->id;
+  if (!is_expected(error)) {
+    host_.require_disk_fault(error, "stopped with an error");
+    world_.marks.hit_if(host_.log().is_damaged(), "damage: found by a running node");
+  } else if (host_.is_impostor()) {
+    world_.marks.hit("identity: another data directory refused");
+  } else if (error == Errc::removed) {
+    checks().dismissed(id_);
+    is_dismissed_ = true;
+    world_.marks.hit("membership: removed member stops");
+  }
+  group_->disturb();
+  stop();
+}
+
+// --- sleep
+
+void SimReplica::check_sleep(SimTime last_tick) {
+  const auto leader = driver().soft_state().leader;
+  if (!leader || leads()) {
+    ticks_without_leader_ = ticks_of_silence_ = 0;
+    return;
+  }
+  const SimReplica& other = *group_->replicas.at(*leader);
+  const bool is_silent = !host_.traffic().was_heard(other.host().id(), last_tick);
+  if (!is_silent) ticks_of_silence_ = 0;
+  if (state() == hub::Replica::State::waiting) return;
+
+  const bool is_asleep = state() == hub::Replica::State::asleep;
+  const std::uint32_t limit = 2 * driver().options().raft.election_timeout_ticks;
+  const bool is_leading = other.leads() && other.driver().term() == driver().term();
+  // A faulty path may hold a notice back for any time.
+  const bool is_misled = is_asleep && !is_leading && world_.were_paths_whole_for(seconds(2));
+  ticks_without_leader_ = is_misled ? ticks_without_leader_ + 1 : 0;
+  world_.last_group = group_->id;
+  require(ticks_without_leader_ <= limit,
+          "sleep: ",
+          id_,
+          " has slept for two election timeouts under a leader that is none");
+
+  // The election timer stands still while the log is full, also for the ticks missed in sleep.
+  const bool may_campaign = driver().membership()->is_voter(id_) && driver().is_idle();
+  const bool is_counted = is_silent && !driver().is_log_full() && (is_asleep || may_campaign);
+  ticks_of_silence_ = is_counted ? ticks_of_silence_ + 1 : 0;
+  require(ticks_of_silence_ <= limit + 1,
+          "failover: ",
+          id_,
+          " still follows a leader whose host has been silent for two election timeouts");
+}
+
+}  // namespace raftkit::testing

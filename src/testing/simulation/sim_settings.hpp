@@ -1,0 +1,54 @@
+// The options and timings that a seed chooses.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "raftkit/host.hpp"
+#include "raftkit/sessions.hpp"
+#include "raftkit/testing/simulation.hpp"
+
+#include "hub/options.hpp"
+#include "testing/simulation/sim_clock.hpp"
+#include "testing/simulation/sim_files.hpp"
+#include "transport/peer/peer_link.hpp"
+
+namespace raftkit::testing {
+
+struct SimSettings {
+  NodeOptions node;
+  HostOptions host;
+  hub::HubOptions hub;  ///< only the fields that HostOptions lacks
+  transport::PeerLinkOptions link;
+  SessionOptions session;
+  SimLogKind log = SimLogKind::memory;
+  bool has_priorities = false;
+  bool is_on_disk = false;       ///< the built-in state machine of group 0 keeps its own store
+  bool has_sessions = false;     ///< the built-in state machines in memory have
+  bool is_beyond_model = false;  ///< disks may be damaged anywhere, and on any number of members
+  std::size_t socket_bytes = std::size_t{1} << 20;
+
+  // The longest times.
+  SimTime loop_delay{0};
+  SimTime apply_delay = microseconds(200);
+  SimTime restore_delay{0};
+  SimTime transfer_delay = milliseconds(1);
+  SimTime distance{0};  ///< between two machines
+  SimTime client_pause{0};
+
+  std::uint32_t leader_percent = 0;   ///< of the requests go to a leader, if there is any
+  std::size_t max_padding_bytes = 0;  ///< of a command
+
+  [[nodiscard]] bool has_ample_memory() const {
+    return host.max_held_bytes == HostOptions{}.max_held_bytes;
+  }
+  /// Returns whether a member that comes back cannot depose the leader.
+  [[nodiscard]] bool are_leaders_stable() const { return node.pre_vote && node.check_quorum; }
+  /// Names the settings that most often explain a failure.
+  [[nodiscard]] std::string describe() const;
+};
+
+/// Limits are often small, so that queues, moves, snapshots and refusals happen in a short run.
+[[nodiscard]] SimSettings choose_settings(const SimulationOptions& options);
+
+}  // namespace raftkit::testing

@@ -1,0 +1,212 @@
+#include "testing/simulation/sim_traffic.hpp"
+
+#include <utility>
+#include <variant>
+
+#include "hub/notices.hpp"
+#include "testing/simulation/sim_host.hpp"
+
+namespace raftkit::testing {
+
+namespace {
+
+/// The checks know members and not hosts.
+template <class Check>
+void between_members(Envelope& envelope, const Check& check) {
+  const NodeId from = std::exchange(envelope.from, hub::sender_of(envelope));
+  const NodeId to = std::exchange(envelope.to, hub::receiver_of(envelope));
+  check();
+  envelope.from = from;
+  envelope.to = to;
+}
+
+}  // namespace
+
+// --- sending
+
+void SimTraffic::sends(Envelope& envelope) {
+  const NodeId host = envelope.to;
+  world_.trace.note(
+      message_name(envelope.message), host_.id(), host.value, envelope.term.value, envelope.group);
+  SimGroup& group = host_.group(envelope.group);
+  if (std::holds_alternative<TimeoutNow>(envelope.message)) group.disturb();
+  group.last_message = world_.now();
+
+  between_members(envelope, [&] {
+    require(!host_.log().erased().contains({group.id, envelope.from}),
+            "tombstones: the erased member ",
+            envelope.from,
+            " votes or sends another message");
+    group.checks.sent(envelope.from, envelope);
+    const SimReplica* replica = host_.find(group.id);
+    if (replica == nullptr) return;
+    group.marks.sent(envelope, replica->driver());
+    // The driver may have learned of a witness since it composed the message.
+    replica->witness_checks().sends(
+        envelope, *group.checks.oracle().members_at(replica->driver().applied_index()));
+    check_repetition(envelope, host);
+  });
+}
+
+/// A leader that repeats an append whenever it hears of its follower can fill a thin link for good.
+void SimTraffic::check_repetition(const Envelope& envelope, NodeId host) {
+  constexpr std::size_t most_bytes = std::size_t{128} << 10;
+  const auto* append = std::get_if<AppendRequest>(&envelope.message);
+  if (append == nullptr || append->entries.empty()) return;
+
+  // A follower without disk space or memory drops what it gets.
+  const SimReplica* follower = world_.find(host, envelope.group);
+  const bool is_taken = is_connected(host) && follower != nullptr &&
+                        !follower->driver().is_log_full() && world_.settings.has_ample_memory();
+  Sent& sent = sent_[host][envelope.group];
+  const Index first = append->entries.front().id.index;
+  if (!is_taken || sent.term != envelope.term || sent.first != first) sent = {envelope.term, first};
+  require(sent.bytes <= most_bytes + 4 * sent.largest,
+          "bounded traffic: ",
+          envelope.from,
+          " sends ",
+          envelope.to,
+          " the entries from ",
+          first,
+          " on again, after ",
+          sent.bytes,
+          " bytes of them");
+  std::size_t bytes = 0;
+  for (const Entry& entry : append->entries)
+    bytes += entry.size_bytes();
+  sent.bytes += bytes;
+  sent.largest = std::max(sent.largest, bytes);
+}
+
+bool SimTraffic::sends_notices(NodeId host, const Bytes& notices) {
+  const auto decoded = hub::decode_notices(notices);
+  require(decoded.has_value(), "notices: host ", host_.id(), " sends what no host can decode");
+  for (const hub::Notice& notice : decoded->notices) {
+    world_.trace.note(
+        "notice", host_.id(), host.value, static_cast<std::uint64_t>(notice.kind), notice.group);
+    host_.group(notice.group).last_message = world_.now();
+  }
+  if (decoded->notices.empty() || notices_to_lose_ == 0) return true;
+  --notices_to_lose_;
+  world_.marks.hit("host: notices lost");
+  return false;
+}
+
+void SimTraffic::sends_snapshot(const Envelope& envelope,
+                                SnapshotSource& source,
+                                std::size_t others) {
+  require(host_.is_node() || others < world_.settings.host.max_snapshots,
+          "snapshot slots: host ",
+          host_.id(),
+          " captures more snapshots than max_snapshots allows");
+  world_.trace.note("send snapshot",
+                    host_.id(),
+                    envelope.to.value,
+                    source.meta().last.index.value,
+                    envelope.group);
+  host_.reach(SimMoment::transfer);
+  const SimReplica* sender = host_.find(envelope.group);
+  if (sender != nullptr && sender->driver().membership()->is_witness(hub::receiver_of(envelope)))
+    sender->witness_checks().sends_snapshot_to_witness(source);
+}
+
+void SimTraffic::sent_snapshot(const Envelope& envelope, const Result<void>& outcome) {
+  const SimReplica* sender = host_.find(envelope.group);
+  world_.marks.hit_if(!outcome, "snapshot: transfer failed");
+  world_.marks.hit_if(outcome && sender != nullptr && !sender->leads(),
+                      "snapshot: transfer finished after leadership was lost");
+}
+
+// --- receiving
+
+void SimTraffic::on_message(Envelope envelope, StoreId store) {
+  hears(envelope.from);
+  if (host_.is_impostor() && host_.is_node()) {
+    require(world_.group({}).checks.has_let_in(envelope.from, host_.id(), host_.store()),
+            "identity: ",
+            envelope.from,
+            " sends messages although it knows a different data directory of ",
+            host_.id());
+  }
+  deliver(std::move(envelope), store);
+}
+
+void SimTraffic::deliver(Envelope envelope, StoreId store) {
+  const NodeId receiver = hub::receiver_of(envelope);
+  const SimReplica* replica = host_.find(envelope.group);
+  const bool is_for_another = replica != nullptr && replica->id() != receiver;
+  if (replica != nullptr && !is_for_another) {
+    between_members(envelope,
+                    [&] { replica->group().marks.received(envelope, replica->driver()); });
+    if (std::holds_alternative<HeartbeatRequest>(envelope.message))
+      last_heartbeats_.insert_or_assign(envelope.group, envelope);
+  }
+  const std::uint64_t received = host_.metrics().received;
+  engine_->on_message(std::move(envelope), store);
+  require(!is_for_another || host_.metrics().received == received,
+          "addresses: another replica takes a message for member ",
+          receiver);
+}
+
+void SimTraffic::deliver_late_message(const SimReplica& replica) {
+  auto late = last_heartbeats_.extract(replica.group().id);
+  if (late.empty() || hub::receiver_of(late.mapped()) == replica.id()) return;
+  world_.marks.hit("host: message for an erased replica");
+  deliver(std::move(late.mapped()), {});
+}
+
+void SimTraffic::on_peer(PeerReport report) {
+  world_.trace.note(
+      "peer", host_.id(), report.peer.value, static_cast<std::uint64_t>(report.state));
+  world_.marks.reported(report);
+  sent_.erase(report.peer);
+  if (report.state == PeerState::connected) connected_.insert(report.peer);
+  if (report.state == PeerState::connecting || report.state == PeerState::disconnected)
+    connected_.erase(report.peer);
+  engine_->on_peer(report);
+
+  const SimReplica* replica = host_.find({});
+  const bool is_told = replica != nullptr && report.by == PeerReport::By::peer &&
+                       report.error == Errc::store_mismatch &&
+                       replica->driver().membership()->contains(report.peer);
+  require(!is_told || !replica->driver().takes_requests(),
+          "identity: ",
+          host_.id(),
+          " keeps running with a data directory that differs from the one that ",
+          report.peer,
+          " knows");
+}
+
+Result<void> SimTraffic::admit(const Introduction& peer) {
+  auto admitted = engine_->admit(peer);
+  const SimReplica* replica = host_.find({});
+  if (!admitted || peer.is_host || replica == nullptr) return admitted;
+  replica->group().checks.let_in(replica->id(), peer);
+  world_.marks.hit_if(!replica->driver().membership()->contains(peer.node),
+                      "connection: stranger let in");
+  return admitted;
+}
+
+Result<std::unique_ptr<SnapshotSink>> SimTraffic::accept_snapshot(const Envelope& envelope) {
+  if (host_.is_impostor())
+    return Errc::store_mismatch;  // Its own checks know no committed entries.
+  auto sink = engine_->accept_snapshot(envelope);
+  // A capture can copy a whole database. Only a sender that cannot ask for a ticket may waste one.
+  const bool is_refused = !sink && sink.error() == Errc::overloaded;
+  require(!is_refused || !world_.are_tickets_reliable(),
+          "snapshot admission: host ",
+          envelope.from,
+          " has captured a snapshot for which host ",
+          host_.id(),
+          " has no place");
+  return sink;
+}
+
+void SimTraffic::stores_snapshot_content() const {
+  require(!host_.runs_witnesses(),
+          "witness role: a witness on ",
+          host_.id(),
+          " stores the content of a snapshot");
+}
+
+}  // namespace raftkit::testing
