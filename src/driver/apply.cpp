@@ -58,7 +58,7 @@ void Driver::save_snapshot() {
 void Driver::applied(ApplyBatch batch, const Result<void>& outcome) {
   if (life_.is_over()) return;
   if (!outcome) return fail(outcome.error());
-  state_machine_watch_.on_progress();
+  handover_.on_applied();
   metrics_.add(CounterMetric::proposals_applied, batch.commands.size());
   metrics_.set(GaugeMetric::applied_index, batch.last.index.value);
   applied_ = std::max(applied_, batch.last.index);
@@ -71,7 +71,7 @@ void Driver::applied(ApplyBatch batch, const Result<void>& outcome) {
 void Driver::restored(const SnapshotMeta& snapshot, const Result<void>& outcome) {
   if (life_.is_over()) return;
   if (!outcome) return fail(outcome.error());
-  state_machine_watch_.on_progress();
+  handover_.on_applied();
   snapshot_files_.restored();
   applied_ = std::max(applied_, snapshot.last.index);
   metrics_.set(GaugeMetric::applied_index, applied_.value);

@@ -110,7 +110,7 @@ void Driver::read_index(ReadHandler handler) {
 
 void Driver::begin_stop(base::UniqueFunction<void()> done, HandOver hand_over) {
   if (!life_.begin_stop()) return;
-  const auto target = soft_state().role == Role::leader ? best_transfer_target() : std::nullopt;
+  const auto target = soft_state().role == Role::leader ? handover_.best_successor() : std::nullopt;
   if (life_.failure() || !target || hand_over == HandOver::skip) {
     done();
     return;
@@ -145,9 +145,17 @@ void Driver::tick() {
   // Without room for entries it would be of no use as a leader.
   const bool may_campaign = !is_voting && !is_log_full();
   if (state.role == Role::leader || may_campaign) node_.tick();
-  if (is_log_full()) tick_without_room();
-  watch_stalls();
-  watch_slow_leader();
+  if (is_log_full() && now_ % options_.raft.election_timeout_ticks == 0) {
+    if (log_room_.take_attempt()) ports_.try_held();
+    if (!options_.is_hosted) free_disk();
+  }
+  handover_.tick({.now = now_,
+                  .takes_requests = takes_requests(),
+                  .takes_proposals = !refusal(),
+                  .is_log_full = is_log_full(),
+                  .is_applying = applied_ < dispatched_.last.index,
+                  .has_witness = membership()->has_witness()},
+                 writes_);
   follow_departure();
   retry_awaited_snapshot();
   if (is_witness()) ask_for_conversion();
@@ -214,7 +222,7 @@ void Driver::receive(Envelope envelope, StoreId store) {
   if (needs_room && is_log_full()) return;
   // Uncommitted entries are no reason: it may take a further entry to commit them.
   if (needs_room && is_short_of_memory_ && applied_ < dispatched_.last.index) return;
-  if (std::holds_alternative<TimeoutNow>(envelope.message) && declines_to_lead()) return;
+  if (std::holds_alternative<TimeoutNow>(envelope.message) && handover_.declines_to_lead()) return;
   if (!promotions_.empty()) note_progress(envelope);
   if (auto* request = std::get_if<ProposeRequest>(&envelope.message)) {
     on_forwarded(envelope, *request);
@@ -254,7 +262,7 @@ void Driver::persisted(PersistId id, const Result<void>& outcome) {
   if (id == kLossRecord) return reveal_failure();
   if (life_.is_over()) return;
   if (!outcome) return fail(outcome.error());
-  log_watch_.on_progress();
+  handover_.on_written();
   if (writes_.take_unawaited(id)) return;
   outgoing_.on_written();
   if (!writes_.is_next(id)) {

@@ -16,6 +16,7 @@
 #include "driver/applied_waits.hpp"
 #include "driver/contacts.hpp"
 #include "driver/failover.hpp"
+#include "driver/leader_handover.hpp"
 #include "driver/lease.hpp"
 #include "driver/life.hpp"
 #include "driver/log_room.hpp"
@@ -26,7 +27,6 @@
 #include "driver/snapshot_files.hpp"
 #include "driver/snapshot_sends.hpp"
 #include "driver/snapshotter.hpp"
-#include "driver/stalls.hpp"
 #include "driver/strangers.hpp"
 #include "driver/writes.hpp"
 
@@ -207,11 +207,10 @@ class Driver {
   /// A follower cannot catch up until a snapshot has been saved.
   [[nodiscard]] bool is_snapshot_awaited() const { return snapshotter_.is_awaited(); }
   [[nodiscard]] bool is_log_full() const { return log_room_.is_full(); }
-  [[nodiscard]] bool is_stalled() const {
-    return log_watch_.is_stalled() || state_machine_watch_.is_stalled();
-  }
+  [[nodiscard]] bool is_stalled() const { return handover_.is_stalled(); }
   /// Returns whether this member has recently handed over because its disk was slow.
-  [[nodiscard]] bool was_too_slow() const { return now_ < slow_until_; }
+  [[nodiscard]] bool was_too_slow() const { return handover_.was_too_slow(now_); }
+  [[nodiscard]] const LeaderHandover& handover() const { return handover_; }
   [[nodiscard]] bool is_connected(NodeId peer) const {
     return contacts_.connected().contains(peer);
   }
@@ -298,22 +297,13 @@ class Driver {
   void send_after_write(std::vector<Envelope>& envelopes);
 
   // leadership.cpp
-  [[nodiscard]] std::optional<NodeId> best_transfer_target() const;
-  /// The same among those that are voters in `after`, too.
-  [[nodiscard]] std::optional<NodeId> best_transfer_target(const Membership& after) const;
   void settle_transfers();
-  void tick_without_room();
   void promote_learners();
   void record_moves();
   void stamp_heartbeats(const std::vector<Envelope>& envelopes);
   void check_lease();
   void note_promise() { promise_.renew(now_); }
   [[nodiscard]] bool is_refused_by_promise(const Envelope& envelope) const;
-
-  // giving_way.cpp
-  void watch_stalls();
-  void watch_slow_leader();
-  [[nodiscard]] bool declines_to_lead() const;
   void note_departure(const Membership& before);
   [[nodiscard]] bool follows_departed_leader() const;
   void follow_departure();
@@ -390,11 +380,11 @@ class Driver {
   std::optional<Index> promotion_goal_;  // committed when the present round of promotions began
   Publication publication_ = Publication::due;
 
-  StallWatch log_watch_{options_.stall_timeout_ticks};
-  StallWatch state_machine_watch_{options_.stall_timeout_ticks};
-  Succession succession_{options_.raft.election_timeout_ticks};
-  SlowLeaderWatch slow_leader_;
-  std::uint64_t slow_until_ = 0;
+  LeaderHandover handover_{
+      {options_.raft.election_timeout_ticks, options_.stall_timeout_ticks, options_.is_hosted},
+      node_,
+      ports_,
+      contacts_.connected()};
   std::optional<Departure> departure_;
   std::vector<Resignation> resignations_;
   std::vector<Promotion> promotions_;

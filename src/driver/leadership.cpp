@@ -3,50 +3,12 @@
 #include <algorithm>
 
 #include "core/membership_changer.hpp"
-#include "core/quorum.hpp"
 #include "driver/driver.hpp"
 #include "driver/erase.hpp"
 
 namespace raftkit::driver {
 
-namespace {
-
-/// Returns whether the followers that hold the leader's whole log are a quorum with the connected
-/// witnesses. They cannot commit it, because a witness gets nothing that the leader has not synced.
-bool can_elect_with_witness(const RaftStatus& leader, const std::set<NodeId>& connected) {
-  if (!leader.membership->has_witness()) return false;
-  return core::is_quorum(*leader.membership, [&](NodeId voter) {
-    const auto member = std::ranges::find(leader.progress, voter, &ProgressStatus::node);
-    if (voter == leader.id || member == leader.progress.end()) return false;
-    return member->witness ? connected.contains(voter) : member->match == leader.last;
-  });
-}
-
-}  // namespace
-
 // --- handing over
-
-std::optional<NodeId> Driver::best_transfer_target() const {
-  return best_transfer_target(*node_.status().membership);
-}
-
-std::optional<NodeId> Driver::best_transfer_target(const Membership& after) const {
-  const RaftStatus status = node_.status();
-  const auto is_better = [](const ProgressStatus& left, const ProgressStatus& right) {
-    return std::pair(left.recently_active, left.match) >
-           std::pair(right.recently_active, right.match);
-  };
-  const ProgressStatus* best = nullptr;
-  for (const ProgressStatus& progress : status.progress) {
-    // The quorum check forgets who was heard of; whoever takes entries was there a moment ago.
-    const bool is_there = progress.recently_active || progress.state == ProgressState::replicate;
-    const bool may_lead =
-        progress.node != options_.raft.id && is_there && status.membership->is_voter(progress.node);
-    if (!after.is_voter(progress.node) || progress.witness) continue;
-    if (may_lead && (best == nullptr || is_better(progress, *best))) best = &progress;
-  }
-  return best == nullptr ? std::nullopt : std::optional(best->node);
-}
 
 void Driver::transfer_leadership(std::optional<NodeId> target, TransferHandler handler) {
   if (!life_.takes_requests()) return handler(Errc::stopped);
@@ -54,7 +16,7 @@ void Driver::transfer_leadership(std::optional<NodeId> target, TransferHandler h
     return handler(Errc::is_witness);
   if (soft_state().role != Role::leader) return handler(Errc::not_leader);
   if (target == options_.raft.id) return handler({});
-  if (!target) target = best_transfer_target();
+  if (!target) target = handover_.best_successor();
   if (!target) return handler(Errc::transfer_aborted);
   if (!membership()->is_voter(*target)) return handler(Errc::peer_not_found);
   node_.transfer_leadership(*target);
@@ -74,25 +36,38 @@ void Driver::settle_transfers() {
   life_.tick(state.role == Role::leader, now_);
 }
 
-/// When the others have committed all there is, and so what this node could not write, they can do
-/// without it: one of them should lead. As long as too many are full for that, nobody could be
-/// elected either.
-void Driver::tick_without_room() {
-  if (now_ % options_.raft.election_timeout_ticks != 0) return;
-  if (log_room_.take_attempt()) ports_.try_held();
-  if (!options_.is_hosted) free_disk();
-  if (soft_state().role != Role::leader || !life_.takes_requests()) return;
-  const RaftStatus status = node_.status();
-  const auto target = best_transfer_target();
-  if (!target || status.transfer_target) return;
-  if (status.stable == status.last) {
-    // A commit index or a compaction found no space, and no proposal will be accepted. An empty
-    // entry shows whether the others can write. Hosts learn that from each other's notices.
-    if (!options_.is_hosted) static_cast<void>(node_.propose({Proposal{}}));
-    return;
-  }
-  if (status.commit < status.last && !can_elect_with_witness(status, contacts_.connected())) return;
-  node_.transfer_leadership(*target);
+// --- a leader that has lost its vote
+
+/// `before` is the membership without the entries that were just dispatched.
+void Driver::note_departure(const Membership& before) {
+  const auto leader = soft_state().leader;
+  // In an earlier term the leader may have lost a vote that it has got back since.
+  if (!leader || dispatched_.last.term != node_.term()) return;
+  if (before.is_voter(*leader) && !membership()->is_voter(*leader))
+    departure_ = {*leader, node_.term(), now_};
+}
+
+bool Driver::follows_departed_leader() const {
+  return departure_ && departure_->term == node_.term() && soft_state().leader.has_value();
+}
+
+void Driver::follow_departure() {
+  constexpr std::uint64_t hand_over_ticks = 3;
+  if (!departure_) return;
+  const std::uint64_t elapsed = now_ - departure_->at;
+  // The leader named no successor, as older versions do, or the successor did not take over.
+  if (elapsed == hand_over_ticks && follows_departed_leader() && !lease_.is_used())
+    begin_failover();
+  if (elapsed < options_.raft.election_timeout_ticks) return;
+  // The transport reports nothing more about a removed peer, so its answers may never come.
+  if (!membership()->contains(departure_->leader)) proposals_.on_disconnected(departure_->leader);
+  if (!follows_departed_leader()) departure_.reset();
+}
+
+void Driver::begin_failover() {
+  node_.forget_leader();
+  failover_.begin();
+  ports_.set_alarm(failover_.draw_wait());
 }
 
 // --- membership

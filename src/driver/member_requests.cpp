@@ -65,7 +65,7 @@ void Driver::hand_over_and_change(MembershipChange change, ProposeHandler handle
   if (soft_state().role == Role::leader && !refusal()) {
     const auto changed = core::change_membership(*membership(), change);
     if (changed && !changed->membership.is_voter(options_.raft.id))
-      successor = best_transfer_target(changed->membership);
+      successor = handover_.best_successor(&changed->membership);
   }
   if (!successor) return change_membership(change, std::move(handler));
   // If the transfer fails, this node proposes the change as the leader.

@@ -141,7 +141,8 @@ void Replica::tick() {
     const bool takes_part = driver_->soft_state().leader && driver_->is_published();
     if (!takes_part && context_.now >= next_introduction_) introduce();
     tick_founding();
-    if (must_give_way()) give_way();
+    constexpr std::uint32_t pause_timeouts = 3;
+    if (const auto successor = needed_successor()) hand_over(*successor, pause_timeouts);
   }
   input().tick();
 }

@@ -163,9 +163,8 @@ class Replica final : private driver::Ports {
   void note_rank();
   void consider_claim();
   void on_claim(const Notice& notice);
-  [[nodiscard]] bool must_give_way() const;
+  [[nodiscard]] std::optional<NodeId> needed_successor() const;
   [[nodiscard]] bool can_take_over(NodeId voter) const;
-  void give_way();
   void hand_over(NodeId target, std::uint32_t pause_timeouts);
 
   Context& context_;

@@ -1,9 +1,9 @@
 // How the leadership of a group moves to the preferred host, and away from a failing disk.
 #include <algorithm>
+#include <optional>
+#include <set>
 #include <utility>
-#include <vector>
 
-#include "core/quorum.hpp"
 #include "hub/replica.hpp"
 
 namespace raftkit::hub {
@@ -71,23 +71,17 @@ void Replica::on_claim(const Notice& notice) {
 
 /// A full or hung disk does not stop the beats. Its leaders would refuse the callers of all hosts,
 /// or let each of them wait for the stall timeout.
-bool Replica::must_give_way() const {
-  return context_.log.is_unfit_to_lead() && leads() &&
-         core::is_quorum(*driver_->membership(),
-                         [&](NodeId voter) { return can_take_over(voter); });
+std::optional<NodeId> Replica::needed_successor() const {
+  if (!context_.log.is_unfit_to_lead() || !leads()) return std::nullopt;
+  std::set<NodeId> writable;
+  for (const Peer& peer : peers_.all()) {
+    if (can_take_over(peer.member)) writable.insert(peer.member);
+  }
+  return driver_->handover().successor_among(writable);
 }
 
 bool Replica::can_take_over(NodeId voter) const {
   return is_available(voter) && !context_.links.cannot_write(peers_.host_of(voter));
-}
-
-void Replica::give_way() {
-  constexpr std::uint32_t pause_timeouts = 3;
-  std::vector<ProgressStatus> voters = driver_->status().progress;
-  std::erase_if(
-      voters, [&](const auto& each) { return !may_lead(each.node) || !can_take_over(each.node); });
-  const auto best = std::ranges::max_element(voters, {}, &ProgressStatus::match);
-  if (best != voters.end()) hand_over(best->node, pause_timeouts);
 }
 
 void Replica::hand_over(NodeId target, std::uint32_t pause_timeouts) {

@@ -91,7 +91,7 @@ bool Replica::may_stay_asleep() const {
   const bool has_single_node = std::ranges::any_of(peers_.all(), [this](const Peer& peer) {
     return peer.is_connected && context_.links.is_single_node(peer.host.node);
   });
-  return !has_single_node && has_quorum(Self::included) && !must_give_way();
+  return !has_single_node && has_quorum(Self::included) && !needed_successor();
 }
 
 bool Replica::can_sleep_through(const Envelope& envelope) const {

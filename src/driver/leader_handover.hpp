@@ -1,0 +1,90 @@
+// The decision whether a leader hands its leadership over, and to which voter.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+
+#include "raftkit/raw_node.hpp"
+
+#include "driver/ports.hpp"
+#include "driver/stalls.hpp"
+#include "driver/writes.hpp"
+
+namespace raftkit::driver {
+
+/// Moves the leadership away from a disk that is full, hung or slow, and from a stalled state
+/// machine. A leader never steps down without a successor: if no other voter can be elected, the
+/// group is no better off without a leader.
+///
+/// Owner: driver.
+class LeaderHandover {
+ public:
+  struct Options {
+    std::uint32_t election_timeout_ticks = 0;
+    std::uint32_t stall_timeout_ticks = 0;
+    bool is_hosted = false;
+  };
+  /// The driver's state at a tick.
+  struct View {
+    std::uint64_t now = 0;  ///< in ticks
+    bool takes_requests = false;
+    bool takes_proposals = false;
+    bool is_log_full = false;
+    bool is_applying = false;
+    bool has_witness = false;
+  };
+
+  LeaderHandover(Options options, RawNode& node, Ports& ports, const std::set<NodeId>& connected)
+      : options_(options), node_(node), ports_(ports), connected_(connected) {}
+
+  void on_written() { log_.on_progress(); }
+  void on_applied() { state_machine_.on_progress(); }
+  void tick(const View& view, const Writes& writes);
+
+  /// Returns the voter that is furthest. With `after`, it must be a voter there, too.
+  [[nodiscard]] std::optional<NodeId> best_successor(const Membership* after = nullptr) const;
+  /// Returns the voter that should replace a leader whose host has a full or hung disk, if any.
+  /// `writable` are the other members that are available, and whose hosts can write.
+  [[nodiscard]] std::optional<NodeId> successor_among(const std::set<NodeId>& writable) const;
+  /// The leader cannot see the state machines of the others. If a long command keeps all of them
+  /// busy, each successor declines and the leader stays.
+  [[nodiscard]] bool declines_to_lead() const {
+    return log_.is_stalled() || state_machine_.is_late();
+  }
+  [[nodiscard]] bool is_stalled() const { return log_.is_stalled() || state_machine_.is_stalled(); }
+  [[nodiscard]] bool was_too_slow(std::uint64_t now) const { return now < slow_until_; }
+
+ private:
+  /// The attempts of a leader whose log or state machine is late.
+  struct Attempts {
+    std::uint64_t electable_ticks = 0;  // for so long another voter could have been elected
+    std::uint64_t pause_ticks = 0;      // until the next round
+    std::set<NodeId> tried;             // in this round
+  };
+  /// The wait for the leader's disk to store what a follower has stored.
+  struct Lag {
+    Index goal;
+    std::uint32_t ticks = 0;
+    bool was_slow = false;  // in the previous wait
+  };
+
+  void watch_workers(const View& view, const Writes& writes);
+  void leave_full_disk();
+  void leave_stall(const Writes& writes);
+  void leave_slow_disk(std::uint64_t now);
+  void hand_over(NodeId successor, StallReport::Part part, std::uint64_t waited_ticks);
+
+  Options options_;
+  RawNode& node_;
+  Ports& ports_;
+  const std::set<NodeId>& connected_;
+
+  StallWatch log_{options_.stall_timeout_ticks};
+  StallWatch state_machine_{options_.stall_timeout_ticks};
+  Attempts attempts_;
+  Lag lag_;
+  std::uint64_t slow_until_ = 0;  // in ticks
+};
+
+}  // namespace raftkit::driver
