@@ -125,7 +125,7 @@ void Driver::end_stop() {
   reads_.fail_all(Errc::stopped);
   for (Transfer& transfer : std::exchange(transfers_, {}))
     transfer.handler(Errc::stopped);
-  fail_member_requests();
+  membership_requests_.fail_all();
   fail_state_requests();
   report_requests();
   life_.settle();
@@ -169,8 +169,8 @@ void Driver::tick() {
   proposals_.tick(has_leader);
   reads_.tick(has_leader);
   settle_transfers();
-  tick_resignations();
-  tick_promotions();
+  membership_requests_.tick_resignations();
+  membership_requests_.tick_promotions();
   applied_waits_.tick(now_);
 }
 
@@ -223,7 +223,7 @@ void Driver::receive(Envelope envelope, StoreId store) {
   // Uncommitted entries are no reason: it may take a further entry to commit them.
   if (needs_room && is_short_of_memory_ && applied_ < dispatched_.last.index) return;
   if (std::holds_alternative<TimeoutNow>(envelope.message) && handover_.declines_to_lead()) return;
-  if (!promotions_.empty()) note_progress(envelope);
+  if (!membership_requests_.is_empty()) membership_requests_.note_progress(envelope);
   if (auto* request = std::get_if<ProposeRequest>(&envelope.message)) {
     on_forwarded(envelope, *request);
   } else if (const auto* response = std::get_if<ProposeResponse>(&envelope.message)) {

@@ -6,6 +6,7 @@
 #include <list>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "raftkit/metrics_sink.hpp"
@@ -20,6 +21,7 @@
 #include "driver/lease.hpp"
 #include "driver/life.hpp"
 #include "driver/log_room.hpp"
+#include "driver/membership_requests.hpp"
 #include "driver/outgoing.hpp"
 #include "driver/ports.hpp"
 #include "driver/proposals.hpp"
@@ -110,12 +112,18 @@ class Driver {
   /// change_membership() as embedders get it: checks new peer URLs against the newest membership,
   /// and a leader that would lose its vote hands over first. Errors, too: invalid_argument (the
   /// transport cannot use a URL) · already_exists (another member has it).
-  void request_change(MembershipChange change, ProposeHandler handler);
+  void request_change(MembershipChange change, ProposeHandler handler) {
+    membership_requests_.request_change(std::move(change), std::move(handler));
+  }
   /// Makes a voter of a learner once it has caught up. Errors: those of change_membership() ·
   /// peer_not_found · not_caught_up.
-  void promote(NodeId learner, ProposeHandler handler);
+  void promote(NodeId learner, ProposeHandler handler) {
+    membership_requests_.promote(learner, std::move(handler));
+  }
   /// Removes a member. Errors: those of request_change() · peer_not_found.
-  void remove(NodeId member, ProposeHandler handler);
+  void remove(NodeId member, ProposeHandler handler) {
+    membership_requests_.remove(member, std::move(handler));
+  }
   /// Hands leadership to `target`, or to the voter that is furthest. Answers: ok; not_leader;
   /// transfer_aborted after an election timeout; peer_not_found.
   void transfer_leadership(std::optional<NodeId> target, TransferHandler handler);
@@ -189,6 +197,14 @@ class Driver {
   [[nodiscard]] bool has_been_member() const { return contacts_.was_member(); }
   [[nodiscard]] const DriverOptions& options() const { return options_; }
 
+  // --- for MembershipRequests
+
+  /// Makes the learner send a message that shows how far it is.
+  void ask_for_progress(NodeId learner);
+  /// As refusal(), for the embedder's requests. A witness still publishes itself.
+  [[nodiscard]] std::optional<Errc> refusal_of_callers() const;
+  [[nodiscard]] bool has_dispatched_this_term() const { return dispatched_.last.term == term(); }
+
   // --- queries
 
   [[nodiscard]] RaftStatus status() const { return node_.status(); }
@@ -233,19 +249,6 @@ class Driver {
     NodeId leader;
     Term term;
     std::uint64_t at = 0;  // in ticks
-  };
-  /// A change that takes this node's vote, and waits for the successor to be ready for it.
-  struct Resignation {
-    MembershipChange change;
-    ProposeHandler handler;
-    std::uint64_t deadline = 0;  // in ticks
-  };
-  /// A promotion that waits for its learner to reach `goal`.
-  struct Promotion {
-    NodeId learner;
-    ProposeHandler handler;
-    Index goal;
-    std::uint64_t began = 0;  // in ticks
   };
   /// A caller that waits for a snapshot at `goal` or later.
   struct SnapshotWaiter {
@@ -309,20 +312,7 @@ class Driver {
   void follow_departure();
   void begin_failover();
 
-  // member_requests.cpp
-  template <class Next>
-  void when_up_to_date(ProposeHandler handler, Next next);
-  void hand_over_and_change(MembershipChange change, ProposeHandler handler);
-  void tick_resignations();
-  void tick_promotions();
-  void ask_for_progress(NodeId learner);
-  void note_progress(const Envelope& envelope);
-  void propose_promotion(NodeId learner, ProposeHandler handler);
-  void fail_member_requests();
-
   // witnesses.cpp
-  /// As refusal(), for the embedder's requests. A witness still publishes itself.
-  [[nodiscard]] std::optional<Errc> refusal_of_callers() const;
   void ask_for_conversion();
   /// Errors: not_supported · peer_unreachable.
   [[nodiscard]] Result<void> check_witness_support(const MembershipChange& change) const;
@@ -386,8 +376,7 @@ class Driver {
       ports_,
       contacts_.connected()};
   std::optional<Departure> departure_;
-  std::vector<Resignation> resignations_;
-  std::vector<Promotion> promotions_;
+  MembershipRequests membership_requests_{*this, proposals_, ports_, now_};
   AppliedWaits applied_waits_{options_.max_pending_reads};
   std::list<SnapshotWaiter> snapshot_waiters_;  // in ascending order of their goals
   SnapshotMeta offered_;

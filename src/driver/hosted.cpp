@@ -8,7 +8,7 @@ namespace raftkit::driver {
 
 bool Driver::has_callers() const {
   return proposals_.pending() > 0 || reads_.pending() > 0 || !transfers_.empty() ||
-         !resignations_.empty() || !promotions_.empty() || !applied_waits_.is_empty() ||
+         !membership_requests_.is_empty() || !applied_waits_.is_empty() ||
          !snapshot_waiters_.empty();
 }
 
@@ -46,7 +46,7 @@ void Driver::campaign_early(FirstCampaign first) {
 bool Driver::skips_publication() {
   if (!options_.is_hosted || is_new_) return false;
   // Until an entry of this term is dispatched, the membership may lack the last publication.
-  if (dispatched_.last.term != node_.term()) return true;
+  if (!has_dispatched_this_term()) return true;
   const Member& self = options_.self;
   const Member* known = membership()->find(self.id);
   if (known == nullptr || known->store != self.store || known->name != self.name ||

@@ -42,7 +42,7 @@ void Driver::settle_transfers() {
 void Driver::note_departure(const Membership& before) {
   const auto leader = soft_state().leader;
   // In an earlier term the leader may have lost a vote that it has got back since.
-  if (!leader || dispatched_.last.term != node_.term()) return;
+  if (!leader || !has_dispatched_this_term()) return;
   if (before.is_voter(*leader) && !membership()->is_voter(*leader))
     departure_ = {*leader, node_.term(), now_};
 }
@@ -113,6 +113,18 @@ void Driver::promote_learners() {
     static_cast<void>(node_.propose_membership_change(change));  // refused: the next time
     return;
   }
+}
+
+/// A leader hears from the learner anyway. Any other node sends it a pre-vote request of a past
+/// term: nodes of every version refuse that once their pending writes are durable, and the refusal
+/// carries their commit index. So the check needs no help from the leader or the transport. Only
+/// 0.2.0 with lease reads drops the request: its promotion has to be asked of the leader.
+void Driver::ask_for_progress(NodeId learner) {
+  if (soft_state().role != Role::follower || !soft_state().leader) return;
+  const Term past{node_.term().value - 1};
+  std::vector<Envelope> question;
+  question.push_back({{}, options_.raft.id, learner, past, VoteRequest{VoteKind::pre_vote, {}, 0}});
+  send_now(question);
 }
 
 /// Who starts after a member has moved finds it only where the log says; so do all when they move

@@ -1,4 +1,5 @@
-// The checks and waits that come before an embedder's membership change is proposed.
+#include "driver/membership_requests.hpp"
+
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -13,18 +14,18 @@ namespace raftkit::driver {
 /// Calls `next` with the handler and a read index once this node has applied all that was committed
 /// before: the caller may have made the previous change through another node.
 template <class Next>
-void Driver::when_up_to_date(ProposeHandler handler, Next next) {
-  if (const auto refused = refusal_of_callers())
+void MembershipRequests::when_up_to_date(ProposeHandler handler, Next next) {
+  if (const auto refused = driver_.refusal_of_callers())
     return proposals_.refuse(std::move(handler), *refused);
-  reads_.add([this, handler = std::move(handler), next = std::move(next)](error_code code,
-                                                                          Index index) mutable {
+  driver_.read_index([this, handler = std::move(handler), next = std::move(next)](
+                         error_code code, Index index) mutable {
     if (code == Errc::timed_out) code = Errc::proposal_dropped;
     if (code) return proposals_.refuse(std::move(handler), code);
     next(std::move(handler), index);
   });
 }
 
-void Driver::fail_member_requests() {
+void MembershipRequests::fail_all() {
   for (Resignation& resignation : std::exchange(resignations_, {}))
     proposals_.refuse(std::move(resignation.handler), Errc::stopped);
   for (Promotion& promotion : std::exchange(promotions_, {}))
@@ -33,60 +34,61 @@ void Driver::fail_member_requests() {
 
 // --- changes
 
-void Driver::request_change(MembershipChange change, ProposeHandler handler) {
-  if (const auto refused = refusal_of_callers())
+void MembershipRequests::request_change(MembershipChange change, ProposeHandler handler) {
+  if (const auto refused = driver_.refusal_of_callers())
     return proposals_.refuse(std::move(handler), *refused);
-  if (!sets_peer_urls(*membership(), change))
+  if (!sets_peer_urls(*driver_.membership(), change))
     return hand_over_and_change(std::move(change), std::move(handler));
   when_up_to_date(
       std::move(handler), [this, change = std::move(change)](ProposeHandler done, Index) mutable {
-        const auto checked = check_peer_urls(*membership(), change, [this](const std::string& url) {
-          return ports_.normalize_peer_url(url);
-        });
+        const auto checked =
+            check_peer_urls(*driver_.membership(), change, [this](const std::string& url) {
+              return ports_.normalize_peer_url(url);
+            });
         if (!checked) return proposals_.refuse(std::move(done), checked.error().code());
         hand_over_and_change(std::move(change), std::move(done));
       });
 }
 
-void Driver::remove(NodeId member, ProposeHandler handler) {
+void MembershipRequests::remove(NodeId member, ProposeHandler handler) {
   const auto propose = [this, member](ProposeHandler done, Index) {
-    if (!membership()->contains(member))
+    if (!driver_.membership()->contains(member))
       return proposals_.refuse(std::move(done), Errc::peer_not_found);
     request_change({.steps = {{MemberOperation::remove, {.id = member}, true}}}, std::move(done));
   };
-  if (membership()->contains(member)) return propose(std::move(handler), {});
+  if (driver_.membership()->contains(member)) return propose(std::move(handler), {});
   when_up_to_date(std::move(handler), propose);
 }
 
 /// A leader that committed its own removal could acknowledge it before any remaining voter knows of
 /// that. As a follower it hears of the commit only after its successor has synced it.
-void Driver::hand_over_and_change(MembershipChange change, ProposeHandler handler) {
+void MembershipRequests::hand_over_and_change(MembershipChange change, ProposeHandler handler) {
   std::optional<NodeId> successor;
-  if (soft_state().role == Role::leader && !refusal()) {
-    const auto changed = core::change_membership(*membership(), change);
-    if (changed && !changed->membership.is_voter(options_.raft.id))
-      successor = handover_.best_successor(&changed->membership);
+  if (driver_.soft_state().role == Role::leader && !driver_.refusal_of_callers()) {
+    const auto changed = core::change_membership(*driver_.membership(), change);
+    if (changed && !changed->membership.is_voter(driver_.options().raft.id))
+      successor = driver_.handover().best_successor(&changed->membership);
   }
-  if (!successor) return change_membership(change, std::move(handler));
+  if (!successor) return driver_.change_membership(change, std::move(handler));
   // If the transfer fails, this node proposes the change as the leader.
-  transfer_leadership(
+  driver_.transfer_leadership(
       successor,
       [this, change = std::move(change), handler = std::move(handler)](error_code) mutable {
         const std::uint64_t deadline =
-            now_ + 2 * std::uint64_t{options_.raft.election_timeout_ticks};
+            now_ + 2 * std::uint64_t{driver_.options().raft.election_timeout_ticks};
         resignations_.push_back({std::move(change), std::move(handler), deadline});
       });
 }
 
 /// A new leader drops changes until it has applied an entry of its own term.
-void Driver::tick_resignations() {
+void MembershipRequests::tick_resignations() {
   for (Resignation& each : std::exchange(resignations_, {})) {
-    if (dispatched_.last.term != node_.term() && now_ < each.deadline) {
+    if (!driver_.has_dispatched_this_term() && now_ < each.deadline) {
       resignations_.push_back(std::move(each));
       continue;
     }
     const MembershipChange change = each.change;
-    change_membership(
+    driver_.change_membership(
         change, [this, waiting = std::move(each)](error_code code, Proposed proposed) mutable {
           if (code == Errc::proposal_dropped && now_ < waiting.deadline)
             return resignations_.push_back(std::move(waiting));
@@ -97,72 +99,60 @@ void Driver::tick_resignations() {
 
 // --- promotions
 
-void Driver::promote(NodeId learner, ProposeHandler handler) {
+void MembershipRequests::promote(NodeId learner, ProposeHandler handler) {
   constexpr std::size_t most_promotions = 1'000;
   when_up_to_date(std::move(handler), [this, learner](ProposeHandler done, Index commit) {
-    if (!membership()->contains(learner))
+    if (!driver_.membership()->contains(learner))
       return proposals_.refuse(std::move(done), Errc::peer_not_found);
     // If this node is the learner, it has just applied all that was committed.
-    if (learner == options_.raft.id || !membership()->is_learner(learner))
+    if (learner == driver_.options().raft.id || !driver_.membership()->is_learner(learner))
       return propose_promotion(learner, std::move(done));
     if (promotions_.size() >= most_promotions)
       return proposals_.refuse(std::move(done), Errc::overloaded);
     promotions_.push_back({learner, std::move(done), commit, now_});
-    ask_for_progress(learner);
+    driver_.ask_for_progress(learner);
   });
 }
 
-void Driver::propose_promotion(NodeId learner, ProposeHandler handler) {
+void MembershipRequests::propose_promotion(NodeId learner, ProposeHandler handler) {
   MembershipChange change;
   change.steps.push_back({MemberOperation::make_voter, {learner, "", {}, {}, {}}, true});
-  change_membership(change, std::move(handler));
+  driver_.change_membership(change, std::move(handler));
 }
 
 /// The learner has an election timeout to reach what was committed at the beginning of it; then it
 /// gets a new goal. [thesis §4.2.1]
-void Driver::tick_promotions() {
-  const std::uint64_t round = options_.raft.election_timeout_ticks;
+void MembershipRequests::tick_promotions() {
+  const std::uint64_t round = driver_.options().raft.election_timeout_ticks;
   std::set<NodeId> awaited;
   erase_over(promotions_, [&](Promotion& each) {
-    if (!membership()->is_learner(each.learner)) {  // another change came first
+    if (!driver_.membership()->is_learner(each.learner)) {  // another change came first
       propose_promotion(each.learner, std::move(each.handler));
       return true;
     }
     const std::uint64_t waited = now_ - each.began;
-    const bool is_absent = waited >= 2 * round && !is_connected(each.learner);
-    if (is_absent || waited >= options_.request_timeout_ticks) {
+    const bool is_absent = waited >= 2 * round && !driver_.is_connected(each.learner);
+    if (is_absent || waited >= driver_.options().request_timeout_ticks) {
       proposals_.refuse(std::move(each.handler), Errc::not_caught_up);
       return true;
     }
-    if (waited % round == 0) each.goal = std::max(each.goal, node_.status().commit);
+    if (waited % round == 0) each.goal = std::max(each.goal, driver_.status().commit);
     awaited.insert(each.learner);
     return false;
   });
   for (const NodeId learner : awaited)
-    ask_for_progress(learner);
-}
-
-/// A leader hears from the learner anyway. Any other node sends it a pre-vote request of a past
-/// term: nodes of every version refuse that once their pending writes are durable, and the refusal
-/// carries their commit index. So the check needs no help from the leader or the transport. Only
-/// 0.2.0 with lease reads drops the request: its promotion has to be asked of the leader.
-void Driver::ask_for_progress(NodeId learner) {
-  if (soft_state().role != Role::follower || !soft_state().leader) return;
-  const Term past{node_.term().value - 1};
-  std::vector<Envelope> question;
-  question.push_back({{}, options_.raft.id, learner, past, VoteRequest{VoteKind::pre_vote, {}, 0}});
-  send_now(question);
+    driver_.ask_for_progress(learner);
 }
 
 /// Only a message that arrives after the request counts: a learner that is frozen would hold up the
 /// group as a voter, however much it has stored.
-void Driver::note_progress(const Envelope& envelope) {
+void MembershipRequests::note_progress(const Envelope& envelope) {
   const auto is_sender = [&](const Promotion& each) { return each.learner == envelope.from; };
   if (std::none_of(promotions_.begin(), promotions_.end(), is_sender)) return;
   Index reached;
   if (const auto* answer = std::get_if<VoteResponse>(&envelope.message))
     reached = answer->commit.index;
-  for (const ProgressStatus& progress : node_.status().progress) {
+  for (const ProgressStatus& progress : driver_.status().progress) {
     if (progress.node == envelope.from) reached = progress.match;
   }
   erase_over(promotions_, [&](Promotion& each) {
