@@ -67,7 +67,7 @@ HubStatus Hub::status() const {
 
 void Hub::tick() {
   if (++context_.now % context_.options.election_timeout_ticks == 0) denied_.clear();
-  if (!context_.links.tick().empty()) for_each_replica([](Replica& each) { each.review(); });
+  if (!context_.links.tick().empty()) for_each_replica([](Replica& each) { each.sleep_.review(); });
   tick_log();
   const std::vector<GroupId> awake(context_.rest.awake().begin(), context_.rest.awake().end());
   for (const GroupId group : awake)

@@ -33,7 +33,7 @@ void Replica::begin_stop(base::UniqueFunction<void()> done) {
 }
 
 void Replica::end_stop() {
-  if (state_ == State::ended) return;
+  if (state() == State::ended) return;
   notify_all(NoticeKind::absent);
   set_state(State::ended);
   driver_->end_stop();
@@ -59,7 +59,7 @@ void Replica::request(base::UniqueFunction<void()> call) {
 }
 
 void Replica::after_requests(base::UniqueFunction<void()> call) {
-  if (state_ == State::ended) return call();
+  if (state() == State::ended) return call();
   static_cast<void>(input());
   deferred_.empty() && requests_ < context_.options.requests_per_turn ? run(call)
                                                                       : defer(std::move(call));
@@ -84,7 +84,7 @@ void Replica::run_oldest() {
 }
 
 driver::Driver& Replica::input() {
-  if (state_ == State::ended) return *driver_;
+  if (state() == State::ended) return *driver_;
   if (!std::exchange(is_due_, true)) context_.due.push_back(group_);
   if (context_.options.is_shared) account_memory();
   return *driver_;
@@ -96,7 +96,7 @@ void Replica::account_memory() {
 }
 
 void Replica::fetched(FetchId id, Result<std::vector<Entry>> entries) {
-  if (state_ == State::ended) return;
+  if (state() == State::ended) return;
   --pending_fetches_;
   context_.fetches.ended(1);
   input().fetched(id, std::move(entries));
@@ -115,7 +115,7 @@ Result<void> Replica::check_new_host(NodeId host) const {
 // --- the hub's inputs
 
 void Replica::flush() {
-  if (!is_due_ || state_ == State::ended) return;
+  if (!is_due_ || state() == State::ended) return;
   while (!deferred_.empty() && requests_ < context_.options.requests_per_turn)
     run_oldest();
   do {
@@ -123,8 +123,8 @@ void Replica::flush() {
     driver_->flush();
   } while (has_new_peers_);
   if (context_.options.is_shared) {
-    review();  // the members, or the leader, may have changed while it slept
-    if (state_ != State::awake || !context_.memory.allows_caches()) driver_->release_memory();
+    sleep_.review();  // the members, or the leader, may have changed while it slept
+    if (state() != State::awake || !context_.memory.allows_caches()) driver_->release_memory();
     account_memory();
     if (std::exchange(has_new_status_, false)) note_rank();
   }
@@ -136,7 +136,7 @@ void Replica::flush() {
 
 void Replica::tick() {
   if (context_.options.is_shared) {
-    if (std::exchange(is_quiet_, true) && try_to_sleep()) return;
+    if (sleep_.tick() && deferred_.empty()) return fall_asleep();
     // A replica that the others ignore still hears their leader, and must learn the reason.
     const bool takes_part = driver_->soft_state().leader && driver_->is_published();
     if (!takes_part && context_.now >= next_introduction_) introduce();
@@ -159,13 +159,13 @@ void Replica::receive(Envelope envelope, StoreId store) {
     if (std::holds_alternative<HeartbeatRequest>(envelope.message)) peer->has_refused = false;
     set_absent(*peer, false);
   }
-  if (state_ == State::asleep && can_sleep_through(envelope)) {
+  if (state() == State::asleep && sleep_.can_sleep_through(envelope)) {
     if (std::holds_alternative<VoteRequest>(envelope.message)) return;
-    since_ = context_.now;
-  } else if (state_ != State::awake) {
+    sleep_.note_heartbeat();
+  } else if (state() != State::awake) {
     wake(Cause::peer);
   } else if (!std::holds_alternative<HeartbeatResponse>(envelope.message)) {
-    is_quiet_ = false;
+    sleep_.note_activity();
   }
   input().receive(std::move(envelope), store);
 }
@@ -183,15 +183,15 @@ void Replica::on_report(const PeerReport& report) {
     // Only single Nodes refuse a member when it connects, and they know only group 0.
     if (report.state == PeerState::rejected && group_ != GroupId{0}) continue;
     // Sleeping followers must not all campaign at once. They wake from the queue.
-    if (report.state == PeerState::refused && state_ != State::awake) continue;
+    if (report.state == PeerState::refused && state() != State::awake) continue;
     if (report.state == PeerState::connecting || report.state == PeerState::disconnected)
       peer.is_connected = false;
     PeerReport forwarded = report;
     forwarded.peer = peer.member;
     // A sleeping follower has nothing to do about it, and there may be thousands.
-    (state_ == State::awake || leads() ? input() : *driver_).on_peer(forwarded);
+    (state() == State::awake || leads() ? input() : *driver_).on_peer(forwarded);
   }
-  report.moved_to.empty() ? review() : doubt();
+  report.moved_to.empty() ? sleep_.review() : sleep_.doubt();
 }
 
 void Replica::report_connections() {

@@ -15,6 +15,7 @@
 #include "hub/introductions.hpp"
 #include "hub/notices.hpp"
 #include "hub/peers.hpp"
+#include "hub/sleep_policy.hpp"
 
 namespace raftkit::hub {
 
@@ -23,18 +24,10 @@ class Hub;
 /// Hub::add() makes it. It may outlive Hub::remove(), but not the hub; after end_stop() its driver
 /// refuses all requests.
 ///
-/// A replica is *awake* and gets ticks, or *asleep*, or *waiting* in the queue to wake. Safety does
-/// not depend on ticks, and sleep only prolongs the promise that leases rest on, so every rule
-/// about sleep is one of liveness. A replica sleeps in one of three ways:
-///
-/// - A leader, when the followers on hosts that are heard hold everything and are a quorum with it.
-/// - A follower, while its leader's host is heard and none of that host's notices is missing.
-/// - A replica without a leader, while too few voters are available to elect one.
-///
 /// Owner: hub.
 class Replica final : private driver::Ports {
  public:
-  enum class State : std::uint8_t { awake, asleep, waiting, ended };
+  using State = SleepPolicy::State;
 
   /// Lets the driver begin. In a shared hub it waits for its turn to wake.
   void start();
@@ -54,11 +47,20 @@ class Replica final : private driver::Ports {
 
   [[nodiscard]] GroupId group() const { return group_; }
   [[nodiscard]] NodeId member() const { return driver_->options().raft.id; }
-  [[nodiscard]] State state() const { return state_; }
+  [[nodiscard]] State state() const { return sleep_.state(); }
   [[nodiscard]] const driver::Driver& driver() const { return *driver_; }
   [[nodiscard]] const Peers& peers() const { return peers_; }
   /// Checks that a member can be added on `host`. Errors: already_exists · not_supported.
   [[nodiscard]] Result<void> check_new_host(NodeId host) const;
+
+  [[nodiscard]] bool leads() const { return driver_->soft_state().role == Role::leader; }
+  [[nodiscard]] bool may_lead(NodeId node) const;
+  [[nodiscard]] bool is_available(NodeId member) const;
+  [[nodiscard]] bool can_take_over(NodeId voter) const;
+  enum class Self : std::uint8_t { included, excluded };
+  [[nodiscard]] bool has_quorum(Self self) const;
+  /// Returns the voter to which this leader must hand over because of its host's disk, if any.
+  [[nodiscard]] std::optional<NodeId> needed_successor() const;
 
  private:
   friend class Hub;
@@ -85,7 +87,6 @@ class Replica final : private driver::Ports {
   void start_fetch(const FetchRequest& request);
   void start_transfer(const SnapshotSlots::Wish& wish);
   [[nodiscard]] Envelope between_hosts(Envelope envelope) const;
-  [[nodiscard]] bool leads() const { return driver_->soft_state().role == Role::leader; }
 
   // replica_ports.cpp: driver::Ports
   void send(std::span<Envelope> envelopes) override;
@@ -114,22 +115,9 @@ class Replica final : private driver::Ports {
   void wake_as_follower(NodeId leader, Cause cause);
   void seek_leader();
   void take_turn();
-  /// Queues a sleeping replica for waking.
-  void doubt();
-  /// The same, only if it can no longer sleep.
-  void review();
-  /// The host can write again, so a follower that fell asleep behind its leader must wake.
-  void catch_up();
   /// Notices from `host` may have been lost.
   void on_gap(NodeId host);
-  [[nodiscard]] bool try_to_sleep();
-  [[nodiscard]] bool may_stay_asleep() const;
-  [[nodiscard]] bool are_followers_settled(const RaftStatus& status) const;
-  [[nodiscard]] bool can_sleep_through(const Envelope& envelope) const;
-  [[nodiscard]] bool is_available(NodeId member) const;
-  enum class Self : std::uint8_t { included, excluded };
-  [[nodiscard]] bool has_quorum(Self self) const;
-  [[nodiscard]] bool can_end_reliance() const;
+  void fall_asleep();
 
   // replica_notices.cpp
   void notify(NodeId member, NoticeKind kind, Index index = {}, Errc error = {});
@@ -156,15 +144,12 @@ class Replica final : private driver::Ports {
   void on_called_as(NodeId other, NodeId host);
 
   // replica_leaders.cpp
-  [[nodiscard]] bool may_lead(NodeId node) const;
   [[nodiscard]] bool ranks_first() const;
   [[nodiscard]] bool outranks_leader() const;
   [[nodiscard]] bool is_long_heard(NodeId member) const;
   void note_rank();
   void consider_claim();
   void on_claim(const Notice& notice);
-  [[nodiscard]] std::optional<NodeId> needed_successor() const;
-  [[nodiscard]] bool can_take_over(NodeId voter) const;
   void hand_over(NodeId target, std::uint32_t pause_timeouts);
 
   Context& context_;
@@ -184,11 +169,7 @@ class Replica final : private driver::Ports {
   std::size_t pending_writes_ = 0;
   std::size_t pending_fetches_ = 0;
 
-  State state_ = State::asleep;
-  Rest::Place place_;        // while it is waiting
-  bool is_behind_ = false;   // it fell asleep without being settled
-  bool is_quiet_ = false;    // nothing but heartbeats since the last tick
-  std::uint64_t since_ = 0;  // the tick from which on it has missed ticks
+  SleepPolicy sleep_{context_, *this};
   std::uint64_t next_introduction_ = 0;
 
   bool is_founding_ = false;  // it is new, has not published itself, and has had no request

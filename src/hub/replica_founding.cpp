@@ -52,7 +52,7 @@ void Replica::tick_founding() {
 void Replica::on_welcome(NodeId sender) {
   Introductions::State& state = introductions_.of(sender);
   state.is_accepted = state.has_welcomed = true;
-  if (is_campaign_postponed_ && state_ == State::awake) seek_leader();
+  if (is_campaign_postponed_ && sleep_.state() == State::awake) seek_leader();
 }
 
 void Replica::report_rival(NodeId rival) {

@@ -69,20 +69,8 @@ void Replica::on_notice(NodeId host, StoreId store, const Notice& notice) {
 
 /// A follower that stayed awake without heartbeats would campaign, so it says if it cannot sleep.
 void Replica::on_sleep(const Notice& notice) {
-  const RaftStatus status = driver_->status();
-  const bool is_settled = status.leader == notice.from && status.term == notice.term &&
-                          status.last == notice.index && driver_->applied_index() == notice.index &&
-                          driver_->is_published() && driver_->is_idle() && deferred_.empty();
-  // A follower that cannot write cannot catch up either. Its host wakes it when that is over.
-  const bool is_stuck = context_.links.says_cannot_write() && status.leader == notice.from &&
-                        status.term == notice.term && !driver_->has_callers() && deferred_.empty();
-  if ((is_settled || is_stuck) && may_stay_asleep()) {
-    is_behind_ = !is_settled;
-    set_state(State::asleep);
-    since_ = context_.now;
-    return;
-  }
-  wake(status.leader == notice.from ? Cause::leader : Cause::peer);
+  if (deferred_.empty() && sleep_.accept(notice)) return set_state(State::asleep);
+  on_wake(notice);
   notify(notice.from, NoticeKind::wake);
 }
 
@@ -111,11 +99,11 @@ void Replica::on_introduce(StoreId store, const Notice& notice) {
   if (is_unchecked(notice.from)) introductions_.of(notice.from).is_accepted = true;
   if (notice.wants_welcome) notify(notice.from, NoticeKind::welcome, driver_->knows_up_to());
   Peer* peer = peers_.find(notice.from);
-  if (peer != nullptr && state_ == State::awake && awaits_welcome(*peer))
+  if (peer != nullptr && state() == State::awake && awaits_welcome(*peer))
     ask_for_welcome(notice.from);
-  const bool is_news = state_ != State::awake || (peer != nullptr && peer->is_absent);
+  const bool is_news = state() != State::awake || (peer != nullptr && peer->is_absent);
   if (peer != nullptr) set_absent(*peer, false);
-  if (state_ == State::asleep && !leads() && may_stay_asleep()) {
+  if (state() == State::asleep && !leads() && sleep_.may_stay_asleep()) {
     // The sender tells the leader as well, unless it is too far behind to know it.
     const auto leader = driver_->soft_state().leader;
     if (leader && notice.index < driver_->knows_up_to()) notify(*leader, NoticeKind::wake);
@@ -128,7 +116,7 @@ void Replica::on_introduce(StoreId store, const Notice& notice) {
 void Replica::on_absent(Peer& peer) {
   const bool is_leader = driver_->soft_state().leader == peer.member;
   set_absent(peer, true);
-  if (state_ != State::awake) return review();
+  if (state() != State::awake) return sleep_.review();
   if (!is_leader) return;
   input().abandon_leader();
   seek_leader();
