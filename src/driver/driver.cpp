@@ -145,10 +145,8 @@ void Driver::tick() {
   // Without room for entries it would be of no use as a leader.
   const bool may_campaign = !is_voting && !is_log_full();
   if (state.role == Role::leader || may_campaign) node_.tick();
-  if (is_log_full() && now_ % options_.raft.election_timeout_ticks == 0) {
-    if (log_room_.take_attempt()) ports_.try_held();
-    if (!options_.is_hosted) free_disk();
-  }
+  if (is_log_full() && !options_.is_hosted && now_ % options_.raft.election_timeout_ticks == 0)
+    free_disk();
   handover_.tick({.now = now_,
                   .takes_requests = takes_requests(),
                   .takes_proposals = !refusal(),

@@ -6,24 +6,17 @@
 
 namespace raftkit::driver {
 
-/// While the disk is full, the driver retries the held writes periodically and takes a snapshot so
-/// that the log can be compacted. Snapshots that free little are rate-limited, because some disks
-/// alternate between full and not full.
+/// While the disk is full, the driver takes a snapshot so that the log can be compacted. Snapshots
+/// that free little are rate-limited, because some disks alternate between full and not full.
 ///
 /// Owner: driver.
 class LogRoom {
  public:
   /// Records that the disk is full. Returns false if that was already known.
-  [[nodiscard]] bool ran_out() { return std::exchange(state_, State::none) == State::some; }
-  void is_back() { state_ = State::some; }
-  [[nodiscard]] bool is_full() const { return state_ != State::some; }
+  [[nodiscard]] bool ran_out() { return !std::exchange(is_full_, true); }
+  void is_back() { is_full_ = false; }
+  [[nodiscard]] bool is_full() const { return is_full_; }
 
-  /// Returns whether to retry the held writes now. Returns false while a retry is in progress.
-  [[nodiscard]] bool take_attempt() {
-    if (state_ != State::none) return false;
-    state_ = State::tried;
-    return true;
-  }
   /// Returns whether to keep the log from `index` on for a follower, which gets a few election
   /// timeouts to advance.
   [[nodiscard]] bool may_spare(std::uint64_t index, std::uint64_t now, std::uint64_t timeout) {
@@ -40,10 +33,9 @@ class LogRoom {
   }
 
  private:
-  enum class State : std::uint8_t { some, none, tried };
   static constexpr std::uint64_t kTicksBetweenSnapshots = 600;
 
-  State state_ = State::some;
+  bool is_full_ = false;
   std::uint64_t next_snapshot_ = 0;  // in ticks
   std::uint64_t spared_ = 0;
   std::uint64_t spared_until_ = 0;  // in ticks

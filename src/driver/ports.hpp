@@ -43,7 +43,8 @@ class Ports {
   }
 
   /// LogStorage::write. Ends in Driver::persisted, in order. What finds no room is held, with all
-  /// that comes after it, and Driver::log_is_full called: for every attempt.
+  /// that comes after it, and Driver::log_is_full called. The port retries what is held, and calls
+  /// Driver::log_has_room when all of it is done.
   virtual void write(PersistBatch batch) = 0;
   /// The same for a batch that is not worth waking the disk for: it keeps its place in the order,
   /// but may wait for the disk's next job, or the next tick.
@@ -53,8 +54,6 @@ class Ports {
   /// LogStorage::compact. Ends in Driver::compacted. Passes writes that are held, and may be held
   /// like them.
   virtual void compact(const SnapshotMeta& snapshot, Index keep_from) = 0;
-  /// Another attempt at what is held. When all is done, Driver::log_has_room is called.
-  virtual void try_held() = 0;
 
   // The following three are carried out by the state machine's worker, in the order of the calls.
 

@@ -96,7 +96,6 @@ class Replica final : private driver::Ports {
   void write_later(PersistBatch batch) override;
   void fetch(const FetchRequest& request) override;
   void compact(const SnapshotMeta& snapshot, Index keep_from) override;
-  void try_held() override {}  // LogJobs retries for all groups
   void apply(driver::ApplyBatch batch) override { ports_.apply(std::move(batch)); }
   void restore(const SnapshotMeta& snapshot) override;
   void save_snapshot(const SnapshotMeta& snapshot) override { ports_.save_snapshot(snapshot); }

@@ -33,7 +33,6 @@ class FakePorts final : public driver::Ports {
   void compact(const SnapshotMeta& snapshot, Index keep_from) override {
     compactions.emplace_back(snapshot, keep_from);
   }
-  void try_held() override { ++attempts; }
   void apply(driver::ApplyBatch batch) override { applies.push_back(std::move(batch)); }
   void restore(const SnapshotMeta& snapshot) override { restores.push_back(snapshot); }
   void save_snapshot(const SnapshotMeta& snapshot) override { saves.push_back(snapshot); }
@@ -66,7 +65,6 @@ class FakePorts final : public driver::Ports {
   std::vector<PeerAddress> peers;
   std::vector<PersistId> written_later;
   int status_changes = 0;
-  int attempts = 0;  // at what is held for want of room
 };
 
 class NullMetrics final : public MetricsSink {

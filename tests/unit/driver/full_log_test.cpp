@@ -116,23 +116,14 @@ TEST_CASE("A leader without room takes no proposals of others", "[driver]") {
   CHECK(forwarded->count == 0);  // it waits for a leader that takes it
 }
 
-TEST_CASE("What is held is tried again once in an election timeout", "[driver]") {
+TEST_CASE("A log that stays full is reported once", "[driver]") {
   DriverGroup group({.voters = 1});
   hold_an_entry(group, {1});
   fill(group, {1});
-  REQUIRE(group.ports(1).attempts == 0);
 
   group.tick(1, kElectionTimeout);
-  CHECK(group.ports(1).attempts == 1);
-  group.tick(1, 3 * kElectionTimeout);  // nobody says how that ended
-  CHECK(group.ports(1).attempts == 1);
   fill(group, {1});
-  group.tick(1, kElectionTimeout);
-  CHECK(group.ports(1).attempts == 2);
 
-  make_room(group, 1);
-  group.tick(1, 3 * kElectionTimeout);
-  CHECK(group.ports(1).attempts == 2);
   CHECK(count<event::LogFull>(group.ports(1).events) == 1);
 }
 

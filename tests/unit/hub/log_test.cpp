@@ -225,6 +225,26 @@ TEST_CASE_METHOD(Jobs, "Jobs that come during an upkeep share the next one", "[h
   CHECK(ports.upkeeps.at(1).begin.size() == 4);
 }
 
+TEST_CASE_METHOD(Jobs, "Held writes are tried again once in an election timeout", "[hub][log]") {
+  const auto attempts_after = [this](unsigned timeouts) {
+    for (unsigned tick = 0; tick < timeouts * options.election_timeout_ticks; ++tick)
+      jobs.tick();
+    return ports.disk_jobs.size();
+  };
+  const Error full(Errc::out_of_space, "no space");
+
+  jobs.set_full(full);
+  CHECK(attempts_after(0) == 0);
+  CHECK(attempts_after(1) == 1);
+  CHECK(attempts_after(3) == 1);  // the disk has not said how that ended
+
+  jobs.set_full(full);
+  CHECK(attempts_after(1) == 2);
+
+  jobs.set_full(std::nullopt);
+  CHECK(attempts_after(3) == 2);
+}
+
 TEST_CASE_METHOD(Jobs, "A held compaction is retried unless its group has stopped", "[hub][log]") {
   jobs.compact({kOne, {}, Index{5}});
   jobs.compact({kTwo, {}, Index{5}});
