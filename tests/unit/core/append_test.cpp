@@ -195,6 +195,8 @@ TEST_CASE("A follower with too much to apply takes no appends but answers heartb
   bench.take_sent();
 
   REQUIRE(bench.receive(2, 2, append_of(at(2, 3), {2}, 3)));
+  // A rejection of this one would make the leader send the entry again at once.
+  REQUIRE(bench.receive(2, 2, append_of(at(2, 4), {}, 3)));
   REQUIRE(bench.receive(2, 2, HeartbeatRequest{Index{3}, 5}));
   bench.run();
   CHECK(bench.status().last == Index{3});
