@@ -41,6 +41,7 @@ struct HostLaunchOptions {
   std::string version_json = {};                       ///< as in LaunchOptions
   std::uint32_t program_version = 0;                   ///< as in TcpTransportOptions
   AdmitProgram admit_program = {};                     ///< as in TcpTransportOptions
+  std::string admin_tool = {};                         ///< as in TcpTransportOptions
 };
 
 /// A running host and its data directory, which is locked while this object exists. Stop the host

@@ -1,11 +1,8 @@
 #include "raftkit/launch.hpp"
 
-#include <chrono>
-
 #include "raftkit/backup.hpp"
 #include "raftkit/file_snapshot.hpp"
 #include "raftkit/storage.hpp"
-#include "raftkit/tcp_transport.hpp"
 
 #include "assembly/advertised_urls.hpp"
 #include "assembly/data_directory.hpp"
@@ -15,9 +12,8 @@
 #include "assembly/initialisation.hpp"
 #include "assembly/log_kinds.hpp"
 #include "assembly/log_place.hpp"
-#include "assembly/member_settings.hpp"
-#include "assembly/peer_port.hpp"
 #include "assembly/progress_log.hpp"
+#include "assembly/startup.hpp"
 #include "assembly/witness.hpp"
 #include "base/no_throw.hpp"
 
@@ -25,7 +21,6 @@ namespace raftkit {
 
 namespace {
 
-using assembly::Identity;
 using assembly::in_context;
 using assembly::kReplace;
 using assembly::with_remedy;
@@ -33,19 +28,14 @@ using assembly::with_remedy;
 }  // namespace
 
 /// One launch; its steps in the order of the functions.
-class Launcher {
+class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
  public:
   Launcher(boost::asio::any_io_executor executor, LaunchOptions options)
-      : executor_(std::move(executor)),
-        options_(std::move(options)),
-        instance_(std::make_unique<Instance>()),
-        disk_(choose_disk()) {}
+      : Startup(std::move(options)), executor_(std::move(executor)) {}
 
   Result<std::unique_ptr<Instance>> run() {
     auto done = take_steps({&Launcher::check_options,
-                            &Launcher::check_peer_port,
-                            &Launcher::take_directory,
-                            &Launcher::make_certificate,
+                            &Launcher::open_member,
                             &Launcher::find_log,
                             &Launcher::find_identity,
                             &Launcher::open_stores,
@@ -54,13 +44,17 @@ class Launcher {
     if (!done) return std::move(done).error();
     instance_->backup_file_ = options_.member.backup_file;
     instance_->log_sink_ = options_.log_sink;
+    instance_->data_directory_ = options_.member.data_dir;
+    instance_->unsynced_disk_ = std::move(unsynced_disk_);
     instance_->disk_ = &disk_;
+    instance_->lock_ = std::move(lock_);
     return std::move(instance_);
   }
 
   Result<void> run_offline() {
     is_offline_ = true;
     return take_steps({&Launcher::check_options,
+                       &Launcher::complete_and_validate,
                        &Launcher::check_new_founder,
                        &Launcher::take_directory,
                        &Launcher::find_log,
@@ -79,24 +73,9 @@ class Launcher {
     return {};
   }
 
-  [[nodiscard]] storage::Disk& choose_disk() {
-    storage::Disk& disk = options_.disk != nullptr ? *options_.disk : storage::posix_disk();
-    if (!options_.member.unsafe_no_fsync) return disk;
-    instance_->unsynced_disk_ = storage::make_unsynced_disk(disk);
-    return *instance_->unsynced_disk_;
-  }
-
-  [[nodiscard]] std::string member_directory() const {
-    return instance_->data_directory_ + "/member";
-  }
-  [[nodiscard]] std::string path(const char* name) const { return member_directory() + "/" + name; }
   [[nodiscard]] bool is_witness() const { return options_.member.witness; }
-  void log(LogLevel level, std::string_view event, const std::string& text) {
-    options_.log_sink->log(level, event, text);
-  }
 
   Result<void> check_options() {
-    if (!options_.log_sink) options_.log_sink = null_log_sink();
     if (!options_.state_machine && !is_witness())
       return Error(Errc::invalid_argument, "LaunchOptions::state_machine is not set");
     log_kind_ = assembly::find_log_kind(options_.member.log_storage, options_.log);
@@ -108,25 +87,6 @@ class Launcher {
           "option_unused",
           "--backup-file has no effect, because a witness stores no data: back up a data member");
     }
-    return assembly::complete_and_validate(options_.member, *options_.log_sink);
-  }
-
-  // NOLINTNEXTLINE(readability-make-member-function-const): it must have the type of a Step
-  Result<void> check_peer_port() { return assembly::check_peer_port(options_.member); }
-
-  Result<void> take_directory() {
-    instance_->data_directory_ = options_.member.data_dir;
-    auto lock = assembly::lock_directory(disk_, instance_->data_directory_, *options_.log_sink);
-    if (!lock) return std::move(lock).error();
-    instance_->lock_ = *std::move(lock);
-    log_place_.emplace(member_directory(), options_.member.wal_dir);
-    return {};
-  }
-
-  Result<void> make_certificate() {
-    auto tls = assembly::prepare_peer_tls(options_.member);
-    if (!tls) return std::move(tls).error();
-    tls_ = *std::move(tls);
     return {};
   }
 
@@ -135,6 +95,7 @@ class Launcher {
   }
 
   Result<void> find_log() {
+    log_place_.emplace(member_directory(), options_.member.wal_dir);
     const auto kind = assembly::find_existing_log(
         disk_, *log_place_, *log_kind_, path("identity"), *options_.log_sink);
     if (!kind) return kind.error();
@@ -148,7 +109,7 @@ class Launcher {
                    "only an initial member of a new cluster can be initialised without starting "
                    "it: remove --initial-join and --initial-cluster-state existing");
     }
-    if (!disk_.exists(options_.member.data_dir + "/member/identity")) return {};
+    if (!disk_.exists(path("identity"))) return {};
     return Error(Errc::already_exists,
                  "--data-dir " + options_.member.data_dir +
                      " holds the data of a member already: choose an empty directory");
@@ -159,7 +120,7 @@ class Launcher {
     if (identity && is_offline_) return check_new_founder();  // another process was quicker
     if (identity && identity->is_host) {
       return Error(Errc::invalid_option,
-                   "--data-dir " + instance_->data_directory_ +
+                   "--data-dir " + options_.member.data_dir +
                        " belongs to a host of many groups, and this program runs a single member. "
                        "Start it with a program that calls launch_host(), or choose another "
                        "--data-dir");
@@ -228,6 +189,7 @@ class Launcher {
                       : assembly::plan_to_found(options_.member, seed_factory());
     if (!plan) return std::move(plan).error();
     first_start_ = *std::move(plan);
+    is_new_ = !first_start_->seed || !first_start_->seed->founding;
     return joins || first_start_->seed ? Result<void>() : check_founder();
   }
 
@@ -284,8 +246,7 @@ class Launcher {
     const bool was_on_disk = identity_->kind == StateMachineKind::on_disk;
     return Error(
         Errc::invalid_option,
-        "--data-dir " + instance_->data_directory_ +
-            " belongs to a program whose state machine is " +
+        "--data-dir " + options_.member.data_dir + " belongs to a program whose state machine is " +
             (was_on_disk ? "on disk; this one is in memory" : "in memory; this one is on disk"));
   }
 
@@ -316,38 +277,14 @@ class Launcher {
         disk_, *log_store_, *identity_, options_.member, *options_.log_sink);
   }
 
-  // A restart without the option advertises nothing: its default is no address that was given.
-  [[nodiscard]] assembly::AdvertisedUrls advertised_urls() const {
-    auto urls = config::texts(options_.member.initial_advertise_peer_urls);
-    const bool has_founding = first_start_ && first_start_->seed && first_start_->seed->founding;
-    if ((!first_start_ || has_founding) &&
-        urls == std::vector{std::string(config::kDefaultPeerUrl)})
-      urls.clear();
-    return {&disk_, path("advertised"), std::move(urls)};
-  }
-
   [[nodiscard]] Result<NodeOptions> node_options() const {
-    const config::MemberOptions& member = options_.member;
-    NodeOptions node;
-    node.cluster = identity_->cluster;
-    node.self = {identity_->member,
-                 member.name,
-                 advertised_urls().urls,
-                 identity_->store,
-                 options_.attributes};
-    node.heartbeat_interval = std::chrono::milliseconds(member.heartbeat_interval);
-    node.election_timeout = std::chrono::milliseconds(member.election_timeout);
-    assembly::apply_group_settings(member, node);
+    NodeOptions node = identity_and_timing(advertised_urls().urls);
+    assembly::apply_group_settings(options_.member, node);
     node.max_command_bytes = options_.max_command_bytes;
     node.answer = options_.answer;
     node.self.is_witness = is_witness();
     if (is_witness()) assembly::shrink_for_witness(node);
-    const NodeOptions untuned = node;
-    const auto tuned = base::no_throw(Errc::invalid_option, [&]() -> Result<void> {
-      if (options_.tune) options_.tune(node);
-      return {};
-    });
-    if (!tuned) return assembly::in_context("tune", tuned.error());
+    if (auto tuned = tune(node); !tuned) return std::move(tuned).error();
     if (node.self.is_witness != is_witness()) {
       return Error(Errc::invalid_option,
                    "LaunchOptions::tune must not change self.is_witness: set "
@@ -355,9 +292,7 @@ class Launcher {
     }
     // Clients must never be sent to a witness.
     if (is_witness()) node.self.attributes.erase(std::string(kClientUrlsAttribute));
-    if (node.cluster == untuned.cluster && node.self.id == untuned.self.id &&
-        node.self.store == untuned.self.store && node.bootstrap == nullptr && !node.join)
-      return node;
+    if (has_own_identity(node) && node.bootstrap == nullptr && !node.join) return node;
     return Error(
         Errc::invalid_option,
         "LaunchOptions::tune must not change this member's identity (cluster, self.id, self.store, "
@@ -368,31 +303,22 @@ class Launcher {
   Result<void> start_node() {
     const auto tuned = node_options();
     if (!tuned) return tuned.error();
-    const NodeOptions& node_options = *tuned;
-    if (auto valid = node_options.validate(); !valid) return valid;
-    TcpTransportOptions transport =
-        assembly::transport_settings(options_.member, node_options, tls_);
-    transport.program_version = options_.program_version;
-    transport.admit_program = options_.admit_program;
-    transport.admin_tool = options_.admin_tool;
+    if (auto valid = tuned->validate(); !valid) return valid;
     const assembly::AdvertisedUrls advertised = advertised_urls();
-    transport.announces_move = !advertised.urls.empty() && advertised.are_new();
-    if (!options_.version_json.empty()) transport.version_json = options_.version_json;
+    announces_move_ = !advertised.urls.empty() && advertised.are_new();
+    auto tcp = transport(*tuned);
+    if (!tcp) return std::move(tcp).error();
     auto node = Node::create(executor_,
-                             node_options,
+                             *tuned,
                              {.log = std::move(log_store_),
                               .snapshots = std::move(snapshots_),
-                              .transport =
-                                  [&](boost::asio::any_io_executor strand) {
-                                    return make_tcp_transport(
-                                        std::move(strand), transport, options_.log_sink);
-                                  },
+                              .transport = *std::move(tcp),
                               .state_machine = instance_->state_machine(),
                               .log_sink = options_.log_sink,
                               .metrics = options_.metrics});
     if (!node) return std::move(node).error();
     instance_->node_ = *std::move(node);
-    if (transport.announces_move) {
+    if (announces_move_) {
       instance_->until_move_is_recorded_ =
           advertised.save_when_recorded(*instance_->node_, executor_, options_.log_sink);
     }
@@ -401,13 +327,9 @@ class Launcher {
 
   boost::asio::any_io_executor executor_;
   bool is_offline_ = false;  // no port is opened, and no other member is contacted
-  LaunchOptions options_;
-  TlsOptions tls_;  // of the peer port
-  std::unique_ptr<Instance> instance_;
-  storage::Disk& disk_;
+  std::unique_ptr<Instance> instance_ = std::make_unique<Instance>();
   std::optional<assembly::LogPlace> log_place_;
   const assembly::LogKind* log_kind_ = nullptr;
-  std::optional<Identity> identity_;
   std::optional<assembly::FirstStart> first_start_;
   std::unique_ptr<LogStorage> log_store_;
   std::unique_ptr<SnapshotStore> snapshots_;

@@ -1,0 +1,152 @@
+// The steps of a start that launch() and launch_host() have in common.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "raftkit/config.hpp"
+#include "raftkit/node.hpp"
+#include "raftkit/tcp_transport.hpp"
+
+#include "assembly/advertised_urls.hpp"
+#include "assembly/data_directory.hpp"
+#include "assembly/identity.hpp"
+#include "assembly/peer_port.hpp"
+#include "base/no_throw.hpp"
+
+namespace raftkit::assembly {
+
+/// Copies the options that concern elections and snapshots to `node`, but not the timing.
+inline void apply_group_settings(const config::MemberOptions& member, NodeOptions& node) {
+  node.pre_vote = member.pre_vote;
+  node.shorten_first_wait = member.initial_election_tick_advance;
+  node.snapshot_count = member.snapshot_count;
+  node.retained_entries = member.snapshot_catchup_entries;
+  node.promote_learners = false;  // In etcd, the operator promotes learners.
+}
+
+/// The base of both launchers, so its disk and lock outlive whatever a failed start has opened.
+/// `Settings` is what `Options::tune` changes. Owner: one start.
+template <class Options, class Settings>
+class Startup {
+ protected:
+  explicit Startup(Options options) : options_(std::move(options)), disk_(choose_disk()) {
+    if (!options_.log_sink) options_.log_sink = null_log_sink();
+  }
+
+  /// Checks the options and the peer port, locks the data directory, and prepares TLS.
+  Result<void> open_member() {
+    auto done = complete_and_validate();
+    if (done) done = check_peer_port(options_.member);
+    if (done) done = take_directory();
+    if (!done) return done;
+    auto tls = prepare_peer_tls(options_.member);
+    if (!tls) return std::move(tls).error();
+    tls_ = *std::move(tls);
+    return {};
+  }
+
+  /// Also logs what an operator should know about the options. A command line has passed these
+  /// checks already, but options that an application filled in have not. Errors: invalid_option.
+  Result<void> complete_and_validate() {
+    config::log_notices(*options_.log_sink, config::complete(options_.member));
+    if (options_.member.unsafe_no_fsync)
+      log(LogLevel::warn,
+          "unsafe_no_fsync",
+          "fsync is disabled, so no write is durable: if this machine loses power, remove this "
+          "member from the cluster, and add it again with an empty --data-dir");
+    return config::validate(options_.member);
+  }
+
+  Result<void> take_directory() {
+    auto lock = lock_directory(disk_, options_.member.data_dir, *options_.log_sink);
+    if (!lock) return std::move(lock).error();
+    lock_ = *std::move(lock);
+    return {};
+  }
+
+  /// A restart without the option advertises nothing: its default is no address that was given.
+  [[nodiscard]] AdvertisedUrls advertised_urls() const {
+    auto urls = config::texts(options_.member.initial_advertise_peer_urls);
+    if (!is_new_ && urls == std::vector{std::string(config::kDefaultPeerUrl)}) urls.clear();
+    return {&disk_, path("advertised"), std::move(urls)};
+  }
+
+  [[nodiscard]] Settings identity_and_timing(const std::vector<std::string>& urls) const {
+    const config::MemberOptions& member = options_.member;
+    Settings settings;
+    settings.cluster = identity_->cluster;
+    settings.self = {identity_->member, member.name, urls, identity_->store, options_.attributes};
+    settings.heartbeat_interval = std::chrono::milliseconds(member.heartbeat_interval);
+    settings.election_timeout = std::chrono::milliseconds(member.election_timeout);
+    return settings;
+  }
+
+  [[nodiscard]] Result<void> tune(Settings& settings) const {
+    const auto tuned = base::no_throw(Errc::invalid_option, [&]() -> Result<void> {
+      if (options_.tune) options_.tune(settings);
+      return {};
+    });
+    return tuned ? tuned : in_context("tune", tuned.error());
+  }
+
+  [[nodiscard]] bool has_own_identity(const Settings& settings) const {
+    return settings.cluster == identity_->cluster && settings.self.id == identity_->member &&
+           settings.self.store == identity_->store;
+  }
+
+  /// Returns a transport that carries everything that a node with the options `node` sends.
+  [[nodiscard]] Result<TransportFactory> transport(const NodeOptions& node) const {
+    constexpr std::size_t message_overhead = std::size_t{1} << 20;
+    const config::MemberOptions& member = options_.member;
+    TcpTransportOptions tcp;
+    const std::size_t largest =
+        std::max({node.max_command_bytes, node.max_append_bytes, node.max_request_bytes});
+    tcp.max_message_bytes = std::max(tcp.max_message_bytes, largest + message_overhead);
+    tcp.listen_urls = config::texts(member.listen_peer_urls);
+    tcp.tls = tls_;
+    tcp.checks_certificate_hosts = !member.skip_peer_san_verification;
+    tcp.dial_timeout = std::chrono::seconds(1) + std::chrono::milliseconds(member.election_timeout);
+    tcp.snapshot_bytes_per_second = member.snapshot_bytes_per_second;
+    tcp.program_version = options_.program_version;
+    tcp.admit_program = options_.admit_program;
+    tcp.admin_tool = options_.admin_tool;
+    tcp.announces_move = announces_move_;
+    if (!options_.version_json.empty()) tcp.version_json = options_.version_json;
+    if (auto valid = tcp.validate(); !valid) return std::move(valid).error();
+    return TransportFactory([tcp, sink = options_.log_sink](boost::asio::any_io_executor strand) {
+      return make_tcp_transport(std::move(strand), tcp, sink);
+    });
+  }
+
+  [[nodiscard]] std::string member_directory() const {
+    return options_.member.data_dir + "/member";
+  }
+  [[nodiscard]] std::string path(const char* name) const { return member_directory() + "/" + name; }
+  void log(LogLevel level, std::string_view event, const std::string& text) const {
+    options_.log_sink->log(level, event, text);
+  }
+
+  Options options_;
+  std::unique_ptr<storage::Disk> unsynced_disk_;
+  storage::Disk& disk_;
+  std::unique_ptr<storage::FileLock> lock_;
+  TlsOptions tls_;  // of the peer port
+  std::optional<Identity> identity_;
+  bool is_new_ = false;  // the identity comes from the options, not from stored or seeded data
+  bool announces_move_ = false;
+
+ private:
+  [[nodiscard]] storage::Disk& choose_disk() {
+    storage::Disk& disk = options_.disk != nullptr ? *options_.disk : storage::posix_disk();
+    if (options_.member.unsafe_no_fsync) unsynced_disk_ = storage::make_unsynced_disk(disk);
+    return unsynced_disk_ != nullptr ? *unsynced_disk_ : disk;
+  }
+};
+
+}  // namespace raftkit::assembly
