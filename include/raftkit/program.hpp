@@ -33,6 +33,8 @@
 
 namespace raftkit {
 
+class HostInstance;
+
 /// The exit status of a member that was removed from the cluster. Restarting such a member is
 /// useless, so list this status in RestartPreventExitStatus= of a systemd unit.
 inline constexpr int kRemovedExitStatus = 3;
@@ -72,5 +74,9 @@ struct ProgramStart {
 ///
 /// If --backup-file is set, SIGUSR1 starts a backup to that file, and its result is logged.
 [[nodiscard]] int run_until_signal(boost::asio::io_context& io, Instance& member);
+
+/// The same for the result of launch_host(). Returns 0 after a signal, or 1 if the host as a whole
+/// has failed. A group that fails or is removed does not end the call: see HostStatus::failed.
+[[nodiscard]] int run_until_signal(boost::asio::io_context& io, HostInstance& host);
 
 }  // namespace raftkit

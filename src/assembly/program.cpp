@@ -1,14 +1,17 @@
 #include "raftkit/program.hpp"
 
 #include <atomic>
+#include <chrono>
 #include <csignal>
 #include <cstdio>
 #include <optional>
 
 #include <boost/asio/post.hpp>
 #include <boost/asio/signal_set.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <boost/asio/strand.hpp>
 
+#include "raftkit/launch_host.hpp"
 #include "raftkit/logging.hpp"
 
 #include "assembly/signal_backups.hpp"
@@ -28,6 +31,42 @@ int print(const config::Stop& stop) {
 void ignore_signals_of_failed_writes() {
   (void)std::signal(SIGPIPE, SIG_IGN);
   (void)std::signal(SIGXFSZ, SIG_IGN);
+}
+
+/// Stops a Node or a Host, and then `io`. It is not on the stack: another thread that runs `io` may
+/// be about to call a handler when run_until_signal() returns. Thread-safe.
+template <class Running>
+struct Shutdown : std::enable_shared_from_this<Shutdown<Running>> {
+  Shutdown(boost::asio::io_context& context, Running& target) : io(context), running(target) {}
+
+  void begin() {
+    if (has_begun.exchange(true)) return;
+    // What waited at the member has its answer now, and may be about to pass it on.
+    running.async_stop([to = &io](error_code) { boost::asio::post(*to, [to] { to->stop(); }); });
+  }
+
+  void run_until_signal() {
+    boost::asio::signal_set signals(strand, SIGINT, SIGTERM);
+    signals.async_wait([self = this->shared_from_this()](error_code cancelled, int) {
+      if (!cancelled) self->begin();
+    });
+    io.run();
+    has_begun = true;  // The application may have stopped `io`, and may destroy `running` now.
+  }
+
+  boost::asio::io_context& io;
+  Running& running;
+  const boost::asio::any_io_executor strand = boost::asio::make_strand(io);
+  std::atomic<bool> has_begun = false;
+};
+
+/// A host notifies only the observers of its groups, and it may fail while none is running.
+void poll_for_failure(const std::shared_ptr<Shutdown<Host>>& shutdown) {
+  constexpr std::chrono::milliseconds interval{100};
+  if (shutdown->has_begun) return;
+  if (shutdown->running.status().failure) return shutdown->begin();
+  const auto timer = std::make_shared<boost::asio::steady_timer>(shutdown->strand, interval);
+  timer->async_wait([timer, shutdown](error_code) { poll_for_failure(shutdown); });
 }
 
 }  // namespace
@@ -56,33 +95,25 @@ int report(LogSink& log, const Error& error) {
 }
 
 int run_until_signal(boost::asio::io_context& io, Instance& member) {
-  // Not on the stack: another thread that runs `io` may be about to call the observer when this
-  // function returns.
-  struct Ending {
-    std::atomic<bool> has_begun = false;
-    std::atomic<int> exit_status = 0;
-  };
-  const auto ending = std::make_shared<Ending>();
-  const auto stop = [ending, &io, &member] {
-    if (ending->has_begun.exchange(true)) return;
-    // What waited at the member has its answer now, and may be about to pass it on.
-    member.node().async_stop([&io](error_code) { boost::asio::post(io, [&io] { io.stop(); }); });
-  };
-  const auto strand = boost::asio::make_strand(io);
+  const auto shutdown = std::make_shared<Shutdown<Node>>(io, member.node());
+  const auto exit_status = std::make_shared<std::atomic<int>>(0);
   const Subscription subscription =
-      member.node().subscribe(strand, [ending, stop](const NodeStatus& status) {
+      member.node().subscribe(shutdown->strand, [shutdown, exit_status](const NodeStatus& status) {
         if (!status.failure) return;
-        ending->exit_status = *status.failure == Errc::removed ? kRemovedExitStatus : 1;
-        stop();
+        *exit_status = *status.failure == Errc::removed ? kRemovedExitStatus : 1;
+        shutdown->begin();
       });
-  boost::asio::signal_set signals(strand, SIGINT, SIGTERM);
-  signals.async_wait([stop](error_code cancelled, int) {
-    if (!cancelled) stop();
-  });
   std::optional<assembly::SignalBackups> backups;
   if (!member.backup_file().empty()) backups.emplace(io.get_executor(), member);
-  io.run();
-  return ending->exit_status;
+  shutdown->run_until_signal();
+  return *exit_status;
+}
+
+int run_until_signal(boost::asio::io_context& io, HostInstance& host) {
+  const auto shutdown = std::make_shared<Shutdown<Host>>(io, host.host());
+  poll_for_failure(shutdown);
+  shutdown->run_until_signal();
+  return host.host().status().failure ? 1 : 0;
 }
 
 }  // namespace raftkit
