@@ -15,6 +15,8 @@ namespace raftkit::storage {
 
 namespace {
 
+enum class SnapshotForm : bool { stream, unpacked };
+
 struct GroupsRoot {
   Disk& disk;
   std::string directory;
@@ -22,12 +24,19 @@ struct GroupsRoot {
   [[nodiscard]] std::string snapshots_of(GroupId group) const {
     return group_directory(directory, group) + "/snapshots";
   }
+
+  [[nodiscard]] Result<std::unique_ptr<SnapshotStore>> open(GroupId group, SnapshotForm as) const {
+    auto store = open_file_snapshot_store(disk, snapshots_of(group));
+    if (!store || as == SnapshotForm::stream) return store;
+    return open_unpacking_snapshot_store(disk, snapshots_of(group), *std::move(store));
+  }
 };
 
 /// Behaves as an empty store until create() makes the real one. Thread-safe.
 class LazySnapshotStore final : public SnapshotStore {
  public:
-  LazySnapshotStore(const GroupsRoot& root, GroupId group) : root_(root), group_(group) {}
+  LazySnapshotStore(const GroupsRoot& root, GroupId group, SnapshotForm form)
+      : root_(root), group_(group), form_(form) {}
 
   Result<std::vector<SnapshotMeta>> list() override {
     SnapshotStore* const store = files();
@@ -62,7 +71,7 @@ class LazySnapshotStore final : public SnapshotStore {
   Result<void> make_files() {
     const std::lock_guard lock(mutex_);
     if (files_ != nullptr) return {};
-    auto store = open_file_snapshot_store(root_.disk, root_.snapshots_of(group_));
+    auto store = root_.open(group_, form_);
     if (!store) return std::move(store).error();
     // An earlier attempt may have created a directory and then failed before it was durable.
     for (const std::string& parent : {group_directory(root_.directory, group_), root_.directory}) {
@@ -74,6 +83,7 @@ class LazySnapshotStore final : public SnapshotStore {
 
   const GroupsRoot& root_;
   const GroupId group_;
+  const SnapshotForm form_;
   std::mutex mutex_;  // guards files_, which never changes once it is set
   std::unique_ptr<SnapshotStore> files_;
 };
@@ -83,21 +93,10 @@ class FileGroupStores final : public GroupStores {
   explicit FileGroupStores(GroupsRoot root) : root_(std::move(root)) {}
 
   Result<std::unique_ptr<SnapshotStore>> open(GroupId group) override {
-    const std::string directory = root_.snapshots_of(group);
-    const auto names = root_.disk.list(directory);
-    if (!names && names.error() != Errc::not_found) return names.error();
-    if (names && names->empty()) {
-      // A kill can leave the removal of the last snapshot visible but not durable.
-      if (auto synced = root_.disk.sync_directory(directory); !synced) return synced.error();
-    }
-    if (!names || names->empty()) return std::make_unique<LazySnapshotStore>(root_, group);
-    auto store = open_file_snapshot_store(root_.disk, directory);
-    // A member that was adopted as group 0 may have stored a snapshot in unpacked form.
-    const bool has_tree = std::any_of(names->begin(), names->end(), [](const std::string& name) {
-      return name.ends_with(kTreeSuffix);
-    });
-    if (!store || !has_tree) return store;
-    return open_unpacking_snapshot_store(root_.disk, directory, *std::move(store));
+    return open_as(group, SnapshotForm::stream);
+  }
+  Result<std::unique_ptr<SnapshotStore>> open_unpacking(GroupId group) override {
+    return open_as(group, SnapshotForm::unpacked);
   }
 
   Result<std::vector<GroupId>> list() override {
@@ -111,6 +110,22 @@ class FileGroupStores final : public GroupStores {
   }
 
  private:
+  Result<std::unique_ptr<SnapshotStore>> open_as(GroupId group, SnapshotForm form) {
+    const std::string directory = root_.snapshots_of(group);
+    const auto names = root_.disk.list(directory);
+    if (!names && names.error() != Errc::not_found) return names.error();
+    if (names && names->empty()) {
+      // A kill can leave the removal of the last snapshot visible but not durable.
+      if (auto synced = root_.disk.sync_directory(directory); !synced) return synced.error();
+    }
+    if (!names || names->empty()) return std::make_unique<LazySnapshotStore>(root_, group, form);
+    // An earlier start, also one as a single member, may have stored a snapshot in unpacked form.
+    const bool has_tree = std::any_of(names->begin(), names->end(), [](const std::string& name) {
+      return name.ends_with(kTreeSuffix);
+    });
+    return root_.open(group, has_tree ? SnapshotForm::unpacked : form);
+  }
+
   const GroupsRoot root_;
 };
 
