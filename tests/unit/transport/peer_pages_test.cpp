@@ -119,6 +119,16 @@ TEST_CASE("JSON strings survive being written and read", "[transport][json]") {
   CHECK(parse_json(R"("\u00e4\ud83d\ude00\/")")->text == "\xc3\xa4\xf0\x9f\x98\x80/");
 }
 
+TEST_CASE("JSON numbers and escapes follow RFC 8259", "[transport][json]") {
+  for (const std::string number : {"0", "-0", "10.25", "1e5", "-1.5E-3", "18446744073709551615"})
+    CHECK(parse_json("\uFEFF [ " + number + " ]\r\n").value().items.at(0).text == number);
+  for (const char* text : {"01", "-", "+1", "1.", ".5", "1e", "1e+-1", "\"\\"})
+    CHECK_FALSE(parse_json(text));
+  for (const std::string escape : {"x", "u12", "u-123", "udc00", "ud800", "ud800\\u0041"})
+    CHECK_FALSE(parse_json("\"\\" + escape + "\""));
+  CHECK(parse_json("[1,]").error().message() == "JSON: syntax error at byte 3");
+}
+
 TEST_CASE("What is no UTF-8 is replaced in JSON, written or read", "[transport][json]") {
   CHECK(json_string("No\xebl \u00e9") == "\"No\uFFFDl \u00e9\"");
   CHECK(parse_json("\"No\xebl \u00e9\"")->text == "No\uFFFDl \u00e9");
