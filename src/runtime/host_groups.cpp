@@ -9,6 +9,7 @@
 #include "driver/recovery.hpp"
 #include "hub/catalog.hpp"
 #include "runtime/host_impl.hpp"
+#include "runtime/snapshot_room.hpp"
 
 namespace raftkit::runtime {
 
@@ -172,15 +173,22 @@ void GroupManager::begin_start(Start& start) {
 }
 
 Result<void> GroupManager::open_stores(Start& start) {
+  GroupParts& parts = start.parts;
+  const auto kind = base::no_throw(Errc::state_machine_failed, [&] {
+    return Result<StateMachineKind>(parts.state_machine.kind());
+  });
+  if (!kind) return kind.error();
+  parts.kind = *kind;
+  parts.may_unpack = *kind == StateMachineKind::on_disk && takes_files_over(parts.state_machine);
   auto snapshots = base::no_throw(Errc::io_error, [&] {
-    return base::not_null(Errc::io_error, "GroupStores::open", stores_->open(start.group));
+    auto store = parts.may_unpack ? stores_->open_unpacking(start.group) : Errc::not_supported;
+    parts.may_unpack = store || store.error() != Errc::not_supported;
+    if (!parts.may_unpack) store = stores_->open(start.group);
+    return base::not_null(Errc::io_error, "GroupStores::open", std::move(store));
   });
   if (!snapshots) return std::move(snapshots).error();
-  start.parts.snapshots = *std::move(snapshots);
-  return base::no_throw(Errc::state_machine_failed, [&]() -> Result<void> {
-    start.parts.kind = start.parts.state_machine.kind();
-    return {};
-  });
+  parts.snapshots = *std::move(snapshots);
+  return {};
 }
 
 void GroupManager::then(Start& start, Result<void> outcome, Step next) {

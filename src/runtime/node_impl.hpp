@@ -32,6 +32,7 @@ struct GroupParts {
   StateMachine& state_machine;
   StateMachineKind kind;
   bool is_forced = false;  ///< as in driver::RecoverOptions
+  bool may_unpack = true;  ///< false if `snapshots` is known to keep file snapshots as streams
 };
 
 /// Returns the state machine that the member `self` runs.

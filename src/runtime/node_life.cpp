@@ -88,7 +88,7 @@ Group::Group(std::shared_ptr<Engine> engine, GroupId group, NodeOptions& options
       applies_on_strand_(options.apply_on_strand),
       is_witness_(options.self.is_witness),
       restores_by_copy_(parts.kind == StateMachineKind::on_disk &&
-                        (engine_->is_shared() || !takes_files_over(parts.state_machine))),
+                        (!parts.may_unpack || !takes_files_over(parts.state_machine))),
       log_(engine_->log_sink(), engine_->is_shared() ? std::optional(group) : std::nullopt),
       state_machine_(parts.state_machine),
       snapshots_(std::move(parts.snapshots)),
