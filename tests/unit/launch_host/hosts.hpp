@@ -1,6 +1,7 @@
 // Launched hosts in one process, with temporary data directories and TCP on loopback.
 #pragma once
 
+#include <atomic>
 #include <filesystem>
 
 #include "raftkit/file_snapshot.hpp"
@@ -40,10 +41,13 @@ class FileMachine final : public Machine {
   }
   Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& /*meta*/) override {
     return snapshots_.restore([this](const std::string& path) {
+      restored_links = std::filesystem::hard_link_count(path);
       const auto renamed = disk_.rename(path, path_);
       return renamed ? load() : renamed;
     });
   }
+
+  std::atomic<std::uintmax_t> restored_links = 0;  ///< hard links to the last restored file
 
  private:
   Result<void> save(const std::string& path) {
@@ -224,6 +228,9 @@ class Hosts {
   }
 
   HostInstance& instance(std::size_t self) { return *places_[self].host; }
+  Machine& machine(std::size_t self, std::uint64_t group) {
+    return *places_[self].groups.at(group).machine;
+  }
   Node& node(std::size_t self, std::uint64_t group) {
     Place& place = places_[self];
     return place.single ? place.single->node() : *place.groups.at(group).node;

@@ -112,6 +112,13 @@ TEST_CASE("A fourth host joins unannounced, and receives a replica as a file sna
 
   CHECK(hosts.read(3, 5) == Commands{"a", "b"});
   CHECK(hosts.instance(3).founding_hosts().empty());
+  // The stored snapshot and the state machine shared one copy.
+  CHECK(dynamic_cast<FileMachine&>(hosts.machine(3, 5)).restored_links == 2);
+
+  hosts.stop(3);
+  require_done(hosts.try_start(3, joining(hosts, 3)));
+  hosts.resume(3, 5);
+  CHECK(hosts.read(3, 5) == Commands{"a", "b"});
 }
 
 TEST_CASE("A host that joins at the address of a wiped host gets the cluster's ID and a new ID") {

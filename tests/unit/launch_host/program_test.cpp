@@ -1,0 +1,114 @@
+// A host as a program: signals, the exit status, and advice to operators.
+#include "raftkit/program.hpp"
+
+#include <atomic>
+#include <csignal>
+#include <future>
+
+#include "testing/disk/faulty_disk.hpp"
+#include "unit/launch_host/hosts.hpp"
+
+namespace raftkit::launch_host_test {
+
+namespace {
+
+/// A host whose io_context the test runs itself.
+struct HostProgram {
+  HostProgram() {
+    HostLaunchOptions options = hosts.options(0);
+    options.disk = &disk;
+    instance = launch_host(io.get_executor(), options).value();
+  }
+
+  /// Founds a group, proposes a command, and then raises SIGTERM.
+  int run(StateMachine& machine) {
+    GroupOptions options = instance->group_options();
+    options.node.bootstrap = founding_membership(instance->founding_hosts());
+    const auto on_started = [this](Result<std::unique_ptr<Node>> started) {
+      if (!started) return;
+      node = *std::move(started);
+      node->async_propose(Bytes::copy_of("a"), [](error_code, const ProposeResult&) {
+        CHECK(std::raise(SIGTERM) == 0);
+      });
+    };
+    instance->host().async_start_group(GroupId{1}, options, machine, on_started);
+    return run_until_signal(io, *instance);
+  }
+
+  Hosts hosts{1};
+  testing::FaultyDisk disk{storage::posix_disk()};
+  boost::asio::io_context io;
+  std::unique_ptr<HostInstance> instance;
+  std::unique_ptr<Node> node;
+};
+
+struct ThrowingMachine final : StateMachine {
+  void apply(std::span<const Command> /*commands*/,
+             EntryId /*last*/,
+             std::span<Bytes> /*results*/) override {
+    throw std::runtime_error("no");
+  }
+};
+
+struct AdviceSink final : LogSink {
+  [[nodiscard]] bool enabled(LogLevel /*level*/) const override { return true; }
+  void write(const LogRecord& record) override {
+    if (record.event == "peer_not_reached" && !has_text.exchange(true))
+      text.set_value(std::string(record.text));
+  }
+
+  std::atomic<bool> has_text = false;
+  std::promise<std::string> text;
+};
+
+}  // namespace
+
+TEST_CASE("A signal stops a host with its groups, and then the program") {
+  Machine machine;
+  HostProgram program;
+
+  CHECK(program.run(machine) == 0);
+
+  error_code last;
+  program.node->async_read_index([&](error_code failed, Index) { last = failed; });
+  program.io.restart();
+  program.io.poll();
+  CHECK(last == Errc::stopped);
+}
+
+TEST_CASE("A group that fails is no failure of its host's program") {
+  ThrowingMachine machine;
+  HostProgram program;
+
+  CHECK(program.run(machine) == 0);
+  CHECK(program.node->status().failure.has_value());
+}
+
+TEST_CASE("A failure of the log ends a host's program, even if no group runs") {
+  Machine machine;
+  HostProgram program;
+  program.disk.set({.lasts = true, .path = "/wal/"});
+
+  CHECK(program.run(machine) == 1);
+  CHECK(program.node == nullptr);
+}
+
+TEST_CASE("A host's advice names the program's administration tool") {
+  Hosts hosts(2);
+  const auto sink = std::make_shared<AdviceSink>();
+  auto advice = sink->text.get_future();
+  HostLaunchOptions advising = hosts.options(0);
+  advising.admin_tool = "shardctl";
+  advising.log_sink = sink;
+  HostLaunchOptions unreachable = hosts.options(1);
+  unreachable.member.listen_peer_urls = config::parse_url_list(hosts.urls[2]).value();
+
+  require_done(hosts.try_start(0, advising));
+  require_done(hosts.try_start(1, unreachable));
+  hosts.found(0, 1);
+  hosts.found(1, 1);
+
+  CHECK_THAT(test::get(std::move(advice)), Catch::Contains("shardctl member update"));
+}
+
+}  // namespace raftkit::launch_host_test
