@@ -1,7 +1,6 @@
 // Progress logging and cancellation for an export.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -9,6 +8,7 @@
 #include "raftkit/result.hpp"
 
 #include "backup/export.hpp"
+#include "backup/progress_timer.hpp"
 
 namespace kvstore::backup {
 
@@ -31,9 +31,7 @@ class ExportProgress {
     if (options_.is_cancelled())
       return raftkit::Error(raftkit::Errc::stopped, "the export was cancelled");
     done_ += units;
-    const Clock::time_point now = Clock::now();
-    if (now - logged_at_ < kInterval) return {};
-    logged_at_ = now;
+    if (!timer_.take_turn()) return {};
     options_.log->log(raftkit::LogLevel::info,
                       "export_progress",
                       text_,
@@ -43,15 +41,12 @@ class ExportProgress {
   }
 
  private:
-  using Clock = std::chrono::steady_clock;
-  static constexpr std::chrono::seconds kInterval{5};
-
   const ExportOptions& options_;
   std::string_view text_;
   std::string_view unit_;
   std::uint64_t total_ = 0;
   std::uint64_t done_ = 0;
-  Clock::time_point logged_at_ = Clock::now();
+  ProgressTimer timer_;
 };
 
 }  // namespace kvstore::backup

@@ -1,12 +1,13 @@
 // Log lines that show how far an import is.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <string>
 #include <string_view>
 
 #include "raftkit/log_sink.hpp"
+
+#include "backup/progress_timer.hpp"
 
 namespace kvstore::backup {
 
@@ -26,9 +27,7 @@ class ImportProgress {
 
   void advance(std::uint64_t amount) {
     done_ += amount;
-    const auto now = std::chrono::steady_clock::now();
-    if (now - last_line_ < std::chrono::seconds(5)) return;
-    last_line_ = now;
+    if (!timer_.take_turn()) return;
     log_.log(raftkit::LogLevel::info,
              "import_progress",
              "the import is " + phase_,
@@ -41,7 +40,7 @@ class ImportProgress {
   std::string unit_;
   std::uint64_t total_ = 0;
   std::uint64_t done_ = 0;
-  std::chrono::steady_clock::time_point last_line_ = std::chrono::steady_clock::now();
+  ProgressTimer timer_;
 };
 
 }  // namespace kvstore::backup

@@ -7,7 +7,7 @@
 
 #include "raftkit/crc32c.hpp"
 
-#include "migration/progress_timer.hpp"
+#include "backup/progress_timer.hpp"
 #include "migration/wire_fields.hpp"
 
 namespace kvstore::migration {
@@ -203,7 +203,7 @@ Result<EtcdWalSummary> read_etcd_wal(Disk& disk,
   if (!names) return names.error();
   if (names->empty()) return Error(Errc::not_found, directory + " holds no WAL of etcd");
   RecordReader records(visit);
-  ProgressTimer timer;
+  backup::ProgressTimer timer;
   for (std::size_t at = 0; at < names->size(); ++at) {
     const std::string path = directory + "/" + (*names)[at];
     if (sequence_of((*names)[at]) != sequence_of(names->front()).value_or(0) + at)

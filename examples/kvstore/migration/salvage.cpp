@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "auth/records.hpp"
+#include "backup/progress_timer.hpp"
 #include "backup/record_sorter.hpp"
 #include "migration/leveldb_remains.hpp"
-#include "migration/progress_timer.hpp"
 #include "mvcc/lease_records.hpp"
 #include "mvcc/records.hpp"
 #include "proto/kvstore.pb.h"
@@ -223,7 +223,7 @@ class Salvage::Copier {
   std::uint64_t lease_count_ = 0;
   std::uint64_t lease_sum_ = 0;
   std::uint64_t records_ = 0;
-  ProgressTimer timer_;
+  backup::ProgressTimer timer_;
 };
 
 Salvage::Salvage(Disk& disk, raftkit::LogSink& log)

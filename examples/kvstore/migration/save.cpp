@@ -6,7 +6,7 @@
 #include "raftkit/storage.hpp"
 
 #include "backup/export.hpp"
-#include "migration/progress_timer.hpp"
+#include "backup/progress_timer.hpp"
 #include "migration/salvage.hpp"
 #include "migration/scratch_overlay.hpp"
 #include "migration/staging.hpp"
@@ -143,7 +143,7 @@ Result<void> replay_log(KvStateMachine& machine, Disk& overlay, const SaveOption
     return restored;
   const auto first = first_to_replay(held, Index{machine.view()->position().applied});
   if (!first) return first.error();
-  ProgressTimer timer;
+  backup::ProgressTimer timer;
   for (Index next = *first; next <= held.last;) {
     if (next == *first || timer.take_turn()) {
       options.log->log(LogLevel::info,

@@ -3,7 +3,7 @@
 
 #include <chrono>
 
-namespace kvstore::migration {
+namespace kvstore::backup {
 
 /// Owner: one thread at a time.
 class ProgressTimer {
@@ -20,4 +20,4 @@ class ProgressTimer {
   std::chrono::steady_clock::time_point last_ = std::chrono::steady_clock::now();
 };
 
-}  // namespace kvstore::migration
+}  // namespace kvstore::backup
