@@ -1,5 +1,5 @@
 # The example server: raftkit with etcd's v3 API. Layers, each knowing only those before it:
-# kvstore_proto, kvstore_platform, kvstore_auth, kvstore_credentials, kvstore_mvcc, kvstore_state_machine,
+# kvstore_proto, kvstore_platform, kvstore_encoding, kvstore_auth, kvstore_credentials, kvstore_mvcc, kvstore_state_machine,
 # kvstore_lease, kvstore_watch, kvstore_grpc, kvstore_server (all other folders). README.md lists the folders.
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
@@ -30,6 +30,7 @@ kvstore_layer(platform
   SOURCES platform/container_linux.cpp platform/heap_linux.cpp platform/process_usage_linux.cpp platform/service_manager_linux.cpp
           platform/tcp_socket_linux.cpp platform/thread_name_linux.cpp platform/thread_pool.cpp platform/unix_socket_linux.cpp
   LIBRARIES raftkit::raftkit)
+kvstore_layer(encoding SOURCES encoding/base64.cpp LIBRARIES raftkit::raftkit)
 kvstore_layer(auth
   SOURCES auth/key_set.cpp auth/permissions.cpp auth/policy.cpp auth/records.cpp auth/rights.cpp auth/watch_permit.cpp
   LIBRARIES kvstore_proto raftkit::raftkit)
@@ -65,7 +66,7 @@ kvstore_layer(watch
           watch/publishing.cpp watch/receiving.cpp watch/registry.cpp watch/retaining.cpp watch/watcher_table.cpp watch/subscription.cpp
   LIBRARIES kvstore_state_machine)
 kvstore_layer(server
-  SOURCES json/base64.cpp json/json.cpp json/json_reader.cpp json/json_scanner.cpp
+  SOURCES json/json.cpp json/json_reader.cpp json/json_scanner.cpp
           rpc/access.cpp rpc/alarms.cpp rpc/cluster_service.cpp rpc/health_service.cpp rpc/kv/kv_service.cpp rpc/propose.cpp
           rpc/readers.cpp rpc/reconfiguration.cpp rpc/required_leader.cpp rpc/member_progress.cpp rpc/quota_check.cpp rpc/status.cpp
           rpc/refusal_log.cpp rpc/unary_call.cpp rpc/version.cpp rpc/watch_service.cpp
@@ -92,7 +93,7 @@ kvstore_layer(server
           server/server.cpp server/server_main.cpp server/services.cpp server/unused_options.cpp
           server/data_directory.cpp server/witness_server.cpp commands/snapshot_command.cpp
           witness/probes.cpp witness/refusals.cpp
-  LIBRARIES kvstore_credentials kvstore_export kvstore_lease kvstore_migration kvstore_watch kvstore_grpc)
+  LIBRARIES kvstore_credentials kvstore_encoding kvstore_export kvstore_lease kvstore_migration kvstore_watch kvstore_grpc)
 set_target_properties(kvstore_server PROPERTIES UNITY_BUILD_BATCH_SIZE 22)  # each takes about a minute
 if(TARGET absl::log_initialize)  # process/protobuf_log.cpp
   target_link_libraries(kvstore_server PRIVATE absl::log_entry absl::log_globals absl::log_initialize absl::log_sink_registry)

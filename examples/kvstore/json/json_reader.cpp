@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "json/base64.hpp"
+#include "encoding/base64.hpp"
 #include "json/json.hpp"
 #include "json/json_scanner.hpp"
 
@@ -220,7 +220,7 @@ class RequestReader {
     if (!value->is_quoted) return expected("a string for " + name_of(field));
     // A password is declared as bytes only so that gRPC accepts one that is not UTF-8.
     const auto bytes = field.type() == FieldDescriptor::TYPE_BYTES && field.name() != "password"
-                           ? decode_base64(value->text)
+                           ? encoding::decode_base64(value->text)
                            : valid_utf8(value->text);
     if (!bytes)
       return fail(name_of(field) + " must be in base64, but its value is " + excerpt(value->text));

@@ -7,6 +7,7 @@
 #include <openssl/evp.h>
 
 #include "auth/credentials/openssl.hpp"
+#include "encoding/base64.hpp"
 
 namespace kvstore::auth {
 
@@ -20,6 +21,16 @@ std::string to_base64(std::string_view bytes) {
   return text;
 }
 
+/// The decoder tolerates both alphabets, line breaks, missing padding and unused bits that are not
+/// zero. A text is canonical only if `encode` gives it back.
+std::optional<std::string> decode_canonical(std::string_view text,
+                                            std::string (*encode)(std::string_view)) {
+  if (text.size() > std::numeric_limits<int>::max() / 2) return std::nullopt;  // OpenSSL uses int.
+  auto bytes = encoding::decode_base64(text);
+  if (!bytes || encode(*bytes) != text) return std::nullopt;
+  return bytes;
+}
+
 }  // namespace
 
 std::string to_base64url(std::string_view bytes) {
@@ -31,25 +42,11 @@ std::string to_base64url(std::string_view bytes) {
 }
 
 std::optional<std::string> from_base64url(std::string_view text) {
-  if (text.find_first_of("+/=") != std::string_view::npos) return std::nullopt;
-  std::string standard(text);
-  std::replace(standard.begin(), standard.end(), '-', '+');
-  std::replace(standard.begin(), standard.end(), '_', '/');
-  standard.append((4 - text.size() % 4) % 4, '=');
-  return from_base64(standard);
+  return decode_canonical(text, to_base64url);
 }
 
 std::optional<std::string> from_base64(std::string_view text) {
-  if (text.empty()) return std::string();
-  if (text.size() % 4 != 0 || text.size() > std::numeric_limits<int>::max()) return std::nullopt;
-  std::string bytes(text.size() / 4 * 3, '\0');
-  if (EVP_DecodeBlock(output_bytes(bytes), input_bytes(text), static_cast<int>(text.size())) < 0)
-    return std::nullopt;
-  if (text.ends_with("=")) bytes.pop_back();
-  if (text.ends_with("==")) bytes.pop_back();
-  // OpenSSL tolerates white space, misplaced padding and unused bits that are not zero.
-  if (to_base64(bytes) != text) return std::nullopt;
-  return bytes;
+  return decode_canonical(text, to_base64);
 }
 
 }  // namespace kvstore::auth

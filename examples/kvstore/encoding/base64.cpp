@@ -1,10 +1,10 @@
-#include "json/base64.hpp"
+#include "encoding/base64.hpp"
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
 
-namespace kvstore::json {
+namespace kvstore::encoding {
 
 namespace {
 
@@ -48,4 +48,4 @@ std::optional<std::string> decode_base64(std::string_view text) {
   return bytes;
 }
 
-}  // namespace kvstore::json
+}  // namespace kvstore::encoding
