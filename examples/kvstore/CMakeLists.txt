@@ -62,7 +62,7 @@ kvstore_layer(lease
   SOURCES lease/deadlines.cpp lease/lessor.cpp lease/renewal.cpp lease/request.cpp
   LIBRARIES kvstore_state_machine)
 kvstore_layer(watch
-  SOURCES watch/catching_up.cpp watch/change_cursor.cpp watch/response_builder.cpp watch/hub.cpp watch/outbox.cpp watch/history_batch.cpp watch/progress.cpp
+  SOURCES watch/catching_up.cpp watch/change_cursor.cpp watch/response_builder.cpp watch/dispatcher.cpp watch/outbox.cpp watch/history_batch.cpp watch/progress.cpp
           watch/publishing.cpp watch/receiving.cpp watch/registry.cpp watch/retaining.cpp watch/watcher_table.cpp watch/subscription.cpp
   LIBRARIES kvstore_state_machine)
 kvstore_layer(server

@@ -36,7 +36,7 @@ struct ServiceContext {
   std::size_t max_learners = 1;
   /// Between notifications of progress to watchers that ask for them.
   std::chrono::nanoseconds watch_progress_interval = std::chrono::minutes(10);
-  std::size_t max_watcher_bytes = std::size_t{128} << 20;  ///< watch::HubOptions
+  std::size_t max_watcher_bytes = std::size_t{128} << 20;  ///< watch::DispatcherOptions
   std::shared_ptr<LeaderAbsence> leader_absence = std::make_shared<LeaderAbsence>();
   std::shared_ptr<Quota> quota = std::make_shared<Quota>();
   std::shared_ptr<raftkit::LogSink> log = raftkit::null_log_sink();

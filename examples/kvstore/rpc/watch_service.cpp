@@ -16,7 +16,7 @@ using etcdserverpb::WatchRequest;
 
 namespace {
 
-// The rest waits in the hub, which knows when a client is too slow.
+// The rest waits in the dispatcher, which knows when a client is too slow.
 constexpr std::size_t kMaxWaitingBytes = std::size_t{64} << 10;
 // Of answers to a client that sends requests faster than it reads; its next requests wait.
 constexpr std::size_t kMaxUnreadAnswerBytes = std::size_t{1} << 20;
@@ -26,20 +26,20 @@ std::string cancel_reason_of(const Status& refusal) {
   return "rpc error: code = " + std::string(name_of(refusal.code)) + " desc = " + refusal.text;
 }
 
-/// Moves messages from the hub to the client as fast as the client reads them.
+/// Moves messages from the dispatcher to the client as fast as the client reads them.
 class Pump : public std::enable_shared_from_this<Pump> {
  public:
   Pump(const ServiceContext& context, Call& call)
       : context_(context), call_(call), permit_(context.state_machine.policy()) {}
 
-  void start(watch::Hub& hub) {
+  void start(watch::Dispatcher& dispatcher) {
     const auto on_ready = [weak = weak_from_this(), executor = call_.executor()] {
       boost::asio::post(executor, [weak] {
         if (const auto pump = weak.lock()) pump->run();
       });
     };
     const bool is_own = call_.client() == kServerAsClient;
-    stream_ = hub.open(on_ready, is_own ? watch::Owner::server : watch::Owner::client);
+    stream_ = dispatcher.open(on_ready, is_own ? watch::Owner::server : watch::Owner::client);
     run();
   }
   void stop() { stream_->close(); }
@@ -94,9 +94,9 @@ class Pump : public std::enable_shared_from_this<Pump> {
 
 class WatchHandler final : public StreamHandler {
  public:
-  WatchHandler(const ServiceContext& context, watch::Hub& hub, Call& call)
+  WatchHandler(const ServiceContext& context, watch::Dispatcher& dispatcher, Call& call)
       : pump_(std::make_shared<Pump>(context, call)) {
-    pump_->start(hub);
+    pump_->start(dispatcher);
   }
   WatchHandler(const WatchHandler&) = delete;
   WatchHandler& operator=(const WatchHandler&) = delete;
@@ -116,11 +116,13 @@ class WatchHandler final : public StreamHandler {
 
 }  // namespace
 
-void add_watch_methods(Methods& methods, const ServiceContext& context, watch::Hub& hub) {
+void add_watch_methods(Methods& methods,
+                       const ServiceContext& context,
+                       watch::Dispatcher& dispatcher) {
   methods.add("/etcdserverpb.Watch/Watch",
               Rule::by_request,
               {.open = [&](Call& call) -> std::unique_ptr<StreamHandler> {
-                 return std::make_unique<WatchHandler>(context, hub, call);
+                 return std::make_unique<WatchHandler>(context, dispatcher, call);
                },
                .outlasts_outages = true});
 }

@@ -3,7 +3,7 @@
 
 #include "grpc/methods.hpp"
 #include "rpc/service_context.hpp"
-#include "watch/hub.hpp"
+#include "watch/dispatcher.hpp"
 
 namespace kvstore {
 
@@ -11,7 +11,9 @@ namespace kvstore {
 /// not apply to them.
 inline constexpr const char* kServerAsClient = "the server itself";
 
-/// `context` and `hub` must outlive the methods.
-void add_watch_methods(Methods& methods, const ServiceContext& context, watch::Hub& hub);
+/// `context` and `dispatcher` must outlive the methods.
+void add_watch_methods(Methods& methods,
+                       const ServiceContext& context,
+                       watch::Dispatcher& dispatcher);
 
 }  // namespace kvstore

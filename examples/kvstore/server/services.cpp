@@ -27,8 +27,8 @@ constexpr std::chrono::seconds kLeaderWait{5};
 // Of a message beside the largest request, as with etcd.
 constexpr std::size_t kMessageOverhead = std::size_t{512} << 10;
 
-watch::HubOptions hub_options(const ServiceContext& context) {
-  watch::HubOptions options;
+watch::DispatcherOptions dispatcher_options(const ServiceContext& context) {
+  watch::DispatcherOptions options;
   options.complete = [&context](etcdserverpb::ResponseHeader& header) {
     context.complete(header, context.replica.status());
   };
@@ -51,7 +51,7 @@ Services::Services(boost::asio::io_context& io,
                    std::shared_ptr<lease::Lessor> lessor,
                    SnapshotScratch scratch)
     : context_(std::move(context)),
-      hub_(context_.state_machine, hub_options(context_)),
+      dispatcher_(context_.state_machine, dispatcher_options(context_)),
       required_leader_(context_),
       quarantine_(context_),
       access_guard_(context_),
@@ -72,7 +72,7 @@ Services::Services(boost::asio::io_context& io,
       timer_(io) {
   methods_.set_max_message_bytes(context_.max_request_bytes + kMessageOverhead);
   add_kv_methods(methods_, context_);
-  add_watch_methods(methods_, context_, hub_);
+  add_watch_methods(methods_, context_, dispatcher_);
   add_lease_methods(methods_, context_, lease_keeper_);
   add_cluster_methods(methods_, context_);
   add_maintenance_methods(methods_, context_);
@@ -98,11 +98,11 @@ void Services::on_status(const raftkit::NodeStatus& status) {
 }
 
 void Services::tick() {
-  timer_.expires_after(std::min<std::chrono::nanoseconds>(kTick, hub_.tick_interval()));
+  timer_.expires_after(std::min<std::chrono::nanoseconds>(kTick, dispatcher_.tick_interval()));
   timer_.async_wait([this](boost::system::error_code cancelled) {
     if (cancelled || is_stopped_) return;
     const auto now = std::chrono::steady_clock::now();
-    hub_.tick(now);
+    dispatcher_.tick(now);
     context_.readers.tick(now);
     required_leader_.tick(now);
     quarantine_.tick();

@@ -18,7 +18,7 @@
 #include "rpc/required_leader.hpp"
 #include "rpc/service_context.hpp"
 #include "server/asio.hpp"
-#include "watch/hub.hpp"
+#include "watch/dispatcher.hpp"
 
 namespace kvstore {
 
@@ -48,7 +48,7 @@ class Services {
   /// Answers a request from another member.
   void answer(raftkit::NodeId from, const raftkit::Bytes& request, const LeaseKeeper::Reply& reply);
 
-  [[nodiscard]] watch::HubCounters watch_counts() const { return hub_.counters(); }
+  [[nodiscard]] watch::DispatcherCounters watch_counts() const { return dispatcher_.counters(); }
   [[nodiscard]] lease::LeaseCounts lease_counts() const { return lessor_->counts(); }
 
   void stop();
@@ -57,7 +57,7 @@ class Services {
   void tick();
 
   ServiceContext context_;
-  watch::Hub hub_;
+  watch::Dispatcher dispatcher_;
   RequiredLeader required_leader_;
   Quarantine quarantine_;
   AccessGuard access_guard_;

@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::size_t kMaxTogether = 1000;
 constexpr std::size_t kBatchBytes = std::size_t{256} << 10;
-// The batch size while unread history exceeds HubOptions::held_history_bytes.
+// The batch size while unread history exceeds DispatcherOptions::held_history_bytes.
 constexpr std::size_t kSmallBatchBytes = std::size_t{16} << 10;
 
 /// Returns whether the batch could be read.

@@ -17,7 +17,7 @@ namespace kvstore::watch {
 /// Thread-safe.
 class Outbox {
  public:
-  /// Hub::open() describes `on_ready`.
+  /// Dispatcher::open() describes `on_ready`.
   Outbox(std::function<void()> on_ready, std::size_t max_held_bytes)
       : on_ready_(std::move(on_ready)), max_held_bytes_(max_held_bytes) {}
 

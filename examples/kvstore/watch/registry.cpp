@@ -17,8 +17,8 @@ constexpr std::chrono::seconds kTimeToMakeRoom{3};
 
 }  // namespace
 
-/// A history read that was passed to HubOptions::run. If it is dropped without running, the release
-/// of a later Lock schedules another.
+/// A history read that was passed to DispatcherOptions::run. If it is dropped without running, the
+/// release of a later Lock schedules another.
 class Registry::ScheduledRead {
  public:
   explicit ScheduledRead(std::shared_ptr<Registry> registry) : registry_(std::move(registry)) {}
@@ -87,9 +87,9 @@ void Registry::end() {
   retained_.clear();
 }
 
-HubCounters Registry::counters() const {
+DispatcherCounters Registry::counters() const {
   const std::lock_guard lock(mutex_);
-  HubCounters counters = {streams_.size(), watchers_.size(), watchers_.slow(), events_, 0};
+  DispatcherCounters counters = {streams_.size(), watchers_.size(), watchers_.slow(), events_, 0};
   for (const StreamState* each : streams_)
     counters.pending_events += each->outbox.events();
   return counters;

@@ -1,4 +1,4 @@
-// The registry of a hub's streams and watchers, which tracks the position of each watcher.
+// The registry of a dispatcher's streams and watchers, which tracks the position of each watcher.
 #pragma once
 
 #include <chrono>
@@ -20,8 +20,8 @@
 #include "mvcc/observer.hpp"
 #include "proto/rpc.pb.h"
 #include "state_machine/kv_state_machine.hpp"
+#include "watch/dispatcher.hpp"
 #include "watch/history_batch.hpp"
-#include "watch/hub.hpp"
 #include "watch/recent_events.hpp"
 #include "watch/stream_state.hpp"
 #include "watch/watcher_table.hpp"
@@ -33,7 +33,7 @@ namespace kvstore::watch {
 /// watcher is live. docs/decisions/0009-watches.md explains the design. Thread-safe.
 class Registry final : public mvcc::Observer, public std::enable_shared_from_this<Registry> {
  public:
-  Registry(KvStateMachine& machine, HubOptions options)
+  Registry(KvStateMachine& machine, DispatcherOptions options)
       : machine_(machine), options_(std::move(options)) {}
 
   [[nodiscard]] std::shared_ptr<StreamState> open(std::function<void()> on_ready, Owner owner);
@@ -47,7 +47,7 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
   void resume(StreamState& stream);
   void tick(std::chrono::steady_clock::time_point now);
   [[nodiscard]] std::chrono::nanoseconds tick_interval() const;
-  [[nodiscard]] HubCounters counters() const;
+  [[nodiscard]] DispatcherCounters counters() const;
 
   [[nodiscard]] bool wants_events() const override;
   void committed(const mvcc::View::Position& position, std::optional<mvcc::Events> events) override;
@@ -120,7 +120,7 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
   void send_progress(StreamState& stream, std::int64_t watch_id);
 
   KvStateMachine& machine_;
-  const HubOptions options_;
+  const DispatcherOptions options_;
   // The size of the messages from the history that clients have not consumed yet.
   const SharedCount history_bytes_ = std::make_shared<std::atomic<std::size_t>>(0);
   // Guards everything below, every Watcher, and the marked members of every StreamState.

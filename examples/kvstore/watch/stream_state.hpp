@@ -11,7 +11,7 @@
 #include <set>
 #include <utility>
 
-#include "watch/hub.hpp"
+#include "watch/dispatcher.hpp"
 #include "watch/outbox.hpp"
 #include "watch/subscription.hpp"
 

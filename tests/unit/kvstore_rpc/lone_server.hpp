@@ -76,7 +76,7 @@ class LoneServer : private Replica {
     now.membership = std::make_shared<const raftkit::Membership>();
     elect_again();
     add_kv_methods(methods_, context_);
-    add_watch_methods(methods_, context_, hub_);
+    add_watch_methods(methods_, context_, dispatcher_);
     add_lease_methods(methods_, context_, lease_keeper_);
     add_cluster_methods(methods_, context_);
     add_maintenance_methods(methods_, context_);
@@ -148,7 +148,7 @@ class LoneServer : private Replica {
     now_ += time;
     lease_expiry_.check();
   }
-  [[nodiscard]] std::size_t watch_count() const { return hub_.counters().watchers; }
+  [[nodiscard]] std::size_t watch_count() const { return dispatcher_.counters().watchers; }
 
   [[nodiscard]] const ServiceContext& context() const { return context_; }
   [[nodiscard]] ServiceContext& context() { return context_; }
@@ -196,8 +196,8 @@ class LoneServer : private Replica {
   }
   [[nodiscard]] raftkit::NodeStatus status() const override { return now; }
 
-  watch::HubOptions hub_options() {
-    watch::HubOptions options;
+  watch::DispatcherOptions dispatcher_options() {
+    watch::DispatcherOptions options;
     options.complete = [](etcdserverpb::ResponseHeader&) {};
     options.run = [this](std::function<void()> read) { boost::asio::post(io_, std::move(read)); };
     return options;
@@ -214,7 +214,7 @@ class LoneServer : private Replica {
       io_.get_executor()};
   std::shared_ptr<Readers> readers_ = std::make_shared<Readers>(Readers::Limits{});
   ServiceContext context_{*this, *machine, *readers_, "3.4.23"};
-  watch::Hub hub_{*machine, hub_options()};
+  watch::Dispatcher dispatcher_{*machine, dispatcher_options()};
   // Far ahead, so that no timer of lease_expiry_ ends: advance() does its work.
   lease::Clock::time_point now_ = lease::Clock::now() + std::chrono::hours(1000);
   std::shared_ptr<lease::Lessor> lessor_ = lease::Lessor::open(*machine, lessor_options()).value();

@@ -41,12 +41,12 @@ class UnreadWatch final : public Call {
 
 struct WatchService {
   explicit WatchService(std::size_t max_watcher_bytes)
-      : hub(*machine,
-            {.complete = [](etcdserverpb::ResponseHeader&) {},
-             .run = [](const std::function<void()>&) {},
-             .held_bytes_per_stream = 1000,
-             .max_watcher_bytes = max_watcher_bytes}) {
-    add_watch_methods(methods, context, hub);
+      : dispatcher(*machine,
+                   {.complete = [](etcdserverpb::ResponseHeader&) {},
+                    .run = [](const std::function<void()>&) {},
+                    .held_bytes_per_stream = 1000,
+                    .max_watcher_bytes = max_watcher_bytes}) {
+    add_watch_methods(methods, context, dispatcher);
   }
 
   boost::asio::io_context io;
@@ -54,7 +54,7 @@ struct WatchService {
   ScriptedReplica replica;
   Readers readers{{}};
   ServiceContext context{replica, *machine, readers, "3.5.24"};
-  watch::Hub hub;
+  watch::Dispatcher dispatcher;
   Methods methods;
 };
 
@@ -62,23 +62,23 @@ struct WatchService {
 
 TEST_CASE("A burst of new watchers does not end a stream whose client reads late",
           "[kvstore][rpc][watch]") {
-  WatchService service(watch::HubOptions().max_watcher_bytes);
+  WatchService service(watch::DispatcherOptions().max_watcher_bytes);
   UnreadWatch call(service.io.get_executor(), service.methods, "a client");
 
   call.create(11'000);
 
   CHECK_FALSE(call.status);
-  CHECK(service.hub.counters().watchers == 11'000);
+  CHECK(service.dispatcher.counters().watchers == 11'000);
 }
 
 TEST_CASE("A client that only sends has to wait, and its stream goes on", "[kvstore][rpc][watch]") {
-  WatchService service(watch::HubOptions().max_watcher_bytes);
+  WatchService service(watch::DispatcherOptions().max_watcher_bytes);
   UnreadWatch call(service.io.get_executor(), service.methods, "a client");
 
   call.create(200'000);
 
   CHECK_FALSE(call.status);
-  CHECK(service.hub.counters().watchers < 50'000);
+  CHECK(service.dispatcher.counters().watchers < 50'000);
 }
 
 TEST_CASE("A lock's watcher is created although clients have reached the limit",
@@ -94,7 +94,7 @@ TEST_CASE("A lock's watcher is created although clients have reached the limit",
                            request,
                            [](const Status&, const etcdserverpb::WatchResponse&) {});
 
-  CHECK(service.hub.counters().watchers == 1);
+  CHECK(service.dispatcher.counters().watchers == 1);
 }
 
 }  // namespace kvstore::test

@@ -12,7 +12,7 @@ TEST_CASE("A watcher that begins in the past gets the history first, then what i
   for (const char* value : {"1", "2", "3"})
     must(watched.machine.put("a", value));
   must(watched.machine.erase("a"));
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
 
   client.create(with_previous(watch_of("a", "", 3)));
   CHECK(client.take_all() == Texts{"0@5 created"});
@@ -25,7 +25,7 @@ TEST_CASE("A watcher that begins in the past gets the history first, then what i
 TEST_CASE("What is committed before the history is read comes once, too", "[watch][history]") {
   Watched watched;
   must(watched.machine.put("a", "1"));
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(watch_of("a", "", 2));
   must(watched.machine.put("a", "2"));
   watched.reads.run_all();
@@ -35,7 +35,7 @@ TEST_CASE("What is committed before the history is read comes once, too", "[watc
 
 TEST_CASE("A watcher that begins in the future is silent until then", "[watch][history]") {
   Watched watched;
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(watch_of("a", "", 4));
   for (const char* value : {"2", "3", "4", "5"})
     must(watched.machine.put("a", value));
@@ -47,7 +47,7 @@ TEST_CASE("A message about the past has 1000 revisions at most", "[watch][histor
   Watched watched;
   std::vector<Command> commands(revisions, command_of(put_of("a", "1")));
   watched.machine.apply(commands);
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(watch_of("a", "", 1));
   watched.reads.run_all();
 
@@ -65,7 +65,7 @@ TEST_CASE("Many watchers of the past are served by one walk", "[watch][history]"
   Watched watched;
   for (int i = 0; i < 20; ++i)
     must(watched.machine.put("k" + std::to_string(i), "1"));
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   for (int i = 0; i < 20; ++i)
     client.create(watch_of("k" + std::to_string(i), "", 1 + i % 3));
 
@@ -73,12 +73,12 @@ TEST_CASE("Many watchers of the past are served by one walk", "[watch][history]"
   CHECK_FALSE(watched.reads.run_one());
 
   CHECK(client.take_all().size() == 40);
-  CHECK(watched.hub->counters().slow_watchers == 0);
+  CHECK(watched.dispatcher->counters().slow_watchers == 0);
 }
 
 TEST_CASE("After a snapshot was restored watchers are told what it brought", "[watch][history]") {
   Watched watched;
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(watch_of("a", kNoEnd));
   client.create(watch_of("a", kNoEnd, 5));
   Machine leader;
@@ -106,7 +106,7 @@ TEST_CASE("A history that cannot be read ends the watcher that needs it, and no 
   must(database.write(damage, mvcc::Database::Durability::staged));
   must(watched.machine.put("c", "1"));
 
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   for (const char* key : {"a", "b", "c"})
     client.create(watch_of(key, "", 2));
   (void)client.take_all();

@@ -21,7 +21,7 @@ void compact(Watched& watched, std::int64_t revision) {
 }
 
 void tick_at(Watched& watched, int seconds) {
-  watched.hub->tick(std::chrono::steady_clock::time_point(std::chrono::seconds(seconds)));
+  watched.dispatcher->tick(std::chrono::steady_clock::time_point(std::chrono::seconds(seconds)));
 }
 
 }  // namespace
@@ -31,7 +31,7 @@ TEST_CASE("Who begins before the compacted revision is told where, and canceled"
   Watched watched;
   fill(watched);
   compact(watched, 4);
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   for (const int start : {3, 1})
     client.create(watch_of("a", "", start));
   CHECK(
@@ -43,7 +43,7 @@ TEST_CASE("Who begins at the compacted revision misses nothing, a deletion neith
           "[watch][compaction]") {
   Watched watched;
   fill(watched);
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   compact(watched, 4);
   client.create(with_previous(watch_of("a", "", 4)));
   watched.reads.run_all();
@@ -65,7 +65,7 @@ TEST_CASE("What an older version compacted away is not passed over in silence",
   removal.Delete(mvcc::change_key(4, 0));
   must(watched.machine.view()->database().write(removal, mvcc::Database::Durability::staged));
   watched.machine.apply({}, 1);
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   for (const int start : {4, 5})
     client.create(watch_of("a", "", start));
   (void)client.take_all();
@@ -79,7 +79,7 @@ TEST_CASE("A negative start is refused, even in a store that was never compacted
           "[watch][compaction]") {
   Watched watched;
   fill(watched);
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(watch_of("a", "", -1));
   watched.reads.run_all();
   must(watched.machine.put("a", "5"));
@@ -89,9 +89,9 @@ TEST_CASE("A negative start is refused, even in a store that was never compacted
 
 TEST_CASE("A compaction cancels watchers whose clients have stopped reading, and no others",
           "[watch][compaction]") {
-  Watched watched([](HubOptions& options) { options.held_bytes_per_stream = 1; });
-  Client slow(*watched.hub);
-  Client quick(*watched.hub);
+  Watched watched([](DispatcherOptions& options) { options.held_bytes_per_stream = 1; });
+  Client slow(*watched.dispatcher);
+  Client quick(*watched.dispatcher);
   slow.create(watch_of("a"));
   quick.create(watch_of("a"));
   for (const char* value : {"1", "2", "3"}) {
@@ -112,8 +112,8 @@ TEST_CASE("A compaction cancels watchers whose clients have stopped reading, and
 
 TEST_CASE("A compaction right after a burst does not cancel a watcher whose client reads",
           "[watch][compaction]") {
-  Watched watched([](HubOptions& options) { options.held_bytes_per_stream = 1; });
-  Client client(*watched.hub);
+  Watched watched([](DispatcherOptions& options) { options.held_bytes_per_stream = 1; });
+  Client client(*watched.dispatcher);
   client.create(with_previous(watch_of("a")));
   (void)client.take_all();
   tick_at(watched, 0);
@@ -128,8 +128,8 @@ TEST_CASE("A compaction right after a burst does not cancel a watcher whose clie
 
 TEST_CASE("A client that reads, but too slowly, keeps compacted history for 30 seconds",
           "[watch][compaction]") {
-  Watched watched([](HubOptions& options) { options.held_bytes_per_stream = 1; });
-  Client client(*watched.hub);
+  Watched watched([](DispatcherOptions& options) { options.held_bytes_per_stream = 1; });
+  Client client(*watched.dispatcher);
   for (int i = 0; i < 40; ++i)  // each has room only after the one before it was served
     client.create(watch_of("a"));
   (void)client.take_all();
@@ -138,33 +138,33 @@ TEST_CASE("A client that reads, but too slowly, keeps compacted history for 30 s
   compact(watched, 5);
 
   for (int second = 1; second <= 30; ++second) {
-    REQUIRE(watched.hub->counters().watchers == 40);
+    REQUIRE(watched.dispatcher->counters().watchers == 40);
     REQUIRE(client.take());
     watched.reads.run_all();
     tick_at(watched, second);
   }
 
-  CHECK(watched.hub->counters().watchers < 40);
+  CHECK(watched.dispatcher->counters().watchers < 40);
   CHECK_FALSE(watched.machine.view()->database().are_merges_postponed());
 }
 
 TEST_CASE("Only so many compactions are retained for a client that does not read",
           "[watch][compaction]") {
-  Watched watched([](HubOptions& options) { options.held_bytes_per_stream = 1; });
-  Client client(*watched.hub);
+  Watched watched([](DispatcherOptions& options) { options.held_bytes_per_stream = 1; });
+  Client client(*watched.dispatcher);
   client.create(watch_of("a"));
   for (std::int64_t revision = 2; revision <= 258; ++revision) {
-    REQUIRE(watched.hub->counters().watchers == 1);
+    REQUIRE(watched.dispatcher->counters().watchers == 1);
     watched.machine.apply({command_of(put_of("a")), command_of(compaction_at(revision))});
   }
   must(watched.machine.put("a", ""));
   must(watched.machine.compact(259));
-  CHECK(watched.hub->counters().watchers == 0);
+  CHECK(watched.dispatcher->counters().watchers == 0);
 }
 
 TEST_CASE("A snapshot that is compacted past a watcher cancels it", "[watch][compaction]") {
   Watched watched;
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(watch_of("a"));
   Watched leader;
   fill(leader);

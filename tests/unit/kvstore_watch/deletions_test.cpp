@@ -17,7 +17,7 @@ void put_three(Watched& watched) {
 
 /// What a new watcher of all keys is told of the revisions from `start` on.
 Texts history_from(Watched& watched, std::int64_t start) {
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(with_previous(watch_of("a", kNoEnd, start)));
   (void)client.take_all();
   watched.reads.run_all();
@@ -29,8 +29,8 @@ Texts history_from(Watched& watched, std::int64_t start) {
 TEST_CASE("Watchers are told of a large deletion before it is carried out", "[watch][delete]") {
   Watched watched(kOneKey);
   put_three(watched);
-  Client touched(*watched.hub);
-  Client other(*watched.hub);
+  Client touched(*watched.dispatcher);
+  Client other(*watched.dispatcher);
   touched.create(with_previous(watch_of("b", kNoEnd)));
   other.create(watch_of("x", kNoEnd));
   (void)touched.take_all();
@@ -52,7 +52,7 @@ TEST_CASE("Watchers are told of a large deletion before it is carried out", "[wa
 TEST_CASE("A watcher that wants no deletions does not wait for one", "[watch][delete]") {
   Watched watched(kOneKey);
   put_three(watched);
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   auto request = watch_of("a", kNoEnd);
   request.add_filters(WatchCreateRequest::NODELETE);
   client.create(request);
@@ -65,7 +65,7 @@ TEST_CASE("A large deletion that is compacted at once is told with the versions 
           "[watch][delete][compaction]") {
   Watched watched(kOneKey);
   put_three(watched);
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(with_previous(watch_of("a", "c")));
   (void)client.take_all();
   watched.machine.apply({command_of(delete_of("a", "d")), command_of(compaction_at(5))});
@@ -78,7 +78,7 @@ TEST_CASE("Compactions after a large deletion do not cancel a watcher that waits
           "[watch][delete][compaction]") {
   Watched watched(kOneKey);
   put_three(watched);
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(with_previous(watch_of("a", "d")));
   (void)client.take_all();
 
@@ -89,8 +89,8 @@ TEST_CASE("Compactions after a large deletion do not cancel a watcher that waits
   must(watched.machine.put("a", "3"));
   must(watched.machine.compact(8));
   watched.finish_deletions();
-  watched.hub->tick({});
-  watched.hub->tick(std::chrono::steady_clock::time_point(std::chrono::hours(1)));
+  watched.dispatcher->tick({});
+  watched.dispatcher->tick(std::chrono::steady_clock::time_point(std::chrono::hours(1)));
   CHECK(history_from(watched, 7).empty());  // a new watcher is canceled at once
 
   CHECK(client.take_all() == Texts{"0@8 -a/5<1/2 -b/5<1/3 -c/5<1/4 a=2/6", "0@8 c=2/7 a=3/8<2/6"});
@@ -104,8 +104,8 @@ TEST_CASE("The end of a large lease concerns only the watchers between its first
   for (const char* key : {"b", "d", "f"})
     must(watched.machine.put(put_of(key, "1", 7)));
   must(watched.machine.put("e", "no lease"));
-  Client inside(*watched.hub);
-  Client outside(*watched.hub);
+  Client inside(*watched.dispatcher);
+  Client outside(*watched.dispatcher);
   inside.create(with_previous(watch_of("c", "g")));
   for (const char* key : {"a", "g"})
     outside.create(watch_of(key));
@@ -114,7 +114,7 @@ TEST_CASE("The end of a large lease concerns only the watchers between its first
 
   must(watched.machine.revoke(7));
 
-  CHECK(watched.hub->counters().slow_watchers == 1);
+  CHECK(watched.dispatcher->counters().slow_watchers == 1);
   watched.reads.run_all();
   CHECK(inside.take_all() == Texts{"0@6 -d/6<1/3 -f/6<1/4"});
 }

@@ -9,7 +9,7 @@ TEST_CASE("A watcher is announced, and then told of each later revision in a mes
           "[watch]") {
   Watched watched;
   must(watched.machine.put("a", "0"));
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
 
   client.create(watch_of("a"));
   must(watched.machine.put("a", "1"));
@@ -21,7 +21,7 @@ TEST_CASE("A watcher is announced, and then told of each later revision in a mes
 
 TEST_CASE("A header names cluster, member and term", "[watch]") {
   Watched watched;
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(watch_of("a"));
   must(watched.machine.put("a", "1"));
   for (int i = 0; i < 2; ++i) {
@@ -34,7 +34,7 @@ TEST_CASE("A header names cluster, member and term", "[watch]") {
 
 TEST_CASE("A range ends before its end, and one zero byte ends it nowhere", "[watch]") {
   Watched watched;
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(watch_of("b", "c"));
   client.create(watch_of("b", kNoEnd));
   client.create(watch_of("", kNoEnd));
@@ -55,7 +55,7 @@ TEST_CASE("All events of a revision come in one message, in their order", "[watc
   Watched watched;
   must(watched.machine.put("b", "0"));
   must(watched.machine.put("c", "0"));
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(watch_of("a", kNoEnd));
   client.create(watch_of("c"));
 
@@ -70,7 +70,7 @@ TEST_CASE("All events of a revision come in one message, in their order", "[watc
 
 TEST_CASE("A key that one transaction puts and deletes gives both events", "[watch]") {
   Watched watched;
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(with_previous(watch_of("a")));
   (void)client.take_all();
 
@@ -86,7 +86,7 @@ TEST_CASE("A key that one transaction puts and deletes gives both events", "[wat
 TEST_CASE("A put shows the whole version, a deletion only key and revision", "[watch]") {
   Watched watched;
   must(watched.machine.put("a", "1"));
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(watch_of("a"));
   must(watched.machine.put("a", "2"));
   must(watched.machine.erase("a"));
@@ -102,7 +102,7 @@ TEST_CASE("A put shows the whole version, a deletion only key and revision", "[w
 
 TEST_CASE("The previous version is shown if it is asked for and there was one", "[watch]") {
   Watched watched;
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(watch_of("a"));
   client.create(with_previous(watch_of("a")));
   (void)client.take_all();
@@ -117,7 +117,7 @@ TEST_CASE("The previous version is shown if it is asked for and there was one", 
 
 TEST_CASE("Filters leave out puts or deletions", "[watch]") {
   Watched watched;
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   for (const auto filter : {WatchCreateRequest::NOPUT, WatchCreateRequest::NODELETE}) {
     auto request = watch_of("a");
     request.add_filters(filter);
@@ -133,7 +133,7 @@ TEST_CASE("Filters leave out puts or deletions", "[watch]") {
 
 TEST_CASE("What a refused request had changed is not told", "[watch]") {
   Watched watched;
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(watch_of("a", kNoEnd));
   (void)client.take_all();
 
@@ -151,8 +151,8 @@ TEST_CASE("What a refused request had changed is not told", "[watch]") {
 
 TEST_CASE("Streams whose watchers get the same message share it", "[watch]") {
   Watched watched;
-  Client one(*watched.hub);
-  Client other(*watched.hub);
+  Client one(*watched.dispatcher);
+  Client other(*watched.dispatcher);
   for (Client* client : {&one, &other}) {
     client->create(watch_of("a", "b"));
     (void)client->take_all();
@@ -162,8 +162,8 @@ TEST_CASE("Streams whose watchers get the same message share it", "[watch]") {
 }
 
 TEST_CASE("Long messages are cut between events for clients that ask for fragments", "[watch]") {
-  Watched watched([](HubOptions& options) { options.max_message_bytes = 150; });
-  Client client(*watched.hub);
+  Watched watched([](DispatcherOptions& options) { options.max_message_bytes = 150; });
+  Client client(*watched.dispatcher);
   auto request = watch_of("a", kNoEnd, 2);
   request.set_fragment(true);
   client.create(request);

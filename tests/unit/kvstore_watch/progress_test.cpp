@@ -16,7 +16,7 @@ const std::chrono::steady_clock::time_point kStart{std::chrono::hours(5)};
 TEST_CASE("A request for progress is answered for the whole stream, after what was queued",
           "[watch][progress]") {
   Watched watched;
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(watch_of("a"));
   client.create(watch_of("b"));
   must(watched.machine.put("a", "1"));
@@ -28,7 +28,7 @@ TEST_CASE("A request for progress is answered for the whole stream, after what w
 TEST_CASE("Progress is not confirmed while a watcher of the stream lags", "[watch][progress]") {
   Watched watched;
   must(watched.machine.put("a", "1"));
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(watch_of("b"));
   client.create(watch_of("a", "", 1));
   (void)client.take_all();
@@ -43,7 +43,7 @@ TEST_CASE("Progress is not confirmed while a watcher of the stream lags", "[watc
 TEST_CASE("Progress is not confirmed before a watcher that begins later begins",
           "[watch][progress]") {
   Watched watched;
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(watch_of("a", "", 4));
   client.ask_for_progress();
   must(watched.machine.put("b", "1"));
@@ -55,47 +55,47 @@ TEST_CASE("Progress is not confirmed before a watcher that begins later begins",
 TEST_CASE("Quiet watchers that ask for it are told of progress every ten minutes, roughly",
           "[watch][progress]") {
   Watched watched;
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   auto request = watch_of("a");
   request.set_progress_notify(true);
-  watched.hub->tick(kStart);
+  watched.dispatcher->tick(kStart);
   client.create(request);
   client.create(watch_of("a"));
   must(watched.machine.put("b", "1"));
   (void)client.take_all();
 
-  watched.hub->tick(kStart + minutes(10) - std::chrono::seconds(1));
+  watched.dispatcher->tick(kStart + minutes(10) - std::chrono::seconds(1));
   CHECK(client.take_all().empty());
-  watched.hub->tick(kStart + minutes(11));
+  watched.dispatcher->tick(kStart + minutes(11));
   CHECK(client.take_all() == Texts{"0@2"});
   must(watched.machine.put("a", "1"));
   CHECK(client.take_all().size() == 2);
-  watched.hub->tick(kStart + minutes(22));
+  watched.dispatcher->tick(kStart + minutes(22));
   CHECK(client.take_all().empty());
-  watched.hub->tick(kStart + minutes(33));
+  watched.dispatcher->tick(kStart + minutes(33));
   CHECK(client.take_all() == Texts{"0@3"});
 }
 
 TEST_CASE("A watcher that lags is told of progress when it has caught up", "[watch][progress]") {
   Watched watched;
   must(watched.machine.put("b", "1"));
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   auto request = watch_of("a", "", 1);
   request.set_progress_notify(true);
-  watched.hub->tick(kStart);
+  watched.dispatcher->tick(kStart);
   client.create(request);
   (void)client.take_all();
-  watched.hub->tick(kStart + minutes(12));
+  watched.dispatcher->tick(kStart + minutes(12));
   CHECK(client.take_all().empty());
   watched.reads.run_all();
-  watched.hub->tick(kStart + minutes(12) + std::chrono::seconds(1));
+  watched.dispatcher->tick(kStart + minutes(12) + std::chrono::seconds(1));
   CHECK(client.take_all() == Texts{"0@2"});
 }
 
 TEST_CASE("A watcher that begins later does not keep the others from hearing of progress",
           "[watch][progress]") {
   Watched watched;
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(watch_of("a", "", 1000));
   client.create(watch_of("b"));
   (void)client.take_all();
@@ -110,9 +110,9 @@ TEST_CASE("A watcher that begins later does not keep the others from hearing of 
 
 TEST_CASE("An answer to a request for progress follows a large deletion and what had no room",
           "[watch][progress]") {
-  Watched watched(1, [](HubOptions& options) { options.held_bytes_per_stream = 1; });
+  Watched watched(1, [](DispatcherOptions& options) { options.held_bytes_per_stream = 1; });
   must(watched.machine.put("a", "1"));
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(watch_of("a"));
   client.create(watch_of("a", "b"));
   (void)client.take_all();
@@ -153,16 +153,17 @@ TEST_CASE("Progress is never confirmed at an older revision than the client may 
 TEST_CASE("Notifications of progress come as often as asked, less a tenth at most",
           "[watch][progress]") {
   const std::chrono::milliseconds interval(GENERATE(100, 1000, 1500, 5000, 60'000));
-  Watched watched([&](HubOptions& options) { options.progress_interval = interval; });
-  Client client(*watched.hub);
+  Watched watched([&](DispatcherOptions& options) { options.progress_interval = interval; });
+  Client client(*watched.dispatcher);
   auto request = watch_of("a");
   request.set_progress_notify(true);
-  watched.hub->tick(kStart);
+  watched.dispatcher->tick(kStart);
   client.create(request);
   (void)client.take_all();
 
-  for (auto now = kStart; now <= kStart + 100 * interval; now += watched.hub->tick_interval())
-    watched.hub->tick(now);
+  for (auto now = kStart; now <= kStart + 100 * interval;
+       now += watched.dispatcher->tick_interval())
+    watched.dispatcher->tick(now);
 
   const std::size_t count = client.take_all().size();
   CHECK(count >= 93);  // the random delay is a twentieth on average

@@ -79,9 +79,9 @@ class Theatre {
  public:
   Theatre(std::size_t step_bytes, std::size_t held_bytes)
       : watched_(step_bytes,
-                 [&](HubOptions& options) { options.held_bytes_per_stream = held_bytes; }) {
+                 [&](DispatcherOptions& options) { options.held_bytes_per_stream = held_bytes; }) {
     for (int i = 0; i < kStreams; ++i)
-      clients_.push_back(std::make_unique<Client>(*watched_.hub));
+      clients_.push_back(std::make_unique<Client>(*watched_.dispatcher));
   }
 
   void take(const Deed& deed) {
@@ -112,7 +112,7 @@ class Theatre {
       case Act::pause_compactor:
         return pause_compactor();
       case Act::tick:
-        return watched_.hub->tick(now_ += std::chrono::seconds(below(5)));
+        return watched_.dispatcher->tick(now_ += std::chrono::seconds(below(5)));
     }
   }
 
@@ -127,7 +127,7 @@ class Theatre {
       const std::int64_t end = model_.revision() + 1;
       if (!each.is_over) check_nothing_left_out(each, std::max(each.next, end));
     }
-    RC_ASSERT(watched_.hub->counters().slow_watchers == 0U);
+    RC_ASSERT(watched_.dispatcher->counters().slow_watchers == 0U);
   }
 
  private:

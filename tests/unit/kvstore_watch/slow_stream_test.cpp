@@ -30,9 +30,9 @@ TEST_CASE("What waits for a client is bounded; when it reads again it misses not
           "[watch][slow]") {
   constexpr std::size_t held_bytes = 10'000;
   constexpr int puts = 100;
-  Watched watched([](HubOptions& options) { options.held_bytes_per_stream = held_bytes; });
-  Client slow(*watched.hub);
-  Client quick(*watched.hub);
+  Watched watched([](DispatcherOptions& options) { options.held_bytes_per_stream = held_bytes; });
+  Client slow(*watched.dispatcher);
+  Client quick(*watched.dispatcher);
   slow.create(watch_of("a"));
   quick.create(watch_of("a"));
   std::size_t seen = quick.take_all().size() - 1;
@@ -43,29 +43,29 @@ TEST_CASE("What waits for a client is bounded; when it reads again it misses not
   }
   CHECK(seen == puts);
   CHECK_FALSE(slow.stream().has_room());
-  CHECK(watched.hub->counters().pending_events <= held_bytes / value.size() + 1);
-  CHECK(watched.hub->counters().slow_watchers == 1);
+  CHECK(watched.dispatcher->counters().pending_events <= held_bytes / value.size() + 1);
+  CHECK(watched.dispatcher->counters().slow_watchers == 1);
 
   std::vector<std::int64_t> all(puts);
   std::iota(all.begin(), all.end(), 2);
   CHECK(catch_up(watched, slow) == all);
-  CHECK(watched.hub->counters().slow_watchers == 0);
+  CHECK(watched.dispatcher->counters().slow_watchers == 0);
 }
 
 TEST_CASE("Many streams that do not read hold little of the history, and miss nothing",
           "[watch][slow]") {
   constexpr int puts = 100;
   constexpr std::size_t streams = 20;
-  Watched watched([](HubOptions& options) { options.held_history_bytes = 1'500'000; });
+  Watched watched([](DispatcherOptions& options) { options.held_history_bytes = 1'500'000; });
   for (int i = 0; i < puts; ++i)
     must(watched.machine.put("a", std::string(10'000, 'v')));
   const auto unread_events_of_another_stream = [&](std::deque<Client>& clients) {
-    const std::uint64_t before = watched.hub->counters().pending_events;
-    Client& client = clients.emplace_back(*watched.hub);
+    const std::uint64_t before = watched.dispatcher->counters().pending_events;
+    Client& client = clients.emplace_back(*watched.dispatcher);
     client.create(watch_of("a", "", 2));
     (void)client.take();
     watched.reads.run_all();
-    return watched.hub->counters().pending_events - before;
+    return watched.dispatcher->counters().pending_events - before;
   };
   std::deque<Client> clients;
   CHECK(unread_events_of_another_stream(clients) == puts);
@@ -82,8 +82,8 @@ TEST_CASE("Many streams that do not read hold little of the history, and miss no
 }
 
 TEST_CASE("A message may be larger than what may wait", "[watch][slow]") {
-  Watched watched([](HubOptions& options) { options.held_bytes_per_stream = 0; });
-  Client client(*watched.hub);
+  Watched watched([](DispatcherOptions& options) { options.held_bytes_per_stream = 0; });
+  Client client(*watched.dispatcher);
   client.create(watch_of("a", "", 1));
   (void)client.take_all();
   watched.reads.run_all();

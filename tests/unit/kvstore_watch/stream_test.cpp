@@ -17,7 +17,7 @@ WatchCreateRequest numbered(std::int64_t watch_id) {
 
 TEST_CASE("Watchers get the first numbers that are free, or the one they ask for", "[watch]") {
   Watched watched;
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   for (const int id : {0, 1, 0, 7, 0})
     client.create(numbered(id));
   CHECK(client.take_all() ==
@@ -27,7 +27,7 @@ TEST_CASE("Watchers get the first numbers that are free, or the one they ask for
 TEST_CASE("A number that is taken and a range that is empty are refused, the others go on",
           "[watch]") {
   Watched watched;
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(numbered(5));
   client.create(numbered(5));
   client.create(watch_of("b", "b"));
@@ -42,19 +42,19 @@ TEST_CASE("A number that is taken and a range that is empty are refused, the oth
 TEST_CASE("A watcher that is canceled hears nothing more; an unknown one gives no answer",
           "[watch]") {
   Watched watched;
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(watch_of("a"));
   client.cancel(3);
   client.cancel(0);
   client.cancel(0);
   must(watched.machine.put("a", "1"));
   CHECK(client.take_all() == Texts{"0@1 created", "0@1 canceled"});
-  CHECK(watched.hub->counters().watchers == 0);
+  CHECK(watched.dispatcher->counters().watchers == 0);
 }
 
 TEST_CASE("A client is called once when there is something after it had found nothing", "[watch]") {
   Watched watched;
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(watch_of("a"));
   CHECK(client.calls() == 0);
   CHECK(client.take_all().size() == 1);
@@ -74,7 +74,7 @@ TEST_CASE("A stream may be closed when it is called, and is not called afterward
   Watched watched;
   int calls = 0;
   std::shared_ptr<Stream> stream;
-  stream = watched.hub->open([&] {
+  stream = watched.dispatcher->open([&] {
     ++calls;
     stream->close();
   });
@@ -86,16 +86,16 @@ TEST_CASE("A stream may be closed when it is called, and is not called afterward
   must(watched.machine.put("a", "1"));
   CHECK(calls == 1);
   CHECK_FALSE(stream->take());
-  CHECK(watched.hub->counters().streams == 0);
+  CHECK(watched.dispatcher->counters().streams == 0);
 }
 
-TEST_CASE("A stream that outlives its hub has what was queued, and no news", "[watch]") {
+TEST_CASE("A stream that outlives its dispatcher has what was queued, and no news", "[watch]") {
   Watched watched;
-  Client client(*watched.hub);
+  Client client(*watched.dispatcher);
   client.create(watch_of("a"));
   must(watched.machine.put("a", "1"));
   client.create(watch_of("a", "", 1));
-  watched.hub.reset();
+  watched.dispatcher.reset();
   watched.reads.run_all();
   client.create(watch_of("a"));
   client.ask_for_progress();
@@ -105,20 +105,20 @@ TEST_CASE("A stream that outlives its hub has what was queued, and no news", "[w
 
 TEST_CASE("The counters count", "[watch]") {
   Watched watched;
-  Client client(*watched.hub);
-  const Client idle(*watched.hub);
+  Client client(*watched.dispatcher);
+  const Client idle(*watched.dispatcher);
   client.create(watch_of("a"));
   must(watched.machine.put("a", "1"));
   client.create(watch_of("a", "", 1));
 
-  const HubCounters counters = watched.hub->counters();
+  const DispatcherCounters counters = watched.dispatcher->counters();
   CHECK(counters.streams == 2);
   CHECK(counters.watchers == 2);
   CHECK(counters.slow_watchers == 1);
   CHECK(counters.events == 1);
   CHECK(counters.pending_events == 1);
   (void)client.take_all();
-  CHECK(watched.hub->counters().pending_events == 0);
+  CHECK(watched.dispatcher->counters().pending_events == 0);
 }
 
 }  // namespace kvstore::test

@@ -17,8 +17,8 @@ constexpr int kRevisions = 3000;
 /// Takes everything on a thread of its own, and rests between; opens its stream anew now and then.
 class Reader {
  public:
-  Reader(Hub& hub, std::int64_t lasts_for)
-      : hub_(hub), lasts_for_(lasts_for), thread_([this] { run(); }) {}
+  Reader(Dispatcher& dispatcher, std::int64_t lasts_for)
+      : dispatcher_(dispatcher), lasts_for_(lasts_for), thread_([this] { run(); }) {}
 
   void join() { thread_.join(); }
   [[nodiscard]] bool is_right() const { return is_right_; }
@@ -27,7 +27,7 @@ class Reader {
   void run() {
     while (next_ <= kRevisions + 1) {
       std::atomic<bool> is_ready = false;
-      const auto stream = hub_.open([&] { is_ready = true; });
+      const auto stream = dispatcher_.open([&] { is_ready = true; });
       WatchRequest request;
       *request.mutable_create_request() = watch_of("k", "l", next_);
       stream->receive(request);
@@ -50,7 +50,7 @@ class Reader {
       is_right_ = event.kv().mod_revision() == next_++ && is_right_;
   }
 
-  Hub& hub_;
+  Dispatcher& dispatcher_;
   std::int64_t lasts_for_;  // each of its streams, in revisions
   std::int64_t next_ = 2;
   bool is_right_ = true;
@@ -64,23 +64,23 @@ TEST_CASE("Clients that come and go beside a busy writer miss nothing and get no
   Machine machine;
   boost::asio::thread_pool pool(2);
   Reads unused;
-  HubOptions options = options_for(unused);
+  DispatcherOptions options = options_for(unused);
   options.run = [&](std::function<void()> read) { boost::asio::post(pool, std::move(read)); };
   options.held_bytes_per_stream = 2000;
-  auto hub = std::make_unique<Hub>(*machine, options);
+  auto dispatcher = std::make_unique<Dispatcher>(*machine, options);
 
   std::vector<std::unique_ptr<Reader>> readers;
   for (const std::int64_t lasts_for : {200, 400, 600, 800, 1000, 1200})
-    readers.emplace_back(std::make_unique<Reader>(*hub, lasts_for));
+    readers.emplace_back(std::make_unique<Reader>(*dispatcher, lasts_for));
   for (int i = 0; i < kRevisions; ++i) {
     must(machine.put("k" + std::to_string(i % 10), "v"));
-    hub->tick(std::chrono::steady_clock::time_point(std::chrono::seconds(i)));
+    dispatcher->tick(std::chrono::steady_clock::time_point(std::chrono::seconds(i)));
   }
   for (const auto& each : readers) {
     each->join();
     CHECK(each->is_right());
   }
-  hub.reset();
+  dispatcher.reset();
   pool.join();
 }
 

@@ -1,4 +1,4 @@
-// A hub on a state machine in memory, and clients of it.
+// A dispatcher on a state machine in memory, and clients of it.
 #pragma once
 
 #include <algorithm>
@@ -12,16 +12,16 @@
 #include <vector>
 
 #include "unit/kvstore/machine.hpp"
-#include "watch/hub.hpp"
+#include "watch/dispatcher.hpp"
 
 namespace kvstore::test {
 
 using etcdserverpb::WatchCreateRequest;
 using etcdserverpb::WatchRequest;
 using etcdserverpb::WatchResponse;
-using watch::Hub;
-using watch::HubCounters;
-using watch::HubOptions;
+using watch::Dispatcher;
+using watch::DispatcherCounters;
+using watch::DispatcherOptions;
 using watch::Stream;
 using Texts = std::vector<std::string>;
 
@@ -82,8 +82,8 @@ class Reads {
   std::deque<std::function<void()>> waiting_;
 };
 
-[[nodiscard]] inline HubOptions options_for(Reads& reads) {
-  HubOptions options;
+[[nodiscard]] inline DispatcherOptions options_for(Reads& reads) {
+  DispatcherOptions options;
   options.complete = [](etcdserverpb::ResponseHeader& header) {
     header.set_cluster_id(1);
     header.set_member_id(2);
@@ -110,7 +110,7 @@ class Reads {
 /// One stream.
 class Client {
  public:
-  explicit Client(Hub& hub) : stream_(hub.open([this] { ++calls_; })) {}
+  explicit Client(Dispatcher& dispatcher) : stream_(dispatcher.open([this] { ++calls_; })) {}
 
   void create(const WatchCreateRequest& watch) {
     WatchRequest request;
@@ -152,19 +152,21 @@ class Client {
 
 /// The machine has no changes yet: the first one is revision 2.
 struct Watched {
-  explicit Watched(const std::function<void(HubOptions&)>& change = {}) : Watched(0, change) {}
+  explicit Watched(const std::function<void(DispatcherOptions&)>& change = {})
+      : Watched(0, change) {}
   /// `step_bytes`: 1 leaves all range deletions to the background; 0: as usual.
-  explicit Watched(std::size_t step_bytes, const std::function<void(HubOptions&)>& change = {}) {
+  explicit Watched(std::size_t step_bytes,
+                   const std::function<void(DispatcherOptions&)>& change = {}) {
     if (step_bytes > 0) {
       machine.set_step_bytes(step_bytes);
       machine.reopen();
     }
-    HubOptions options = options_for(reads);
+    DispatcherOptions options = options_for(reads);
     if (change) change(options);
-    hub = std::make_unique<Hub>(*machine, options);
+    dispatcher = std::make_unique<Dispatcher>(*machine, options);
   }
 
-  /// Waits until deletions are carried out, and the hub knows.
+  /// Waits until deletions are carried out, and the dispatcher knows.
   void finish_deletions() {
     machine.wait_until_compacted(machine.view()->compacted());
     machine.apply({}, 1);
@@ -172,7 +174,7 @@ struct Watched {
 
   Machine machine;
   Reads reads;
-  std::unique_ptr<Hub> hub;
+  std::unique_ptr<Dispatcher> dispatcher;
 };
 
 }  // namespace kvstore::test

@@ -1,4 +1,5 @@
-// The entry point of etcd's Watch API: a hub that delivers the store's changes to watch streams.
+// The entry point of etcd's Watch API: a dispatcher that delivers the store's changes to watch
+// streams.
 #pragma once
 
 #include <chrono>
@@ -22,13 +23,13 @@ struct StreamState;
 /// max_watcher_bytes.
 enum class Owner : std::uint8_t { client, server };
 
-struct HubOptions {
-  /// Fills in the cluster ID, member ID and term of a response header. The hub calls it on any
-  /// thread. It must return quickly and must not call the hub or a stream.
+struct DispatcherOptions {
+  /// Fills in the cluster ID, member ID and term of a response header. The dispatcher calls it on
+  /// any thread. It must return quickly and must not call the dispatcher or a stream.
   std::function<void(etcdserverpb::ResponseHeader&)> complete;
   /// Schedules `read` on a thread that may block on the disk. `read` must run only after this call
-  /// has returned. If `read` is dropped instead, the hub schedules another, at the next tick at the
-  /// latest.
+  /// has returned. If `read` is dropped instead, the dispatcher schedules another, at the next tick
+  /// at the latest.
   std::function<void(std::function<void()> read)> run;
   /// The size at which messages are split for clients that ask for fragments.
   std::size_t max_message_bytes = std::size_t{2} << 20;
@@ -37,13 +38,13 @@ struct HubOptions {
   /// the queue.
   std::size_t held_bytes_per_stream = std::size_t{1} << 20;
   /// The limit on the bytes that were read from the history and are queued for all clients
-  /// together. Above it, the hub reads the history in small batches and delivers them only to
-  /// streams whose queue is empty.
+  /// together. Above it, the dispatcher reads the history in small batches and delivers them only
+  /// to streams whose queue is empty.
   std::size_t held_history_bytes = std::size_t{128} << 20;
   /// The interval between progress notifications. A value below 100 ms is treated as 100 ms.
   std::chrono::nanoseconds progress_interval = std::chrono::minutes(10);
   /// The memory limit for the watchers of all clients, measured by watcher_bytes(). One stream may
-  /// use three quarters of it. The hub refuses watchers beyond the limit.
+  /// use three quarters of it. The dispatcher refuses watchers beyond the limit.
   std::size_t max_watcher_bytes = std::size_t{128} << 20;
 };
 
@@ -61,7 +62,7 @@ class Stream {
   /// Answers a create request with a refusal, in order with the other responses.
   void refuse_watcher(const std::string& reason);
   /// Returns the next message for the client. If there is none, `on_ready` is called once when a
-  /// message arrives. The caller must therefore call take() once after Hub::open().
+  /// message arrives. The caller must therefore call take() once after Dispatcher::open().
   [[nodiscard]] std::optional<EncodedResponse> take();
   /// Returns false while held_bytes_per_stream or more bytes are queued for the client.
   [[nodiscard]] bool has_room() const;
@@ -77,8 +78,8 @@ class Stream {
   std::shared_ptr<StreamState> state_;
 };
 
-/// The hub's counters, for metrics.
-struct HubCounters {
+/// The dispatcher's counters, for metrics.
+struct DispatcherCounters {
   std::size_t streams = 0;
   std::size_t watchers = 0;
   std::size_t slow_watchers = 0;     ///< watchers that read the history or wait to do so
@@ -87,16 +88,17 @@ struct HubCounters {
 };
 
 /// Delivers the changes that a store commits to the watchers of all streams. Thread-safe.
-class Hub {
+class Dispatcher {
  public:
-  /// `machine` must outlive the hub.
-  Hub(KvStateMachine& machine, HubOptions options);
-  Hub(const Hub&) = delete;
-  Hub& operator=(const Hub&) = delete;
-  Hub(Hub&&) = delete;
-  Hub& operator=(Hub&&) = delete;
-  /// Waits for a running history read. Streams may outlive the hub, but receive no further events.
-  ~Hub();
+  /// `machine` must outlive the dispatcher.
+  Dispatcher(KvStateMachine& machine, DispatcherOptions options);
+  Dispatcher(const Dispatcher&) = delete;
+  Dispatcher& operator=(const Dispatcher&) = delete;
+  Dispatcher(Dispatcher&&) = delete;
+  Dispatcher& operator=(Dispatcher&&) = delete;
+  /// Waits for a running history read. Streams may outlive the dispatcher, but receive no further
+  /// events.
+  ~Dispatcher();
 
   /// Opens a stream. `on_ready` is called only after Stream::take() has returned nothing. It is
   /// called on any thread, one call at a time, with no lock held.
@@ -105,7 +107,7 @@ class Hub {
   /// Sends progress notifications and checks deadlines. Call it every tick_interval().
   void tick(std::chrono::steady_clock::time_point now);
   [[nodiscard]] std::chrono::nanoseconds tick_interval() const;
-  [[nodiscard]] HubCounters counters() const;
+  [[nodiscard]] DispatcherCounters counters() const;
 
  private:
   KvStateMachine& machine_;

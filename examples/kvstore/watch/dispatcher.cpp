@@ -1,4 +1,4 @@
-#include "watch/hub.hpp"
+#include "watch/dispatcher.hpp"
 
 #include <utility>
 
@@ -39,29 +39,29 @@ void Stream::close() {
   registry_->close(*state_);
 }
 
-Hub::Hub(KvStateMachine& machine, HubOptions options)
+Dispatcher::Dispatcher(KvStateMachine& machine, DispatcherOptions options)
     : machine_(machine), registry_(std::make_shared<Registry>(machine, std::move(options))) {
   machine_.observe(registry_.get());
 }
 
-Hub::~Hub() {
+Dispatcher::~Dispatcher() {
   machine_.observe(nullptr);
   registry_->end();
 }
 
-std::shared_ptr<Stream> Hub::open(std::function<void()> on_ready, Owner owner) {
+std::shared_ptr<Stream> Dispatcher::open(std::function<void()> on_ready, Owner owner) {
   return std::make_shared<Stream>(registry_, registry_->open(std::move(on_ready), owner));
 }
 
-void Hub::tick(std::chrono::steady_clock::time_point now) {
+void Dispatcher::tick(std::chrono::steady_clock::time_point now) {
   registry_->tick(now);
 }
 
-std::chrono::nanoseconds Hub::tick_interval() const {
+std::chrono::nanoseconds Dispatcher::tick_interval() const {
   return registry_->tick_interval();
 }
 
-HubCounters Hub::counters() const {
+DispatcherCounters Dispatcher::counters() const {
   return registry_->counters();
 }
 
