@@ -36,26 +36,26 @@ SSL_CTX& handle_of(const asio::ssl::context& context) {
 }  // namespace
 
 Channel::Channel(Socket socket, const Credentials& credentials)
-    : socket_(std::move(socket)), engine_(handle_of(credentials.port), credentials.rules) {}
+    : socket_(std::move(socket)), session_(handle_of(credentials.port), credentials.rules) {}
 
 Channel::Channel(Socket socket, const Credentials& credentials, const std::string& host)
-    : socket_(std::move(socket)), engine_(handle_of(credentials.calls), credentials.rules, host) {}
+    : socket_(std::move(socket)), session_(handle_of(credentials.calls), credentials.rules, host) {}
 
 // Many close the connection without a word of TLS. That counts as its end: what is sent here says
 // itself whether it is whole.
 template <class Then>
 void Channel::await_input(Then then) {
-  if (engine_.has_input()) {
+  if (session_.has_input()) {
     return asio::post(
         socket_.get_executor(), [self = shared_from_this(), then = std::move(then)]() mutable {
           then(self->socket_.is_open() ? error_code() : asio::error::operation_aborted);
         });
   }
-  const auto room = engine_.input_room();
+  const auto room = session_.input_room();
   socket_.async_read_some(asio::buffer(room.data(), room.size()),
                           [self = shared_from_this(), then = std::move(then)](
                               error_code failed, std::size_t count) mutable {
-                            self->engine_.on_received(count);
+                            self->session_.on_received(count);
                             then(failed);
                           });
 }
@@ -75,7 +75,7 @@ void Channel::async_handshake(std::function<void(Result<void>)> done) {
 }
 
 void Channel::shake_hands(Handler handler) {
-  const Engine::Step step = engine_.shake_hands();
+  const Session::Step step = session_.shake_hands();
   // Also after a failure: the other side is told why.
   send(0, [this, step, handler = std::move(handler)](error_code unsent, std::size_t) {
     if (step && step->failed) return handler(step->failed, 0);
@@ -86,7 +86,7 @@ void Channel::shake_hands(Handler handler) {
 }
 
 Error Channel::failure_of(const error_code& failed) const {
-  if (!engine_.why_refused().empty()) return {Errc::malformed, engine_.why_refused()};
+  if (!session_.why_refused().empty()) return {Errc::malformed, session_.why_refused()};
   if (failed == asio::error::eof)
     return {Errc::peer_unreachable, "the connection was closed during the TLS handshake"};
   const bool is_connection_lost = failed.category() != asio::error::get_ssl_category();
@@ -111,7 +111,7 @@ void Channel::async_read(asio::mutable_buffer room, Handler handler) {
   }
   await_input([this, room, handler = std::move(handler)](error_code failed) mutable {
     if (failed) return handler(failed, 0);
-    const Engine::Step step = engine_.read({static_cast<std::byte*>(room.data()), room.size()});
+    const Session::Step step = session_.read({static_cast<std::byte*>(room.data()), room.size()});
     send_alerts();
     step ? handler(step->failed, step->count) : async_read(room, std::move(handler));
   });
@@ -125,7 +125,7 @@ void Channel::watch(std::function<void()> done) {
 void Channel::await_record() {
   await_input([this](error_code failed) {
     if (failed) return on_watched(failed);
-    const Engine::Step step = engine_.peek();
+    const Session::Step step = session_.peek();
     send_alerts();
     step ? on_watched(step->failed) : await_record();
   });
@@ -147,9 +147,9 @@ void Channel::async_write(const std::vector<asio::const_buffer>& bytes, Handler 
   send(count, std::move(handler));
 }
 
-Engine::Outcome Channel::encrypt(const std::vector<asio::const_buffer>& bytes) {
+Session::Outcome Channel::encrypt(const std::vector<asio::const_buffer>& bytes) {
   const std::size_t all = std::min(asio::buffer_size(bytes), kWriteBytes);
-  engine_.output().reserve(engine_.output().size() + encrypted_size(all));
+  session_.output().reserve(session_.output().size() + encrypted_size(all));
   std::array<std::byte, kRecordBytes> record;  // small pieces share one
   std::size_t gathered = 0;
   std::size_t count = 0;
@@ -166,7 +166,7 @@ Engine::Outcome Channel::encrypt(const std::vector<asio::const_buffer>& bytes) {
         gathered += copied;
         if (gathered < size) break;
       }
-      if (const error_code failed = engine_.write({content, size})) return {failed};
+      if (const error_code failed = session_.write({content, size})) return {failed};
       count += size;
       gathered = 0;
     }
@@ -176,16 +176,16 @@ Engine::Outcome Channel::encrypt(const std::vector<asio::const_buffer>& bytes) {
 
 void Channel::send(std::size_t count, Handler handler) {
   is_sending_ = true;
-  if (sending_.empty()) sending_.swap(engine_.output());
+  if (sending_.empty()) sending_.swap(session_.output());
   auto on_sent = [this, self = shared_from_this(), count, handler = std::move(handler)](
                      error_code failed, std::size_t sent) mutable {
     sending_.erase(sending_.begin(), sending_.begin() + static_cast<std::ptrdiff_t>(sent));
     // Most connections are idle, or have little to say at a time.
     if (sending_.empty() && sending_.capacity() > kRecordBytes) sending_.shrink_to_fit();
-    if (!failed && !(sending_.empty() && engine_.output().empty()))
+    if (!failed && !(sending_.empty() && session_.output().empty()))
       return send(count, std::move(handler));
     is_sending_ = false;
-    if (!failed) sending_.swap(engine_.output());  // the next write finds this memory in the cache
+    if (!failed) sending_.swap(session_.output());  // the next write finds this memory in the cache
     error_code ignored;
     if (is_ending_) socket_.shutdown(Socket::shutdown_send, ignored);
     handler(failed, failed ? 0 : count);
@@ -194,7 +194,7 @@ void Channel::send(std::size_t count, Handler handler) {
 }
 
 void Channel::send_alerts() {
-  std::vector<std::byte>& alerts = engine_.output();
+  std::vector<std::byte>& alerts = session_.output();
   if (alerts.empty() || !sending_.empty()) return;
   const auto sent =
       ::send(socket_.native_handle(), alerts.data(), alerts.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
@@ -203,38 +203,38 @@ void Channel::send_alerts() {
 
 void Channel::end() {
   if (std::exchange(is_ending_, true)) return;
-  engine_.end();
+  session_.end();
   if (!is_sending_) send(0, [](error_code, std::size_t) {});
 }
 
 std::string_view Channel::protocol() const {
   const unsigned char* name = nullptr;
   unsigned int size = 0;
-  SSL_get0_alpn_selected(engine_.connection(), &name, &size);
+  SSL_get0_alpn_selected(session_.connection(), &name, &size);
   return {static_cast<const char*>(static_cast<const void*>(name)), size};
 }
 
 CertificatePtr Channel::certificate() const {
-  return CertificatePtr(SSL_get1_peer_certificate(engine_.connection()));
+  return CertificatePtr(SSL_get1_peer_certificate(session_.connection()));
 }
 
 std::size_t Channel::read(std::span<std::byte> room, error_code& failed) {
   while (true) {
-    if (const Engine::Step step = engine_.read(room)) {
+    if (const Session::Step step = session_.read(room)) {
       failed = step->failed;
       return step->count;
     }
-    engine_.on_received(wire_->read_wire(engine_.input_room(), failed));
+    session_.on_received(wire_->read_wire(session_.input_room(), failed));
     if (failed) return 0;
   }
 }
 
 std::size_t Channel::write(std::span<const std::byte> bytes, error_code& failed) {
   bytes = bytes.first(std::min(bytes.size(), kWriteBytes));
-  failed = engine_.write(bytes);
-  for (std::span rest(engine_.output()); !rest.empty() && !failed;)
+  failed = session_.write(bytes);
+  for (std::span rest(session_.output()); !rest.empty() && !failed;)
     rest = rest.subspan(wire_->write_wire(rest, failed));
-  engine_.output().clear();
+  session_.output().clear();
   return failed ? 0 : bytes.size();
 }
 

@@ -1,4 +1,4 @@
-// One end of a TLS connection: a socket and its TLS engine.
+// One end of a TLS connection: a socket and its TLS session.
 #pragma once
 
 #include <cstddef>
@@ -16,7 +16,7 @@
 #include "raftkit/result.hpp"
 
 #include "tls/credentials.hpp"
-#include "tls/engine.hpp"
+#include "tls/session.hpp"
 #include "tls/wire.hpp"
 
 namespace raftkit::tls {
@@ -33,7 +33,7 @@ class Channel : public std::enable_shared_from_this<Channel> {
   /// Creates the client side of a connection to `host`. The server's certificate must match `host`.
   Channel(Socket socket, const Credentials& credentials, const std::string& host);
 
-  void prefer_http2() { engine_.prefer_http2(); }
+  void prefer_http2() { session_.prefer_http2(); }
   void async_handshake(std::function<void(Result<void>)> done);
   void async_read(boost::asio::mutable_buffer room, Handler handler);
   void async_write(const std::vector<boost::asio::const_buffer>& bytes, Handler handler);
@@ -55,32 +55,32 @@ class Channel : public std::enable_shared_from_this<Channel> {
   std::size_t read(std::span<std::byte> room, boost::system::error_code& failed);
   std::size_t write(std::span<const std::byte> bytes, boost::system::error_code& failed);
   /// Returns whether there is received data that read() has not returned yet.
-  [[nodiscard]] bool has_unread() const { return engine_.has_input(); }
+  [[nodiscard]] bool has_unread() const { return session_.has_input(); }
 
  private:
   void shake_hands(Handler handler);
   [[nodiscard]] Error failure_of(const boost::system::error_code& failed) const;
   /// Sends a readable HTTP error to a client that sent plain HTTP.
   void answer_plain_http(std::function<void()> then);
-  /// Calls `then` when the engine has input or the socket fails, but never from inside this call.
+  /// Calls `then` when the session has input or the socket fails, but never from inside this call.
   template <class Then>
   void await_input(Then then);
   void await_record();
   void on_watched(const boost::system::error_code& failed);
   /// Encrypts at most kWriteBytes. The outcome's count is the number of bytes consumed.
-  Engine::Outcome encrypt(const std::vector<boost::asio::const_buffer>& bytes);
-  /// Sends all of the engine's output, then reports `count`. Only one send may be pending.
+  Session::Outcome encrypt(const std::vector<boost::asio::const_buffer>& bytes);
+  /// Sends all of the session's output, then reports `count`. Only one send may be pending.
   void send(std::size_t count, Handler handler);
   /// Sends pending TLS alerts without blocking. Any remainder is sent with the next write.
   void send_alerts();
   void post(Handler handler, const boost::system::error_code& failed);
 
   Socket socket_;
-  Engine engine_;
+  Session session_;
   PatientWire* wire_ = nullptr;
 
   bool is_sending_ = false;
-  std::vector<std::byte> sending_;  ///< taken from the engine, whose output may grow meanwhile
+  std::vector<std::byte> sending_;  ///< taken from the session, whose output may grow meanwhile
   bool is_ending_ = false;
 
   bool is_watching_ = false;

@@ -9,8 +9,8 @@
 #include <openssl/x509v3.h>
 
 #include "tls/ciphers.hpp"
-#include "tls/engine.hpp"
 #include "tls/pem.hpp"
+#include "tls/session.hpp"
 #include "tls/trial.hpp"
 
 namespace raftkit::tls {
@@ -211,7 +211,7 @@ Result<std::shared_ptr<Credentials>> read_credentials(const TlsOptions& options)
   SSL_CTX& port = *credentials->port.native_handle();
   SSL_CTX& calls = *credentials->calls.native_handle();
   for (SSL_CTX* const context : {&port, &calls}) {
-    Engine::prepare(*context);
+    Session::prepare(*context);
     if (auto done = set_protocol(*context, options, *ciphers); !done) return done.error();
   }
   if (auto done = set_pairs(port, calls, *pairs); !done) return done.error();

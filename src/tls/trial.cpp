@@ -4,14 +4,14 @@
 
 #include "raftkit/stream.hpp"
 
-#include "tls/engine.hpp"
+#include "tls/session.hpp"
 
 namespace raftkit::tls {
 
 namespace {
 
 /// Moves what `to` has room for. False if there was nothing to move.
-bool pass_output(Engine& from, Engine& to) {
+bool pass_output(Session& from, Session& to) {
   std::vector<std::byte>& output = from.output();
   if (output.empty() || to.has_input()) return false;
   const auto room = to.input_room();
@@ -27,16 +27,16 @@ bool pass_output(Engine& from, Engine& to) {
 
 Result<void> try_handshake(SSL_CTX& port, SSL_CTX& calls) {
   const auto no_rules = std::make_shared<const Rules>();
-  Engine server(port, no_rules);
-  Engine client(calls, no_rules, "localhost");
-  for (const Engine* side : {&server, &client}) {
+  Session server(port, no_rules);
+  Session client(calls, no_rules, "localhost");
+  for (const Session* side : {&server, &client}) {
     SSL_set_verify(side->connection(),
                    SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
                    [](int /*is_good*/, X509_STORE_CTX* /*store*/) { return 1; });
   }
   do {
-    for (Engine* side : {&client, &server}) {
-      const Engine::Step step = side->shake_hands();
+    for (Session* side : {&client, &server}) {
+      const Session::Step step = side->shake_hands();
       if (step && step->failed) return Error(Errc::invalid_option, describe(step->failed));
     }
   } while (pass_output(client, server) || pass_output(server, client));

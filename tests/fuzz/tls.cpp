@@ -1,4 +1,4 @@
-// A TLS connection between a Channel and an Engine, whose bytes the input delays, cuts, changes and
+// A TLS connection between a Channel and a Session, whose bytes the input delays, cuts, changes and
 // adds to: each side reads only what the other has written, in order; without damage all of it
 // arrives; and every operation of the Channel is completed, however the connection ends.
 #include <algorithm>
@@ -25,12 +25,12 @@ using testing::require;
 enum class Move : std::uint8_t {
   settle,       ///< passes everything on, until both sides rest
   pass_some,    ///< of the bytes on their way to the Channel
-  return_some,  ///< of the bytes on their way to the Engine
-  engine_writes,
+  return_some,  ///< of the bytes on their way to the Session
+  session_writes,
   channel_writes,
   change_room,  ///< of the Channel's reads; 0 makes it watch first
   update_keys,
-  engine_ends,
+  session_ends,
   channel_ends,
   change_byte,
   insert_bytes,
@@ -80,10 +80,10 @@ class Connection {
     tls::Channel::Socket socket(io_, boost::asio::ip::tcp::v4(), ends[1]);
     if (is_channel_server) {
       channel_ = std::make_shared<tls::Channel>(std::move(socket), credentials);
-      engine_.emplace(*credentials.calls.native_handle(), credentials.rules, "a");
+      session_.emplace(*credentials.calls.native_handle(), credentials.rules, "a");
     } else {
       channel_ = std::make_shared<tls::Channel>(std::move(socket), credentials, "a");
-      engine_.emplace(*credentials.port.native_handle(), credentials.rules);
+      session_.emplace(*credentials.port.native_handle(), credentials.rules);
     }
     ++under_way_;
     channel_->async_handshake([this](const Result<void>& done) {
@@ -95,7 +95,7 @@ class Connection {
   }
 
   void make(Move move, Input& input) {
-    std::vector<std::byte>& output = engine_->output();
+    std::vector<std::byte>& output = session_->output();
     switch (move) {
       case Move::settle:
       case Move::count:
@@ -104,18 +104,18 @@ class Connection {
         return (void)pass(input.number());
       case Move::return_some:
         return (void)give_back(input.number());
-      case Move::engine_writes:
-        return write_at_engine(input.below(tls::kWriteBytes + 1));
+      case Move::session_writes:
+        return write_at_session(input.below(tls::kWriteBytes + 1));
       case Move::channel_writes:
         return write_at_channel(input.below(kMaxWriteBytes), input.number());
       case Move::change_room:
         room_bytes_ = input.below(kMaxWriteBytes);
         return;
       case Move::update_keys:
-        if (may_engine_write_) SSL_key_update(engine_->connection(), SSL_KEY_UPDATE_REQUESTED);
+        if (may_session_write_) SSL_key_update(session_->connection(), SSL_KEY_UPDATE_REQUESTED);
         return;
-      case Move::engine_ends:
-        if (std::exchange(may_engine_write_, false)) engine_->end();
+      case Move::session_ends:
+        if (std::exchange(may_session_write_, false)) session_->end();
         return;
       case Move::channel_ends:
         if (!has_channel_shaken_hands_) return;
@@ -139,12 +139,12 @@ class Connection {
   void finish() {
     settle();
     if (!is_damaged_) {
-      require(has_engine_shaken_hands_, "the handshake has failed without damage");
+      require(has_session_shaken_hands_, "the handshake has failed without damage");
       require(to_channel_.read == to_channel_.written, "the Channel has not read everything");
-      require(to_engine_.read == to_engine_.written, "the Engine has not read everything");
+      require(to_session_.read == to_session_.written, "the Session has not read everything");
       const bool has_read_end =
-          (SSL_get_shutdown(engine_->connection()) & SSL_RECEIVED_SHUTDOWN) != 0;
-      require(has_read_end == has_channel_ended_, "the Engine is wrong about the Channel's end");
+          (SSL_get_shutdown(session_->connection()) & SSL_RECEIVED_SHUTDOWN) != 0;
+      require(has_read_end == has_channel_ended_, "the Session is wrong about the Channel's end");
     }
     ::close(wire_);
     run();
@@ -160,7 +160,7 @@ class Connection {
   }
 
   std::size_t pass(std::size_t most) {
-    std::vector<std::byte>& output = engine_->output();
+    std::vector<std::byte>& output = session_->output();
     const auto sent = std::max<ssize_t>(
         0, ::send(wire_, output.data(), std::min(most, output.size()), MSG_NOSIGNAL));
     output.erase(output.begin(), output.begin() + sent);
@@ -169,11 +169,11 @@ class Connection {
   }
 
   std::size_t give_back(std::size_t most) {
-    if (engine_->has_input()) return 0;  // it has failed, or has read the end
-    const auto room = engine_->input_room();
+    if (session_->has_input()) return 0;  // it has failed, or has read the end
+    const auto room = session_->input_room();
     const auto count = static_cast<std::size_t>(
         std::max<ssize_t>(0, ::recv(wire_, room.data(), std::min(most, room.size()), 0)));
-    engine_->on_received(count);
+    session_->on_received(count);
     run();
     return count;
   }
@@ -182,17 +182,17 @@ class Connection {
   void run() {
     io_.restart();
     io_.poll();
-    if (!has_engine_shaken_hands_) {
-      const tls::Engine::Step step = engine_->shake_hands();
+    if (!has_session_shaken_hands_) {
+      const tls::Session::Step step = session_->shake_hands();
       if (!step || step->failed) return;
-      has_engine_shaken_hands_ = may_engine_write_ = true;
+      has_session_shaken_hands_ = may_session_write_ = true;
     }
     std::array<std::byte, 5000> room{};
-    while (engine_->has_input()) {
-      const tls::Engine::Step step = engine_->read(room);
-      require(step || !engine_->has_input(), "the Engine asks for input and has some left");
+    while (session_->has_input()) {
+      const tls::Session::Step step = session_->read(room);
+      require(step || !session_->has_input(), "the Session asks for input and has some left");
       if (!step || step->failed) return;
-      to_engine_.on_read(text_of(std::span(room).first(step->count)));
+      to_session_.on_read(text_of(std::span(room).first(step->count)));
     }
   }
 
@@ -215,34 +215,34 @@ class Connection {
     });
   }
 
-  void write_at_engine(std::size_t size) {
-    if (may_engine_write_ && !engine_->write(bytes_of(to_channel_.next(size))))
+  void write_at_session(std::size_t size) {
+    if (may_session_write_ && !session_->write(bytes_of(to_channel_.next(size))))
       to_channel_.written += size;
   }
 
   /// In two pieces.
   void write_at_channel(std::size_t size, std::size_t cut) {
     if (!std::exchange(may_write_, false)) return;
-    sending_ = to_engine_.next(size);
+    sending_ = to_session_.next(size);
     const boost::asio::const_buffer all = boost::asio::buffer(sending_);
     ++under_way_;
     channel_->async_write({boost::asio::buffer(all, cut), all + cut},
                           [this](error_code failed, std::size_t count) {
                             --under_way_;
-                            to_engine_.written += count;
+                            to_session_.written += count;
                             may_write_ = !failed;
                           });
   }
 
   boost::asio::io_context io_;
-  int wire_ = -1;  ///< the Engine's end of the sockets
+  int wire_ = -1;  ///< the Session's end of the sockets
   bool is_damaged_ = false;
   Text to_channel_;
-  Text to_engine_;
+  Text to_session_;
 
-  std::optional<tls::Engine> engine_;
-  bool has_engine_shaken_hands_ = false;
-  bool may_engine_write_ = false;
+  std::optional<tls::Session> session_;
+  bool has_session_shaken_hands_ = false;
+  bool may_session_write_ = false;
 
   std::shared_ptr<tls::Channel> channel_;
   int under_way_ = 0;
@@ -262,16 +262,16 @@ std::vector<std::string> examples() {
   for (std::uint8_t kind = 0; kind < 4; ++kind) {
     Recipe talk;
     talk.byte(kind).byte(code(Move::pass_some)).number(7).byte(code(Move::settle));
-    talk.byte(code(Move::engine_writes)).number(20'000).byte(code(Move::change_room)).number(0);
+    talk.byte(code(Move::session_writes)).number(20'000).byte(code(Move::change_room)).number(0);
     talk.byte(code(Move::pass_some)).number(17'000).byte(code(Move::update_keys));
     talk.byte(code(Move::channel_writes))
         .number(40'000)
         .number(9)
         .byte(code(Move::return_some))
         .number(100);
-    talk.byte(code(Move::engine_writes)).number(3);
+    talk.byte(code(Move::session_writes)).number(3);
     Recipe ending = talk;
-    all.push_back(ending.byte(code(Move::channel_ends)).byte(code(Move::engine_ends)));
+    all.push_back(ending.byte(code(Move::channel_ends)).byte(code(Move::session_ends)));
     all.push_back(talk.byte(code(Move::change_byte)).number(10));
     all.push_back(Recipe()
                       .byte(kind)

@@ -1,4 +1,4 @@
-#include "tls/engine.hpp"
+#include "tls/session.hpp"
 
 #include <algorithm>
 #include <cstring>
@@ -31,9 +31,9 @@ constexpr std::string_view kHttp2First = "\x02h2\x08http/1.1";
 
 }  // namespace
 
-struct Engine::Callbacks {
+struct Session::Callbacks {
   static int read(BIO* wire, char* room, std::size_t size, std::size_t* count) {
-    auto& unread = static_cast<Engine*>(BIO_get_data(wire))->unread_;
+    auto& unread = static_cast<Session*>(BIO_get_data(wire))->unread_;
     *count = std::min(size, unread.size());
     if (unread.empty()) {
       BIO_set_retry_read(wire);
@@ -45,13 +45,13 @@ struct Engine::Callbacks {
   }
 
   static int write(BIO* wire, const char* data, std::size_t size, std::size_t* count) {
-    Engine& engine = *static_cast<Engine*>(BIO_get_data(wire));
+    Session& session = *static_cast<Session*>(BIO_get_data(wire));
     const auto bytes = std::as_bytes(std::span(data, size));
     try {
-      if (engine.output_.size() > kMaxOutputBytes) throw std::bad_alloc();
-      engine.output_.insert(engine.output_.end(), bytes.begin(), bytes.end());
+      if (session.output_.size() > kMaxOutputBytes) throw std::bad_alloc();
+      session.output_.insert(session.output_.end(), bytes.begin(), bytes.end());
     } catch (const std::bad_alloc&) {
-      engine.failure_ = boost::asio::error::no_buffer_space;
+      session.failure_ = boost::asio::error::no_buffer_space;
       return 0;
     }
     *count = size;
@@ -62,8 +62,8 @@ struct Engine::Callbacks {
     return command == BIO_CTRL_FLUSH ? 1 : 0;
   }
 
-  static Engine& engine_of(const SSL* connection) {
-    return *static_cast<Engine*>(BIO_get_data(SSL_get_rbio(connection)));
+  static Session& session_of(const SSL* connection) {
+    return *static_cast<Session*>(BIO_get_data(SSL_get_rbio(connection)));
   }
 
   static const SSL* connection_of(const X509_STORE_CTX* store) {
@@ -72,7 +72,7 @@ struct Engine::Callbacks {
   }
 
   static int verify(int is_good, X509_STORE_CTX* store) {
-    return engine_of(connection_of(store)).verifier_.verify(is_good == 1, store) ? 1 : 0;
+    return session_of(connection_of(store)).verifier_.verify(is_good == 1, store) ? 1 : 0;
   }
 
   static int is_issuer(X509_STORE_CTX* store, X509* certificate, X509* issuer) {
@@ -80,7 +80,7 @@ struct Engine::Callbacks {
     // There is none when OpenSSL completes this side's own chain from the CA bundle.
     if (connection == nullptr) return is_issued_by(*certificate, *issuer) ? 1 : 0;
     const auto* const shown = X509_STORE_CTX_get0_untrusted(store);
-    return engine_of(connection).verifier_.check_issuer(*certificate, *issuer, shown) ? 1 : 0;
+    return session_of(connection).verifier_.check_issuer(*certificate, *issuer, shown) ? 1 : 0;
   }
 
   // NOLINTNEXTLINE(readability-function-size): OpenSSL's signature
@@ -90,7 +90,7 @@ struct Engine::Callbacks {
                              const unsigned char* offered,
                              unsigned int offered_size,
                              void* /*unused*/) {
-    const std::string_view own = engine_of(connection).prefers_http2_ ? kHttp2First : kHttp1First;
+    const std::string_view own = session_of(connection).prefers_http2_ ? kHttp2First : kHttp1First;
     unsigned char* common = nullptr;
     const int outcome = SSL_select_next_proto(
         &common,
@@ -117,7 +117,7 @@ struct Engine::Callbacks {
   }
 };
 
-Engine::Engine(SSL_CTX& context, std::shared_ptr<const Rules> rules)
+Session::Session(SSL_CTX& context, std::shared_ptr<const Rules> rules)
     : verifier_(std::move(rules)), input_(kSmallInputBytes), connection_(SSL_new(&context)) {
   BIO* const wire = connection_ == nullptr ? nullptr : BIO_new(Callbacks::method());
   if (wire == nullptr) throw std::bad_alloc();
@@ -128,8 +128,8 @@ Engine::Engine(SSL_CTX& context, std::shared_ptr<const Rules> rules)
   SSL_set_accept_state(connection());
 }
 
-Engine::Engine(SSL_CTX& context, std::shared_ptr<const Rules> rules, const std::string& host)
-    : Engine(context, std::move(rules)) {
+Session::Session(SSL_CTX& context, std::shared_ptr<const Rules> rules, const std::string& host)
+    : Session(context, std::move(rules)) {
   SSL_set_connect_state(connection());
   verifier_.expect_server(host);
   if (is_ip_address(host)) return;
@@ -138,7 +138,7 @@ Engine::Engine(SSL_CTX& context, std::shared_ptr<const Rules> rules, const std::
   SSL_ctrl(connection(), SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, name.data());
 }
 
-void Engine::prepare(SSL_CTX& context) {
+void Session::prepare(SSL_CTX& context) {
   X509_STORE_set_check_issued(SSL_CTX_get_cert_store(&context), Callbacks::is_issuer);
   // The CertificateVerifier checks the purpose and the names. As in Go, the name constraints of a
   // CA do not apply to the common name.
@@ -149,7 +149,7 @@ void Engine::prepare(SSL_CTX& context) {
 }
 
 template <class Call>
-Engine::Step Engine::attempt(const Call& call) {
+Session::Step Session::attempt(const Call& call) {
   if (failure_) return Outcome{failure_};
   // Errors that other code has left with this thread would count as this call's. Looking is much
   // cheaper than clearing.
@@ -166,11 +166,11 @@ Engine::Step Engine::attempt(const Call& call) {
   return Outcome{failure_};
 }
 
-Engine::Step Engine::shake_hands() {
+Session::Step Session::shake_hands() {
   return attempt([&](std::size_t*) { return SSL_do_handshake(connection()); });
 }
 
-Engine::Step Engine::read(std::span<std::byte> room) {
+Session::Step Session::read(std::span<std::byte> room) {
   const auto read_record = [&](std::size_t* count) {
     return SSL_read_ex(connection(), room.data(), room.size(), count);
   };
@@ -184,12 +184,12 @@ Engine::Step Engine::read(std::span<std::byte> room) {
   return Outcome{{}, all};
 }
 
-Engine::Step Engine::peek() {
+Session::Step Session::peek() {
   std::byte first{};
   return attempt([&](std::size_t* count) { return SSL_peek_ex(connection(), &first, 1, count); });
 }
 
-boost::system::error_code Engine::write(std::span<const std::byte> bytes) {
+boost::system::error_code Session::write(std::span<const std::byte> bytes) {
   if (bytes.empty()) return {};
   const Step step = attempt([&](std::size_t* count) {
     return SSL_write_ex(connection(), bytes.data(), bytes.size(), count);
@@ -198,23 +198,23 @@ boost::system::error_code Engine::write(std::span<const std::byte> bytes) {
   return step ? step->failed : boost::asio::error::not_connected;
 }
 
-void Engine::end() {
+void Session::end() {
   if (!failure_) SSL_shutdown(connection());
 }
 
-std::span<std::byte> Engine::input_room() {
+std::span<std::byte> Session::input_room() {
   const std::size_t size = large_reads_left_ > 0 ? kLargeInputBytes : kSmallInputBytes;
   if (input_.size() != size) input_ = std::vector<std::byte>(size);
   return input_;
 }
 
-void Engine::on_received(std::size_t count) {
+void Session::on_received(std::size_t count) {
   unread_ = std::span(input_).first(count);
   if (large_reads_left_ > 0) --large_reads_left_;
   if (count >= kSmallInputBytes) large_reads_left_ = kSmallReadsToShrink;
 }
 
-bool Engine::has_input() const {
+bool Session::has_input() const {
   return !unread_.empty() || failure_ || SSL_pending(connection()) > 0 ||
          (SSL_get_shutdown(connection()) & SSL_RECEIVED_SHUTDOWN) != 0;
 }

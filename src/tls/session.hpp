@@ -1,4 +1,4 @@
-// The TLS engine of one connection: OpenSSL on memory buffers, without a socket.
+// The TLS session of one connection: OpenSSL on memory buffers, without a socket.
 #pragma once
 
 #include <cstddef>
@@ -28,8 +28,8 @@ inline constexpr std::size_t kOverheadOfRecord = 32;
   return bytes + (bytes / kRecordBytes + 1) * kOverheadOfRecord;
 }
 
-/// The engine never blocks. After each step the caller sends output(). Owner: its Channel.
-class Engine {
+/// The session never blocks. After each step the caller sends output(). Owner: its Channel.
+class Session {
  public:
   struct Outcome {
     boost::system::error_code failed;
@@ -38,18 +38,18 @@ class Engine {
   /// A step is empty if all input is consumed. The caller then repeats it with more input.
   using Step = std::optional<Outcome>;
 
-  /// Installs the callbacks by which the engines of `context` build chains and choose a protocol.
+  /// Installs the callbacks by which the sessions of `context` build chains and choose a protocol.
   static void prepare(SSL_CTX& context);
 
   /// Creates the server side of a connection.
-  Engine(SSL_CTX& context, std::shared_ptr<const Rules> rules);
+  Session(SSL_CTX& context, std::shared_ptr<const Rules> rules);
   /// Creates the client side of a connection to `host`. The server's certificate must match `host`.
-  Engine(SSL_CTX& context, std::shared_ptr<const Rules> rules, const std::string& host);
-  Engine(const Engine&) = delete;
-  Engine& operator=(const Engine&) = delete;
-  Engine(Engine&&) = delete;
-  Engine& operator=(Engine&&) = delete;
-  ~Engine() = default;
+  Session(SSL_CTX& context, std::shared_ptr<const Rules> rules, const std::string& host);
+  Session(const Session&) = delete;
+  Session& operator=(const Session&) = delete;
+  Session(Session&&) = delete;
+  Session& operator=(Session&&) = delete;
+  ~Session() = default;
 
   /// See Stream::prefer_http2().
   void prefer_http2() { prefers_http2_ = true; }
