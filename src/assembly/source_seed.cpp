@@ -4,7 +4,7 @@
 #include "raftkit/backup.hpp"
 
 #include "base/no_throw.hpp"
-#include "config/sha256.hpp"
+#include "config/digest.hpp"
 
 namespace raftkit {
 
@@ -18,18 +18,15 @@ Result<std::string> restore_and_hash(SnapshotSource& source,
   const auto sink = base::not_null(
       Errc::state_machine_failed, "StateMachine::restore", state_machine.restore(meta));
   if (!sink) return sink.error();
-  config::Sha256 hash;
   std::vector<std::byte> buffer(kSeedPieceBytes);
-  while (true) {
+  return config::sha256([&]() -> Result<std::span<std::byte>> {
     const auto count = source.read(buffer);
     if (!count) return count.error();
-    if (*count == 0) break;
     const auto piece = std::span(buffer).first(*count);
-    hash.add(piece);
-    if (auto written = (*sink)->write(piece); !written) return written.error();
-  }
-  if (auto committed = (*sink)->commit(); !committed) return committed.error();
-  return hash.finish();
+    const auto done = piece.empty() ? (*sink)->commit() : (*sink)->write(piece);
+    if (!done) return done.error();
+    return piece;
+  });
 }
 
 Result<std::unique_ptr<SnapshotSource>> open_for_seed(const SourceFactory& open) {

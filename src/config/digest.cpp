@@ -1,6 +1,7 @@
 #include "config/digest.hpp"
 
 #include <array>
+#include <memory>
 
 #include <openssl/evp.h>
 
@@ -31,6 +32,22 @@ std::string big_endian(std::uint64_t number) {
     number >>= 8U;
   }
   return bytes;
+}
+
+Result<std::string> sha256(const std::function<Result<std::span<std::byte>>()>& next) {
+  const Error failure(Errc::not_supported,
+                      "OpenSSL cannot compute SHA-256: enable it in OpenSSL's configuration");
+  const std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> state(EVP_MD_CTX_new(), EVP_MD_CTX_free);
+  if (!state || EVP_DigestInit_ex(state.get(), EVP_sha256(), nullptr) != 1) return failure;
+  while (true) {
+    const auto piece = next();
+    if (!piece) return piece.error();
+    if (piece->empty()) break;
+    if (EVP_DigestUpdate(state.get(), piece->data(), piece->size()) != 1) return failure;
+  }
+  std::array<unsigned char, 32> digest{};
+  if (EVP_DigestFinal_ex(state.get(), digest.data(), nullptr) != 1) return failure;
+  return std::string(digest.begin(), digest.end());
 }
 
 }  // namespace raftkit::config

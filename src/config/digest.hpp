@@ -1,7 +1,10 @@
-// SHA-1, which names members and clusters; nothing here depends on it being secure.
+// SHA-1, which names members and clusters, and SHA-256, which identifies the data of a seed.
+// Nothing depends on SHA-1 being secure.
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -23,5 +26,9 @@ inline constexpr std::uint64_t kKeptClusterIdBits = 0xffff;
 
 /// Eight bytes, the most significant first.
 [[nodiscard]] std::string big_endian(std::uint64_t number);
+
+/// Returns the 32 bytes of the SHA-256 of the pieces that `next` gives, up to the first empty one.
+/// Errors: those of `next` · not_supported: OpenSSL failed.
+[[nodiscard]] Result<std::string> sha256(const std::function<Result<std::span<std::byte>>()>& next);
 
 }  // namespace raftkit::config
