@@ -1,6 +1,11 @@
+#include <algorithm>
+#include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+
 #include <boost/asio/ip/v6_only.hpp>
 
 #include "raftkit/program.hpp"
+
+#include "assembly/listen_probe.hpp"
 
 namespace raftkit {
 
@@ -49,6 +54,21 @@ Result<tcp::acceptor> listen(const boost::asio::any_io_executor& executor,
   if (!failed) return acceptor;
   const std::string place = option.empty() ? "" : "--" + std::string(option) + ": ";
   return Error(Errc::address_unavailable, place + url.text() + ": " + reason(failed));
+}
+
+std::string note_on_host(const config::MemberOptions& options) {
+  const auto members = config::parse_initial_cluster(options.initial_cluster);
+  if (!members) return {};
+  std::vector<std::string> here;
+  for (const auto& [name, urls] : *members) {
+    if (std::any_of(urls.begin(), urls.end(), [](const config::Url& url) {
+          return assembly::is_own_address(url.host());
+        }))
+      here.push_back(name);
+  }
+  if (here.size() != 1 || here.front() == options.name) return {};
+  return ". According to --initial-cluster, this host belongs to member " + here.front() +
+         ", not to " + options.name + ": correct --name, --data-dir and all URLs";
 }
 
 }  // namespace raftkit

@@ -10,13 +10,14 @@
 #include <vector>
 
 #include "raftkit/config.hpp"
-#include "raftkit/node.hpp"
+#include "raftkit/launch.hpp"
+#include "raftkit/stream.hpp"
 #include "raftkit/tcp_transport.hpp"
 
 #include "assembly/advertised_urls.hpp"
 #include "assembly/data_directory.hpp"
 #include "assembly/identity.hpp"
-#include "assembly/peer_port.hpp"
+#include "assembly/listen_probe.hpp"
 #include "base/no_throw.hpp"
 
 namespace raftkit::assembly {
@@ -42,13 +43,9 @@ class Startup {
   /// Checks the options and the peer port, locks the data directory, and prepares TLS.
   Result<void> open_member() {
     auto done = complete_and_validate();
-    if (done) done = check_peer_port(options_.member);
+    if (done) done = check_peer_port();
     if (done) done = take_directory();
-    if (!done) return done;
-    auto tls = prepare_peer_tls(options_.member);
-    if (!tls) return std::move(tls).error();
-    tls_ = *std::move(tls);
-    return {};
+    return done ? prepare_peer_tls() : done;
   }
 
   /// Also logs what an operator should know about the options. A command line has passed these
@@ -142,6 +139,35 @@ class Startup {
   bool announces_move_ = false;
 
  private:
+  /// Checks that the listen URLs can be bound and the TLS files can be read. It writes nothing, so
+  /// a first start that fails here can be repeated with other options. Errors: address_unavailable
+  /// · those of Tls::open().
+  [[nodiscard]] Result<void> check_peer_port() const {
+    const config::MemberOptions& options = options_.member;
+    if (const auto free = probe_listen_urls(config::texts(options.listen_peer_urls)); !free) {
+      return Error(free.error().code(),
+                   "--listen-peer-urls: " + free.error().message() + note_on_host(options));
+    }
+    if (const auto readable = Tls::open(options.peer_tls.options, null_log_sink()); !readable)
+      return in_context("peer TLS", readable.error());
+    return {};
+  }
+
+  /// With --peer-auto-tls this creates the certificate in the data directory, as etcd does, so the
+  /// directory must be locked.
+  Result<void> prepare_peer_tls() {
+    const config::MemberOptions& options = options_.member;
+    tls_ = options.peer_tls.options;
+    if (!options.peer_tls.auto_tls || !tls_.cert_file.empty()) return {};
+    auto made = with_own_certificate(tls_,
+                                     options.data_dir + "/fixtures/peer",
+                                     config::hosts(options.listen_peer_urls),
+                                     options.self_signed_cert_validity);
+    if (!made) return in_context("--peer-auto-tls", made.error());
+    tls_ = *std::move(made);
+    return {};
+  }
+
   [[nodiscard]] storage::Disk& choose_disk() {
     storage::Disk& disk = options_.disk != nullptr ? *options_.disk : storage::posix_disk();
     if (options_.member.unsafe_no_fsync) unsynced_disk_ = storage::make_unsynced_disk(disk);
