@@ -14,8 +14,8 @@
 #include "hub/options.hpp"
 #include "hub/outbox.hpp"
 #include "hub/ports.hpp"
-#include "hub/rest.hpp"
 #include "hub/transfers.hpp"
+#include "hub/wake_queue.hpp"
 
 namespace raftkit::hub {
 
@@ -35,7 +35,7 @@ struct Context {
   Memory memory{options.max_held_bytes};
   SnapshotSlots snapshots{options};
   FetchQueue fetches = {};
-  Rest rest{options.max_waking};
+  WakeQueue wake_queue{options.max_waking};
   Leaders leaders{options};
 };
 

@@ -55,8 +55,8 @@ HubStatus Hub::status() const {
   return {.groups = groups,
           .leaders = context_.metrics.sum(GaugeMetric::is_leader),
           .leaderless = groups - std::min(groups, with_leader),
-          .awake = context_.rest.awake().size(),
-          .waiting = context_.rest.waiting(),
+          .awake = context_.wake_queue.awake().size(),
+          .waiting = context_.wake_queue.waiting(),
           .held_bytes = context_.memory.total(),
           .log_bytes = keeper_.log_bytes(),
           .log_full = context_.log.full().has_value(),
@@ -69,10 +69,11 @@ void Hub::tick() {
   if (++context_.now % context_.options.election_timeout_ticks == 0) denied_.clear();
   if (!context_.links.tick().empty()) for_each_replica([](Replica& each) { each.sleep_.review(); });
   tick_log();
-  const std::vector<GroupId> awake(context_.rest.awake().begin(), context_.rest.awake().end());
+  const std::vector<GroupId> awake(context_.wake_queue.awake().begin(),
+                                   context_.wake_queue.awake().end());
   for (const GroupId group : awake)
     replicas_.at(group)->tick();
-  context_.rest.tick();
+  context_.wake_queue.tick();
   for (const SnapshotSlots::Wish& wish : context_.snapshots.tick())
     replicas_.at(wish.group)->input().snapshot_sent(wish.member, Errc::timed_out);
   context_.leaders.tick();
@@ -95,7 +96,7 @@ void Hub::alarm() {
 }
 
 bool Hub::turn() {
-  while (const auto group = context_.rest.take_turn())
+  while (const auto group = context_.wake_queue.take_turn())
     replicas_.at(*group)->take_turn();
   std::swap(flushing_, context_.due);
   for (const GroupId group : flushing_) {
@@ -171,7 +172,7 @@ void Hub::on_peer(const PeerReport& report) {
   for_each_replica([&report](Replica& replica) {
     if (replica.peers().has_member_on(report.peer)) replica.on_report(report);
   });
-  if (report.state == PeerState::refused) context_.rest.let_callers_pass();
+  if (report.state == PeerState::refused) context_.wake_queue.let_callers_pass();
 }
 
 Result<void> Hub::admit(const Introduction& peer) {

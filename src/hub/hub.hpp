@@ -71,7 +71,7 @@ class Hub {
   Hub& operator=(Hub&&) = delete;
   ~Hub() = default;
 
-  // --- groups. Each handler is called from inside the call, or from kept_up().
+  // --- groups. Each handler is called from inside the call, or from maintained().
 
   [[nodiscard]] Catalog& catalog() { return catalog_; }
   /// Writes the first record of a new replica of a reserved group. Errors: those of
@@ -119,7 +119,7 @@ class Hub {
   void written(const WriteReport& report);
   /// Answers HostPorts::compact().
   void compacted(Index keep_from, const Result<void>& outcome);
-  void kept_up(const UpkeepReport& report);
+  void maintained(const MaintenanceReport& report);
   /// As in DiskPorts.
   void log_is_full(const Error& error);
   void log_has_room();
@@ -127,7 +127,7 @@ class Hub {
   // --- queries
 
   [[nodiscard]] HubStatus status() const;
-  [[nodiscard]] std::size_t awake_groups() const { return context_.rest.awake().size(); }
+  [[nodiscard]] std::size_t awake_groups() const { return context_.wake_queue.awake().size(); }
   [[nodiscard]] const std::optional<Error>& failure() const { return failure_; }
 
  private:
@@ -143,7 +143,8 @@ class Hub {
 
   // hub_log.cpp
   void tick_log();
-  void end_compactions(const std::vector<LogCompaction>& compactions, const UpkeepReport& report);
+  void end_compactions(const std::vector<LogCompaction>& compactions,
+                       const MaintenanceReport& report);
   void free_log(const std::vector<LogHolder>& oldest, const Result<void>& moved);
   void fail(const Error& error);
 

@@ -79,18 +79,18 @@ void Hub::compacted(Index keep_from, const Result<void>& outcome) {
   for_each_replica([&](Replica& only) { only.input().compacted(keep_from, outcome); });
 }
 
-void Hub::kept_up(const UpkeepReport& report) {
+void Hub::maintained(const MaintenanceReport& report) {
   for (const Result<void>* part :
        {&report.erased, &report.compacted, &report.moved, &report.begun}) {
     if (!*part && part->error() == Errc::storage_failed) fail(part->error());
   }
-  end_compactions(context_.log.on_kept_up(report), report);
+  end_compactions(context_.log.on_maintained(report), report);
   keeper_.set_state(report.log_bytes, context_.log.full().has_value());
   if (report.oldest) free_log(*report.oldest, report.moved);
 }
 
 void Hub::end_compactions(const std::vector<LogCompaction>& compactions,
-                          const UpkeepReport& report) {
+                          const MaintenanceReport& report) {
   for (const LogCompaction& compaction : compactions) {
     keeper_.hurry();
     Replica* replica = find(compaction.group);

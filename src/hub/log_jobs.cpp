@@ -36,22 +36,22 @@ void LogJobs::compact(LogCompaction compaction) {
 }
 
 void LogJobs::begin(NewReplica replica, LogHandler done) {
-  next_.upkeep.begin.push_back(std::move(replica));
+  next_.maintenance.begin.push_back(std::move(replica));
   next_.begun.push_back(std::move(done));
 }
 
 void LogJobs::erase(const ReplicaId& replica, LogHandler done) {
-  next_.upkeep.erase.push_back(replica);
+  next_.maintenance.erase.push_back(replica);
   next_.erased.push_back(std::move(done));
 }
 
 void LogJobs::release(GroupId group, LogHandler done) {
-  next_.upkeep.release.push_back(group);
+  next_.maintenance.release.push_back(group);
   next_.released.push_back(std::move(done));
 }
 
 void LogJobs::move(const std::vector<GroupId>& groups) {
-  next_.upkeep.move.insert(next_.upkeep.move.end(), groups.begin(), groups.end());
+  next_.maintenance.move.insert(next_.maintenance.move.end(), groups.begin(), groups.end());
 }
 
 void LogJobs::submit() {
@@ -60,14 +60,14 @@ void LogJobs::submit() {
     ports_.wake_disk();
   }
   if (running_) return;
-  if (!are_compactions_held_) next_.upkeep.compact = std::exchange(compactions_, {});
-  if (next_.upkeep.is_empty()) return;
+  if (!are_compactions_held_) next_.maintenance.compact = std::exchange(compactions_, {});
+  if (next_.maintenance.is_empty()) return;
   // While an application starts thousands of groups, each sync is made worth its while.
-  const std::size_t begins = next_.upkeep.begin.size();
+  const std::size_t begins = next_.maintenance.begin.size();
   if (are_begins_held_ && begins > 0 && begins < kFullBatchOfBegins) return;
   are_begins_held_ = are_begins_held_ || begins >= kManyBegins;
   running_ = std::exchange(next_, {});
-  ports_.keep_up(running_->upkeep);
+  ports_.maintain(running_->maintenance);
 }
 
 void LogJobs::tick() {
@@ -89,22 +89,23 @@ void LogJobs::on_written(std::size_t writes) {
   if (writes > 0) waited_ticks_ = 0;
 }
 
-std::vector<LogCompaction> LogJobs::on_kept_up(const UpkeepReport& report) {
+std::vector<LogCompaction> LogJobs::on_maintained(const MaintenanceReport& report) {
   if (!running_) return {};
   Batch batch = *std::move(running_);
   running_.reset();
-  std::vector<LogCompaction> ended = std::move(batch.upkeep.compact);
+  std::vector<LogCompaction> ended = std::move(batch.maintenance.compact);
   if (!report.compacted && report.compacted.error() == Errc::out_of_space) {
     compactions_.insert(compactions_.begin(), ended.begin(), ended.end());
     ended.clear();
     are_compactions_held_ = true;
   }
   // A held compaction must not reach the log after its group was erased or started again.
-  std::sort(batch.upkeep.release.begin(), batch.upkeep.release.end());
+  std::sort(batch.maintenance.release.begin(), batch.maintenance.release.end());
   std::erase_if(compactions_, [&](const LogCompaction& each) {
-    return std::binary_search(batch.upkeep.release.begin(), batch.upkeep.release.end(), each.group);
+    return std::binary_search(
+        batch.maintenance.release.begin(), batch.maintenance.release.end(), each.group);
   });
-  if (full_ && (!ended.empty() || !batch.upkeep.erase.empty())) retry();
+  if (full_ && (!ended.empty() || !batch.maintenance.erase.empty())) retry();
   answer_all(batch.released, {});
   answer_all(batch.erased, report.erased);
   answer_all(batch.begun, report.begun);

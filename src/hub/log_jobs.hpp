@@ -9,16 +9,16 @@
 #include "raftkit/result.hpp"
 
 #include "base/unique_function.hpp"
+#include "hub/log_maintenance.hpp"
 #include "hub/options.hpp"
 #include "hub/ports.hpp"
-#include "hub/upkeep.hpp"
 
 namespace raftkit::hub {
 
 using LogHandler = base::UniqueFunction<void(const Result<void>&)>;
 
 /// Wakes the disk once per turn for the writes of all groups, and batches all other jobs into one
-/// Upkeep at a time.
+/// LogMaintenance at a time.
 ///
 /// Owner: hub.
 class LogJobs {
@@ -34,7 +34,7 @@ class LogJobs {
   /// Calls `done` when the disk has finished or dropped every job of a group that has stopped.
   void release(GroupId group, LogHandler done);
   void move(const std::vector<GroupId>& groups);
-  void survey() { next_.upkeep.survey = true; }
+  void survey() { next_.maintenance.survey = true; }
 
   /// Ends a turn.
   void submit();
@@ -42,8 +42,8 @@ class LogJobs {
 
   /// So many writes were reported or dropped.
   void on_written(std::size_t writes);
-  /// Calls the handlers of the Upkeep, and returns the compactions that have ended.
-  [[nodiscard]] std::vector<LogCompaction> on_kept_up(const UpkeepReport& report);
+  /// Calls the handlers of the LogMaintenance, and returns the compactions that have ended.
+  [[nodiscard]] std::vector<LogCompaction> on_maintained(const MaintenanceReport& report);
   void set_full(std::optional<Error> why);
 
   /// Returns the bytes that the groups have given to the log since the last call.
@@ -59,7 +59,7 @@ class LogJobs {
 
  private:
   struct Batch {
-    Upkeep upkeep;
+    LogMaintenance maintenance;
     std::vector<LogHandler> released;
     std::vector<LogHandler> erased;
     std::vector<LogHandler> begun;

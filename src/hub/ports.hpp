@@ -11,7 +11,7 @@
 #include "raftkit/transport.hpp"
 
 #include "driver/ports.hpp"
-#include "hub/upkeep.hpp"
+#include "hub/log_maintenance.hpp"
 
 namespace raftkit::hub {
 
@@ -64,8 +64,8 @@ class HostPorts {
   virtual void compact(const SnapshotMeta& snapshot, Index keep_from) = 0;
   virtual void try_held() = 0;
   /// When all earlier jobs are done or held: DiskQueue::drop_held() for each released group, and
-  /// then hub::carry_out(). Ends in Hub::kept_up().
-  virtual void keep_up(Upkeep upkeep) = 0;
+  /// then hub::carry_out(). Ends in Hub::maintained().
+  virtual void maintain(LogMaintenance maintenance) = 0;
 
   /// As driver::Ports::now().
   [[nodiscard]] virtual std::uint64_t now() const = 0;

@@ -27,7 +27,8 @@ void Replica::write(PersistBatch batch) {
   batch.group = group_;
   // Founding a group takes several writes in a row, and no caller waits for them.
   is_founding_ = is_founding_ && !driver_->is_published();
-  const bool is_in_bulk = is_founding_ && context_.rest.waiting() > context_.options.max_waking;
+  const bool is_in_bulk =
+      is_founding_ && context_.wake_queue.waiting() > context_.options.max_waking;
   context_.log.write(std::move(batch),
                      is_in_bulk ? LogJobs::Urgency::in_bulk : LogJobs::Urgency::this_turn);
 }

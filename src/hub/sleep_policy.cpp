@@ -14,13 +14,13 @@ const driver::Driver& SleepPolicy::driver() const {
 
 void SleepPolicy::enter(State state) {
   if (state_ == State::awake) {
-    context_.rest.fell_asleep(replica_.group());
+    context_.wake_queue.fell_asleep(replica_.group());
     since_ = context_.now;
   }
-  if (state_ == State::waiting) context_.rest.leave(place_);
+  if (state_ == State::waiting) context_.wake_queue.leave(place_);
   state_ = state;
-  if (state == State::awake) context_.rest.woke(replica_.group());
-  if (state == State::waiting) place_ = context_.rest.enqueue(replica_.group());
+  if (state == State::awake) context_.wake_queue.woke(replica_.group());
+  if (state == State::waiting) place_ = context_.wake_queue.enqueue(replica_.group());
 }
 
 void SleepPolicy::doubt() {

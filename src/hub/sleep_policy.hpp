@@ -55,7 +55,7 @@ class SleepPolicy {
   Context& context_;
   const Replica& replica_;
   State state_ = State::asleep;
-  Rest::Place place_;        // while it is waiting
+  WakeQueue::Place place_;   // while it is waiting
   bool is_behind_ = false;   // it fell asleep without being settled
   bool is_quiet_ = false;    // nothing but heartbeats since the last tick
   std::uint64_t since_ = 0;  // the tick from which on it has missed ticks

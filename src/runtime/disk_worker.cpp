@@ -44,16 +44,18 @@ void DiskWorker::work(std::vector<Job>& jobs) {
   }
 }
 
-void DiskWorker::keep_up(hub::Upkeep upkeep) {
-  when_drained([this, upkeep = std::move(upkeep)] {
-    for (const GroupId group : upkeep.release)
+void DiskWorker::maintain(hub::LogMaintenance maintenance) {
+  when_drained([this, maintenance = std::move(maintenance)] {
+    for (const GroupId group : maintenance.release)
       queue_.drop_held(group);
-    auto report = hub::carry_out(upkeep, shared_);
-    for (const std::size_t count :
-         {upkeep.erase.size(), upkeep.compact.size(), upkeep.move.size(), upkeep.begin.size()}) {
+    auto report = hub::carry_out(maintenance, shared_);
+    for (const std::size_t count : {maintenance.erase.size(),
+                                    maintenance.compact.size(),
+                                    maintenance.move.size(),
+                                    maintenance.begin.size()}) {
       if (count > 0) metrics_.add(CounterMetric::log_syncs, 1);
     }
-    reports_.kept_up(std::move(report));
+    reports_.maintained(std::move(report));
   });
 }
 

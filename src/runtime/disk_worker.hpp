@@ -12,7 +12,7 @@
 #include "base/worker.hpp"
 #include "driver/disk_queue.hpp"
 #include "hub/hub.hpp"
-#include "hub/upkeep.hpp"
+#include "hub/log_maintenance.hpp"
 
 namespace raftkit::runtime {
 
@@ -34,7 +34,7 @@ class DiskWorker final : private driver::DiskPorts {
     std::function<void()> has_room;      ///< nothing is any more
     /// How long writing a group took.
     std::function<void(std::chrono::nanoseconds)> took = [](std::chrono::nanoseconds) {};
-    std::function<void(hub::UpkeepReport)> kept_up = {};
+    std::function<void(hub::MaintenanceReport)> maintained = {};
   };
 
   DiskWorker(LogStorage& log,
@@ -54,8 +54,8 @@ class DiskWorker final : private driver::DiskPorts {
   }
   /// Another attempt at what is held, if anything is.
   void try_held() { worker_.add(driver::TryHeld{}); }
-  /// As hub::HostPorts::keep_up().
-  void keep_up(hub::Upkeep upkeep);
+  /// As hub::HostPorts::maintain().
+  void maintain(hub::LogMaintenance maintenance);
   /// Called when everything asked for before is done or held.
   void when_drained(std::function<void()> done) { worker_.add(std::move(done)); }
   void stop() { worker_.stop(); }

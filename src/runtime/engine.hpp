@@ -166,7 +166,7 @@ class Engine final : private hub::HostPorts,
   void wake_disk() override { disk_.wake(); }
   void compact(const SnapshotMeta& snapshot, Index keep_from) override;
   void try_held() override { disk_.try_held(); }
-  void keep_up(hub::Upkeep upkeep) override;
+  void maintain(hub::LogMaintenance maintenance) override;
   [[nodiscard]] std::uint64_t now() const override;
   void set_alarm(std::uint32_t milliseconds) override;
   void failed(const Error& error) override;

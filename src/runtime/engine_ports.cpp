@@ -63,10 +63,10 @@ void Engine::compact(const SnapshotMeta& snapshot, Index keep_from) {
   disk_.compact(snapshot, keep_from);
 }
 
-void Engine::keep_up(hub::Upkeep upkeep) {
-  if (tracer_ != nullptr) tracer_->on_maintenance(upkeep);
+void Engine::maintain(hub::LogMaintenance maintenance) {
+  if (tracer_ != nullptr) tracer_->on_maintenance(maintenance);
   // A host disconnects after its last group, and then only waits for the disk to become idle.
-  if (!is_shared() || life_ == Life::running) disk_.keep_up(std::move(upkeep));
+  if (!is_shared() || life_ == Life::running) disk_.maintain(std::move(maintenance));
 }
 
 void Engine::tell_hub(Work report) {
@@ -93,9 +93,9 @@ DiskWorker::Reports Engine::disk_reports() {
           .has_room = [this] { tell_hub([this] { hub_.log_has_room(); }); },
           .took = [slow = SlownessLog(log_sink_, options_.heartbeat_interval)](
                       auto time) mutable { slow.report("slow_disk", "writing to the log", time); },
-          .kept_up =
-              [this](hub::UpkeepReport report) {
-                tell_hub([this, report = std::move(report)] { hub_.kept_up(report); });
+          .maintained =
+              [this](hub::MaintenanceReport report) {
+                tell_hub([this, report = std::move(report)] { hub_.maintained(report); });
               }};
 }
 

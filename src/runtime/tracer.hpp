@@ -45,7 +45,7 @@ class EngineTracer {
   [[nodiscard]] virtual GroupTracer& tracer_of(GroupId group) = 0;
   virtual void before_tick() = 0;
   virtual void after_turn(std::size_t awake_before) = 0;
-  virtual void on_maintenance(const hub::Upkeep& upkeep) = 0;
+  virtual void on_maintenance(const hub::LogMaintenance& maintenance) = 0;
   virtual void on_event(const hub::HostEvent& event) = 0;
 };
 

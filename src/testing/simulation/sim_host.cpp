@@ -297,16 +297,16 @@ void SimHost::after_turn(std::size_t awake_before) {
   stop();
 }
 
-void SimHost::on_maintenance(const hub::Upkeep& upkeep) {
+void SimHost::on_maintenance(const hub::LogMaintenance& maintenance) {
   // The last maintenance has made the survey on which this one is based.
-  require(upkeep.move.empty() || !life_->was_full,
+  require(maintenance.move.empty() || !life_->was_full,
           "moves: host ",
           id_,
           " moves entries although its disk is full");
   life_->was_full = engine().hub().status().log_full;
-  if (!upkeep.move.empty()) reach(SimMoment::move);
-  if (!upkeep.begin.empty()) reach(SimMoment::begin);
-  if (!upkeep.erase.empty()) reach(SimMoment::erase);
+  if (!maintenance.move.empty()) reach(SimMoment::move);
+  if (!maintenance.begin.empty()) reach(SimMoment::begin);
+  if (!maintenance.erase.empty()) reach(SimMoment::erase);
 }
 
 void SimHost::on_event(const hub::HostEvent& event) {

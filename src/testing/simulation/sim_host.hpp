@@ -174,7 +174,7 @@ class SimHost final : private runtime::EngineTracer {
   }
   void before_tick() override;
   void after_turn(std::size_t awake_before) override;
-  void on_maintenance(const hub::Upkeep& upkeep) override;
+  void on_maintenance(const hub::LogMaintenance& maintenance) override;
   void on_event(const hub::HostEvent& event) override;
 
   void make_engine(runtime::EngineOptions options);

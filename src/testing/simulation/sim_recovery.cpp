@@ -11,7 +11,7 @@
 
 #include "testing/simulation/sim_clients.hpp"
 #include "testing/simulation/sim_limits.hpp"
-#include "testing/simulation/sim_rest.hpp"
+#include "testing/simulation/sim_quiescence.hpp"
 
 namespace raftkit::testing {
 
@@ -43,7 +43,7 @@ void SimRecovery::serve_again() {
   world_.await(20 * kLongestElection,
                "a member whose disk is lost or damaged is not replaced",
                [this] { return !operator_.awaits_replacements(); });
-  if (!is_plain()) await_rest(world_, operator_);
+  if (!is_plain()) await_quiescence(world_, operator_);
   if (is_plain() && options_.seed % 2 == 1) forsake_some(first);
   for (auto& [id, group] : world_.groups)
     commit_everywhere(group);
@@ -209,15 +209,15 @@ void SimRecovery::check_idle() {
 
 /// With odd seeds, the groups must also serve and sleep while one host is dead.
 void SimRecovery::lose_host() {
-  await_rest(world_, operator_);
+  await_quiescence(world_, operator_);
   if (options_.seed % 2 == 0 || world_.is_cut_short()) return;
   faults_.forsake(any_of(world_.random, world_.group({}).members())->host(), 0);
-  await_rest(world_, operator_);
+  await_quiescence(world_, operator_);
   for (auto& [id, group] : world_.groups) {
     if (has_quorum(group)) commit_everywhere(group);
   }
   faults_.heal();
-  await_rest(world_, operator_);
+  await_quiescence(world_, operator_);
 }
 
 void SimRecovery::force_new_group() {

@@ -51,7 +51,9 @@ class FakeHostPorts : public hub::HostPorts {
     disk_jobs.emplace_back(driver::Compaction{snapshot, keep_from});
   }
   void try_held() override { disk_jobs.emplace_back(driver::TryHeld{}); }
-  void keep_up(hub::Upkeep upkeep) override { upkeeps.push_back(std::move(upkeep)); }
+  void maintain(hub::LogMaintenance maintenance) override {
+    maintenances.push_back(std::move(maintenance));
+  }
 
   [[nodiscard]] std::uint64_t now() const override { return clock; }
   void set_alarm(std::uint32_t milliseconds) override {
@@ -72,7 +74,7 @@ class FakeHostPorts : public hub::HostPorts {
   std::set<NodeId> awaiting_drain;
 
   std::vector<driver::DiskQueue::Job> disk_jobs;
-  std::vector<hub::Upkeep> upkeeps;
+  std::vector<hub::LogMaintenance> maintenances;
   std::size_t disk_wakes = 0;
 
   std::uint64_t clock = 0;  ///< in nanoseconds

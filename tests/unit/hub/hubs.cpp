@@ -66,7 +66,7 @@ void FakeHost::boot(const hub::HubOptions& options) {
   packets.clear();
   peers.clear();
   disk_jobs.clear();
-  upkeeps.clear();
+  maintenances.clear();
   alarm.reset();
   queue_ = {};
   life = Life::running;
@@ -95,22 +95,22 @@ void FakeHost::end(GroupId group) {
 }
 
 bool FakeHost::work_on_disk() {
-  const bool is_busy = !disk_jobs.empty() || !upkeeps.empty();
+  const bool is_busy = !disk_jobs.empty() || !maintenances.empty();
   for (auto& job : std::exchange(disk_jobs, {}))
     queue_.add(std::move(job));
   while (queue_.begin())
     queue_.carry_out(*this);
-  for (const hub::Upkeep& upkeep : std::exchange(upkeeps, {})) {
-    for (const GroupId group : upkeep.release)
+  for (const hub::LogMaintenance& maintenance : std::exchange(maintenances, {})) {
+    for (const GroupId group : maintenance.release)
       queue_.drop_held(group);
-    for (const GroupId group : upkeep.move) {
+    for (const GroupId group : maintenance.move) {
       moved.push_back(group);
       std::erase_if(oldest, [group](const LogHolder& holder) { return holder.group == group; });
     }
-    hub::UpkeepReport report = hub::carry_out(upkeep, &shared_log());
+    hub::MaintenanceReport report = hub::carry_out(maintenance, &shared_log());
     report.log_bytes = log_bytes;
     if (report.oldest) report.oldest = oldest;
-    hub->kept_up(report);
+    hub->maintained(report);
   }
   return is_busy;
 }

@@ -241,8 +241,8 @@ TEST_CASE("Memory drops caches first, then refuses large groups, and then all", 
 }
 
 TEST_CASE("A few waiting groups wake on each tick, however many are awake", "[hub][sleep]") {
-  hub::Rest rest(32);
-  std::map<GroupId, hub::Rest::Place> places;
+  hub::WakeQueue rest(32);
+  std::map<GroupId, hub::WakeQueue::Place> places;
   for (std::uint64_t group = 0; group < 100; ++group)
     places.emplace(GroupId{group}, rest.enqueue(GroupId{group}));
   const auto wake_due = [&] {

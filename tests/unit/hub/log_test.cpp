@@ -212,17 +212,17 @@ struct Jobs {
   hub::LogJobs jobs{options, ports};
 };
 
-TEST_CASE_METHOD(Jobs, "Jobs that come during an upkeep share the next one", "[hub][log]") {
+TEST_CASE_METHOD(Jobs, "Jobs that come during a LogMaintenance share the next one", "[hub][log]") {
   for (std::uint64_t group = 0; group < 5; ++group) {
     jobs.begin({NodeId{1}, {}}, [](const Result<void>&) {});
     jobs.submit();
   }
-  CHECK(ports.upkeeps.size() == 1);
+  CHECK(ports.maintenances.size() == 1);
 
-  static_cast<void>(jobs.on_kept_up({}));
+  static_cast<void>(jobs.on_maintained({}));
   jobs.submit();
 
-  CHECK(ports.upkeeps.at(1).begin.size() == 4);
+  CHECK(ports.maintenances.at(1).begin.size() == 4);
 }
 
 TEST_CASE_METHOD(Jobs, "Held writes are tried again once in an election timeout", "[hub][log]") {
@@ -249,19 +249,19 @@ TEST_CASE_METHOD(Jobs, "A held compaction is retried unless its group has stoppe
   jobs.compact({kOne, {}, Index{5}});
   jobs.compact({kTwo, {}, Index{5}});
   jobs.submit();
-  hub::UpkeepReport full;
+  hub::MaintenanceReport full;
   full.compacted = Errc::out_of_space;
-  CHECK(jobs.on_kept_up(full).empty());
+  CHECK(jobs.on_maintained(full).empty());
 
   jobs.release(kOne, [](const Result<void>&) {});
   jobs.submit();
-  static_cast<void>(jobs.on_kept_up({}));
+  static_cast<void>(jobs.on_maintained({}));
   for (int tick = 0; tick < 10; ++tick)
     jobs.tick();
   jobs.submit();
 
-  REQUIRE(ports.upkeeps.at(2).compact.size() == 1);
-  CHECK(ports.upkeeps.at(2).compact.front().group == kTwo);
+  REQUIRE(ports.maintenances.at(2).compact.size() == 1);
+  CHECK(ports.maintenances.at(2).compact.front().group == kTwo);
 }
 
 TEST_CASE_METHOD(Jobs, "After a large batch of new groups the next waits a tick", "[hub][log]") {
@@ -269,14 +269,14 @@ TEST_CASE_METHOD(Jobs, "After a large batch of new groups the next waits a tick"
     for (int count = 0; count < 16; ++count)
       jobs.begin({NodeId{1}, {}}, [](const Result<void>&) {});
     jobs.submit();
-    static_cast<void>(jobs.on_kept_up({}));
+    static_cast<void>(jobs.on_maintained({}));
   }
-  CHECK(ports.upkeeps.size() == 1);
+  CHECK(ports.maintenances.size() == 1);
 
   jobs.tick();
   jobs.submit();
 
-  CHECK(ports.upkeeps.size() == 2);
+  CHECK(ports.maintenances.size() == 2);
 }
 
 TEST_CASE_METHOD(Jobs, "Writes in bulk wake the disk only when they are many", "[hub][log]") {

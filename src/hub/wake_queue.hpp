@@ -16,11 +16,11 @@ namespace raftkit::hub {
 /// awake. Some wake on each tick in any case, because busy groups may never sleep.
 ///
 /// Owner: hub.
-class Rest {
+class WakeQueue {
  public:
   using Place = std::list<GroupId>::iterator;
 
-  explicit Rest(std::size_t max_waking) : max_waking_(max_waking) {}
+  explicit WakeQueue(std::size_t max_waking) : max_waking_(max_waking) {}
 
   void woke(GroupId group) { awake_.insert(group); }
   void fell_asleep(GroupId group) { awake_.erase(group); }

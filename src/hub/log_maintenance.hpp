@@ -12,7 +12,7 @@ namespace raftkit::hub {
 
 /// One job for the disk. A hub has at most one under way and collects the next meanwhile, so that
 /// many groups share each sync. The parts are carried out in this order.
-struct Upkeep {
+struct LogMaintenance {
   std::vector<GroupId> release;  ///< groups that have stopped, and whose held writes are dropped
   std::vector<ReplicaId> erase;
   std::vector<LogCompaction> compact;
@@ -26,8 +26,8 @@ struct Upkeep {
   }
 };
 
-/// The outcome of each part of an Upkeep.
-struct UpkeepReport {
+/// The outcome of each part of a LogMaintenance.
+struct MaintenanceReport {
   Result<void> erased;
   Result<void> compacted;
   std::vector<GroupId> not_compacted;  ///< groups whose compaction was invalid
@@ -39,6 +39,6 @@ struct UpkeepReport {
 
 /// Does the work, on the disk's thread. `log` is null for a hub that is not shared, which only
 /// releases.
-[[nodiscard]] UpkeepReport carry_out(const Upkeep& upkeep, SharedLog* log);
+[[nodiscard]] MaintenanceReport carry_out(const LogMaintenance& maintenance, SharedLog* log);
 
 }  // namespace raftkit::hub

@@ -1,4 +1,4 @@
-#include "testing/simulation/sim_rest.hpp"
+#include "testing/simulation/sim_quiescence.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -104,7 +104,7 @@ bool has_quorum(const SimGroup& group) {
   });
 }
 
-void await_rest(SimWorld& world, const SimOperator& its_operator) {
+void await_quiescence(SimWorld& world, const SimOperator& its_operator) {
   // A snapshot transfer that a fault has interrupted takes ten seconds to time out, and a host asks
   // a group for a snapshot only every ten election timeouts.
   const SimTime deadline = world.now() + seconds(45);

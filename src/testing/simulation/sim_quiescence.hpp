@@ -8,7 +8,7 @@ namespace raftkit::testing {
 /// Lets time pass until the replicas of each group agree under the best-ranked leader, which relies
 /// on no witness, the logs are within their limit, and hosts send nothing but beats. Call it while
 /// no client sends requests: a request would hide a group that sleeps by mistake.
-void await_rest(SimWorld& world, const SimOperator& its_operator);
+void await_quiescence(SimWorld& world, const SimOperator& its_operator);
 
 /// Returns whether the members that are neither lost nor forsaken are a quorum.
 [[nodiscard]] bool has_quorum(const SimGroup& group);
