@@ -2,7 +2,7 @@
 
 # The patterns match whole test names. A test that matches neither of the first two lists is in the lane `ci`.
 set(RAFTKIT_LANE_quick
-  "unit/.*" "conformance/.*" "property/(lost_segment_header|.*_brief)"
+  "unit/.*" "conformance/.*" "property/.*_brief"
   "cluster/(quickstart|linearizable_brief|jobs_backup|shards_demo)" "tidy/(layers|functions|links|runner)")
 set(RAFTKIT_LANE_long
   "property/(witness_model_large|.*_many)"

@@ -44,6 +44,7 @@ int main() {
   options.digest = all_rows;  // The files of equal databases can differ.
   options.back_up_and_restore = true;
   for (options.seed = 1; options.seed <= 3; ++options.seed) {
+    options.groups = options.seed - 1;  // Single nodes first, and then hosts.
     const auto report = raftkit::testing::simulate(options);
     if (!report.failure) continue;
     std::cout << "seed " << options.seed << ": " << *report.failure << '\n';

@@ -58,7 +58,7 @@ PROGRAMS = UNIT + ["raftkit-conformance", "property_cores", "raftkit-sim"]
 UNIT_LIMIT, CONFORMANCE_LIMIT, PROPERTY_LIMIT = (180, 360), (20, 60), (120, 300)
 PROPERTY_CASES = 500
 SIMULATOR_CPU_SECONDS = 300
-# The flags of the simulations. That of one cluster runs neither the hub nor witnesses.
+# The flags of the simulator's layouts.
 ONE_CLUSTER, HOSTS, SITES = [], ["--groups"], ["--witness"]
 # The core is one translation unit, and compiled again for most mutants: like this in a third of the time.
 ADDED = {"src/core/CMakeLists.txt": b"target_compile_options(raftkit_core PRIVATE -O1 -g0)\n"}
@@ -282,7 +282,7 @@ def examine(patch, digest, baseline, options):
     changed = {program for program, value in fingerprints().items() if value != baseline[program]}
     if not changed:
         raise NoExam(f"{patch.name} changes none of the programs")
-    options.simulations = [simulation_for(patch)]
+    options.simulations = layouts_for(patch)
     result = {"digest": digest, "patch": mistake(patch), "seeds": options.seeds,
               "lanes": {}}
     for lane in [options.lane] if options.lane else LANES:
@@ -295,10 +295,13 @@ def examine(patch, digest, baseline, options):
     return result
 
 
-def simulation_for(patch):
-    if read_header(patch)["Expect"].startswith("S"):
-        return SITES
-    return HOSTS if patched_file(patch).startswith("src/hub/") else ONE_CLUSTER
+def layouts_for(patch):
+    expected = read_header(patch)["Expect"]
+    if re.match(r"P\d", expected):
+        return [SITES, HOSTS]
+    if expected.startswith("S"):
+        return [SITES]
+    return [HOSTS] if expected.startswith("H") else [SITES, HOSTS, ONE_CLUSTER]
 
 
 def patched_file(patch):

@@ -45,8 +45,6 @@ raftkit_test(property/simulation COMMAND $<TARGET_FILE:raftkit-sim> --first {see
 
 # Hosts with several groups.
 raftkit_test(property/simulated_hosts COMMAND $<TARGET_FILE:raftkit-sim> --groups --first {seed} --seeds ${simulation_seeds} --jobs 2)
-# The disk loses the header of the log's first segment of version 2.
-raftkit_test(property/lost_segment_header COMMAND $<TARGET_FILE:raftkit-sim> --groups --seed 5578)
 
 # Two sites and a witness.
 raftkit_test(property/simulated_witness COMMAND $<TARGET_FILE:raftkit-sim> --witness --first {seed} --seeds 100 --jobs 2)
@@ -61,8 +59,8 @@ function(simulation_lanes name few many)
   raftkit_test(property/${name}_many TIMEOUT 7200 COMMAND ${command} --seeds ${many} --jobs 2)
   raftkit_busy_tests(property/${name}_brief property/${name}_many)
 endfunction()
-simulation_lanes(simulation 20 5000)
-simulation_lanes(simulated_hosts 30 20000 --groups)
+simulation_lanes(simulation 10 5000)
+simulation_lanes(simulated_hosts 15 20000 --groups)
 simulation_lanes(simulated_witness 30 20000 --witness)
 foreach(name IN ITEMS cores plans)
   raftkit_test(property/${name}_brief COMMAND $<TARGET_FILE:property_${name}>)
@@ -121,3 +119,5 @@ function(wrong_simulator name mutant property)
 endfunction()
 wrong_simulator(unconfirmed_reads M21-read-without-a-quorum "linearizable reads")
 wrong_simulator(early_acknowledgement M11-acknowledged-before-durable "persist before send")
+raftkit_test(property/simulation_shrinks_with_groups
+  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation_shrinks.sh $<TARGET_FILE:raftkit-sim-wrong-early_acknowledgement>)

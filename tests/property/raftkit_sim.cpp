@@ -1,16 +1,13 @@
 // raftkit-sim: whole clusters under faults, one per seed.
-// With --groups or --witness it runs hosts instead, as docs/testing.md describes.
 //
-// One thread, virtual time. Real are the driver, the core, the codec, the frames, the checks of the
-// handshake, the links (peer_link) and the recovery. Simulated are the clock, the bytes on their
-// way, the log's disk, the processes, and the workers for the disk and the state machine.
+// One thread, virtual time. docs/ARCHITECTURE.md says which production code runs, and
+// docs/testing.md describes the layouts and the steps of a run.
 //
-//   clients --> SimNode: driver, core --> SimTransport: links, frames --> SimNetwork --> the others
-//                   |  |
-//                   |  +--> state machine (lists of numbers, in memory or on disk)
-//                   +-----> SimLog: what was not synced may be gone after a crash; on every fourth
-//                           seed snapshot files, and the log in LevelDB or a write-ahead log, on
-//                           MemoryDisk, which loses sectors and names
+//   SimClients --> SimHost: the runtime --> SimTransport: links, frames --> SimNetwork
+//   SimFaults       |  |
+//   SimOperator     |  +--> SimReplica: the state machine (lists of numbers, in memory or on disk)
+//                   +-----> SimLog, and snapshot files, on MemoryDisk, which loses sectors and
+//                   names
 //    SimChecks, ClusterOracle: see all of it
 //
 // Not simulated:
@@ -19,8 +16,6 @@
 //   copy of a disk: no member can tell these from the real one before they may have voted
 // * removed members that try to depose a leader, and quorums whose members come and go
 // * bounds on the size of the disk and of the log in memory
-// * Node::async_request, NodeOptions::apply_on_strand and worker_spin, which the driver has no
-//   part in
 //
 // What is checked, and by which code (tests/mutants/notes.md has Raft's own properties):
 //
@@ -30,17 +25,17 @@
 //   the writes after it: SimLog
 // * a crash between the steps of a compaction, or while the stores recover from a crash, leaves
 //   what was durable; every fourth crash is followed by another one amid the recovery, and so on:
-//   SimFiles::lose_power, SimNode::finish_compaction
-// * a node whose disk fails stops, and nothing that it has said is lost: SimNode::failed
+//   SimFiles::lose_power, SimHost::cut_compaction_short
+// * a node whose disk fails stops, and nothing that it has said is lost: SimHost
 // * a node whose disk is full waits for room, says nothing meanwhile that depends on what it could
-//   not write, and goes on: SimNode::carry_out
+//   not write, and goes on: SimChecks::sent
 // * a frame that comes again, on the same connection or a later one, or that announces a message
 //   over the limit, ends the connection: SimTransport::arrived
 // * a member that lost its disk and starts with an empty one is refused by every member that has
 //   heard of the first one, stops when a member that it knows says so, and is replaced by a new
 //   member (never two at a time; what it had acknowledged still counts). A second process with the
 //   ID of a member is refused likewise, and the member goes on: SimChecks::let_in,
-//   SimNode::on_message, on_peer
+//   SimTraffic::on_message, on_peer
 // * in a session each command has at most one effect, and all its copies get the same answer. In
 //   three of four runs with the state in memory half of the clients propose until they are
 //   answered, through changing nodes, at times two at once: SimChecks::check_in_session,
@@ -50,14 +45,14 @@
 // * each list is linearizable as its clients saw it: check_linearizable
 // * after the faults, with odd seeds while a few voters stay dead, mute or deaf: a leader within
 //   ten of the longest election timeouts, a commit on all members within twenty, every request
-//   answered, 50 successful requests per client and simulated minute, equal states: simulation.cpp
+//   answered, 50 successful requests per client and simulated minute, equal states: SimRecovery
 // * what waits to be sent to a peer stays within the limit of its kind, or is one message:
 //   SimTransport::send
 // * what was answered, refused or lost counts no more: in the end each member takes as many
 //   proposals and reads at once as a new one (each limit is small on some seeds, no two are equal):
 //   check_limits
-// * no spin: without requests at most 300 events per node and second (about 140 is usual), and
-//   never 100,000 at one moment: SimCluster::check_idle, SimClock
+// * no spin: without requests at most 30 events per node and tick, and
+//   never 100,000 at one moment: SimRecovery::check_idle, SimClock
 // * leaders stay: without faults the first one that all follow (property/quiet_hour: a simulated
 //   hour at half load). Where a plan only cuts paths, with pre-vote, check-quorum and three voters
 //   or more: no leader goes because of one path that is cut one way, and at most two because of
@@ -128,16 +123,14 @@ namespace {
 
 constexpr const char* kUsage =
     R"(usage: raftkit-sim --seed S [--nodes N] [--seconds T] [--rate R] [--verbose]
-                   [--until-event E] [--history FILE] [--html FILE] [--restore]
+                   [--until-event E] [--history FILE] [--html FILE] [--restore] [--groups] [--witness]
        raftkit-sim --seeds N [--first S | --fresh] [--jobs J] [--nodes N] [--seconds T]
-                   [--rate R] [--restore]
+                   [--rate R] [--restore] [--groups] [--witness]
        raftkit-sim --plan FILE-OR-DIRECTORY [--verbose] [--until-event E] [--history FILE] [--html FILE]
        raftkit-sim --seed S | --plan FILE --shrink FILE
        raftkit-sim --check FILE [--html FILE]
-       raftkit-sim --groups | --witness --seed S [--verbose] [--marks]
-       raftkit-sim --groups | --witness --seeds N [--first S | --fresh] [--jobs J] [--marks]
 
-Runs a cluster of production drivers on simulated sockets, disks and clocks, breaks it, and checks
+Runs a cluster of production nodes on simulated threads, sockets, disks and clocks, breaks it, and checks
 everything. A run follows from its seed.
 
   --seed S         one run; prints what became of it
@@ -145,13 +138,13 @@ everything. A run follows from its seed.
   --first S        default: 1
   --fresh          begins with a seed that is drawn by chance, and says which
   --jobs J         runs at the same time (default: one per processor)
-  --nodes N        voters at the beginning, 1 to 9 (default: 3, 4 or 5, by the seed)
-  --seconds T      simulated seconds of faults (default: 60)
+  --nodes N        machines at the beginning, 1 to 9 (default: 3, 4 or 5, by the seed)
+  --seconds T      simulated seconds of faults (default: 60, or 20 with --groups or --witness)
   --rate R         operations that all clients together begin in a simulated second (default: as the
                    seed says)
   --restore        takes a backup during the run, and then runs a second cluster that starts from it;
                    in a plan, the line `restore` does the same
-  --groups         simulates 3 to 5 hosts with 1 to 8 groups, instead of one cluster
+  --groups         simulates 3 to 5 hosts with 1 to 8 groups, instead of single nodes
   --witness        simulates groups in two sites with a witness, and prints for how long the loss
                    of a site stops writes
   --verbose        a line per event: its number, time, node and what happened

@@ -52,6 +52,8 @@ rc::Gen<SimScenario> scenarios() {
                         SimScenario scenario;
                         scenario.seed = std::get<0>(parts);
                         scenario.nodes = std::get<1>(parts);
+                        scenario.groups = scenario.seed / 16 % 3;
+                        scenario.witness = scenario.nodes != 4 && scenario.seed / 64 % 2 == 1;
                         scenario.faults = plan_of(std::get<2>(parts));
                         const auto last =
                             scenario.faults.empty() ? milliseconds(0) : scenario.faults.back().at;

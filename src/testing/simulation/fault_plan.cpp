@@ -132,25 +132,19 @@ SimFaultPlan long_faults_in_turn(base::Random& random, const SimulationOptions& 
                        F::kill,
                        F::pause_leader};
   if (options.groups > 1) kinds.insert(kinds.end(), {F::block_group, F::block_group, F::kill});
-  if (options.witness)
-    kinds.insert(kinds.end(),
-                 {F::lose_site,
-                  F::lose_site,
-                  F::lose_site,
-                  F::cut_sites,
-                  F::cut_sites,
-                  F::cut_sites,
-                  F::deafen_leader});
-  constexpr std::array kRestarts = {F::kill_leader, F::kill_all, F::kill};
+  for (const F kind : {F::lose_site, F::cut_sites, F::deafen_leader, F::crawling_disk})
+    kinds.insert(kinds.end(), options.witness ? 4 : 0, kind);
+  constexpr std::array restarts = {F::kill_leader, F::kill_all, F::kill};
 
   SimFaultPlan plan;
-  for (milliseconds at(4000 + random.below(3000)); at + milliseconds(3000) < options.duration;) {
+  for (milliseconds at(6000 + random.below(2000)); at + milliseconds(3000) < options.duration;) {
     const auto lasts = std::min(milliseconds(2500 + random.below(10'000)), options.duration - at);
     plan.push_back(draw_step(random, options, at, any_of(random, kinds), lasts));
+    if (random.below(2) == 0) plan.push_back({at, F::check_progress});
     at += lasts;
     if (random.below(2) == 0)
       plan.push_back(draw_step(
-          random, options, at - milliseconds(1500), any_of(random, kRestarts), milliseconds(500)));
+          random, options, at - milliseconds(1500), any_of(random, restarts), milliseconds(500)));
     plan.push_back({at - milliseconds(100), F::check_progress});
     at += milliseconds(4000 + random.below(3000));
   }
@@ -159,21 +153,21 @@ SimFaultPlan long_faults_in_turn(base::Random& random, const SimulationOptions& 
 
 /// Paths that are cut, one after the other, with time to recover in between: leaders should stay.
 SimFaultPlan cut_paths_in_turn(std::uint64_t seed, milliseconds duration) {
-  constexpr std::array kKinds = {SimFault::mute,
-                                 SimFault::deafen,
-                                 SimFault::isolate_leader,
-                                 SimFault::bridge,
-                                 SimFault::split,
-                                 SimFault::mute,
-                                 SimFault::mute,
-                                 SimFault::mute};
+  constexpr std::array kinds = {SimFault::mute,
+                                SimFault::deafen,
+                                SimFault::isolate_leader,
+                                SimFault::bridge,
+                                SimFault::split,
+                                SimFault::mute,
+                                SimFault::mute,
+                                SimFault::mute};
   base::Random random(seed ^ 0x9a7b5);
   SimFaultPlan plan;
   milliseconds at(4000);
   for (; at < duration;
        at = plan.back().at + plan.back().lasts + milliseconds(4000 + random.below(4000))) {
     // Three kinds at least.
-    const SimFault kind = plan.size() < 3 ? kKinds.at(plan.size()) : any_of(random, kKinds);
+    const SimFault kind = plan.size() < 3 ? kinds.at(plan.size()) : any_of(random, kinds);
     const std::uint32_t a = random.below(1U << 16);
     const std::uint32_t b = a + 1 + random.below(2);  // another node
     plan.push_back({at, kind, a, b, milliseconds(1000 + random.below(8000))});

@@ -94,7 +94,7 @@ void SimClients::propose(std::uint64_t id, SimReplica& node, std::uint64_t numbe
   const std::size_t padding = draw_padding();
   Bytes payload =
       options_.command ? options_.command(number) : node.as_proposed(command.encode(padding));
-  node.propose(std::move(payload), [this, id](error_code code, const ProposeResult& proposed) {
+  node.propose(payload, [this, id](error_code code, const ProposeResult& proposed) {
     if (!pending_.contains(id)) return;
     if (code) return failed(id, code);
     if (options_.command) return succeeded(id, proposed.index, {}, proposed.result);

@@ -14,13 +14,13 @@ namespace {
 
 bool is_for_leader(const SimFaultStep& step) {
   using F = SimFault;
-  constexpr std::array kAlways = {F::isolate_leader,
-                                  F::kill_leader,
-                                  F::pause_leader,
-                                  F::hung_leader,
-                                  F::deafen_leader,
-                                  F::transfer};
-  return std::ranges::count(kAlways, step.fault) > 0 ||
+  constexpr std::array always = {F::isolate_leader,
+                                 F::kill_leader,
+                                 F::pause_leader,
+                                 F::hung_leader,
+                                 F::deafen_leader,
+                                 F::transfer};
+  return std::ranges::count(always, step.fault) > 0 ||
          (step.fault == F::crawling_disk && step.b % 2 == 0);
 }
 
@@ -93,9 +93,15 @@ void SimFaults::after(SimTime time, SimAction action) {
   world_.clock.after(time, [this] { run_due(); });
 }
 
+void SimFaults::run_first() {
+  SimAction action = std::move(due_.begin()->second);
+  due_.erase(due_.begin());
+  action();
+}
+
 void SimFaults::run_due() {
   while (!is_holding_ && !due_.empty() && due_.begin()->first <= plan_time())
-    due_.extract(due_.begin()).mapped()();
+    run_first();
 }
 
 void SimFaults::count(std::uint32_t& counter, SimTime lasts, SimAction end) {
@@ -134,24 +140,24 @@ void SimFaults::heal() {
     host->faults.is_lost = host->faults.is_lost || host->log().is_damaged();
   }
   while (!due_.empty())
-    due_.extract(due_.begin()).mapped()();
+    run_first();
   world_.network.heal_all();
   for (auto& [id, group] : world_.groups)
     group.history.healed();
 }
 
 void SimFaults::forsake(SimHost& host, std::uint32_t choice) {
-  constexpr std::array kHow = {
+  constexpr std::array how = {
       "permanently down", "permanently unable to send", "permanently unable to receive"};
-  constexpr SimTime kForGood = std::chrono::hours(24);
+  constexpr SimTime for_good = std::chrono::hours(24);
   world_.trace.note("forsake", host.id(), choice);
   for (auto& [id, group] : world_.groups)
-    group.history.fault(kHow.at(choice), std::to_string(host.id().value), std::nullopt);
+    group.history.fault(how.at(choice), std::to_string(host.id().value), std::nullopt);
   host.faults.is_forsaken = true;
   if (choice == 0) {
-    go_down(host, chance(world_.random, 50) ? Farewell::silent : Farewell::close, kForGood);
+    go_down(host, chance(world_.random, 50) ? Farewell::silent : Farewell::close, for_good);
   } else {
-    cut(kForGood, [&](const SimHost& from, const SimHost& to) {
+    cut(for_good, [&](const SimHost& from, const SimHost& to) {
       return &host == (choice == 1 ? &from : &to);
     });
   }

@@ -47,6 +47,7 @@ class SimFaults {
   [[nodiscard]] bool inject(const Target& target);
   /// Runs `action` after so much of the plan's time, or in heal().
   void after(SimTime time, SimAction action);
+  void run_first();
   void run_due();
   /// Counts a fault in `counter` while it lasts. Calls `end` when the last such fault has ended.
   void count(std::uint32_t& counter, SimTime lasts, SimAction end = {});
@@ -76,6 +77,7 @@ class SimFaults {
   bool strike_members(const Target& target);
   bool strike_replica(const Target& target);
   bool strike_sites(const Target& target);
+  bool transfer(const Target& target, SimReplica* by);
   bool join_while_away(const Target& target, SimReplica& leader);
   bool make_bad_request(const Target& target);
   void lose_site(Site site, std::uint32_t manner, SimTime lasts);

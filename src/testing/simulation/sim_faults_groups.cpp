@@ -21,20 +21,7 @@ bool SimFaults::strike_members(const Target& target) {
   }
   if (by == nullptr) return false;
   if (target.fault == SimFault::join_while_away) return join_while_away(target, *by);
-
-  if (target.fault == SimFault::transfer) {
-    const std::vector<NodeId>& voters = by->driver().membership()->voters;
-    const Member* member = hub::member_on(target.in.membership(), target.other.id());
-    const bool is_leaving = target.a % 4 == 0;  // to somebody who is just being removed
-    const NodeId to =
-        is_leaving || member == nullptr ? voters[target.b / 8 % voters.size()] : member->id;
-    if (is_leaving) operator_.reduce(*by, MemberOperation::remove, target.b);
-    victims_ += " to " + std::to_string(target.in.replicas.at(to)->host().id().value);
-    after(milliseconds(is_leaving ? 1 + target.a / 4 % 4 : 0), [by, to] {
-      if (by->leads()) by->transfer_leadership(to);
-    });
-    return true;
-  }
+  if (target.fault == SimFault::transfer) return transfer(target, by);
 
   // Whoever is asked passes it on.
   SimReplica* const other = pick(target.a / 16).find(target.in.id);
@@ -45,6 +32,20 @@ bool SimFaults::strike_members(const Target& target) {
       *by,
       target.fault == SimFault::remove ? MemberOperation::remove : MemberOperation::make_learner,
       target.b);
+}
+
+bool SimFaults::transfer(const Target& target, SimReplica* by) {
+  const std::vector<NodeId>& voters = by->driver().membership()->voters;
+  const Member* member = hub::member_on(target.in.membership(), target.other.id());
+  const bool is_leaving = target.a % 4 == 0;  // to somebody who is just being removed
+  const NodeId to =
+      is_leaving || member == nullptr ? voters[target.b / 8 % voters.size()] : member->id;
+  if (is_leaving) operator_.reduce(*by, MemberOperation::remove, target.b);
+  victims_ += " to " + std::to_string(target.in.replicas.at(to)->host().id().value);
+  after(milliseconds(is_leaving ? 1 + target.a / 4 % 4 : 0), [by, to] {
+    if (by->leads()) by->transfer_leadership(to);
+  });
+  return true;
 }
 
 bool SimFaults::join_while_away(const Target& target, SimReplica& leader) {

@@ -154,6 +154,8 @@ bool SimFaults::strike_identity(const Target& target) {
 /// checks of its own.
 void SimFaults::start_impostor(const SimHost& host, SimHost::Kind kind, SimTime lasts) {
   disturb_paths(lasts);
+  // Two of them would take each other for founders, and could start a group of their own.
+  if (!world_.impostors.empty()) world_.impostors.back()->crash(Farewell::close);
   SimHost& impostor = *world_.impostors.emplace_back(
       std::make_unique<SimHost>(world_, host.id(), host.site(), kind));
   std::vector<SimReplica*> replicas;

@@ -53,7 +53,8 @@ void SimHost::start() {
   if (started) return world_.marks.hit_if(was_damaged, "damage: of nothing that the start needs");
 
   end_process();
-  require_disk_fault(started.error(), "cannot start");
+  if (is_node_) replicas_.front()->abandon();
+  require_disk_fault(started.error(), Stage::starting);
   world_.marks.hit("damage: found at the start");
   for (const auto& [group, replica] : current_)
     replica->release();
@@ -169,14 +170,18 @@ void SimHost::end_process() {
   life_->system.clear();
 }
 
-void SimHost::require_disk_fault(const Error& error, const char* what) {
+void SimHost::require_disk_fault(const Error& error, Stage stage) {
   // The runtime turns exceptions into errors, also those of the checks.
   constexpr std::string_view thrown = "exception: ";
   const std::string message = error.message();
   if (const auto at = message.find(thrown); at != std::string::npos)
     fail(error == Errc::state_machine_failed ? "state machine: " + message
                                              : message.substr(at + thrown.size()));
-  require(log_.is_excused(error), "node ", id_, " ", what, ": ", message);
+  require(log_.is_excused(error),
+          stage == Stage::starting ? "recovery: node " : "node ",
+          id_,
+          stage == Stage::starting ? " cannot start: " : " stopped with an error: ",
+          message);
 
   world_.marks.hit_if(log_.is_failing(), "disk: writes fail, and the node stops");
   faults.is_lost = faults.is_lost || log_.is_damaged();
@@ -202,10 +207,11 @@ void SimHost::start_group(SimReplica& replica) {
   current = &replica;
   const auto done = [this, &replica](const Result<std::shared_ptr<runtime::Group>>& started) {
     if (started) return traffic().deliver_late_message(replica);
+    replica.abandon();
     const Error& error = started.error();
     const bool may_retry =
         error == Errc::stopped || error == Errc::already_exists || error == Errc::out_of_space;
-    if (!may_retry) require_disk_fault(error, "cannot start");
+    if (!may_retry) require_disk_fault(error, Stage::starting);
     post([&replica] { replica.release(); });
   };
   GroupOptions options = replica.prepare();
@@ -293,7 +299,7 @@ void SimHost::after_turn(std::size_t awake_before) {
           id_,
           " wakes more groups from its queue than max_waking allows");
   if (!hub.failure() || life_->is_stopping) return;
-  require_disk_fault(*hub.failure(), "stopped with an error");
+  require_disk_fault(*hub.failure(), Stage::running);
   stop();
 }
 

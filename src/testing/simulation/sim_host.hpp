@@ -59,6 +59,8 @@ class SimHost final : private runtime::EngineTracer {
     duplicate,  ///< has the ID of a host that still runs, and only calls others
   };
 
+  enum class Stage : std::uint8_t { starting, running };
+
   /// The numbers count the faults that last.
   struct Faults {
     std::uint32_t down = 0;
@@ -89,7 +91,7 @@ class SimHost final : private runtime::EngineTracer {
   /// Takes effect at the next start. A host adopts the log of a single Node as group 0.
   void set_node(bool is_node) { is_node_ = is_node; }
   /// Fails the run unless a fault of the disk explains `error`, and otherwise reacts to that fault.
-  void require_disk_fault(const Error& error, const char* what);
+  void require_disk_fault(const Error& error, Stage stage);
 
   // --- groups
 

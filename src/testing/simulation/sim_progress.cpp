@@ -142,9 +142,12 @@ class ProgressWatch {
         group_.checks.has_pending_change())
       return true;
     // A slow leader takes writes only as long as its memory can hold what it has not applied.
+    const bool has_little_memory =
+        !world_.settings.has_ample_memory() ||
+        world_.settings.node.max_uncommitted_bytes < NodeOptions{}.max_uncommitted_bytes;
     if (leader != nullptr &&
         leader->host().faults.crawling_disk + leader->host().faults.slow_disk > 0 &&
-        !world_.settings.has_ample_memory())
+        has_little_memory)
       return true;
     if (world_.path_faults == 0) return false;
 

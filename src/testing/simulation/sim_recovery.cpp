@@ -128,11 +128,9 @@ void SimRecovery::hang_leader(SimGroup& group) {
   SimReplica* const hung = group.settled_leader();
   if (hung == nullptr || !group.is_membership_settled() || group.membership().voters.size() < 3)
     return;
-  faults_.apply({{},
-                 SimFault::hung_leader,
-                 0,
-                 static_cast<std::uint32_t>(options_.seed / 2),
-                 std::chrono::hours(1)});
+  // Only the jobs of worker threads can hang.
+  const bool hangs_log = options_.seed / 2 % 2 == 0 || world_.settings.node.apply_on_strand;
+  faults_.apply({{}, SimFault::hung_leader, 0, hangs_log ? 0U : 1U, std::chrono::hours(1)});
   hung->propose(world_.spare_command(*hung), [](error_code, const ProposeResult&) {});
   // Five stall timeouts if the disk was slow a moment ago, and a few attempts to hand over.
   world_.await(seconds(25), "a hung leader does not step down", [&] { return !hung->leads(); });

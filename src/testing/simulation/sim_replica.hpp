@@ -38,6 +38,8 @@ class SimReplica final : public runtime::GroupTracer {
   void stop();
   /// Ends at once, as a Node on a host does that is destroyed.
   void end();
+  /// The start has failed, perhaps after the log was read.
+  void abandon() { is_ending_ = is_in_use_; }
   /// The process is about to be killed.
   void begin_crash();
   /// Destroys the state machine, whose files lose power.
@@ -48,8 +50,8 @@ class SimReplica final : public runtime::GroupTracer {
   // --- requests; only while it is up. They are never answered if the process ends first.
 
   template <class Handler>
-  void propose(Bytes command, Handler handler) {
-    runtime_->propose(std::move(command), {std::move(handler), runtime_->executor()});
+  void propose(const Bytes& command, Handler handler) {
+    runtime_->propose(command, {std::move(handler), runtime_->executor()});
   }
   /// Calls `look` when the state machine may be read, and then `done`.
   void read(std::function<void()> look, Done done);

@@ -127,7 +127,7 @@ bool SimReplica::is_expected(const Error& error) const {
 void SimReplica::on_failed(const Error& error) {
   world_.last_group = group_->id;
   if (!is_expected(error)) {
-    host_.require_disk_fault(error, "stopped with an error");
+    host_.require_disk_fault(error, SimHost::Stage::running);
     world_.marks.hit_if(host_.log().is_damaged(), "damage: found by a running node");
   } else if (host_.is_impostor()) {
     world_.marks.hit("identity: another data directory refused");

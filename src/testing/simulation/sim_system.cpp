@@ -15,7 +15,7 @@ struct SimExecutor {
   friend bool operator==(const SimExecutor&, const SimExecutor&) = default;
 
   [[nodiscard]] static boost::asio::execution_context& query(
-      boost::asio::execution::context_t /*property*/) noexcept {
+      boost::asio::execution::context_t /*property*/) {
     static boost::asio::execution_context context;  // Asio keeps its service for strands here.
     return context;
   }
@@ -66,7 +66,9 @@ void SimSystem::finish(std::uint64_t number) {
   if (job == jobs_.end()) return;
   if (timing_.hangs(job->second.task))
     return process_.post(milliseconds(50), [this, number] { finish(number); });
-  jobs_.extract(job).mapped().action();
+  SimAction action = std::move(job->second.action);
+  jobs_.erase(job);
+  action();
 }
 
 void SimSystem::finish_now(const std::function<bool(Task)>& is_chosen) {

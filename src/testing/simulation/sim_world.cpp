@@ -100,7 +100,7 @@ SimHost& SimWorld::add_host(Site site) {
               .first->second;
 }
 
-void SimWorld::add_group(GroupId id) {
+MembershipPtr SimWorld::choose_founders(GroupId id) {
   std::vector<Member> founders;
   for (const auto& [each, host] : hosts) {
     // A group that starts from a backup cannot have a witness among its founders.
@@ -117,7 +117,11 @@ void SimWorld::add_group(GroupId id) {
     }
   }
 
-  const MembershipPtr bootstrap = founding_membership(founders);
+  return founding_membership(founders);
+}
+
+void SimWorld::add_group(GroupId id) {
+  const MembershipPtr bootstrap = choose_founders(id);
   const EntryId last = origin != nullptr ? origin->meta.last : driver::kBootstrap;
   const std::string digest = origin != nullptr && has_hosts() ? to_string(last) + "/" : "";
   const MembershipPtr first = base::with_founders(*hub::derive_founders(bootstrap, 0, digest));

@@ -143,6 +143,7 @@ class SimWorld {
   bool is_healed = false;
 
  private:
+  [[nodiscard]] MembershipPtr choose_founders(GroupId id);
   void add_group(GroupId id);
 
   std::uint64_t next_spare_;

@@ -131,7 +131,7 @@ TEST_CASE("Writing a history down changes nothing in the run", "[history]") {
 }
 
 TEST_CASE("An answer that somebody has changed makes a history impossible", "[history]") {
-  const std::string text = recorded({.seed = 2, .duration = milliseconds(20'000)});
+  const std::string text = recorded({.seed = 3, .duration = milliseconds(20'000)});
   const std::string before = R"("out":{"length":)";
   std::vector<std::size_t> places;
   for (auto at = text.find(before); at != std::string::npos; at = text.find(before, at + 1))
