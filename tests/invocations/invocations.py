@@ -25,7 +25,7 @@ sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 import by_hand
 import generated
 from invocation import Place
-from members import etcd_version
+from harness.members import etcd_version
 
 NOT_INSTALLED = 77
 HERE = os.path.dirname(os.path.abspath(__file__))

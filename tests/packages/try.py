@@ -20,8 +20,8 @@ import time
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 sys.path.insert(0, str(HERE.parent / "scenario"))
-import containers  # noqa: E402  pylint: disable=wrong-import-position
-from cases import NOT_INSTALLED, Failed  # noqa: E402  pylint: disable=wrong-import-position
+from harness import containers  # noqa: E402  pylint: disable=wrong-import-position
+from harness.cases import NOT_INSTALLED, Failed  # noqa: E402  pylint: disable=wrong-import-position
 
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "raftkit/debian-12"
 TOOLS = ["etcd-client", "g++", "cmake", "make", "ninja-build", "git", "ca-certificates"]

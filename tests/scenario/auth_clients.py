@@ -12,11 +12,11 @@ import subprocess
 import sys
 import time
 
-from cases import Failed, expect
-from identities import USER, add_identity_option, judge_with_auth
-from judges import NOT_INSTALLED, arguments, carry_out
-from members import environment, etcdctl, wait_until
-from steps import refusal
+from harness.cases import Failed, expect
+from harness.identities import USER, add_identity_option, judge_with_auth
+from harness.judges import NOT_INSTALLED, arguments, carry_out
+from harness.members import environment, etcdctl, wait_until
+from harness.steps import refusal
 
 TOGETHER = ["session", "mutex", "election", "stm", "leases", "auth-rights", "auth-expiry"]
 ALONE = ["auth-failover"]

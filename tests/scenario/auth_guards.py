@@ -7,12 +7,12 @@ import contextlib
 import itertools
 import sys
 
-from api_client import (DENIED, INVALID_ARGUMENT, INVALID_TOKEN, METHODS, NO_IDENTITY, NOT_FOUND, OK, ONLY_GRPC, OUT_OF_RANGE, PATHS,
-                        error, expect_equal, prefix)
-from auth_cluster import permission, run_with_auth
-from auth_rules import Needs, prepare_rules
-from protos import declared_methods
-from traffic import encoded
+from harness.api_client import (DENIED, INVALID_ARGUMENT, INVALID_TOKEN, METHODS, NO_IDENTITY, NOT_FOUND, OK, ONLY_GRPC, OUT_OF_RANGE, PATHS,
+                                error, expect_equal, prefix)
+from harness.auth_cluster import permission, run_with_auth
+from harness.auth_rules import Needs, prepare_rules
+from harness.protos import declared_methods
+from harness.traffic import encoded
 
 BAD_TOKEN = "not.a.token"
 OWN = permission("READWRITE", **prefix(b"own/"))

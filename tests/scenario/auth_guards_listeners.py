@@ -16,12 +16,12 @@ import sys
 import tempfile
 import time
 
-from api_client import NO_IDENTITY, OK, PATHS, PATIENCE_SECONDS, UNAVAILABLE, expect_equal
-from auth_cluster import password_of, run_with_auth
-from cases import Failed, expect
-from http2_frames import CONTINUATION, END_HEADERS, GREETING, HEADERS, RST_STREAM, frame, grpc_headers, is_closed_within
-from members import environment
-from traffic import encoded
+from harness.api_client import NO_IDENTITY, OK, PATHS, PATIENCE_SECONDS, UNAVAILABLE, expect_equal
+from harness.auth_cluster import password_of, run_with_auth
+from harness.cases import Failed, expect
+from harness.http2_frames import CONTINUATION, END_HEADERS, GREETING, HEADERS, RST_STREAM, frame, grpc_headers, is_closed_within
+from harness.members import environment
+from harness.traffic import encoded
 
 MIB = 1 << 20
 RESETS_AT_ONCE, RESETS_PER_SECOND = 100_000, 10_000  # what a member allows on one connection

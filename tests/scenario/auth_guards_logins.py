@@ -8,11 +8,11 @@ import re
 import sys
 import time
 
-from api_client import DENIED, INVALID_TOKEN, LOGIN_FAILED, NO_IDENTITY, OK, TOO_MANY_LOGINS, expect_equal, verdict_of
-from auth_cluster import password_of, run_with_auth
-from cases import Failed, expect
-from members import wait_until
-from traffic import encoded
+from harness.api_client import DENIED, INVALID_TOKEN, LOGIN_FAILED, NO_IDENTITY, OK, TOO_MANY_LOGINS, expect_equal, verdict_of
+from harness.auth_cluster import password_of, run_with_auth
+from harness.cases import Failed, expect
+from harness.members import wait_until
+from harness.traffic import encoded
 
 OTHER_ADDRESS = "127.0.0.2"
 LINES_PER_SECOND = 10

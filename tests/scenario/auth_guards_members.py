@@ -7,11 +7,11 @@ import contextlib
 import signal
 import sys
 
-from api_client import (DENIED, FAILED_PRECONDITION, INVALID_TOKEN, NO_IDENTITY, NOT_CAPABLE, OK, OUT_OF_RANGE, UNAVAILABLE,
-                        expect_equal, prefix, verdict_of)
-from auth_cluster import permission, run_with_auth
-from members import wait_until
-from seeds import RANDOM
+from harness.api_client import (DENIED, FAILED_PRECONDITION, INVALID_TOKEN, NO_IDENTITY, NOT_CAPABLE, OK, OUT_OF_RANGE, UNAVAILABLE,
+                                expect_equal, prefix, verdict_of)
+from harness.auth_cluster import permission, run_with_auth
+from harness.members import wait_until
+from harness.seeds import RANDOM
 
 OWN = permission("READWRITE", **prefix(b"own/"))
 KEY = b"own/key"

@@ -5,12 +5,12 @@ Exit status: 0 all cases pass, 1 one fails, 77 etcdctl or go-calls is missing.
 """
 import sys
 
-from api_client import (FAILED_PRECONDITION, INVALID_ARGUMENT, LOGIN_FAILED, NO_IDENTITY, OK, UNKNOWN, Verdict, error,
-                        expect_equal)
-from auth_cluster import password_of, permission, run_with_auth
-from cases import Failed
-from members import wait_until
-from traffic import encoded
+from harness.api_client import (FAILED_PRECONDITION, INVALID_ARGUMENT, LOGIN_FAILED, NO_IDENTITY, OK, UNKNOWN, Verdict, error,
+                                expect_equal)
+from harness.auth_cluster import password_of, permission, run_with_auth
+from harness.cases import Failed
+from harness.members import wait_until
+from harness.traffic import encoded
 
 NO_USER = error(FAILED_PRECONDITION, "user name not found")
 NO_ROLE = error(FAILED_PRECONDITION, "role name not found")

@@ -8,9 +8,9 @@ import socket
 import sys
 import time
 
-from api_client import expect_equal
-from auth_cluster import run_with_auth
-from http2_frames import GREETING, HEADERS, frame, grpc_headers, is_closed_within
+from harness.api_client import expect_equal
+from harness.auth_cluster import run_with_auth
+from harness.http2_frames import GREETING, HEADERS, frame, grpc_headers, is_closed_within
 
 LIMIT_SECONDS = 100
 LOGIN = b"POST /v3/auth/authenticate HTTP/1.1\r\nHost: 127.0.0.1\r\n"

@@ -12,11 +12,11 @@ import subprocess
 import sys
 import time
 
-from api_client import (DENIED, INVALID_TOKEN, LOGIN_FAILED, NO_IDENTITY, OK, OLD_TOKEN, UNAVAILABLE, expect_equal, prefix,
-                        verdict_of)
-from auth_cluster import FOUNDERS, password_of, permission, run_with_auth
-from members import wait_until
-from traffic import encoded
+from harness.api_client import (DENIED, INVALID_TOKEN, LOGIN_FAILED, NO_IDENTITY, OK, OLD_TOKEN, UNAVAILABLE, expect_equal, prefix,
+                                verdict_of)
+from harness.auth_cluster import FOUNDERS, password_of, permission, run_with_auth
+from harness.members import wait_until
+from harness.traffic import encoded
 
 OWN = permission("READWRITE", **prefix(b"own/"))
 KEY = b"own/key"

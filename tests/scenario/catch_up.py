@@ -21,9 +21,9 @@ import threading
 import time
 import urllib.request
 
-from members import NAMES, START_SECONDS, Cluster, etcdctl, wait_until
-from seeds import RANDOM
-from steps import member_status
+from harness.members import NAMES, START_SECONDS, Cluster, etcdctl, wait_until
+from harness.seeds import RANDOM
+from harness.steps import member_status
 
 NOT_INSTALLED = 77
 MIB = 1 << 20

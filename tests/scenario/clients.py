@@ -14,11 +14,11 @@ import sys
 import urllib.error
 import urllib.request
 
-from cases import Failed, Skipped, expect, run
-from http2_frames import GREETING, request_everything
-from members import environment, etcdctl, wait_until
-from seeds import RANDOM
-from steps import start_alone
+from harness.cases import Failed, Skipped, expect, run
+from harness.http2_frames import GREETING, request_everything
+from harness.members import environment, etcdctl, wait_until
+from harness.seeds import RANDOM
+from harness.steps import start_alone
 
 STOP_SECONDS = 15
 MIB = b"x" * (1 << 20)

@@ -8,11 +8,11 @@ import pathlib
 import subprocess
 import sys
 
-from api_client import OK, OUT_OF_RANGE, UNIMPLEMENTED, Client, expect_equal, prefix
-from bad_days import EVERYTHING, PRIVATE_MOUNTS, Member, ctl, enter_mount_namespace, exit_status, start, with_members
-from calls import Caller
-from cases import Skipped, expect, run
-from members import Cluster
+from harness.api_client import OK, OUT_OF_RANGE, UNIMPLEMENTED, Client, expect_equal, prefix
+from harness.bad_days import EVERYTHING, PRIVATE_MOUNTS, Member, ctl, enter_mount_namespace, exit_status, start, with_members
+from harness.calls import Caller
+from harness.cases import Skipped, expect, run
+from harness.members import Cluster
 
 
 def range_stream_adds_up_to_range(cluster: Cluster) -> None:

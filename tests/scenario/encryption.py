@@ -16,11 +16,11 @@ import urllib.error
 import urllib.request
 import warnings
 
-import certificates
-import members
-from cases import Failed, expect, run
-from members import wait_until
-from steps import must, refused, start_alone, status
+from harness import certificates
+from harness import members
+from harness.cases import Failed, expect, run
+from harness.members import wait_until
+from harness.steps import must, refused, start_alone, status
 
 TIMEOUT = 20
 SILENT = 300

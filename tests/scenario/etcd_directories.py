@@ -10,9 +10,9 @@ import socket
 import subprocess
 import sys
 
-import cases
-from cases import Failed, Skipped, expect
-from members import STEP_SECONDS, environment, etcdctl
+from harness import cases
+from harness.cases import Failed, Skipped, expect
+from harness.members import STEP_SECONDS, environment, etcdctl
 
 FORCE = {"force_new_cluster": "true"}
 

@@ -17,7 +17,7 @@ import shlex
 import shutil
 import sys
 
-from members import NAMES, Cluster, etcd_version, etcdctl
+from harness.members import NAMES, Cluster, etcd_version, etcdctl
 
 NOT_INSTALLED = 77
 SHOWN_LINES = 20

@@ -8,12 +8,12 @@ import re
 import shutil
 import sys
 
-from api_client import expect_equal, prefix
-from bad_days import (MIB, Member, ctl, enter_mount_namespace, exit_status, fill_disk, members_of, small_disks, start,
-                      with_members)
-from cases import Failed, expect, run
-from members import Cluster, etcdctl, wait_until
-from pages import ROOT
+from harness.api_client import expect_equal, prefix
+from harness.bad_days import (MIB, Member, ctl, enter_mount_namespace, exit_status, fill_disk, members_of, small_disks, start,
+                              with_members)
+from harness.cases import Failed, expect, run
+from harness.members import Cluster, etcdctl, wait_until
+from harness.pages import ROOT
 
 LARGE = random.Random(1).randbytes(MIB)
 NO_SPACE = r'etcd_debugging_server_alarms{alarm_type="NOSPACE".*}'

@@ -26,7 +26,7 @@ import subprocess
 import sys
 import tempfile
 
-from members import Cluster, environment
+from harness.members import Cluster, environment
 
 NOT_INSTALLED = 77
 SESSIONS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../clients/gateway")

@@ -7,7 +7,7 @@ import os
 import shutil
 import sys
 
-from judges import NOT_INSTALLED, arguments, judge
+from harness.judges import NOT_INSTALLED, arguments, judge
 
 TOGETHER = ["session", "mutex", "election", "stm", "registry", "watch-history", "watch-filters", "watch-progress",
             "watch-fragments", "watch-stream", "leases", "lease-expiry"]

@@ -18,11 +18,11 @@ import subprocess
 import sys
 import threading
 
-from cases import NOT_INSTALLED, Failed
-from http2_frames import GREETING, request_everything
-from members import NAMES, Cluster, etcdctl, wait_until
-from seeds import SEED
-from steps import hashes
+from harness.cases import NOT_INSTALLED, Failed
+from harness.http2_frames import GREETING, request_everything
+from harness.members import NAMES, Cluster, etcdctl, wait_until
+from harness.seeds import SEED
+from harness.steps import hashes
 
 KEYS = 2000
 VALUE_BYTES = 4000

@@ -8,11 +8,11 @@ import os
 import pathlib
 import sys
 
-from api_client import expect_equal
-from bad_days import ctl, start, with_members
-from cases import expect, run
-from certificates import CertificateAuthority
-from members import START_SECONDS, Cluster
+from harness.api_client import expect_equal
+from harness.bad_days import ctl, start, with_members
+from harness.cases import expect, run
+from harness.certificates import CertificateAuthority
+from harness.members import START_SECONDS, Cluster
 
 
 def stale_password_beside_the_right_one(cluster: Cluster) -> None:

@@ -17,9 +17,9 @@ import subprocess
 import sys
 import time
 
-import pages
-from cases import NOT_INSTALLED, Failed
-from containers import ADDRESSES, STEP_SECONDS, Host, furnish_namespaces, missing, must, run_in_namespaces, show
+from harness import pages
+from harness.cases import NOT_INSTALLED, Failed
+from harness.containers import ADDRESSES, STEP_SECONDS, Host, furnish_namespaces, missing, must, run_in_namespaces, show
 
 PAGE = "docs/operations.md"
 TROUBLESHOOTING = "docs/troubleshooting.md"

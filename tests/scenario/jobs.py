@@ -16,8 +16,8 @@ import sys
 import threading
 import time
 
-import members
-from seeds import RANDOM
+from harness import members
+from harness.seeds import RANDOM
 
 CLIENTS = 4
 WORKERS = 2

@@ -13,7 +13,7 @@ import subprocess
 import sys
 
 import jobs
-import members
+from harness import members
 
 
 class Restorable(jobs.Jobs):

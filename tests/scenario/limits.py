@@ -5,10 +5,10 @@ Exit status: 0 all cases hold, 1 not, 77 etcdctl is not installed.
 """
 import sys
 
-from cases import Failed, expect, run
-from members import NAMES, etcdctl, wait_until
-from seeds import RANDOM
-from steps import http_status, must, refusal, start_alone, status
+from harness.cases import Failed, expect, run
+from harness.members import NAMES, etcdctl, wait_until
+from harness.seeds import RANDOM
+from harness.steps import http_status, must, refusal, start_alone, status
 
 MIB = 1 << 20
 EXCEEDED = "etcdserver: mvcc: database space exceeded"

@@ -12,11 +12,11 @@ import subprocess
 import sys
 from collections.abc import Iterator
 
-from api_client import expect_equal
-from bad_days import MIB, Member, exit_status, start, with_members
-from cases import Skipped, expect, run
-from http2_frames import END_HEADERS, GREETING, HEADERS, RST_STREAM, frame, grpc_headers
-from members import Cluster, wait_until
+from harness.api_client import expect_equal
+from harness.bad_days import MIB, Member, exit_status, start, with_members
+from harness.cases import Skipped, expect, run
+from harness.http2_frames import END_HEADERS, GREETING, HEADERS, RST_STREAM, frame, grpc_headers
+from harness.members import Cluster, wait_until
 
 CAP_MIB = 128  # that of the witness's unit
 DATA, END_STREAM = 0, 1

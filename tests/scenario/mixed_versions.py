@@ -21,13 +21,13 @@ import subprocess
 import sys
 import time
 
-import pages
-from cases import NOT_INSTALLED, Failed
-from large_values import ValueWatcher
-from members import NAMES, START_SECONDS, Cluster, environment, etcdctl, wait_until
-from mixed_cluster import KEYS, SMALL_LOG, TRIES, MixedCluster, check_hashes, check_writes
-from releases import released_program
-from traffic import ABANDONED, Services, Writers
+from harness import pages
+from harness.cases import NOT_INSTALLED, Failed
+from harness.large_values import ValueWatcher
+from harness.members import NAMES, START_SECONDS, Cluster, environment, etcdctl, wait_until
+from harness.mixed_cluster import KEYS, SMALL_LOG, TRIES, MixedCluster, check_hashes, check_writes
+from harness.releases import released_program
+from harness.traffic import ABANDONED, Services, Writers
 
 PREVIOUS_RELEASE = "3c76560"
 RUNBOOK = pages.blocks("docs/upgrade.md")

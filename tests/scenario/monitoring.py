@@ -7,11 +7,11 @@ import re
 import sys
 import urllib.request
 
-import pages
-from cases import Failed, run
-from certificates import CertificateAuthority
-from members import STEP_SECONDS, wait_until
-from steps import http_status
+from harness import pages
+from harness.cases import Failed, run
+from harness.certificates import CertificateAuthority
+from harness.members import STEP_SECONDS, wait_until
+from harness.steps import http_status
 
 PAGE = "docs/monitoring.md"
 FILES_WITH_METRICS = [PAGE, "examples/kvstore/deploy/alerts.yml", "examples/kvstore/deploy/grafana.json"]

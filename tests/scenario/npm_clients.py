@@ -11,8 +11,8 @@ import shutil
 import subprocess
 import sys
 
-from identities import add_identity_option, judge_with_auth
-from judges import NOT_INSTALLED, arguments, judge
+from harness.identities import add_identity_option, judge_with_auth
+from harness.judges import NOT_INSTALLED, arguments, judge
 
 SOURCES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../clients/npm")
 TOGETHER = ["values", "transactions", "watcher", "lease", "lock", "election"]

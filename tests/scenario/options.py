@@ -10,9 +10,9 @@ import shutil
 import sys
 import urllib.request
 
-from cases import Failed, expect, run
-from members import etcdctl, wait_until
-from steps import must, refusal, refused, start_alone
+from harness.cases import Failed, expect, run
+from harness.members import etcdctl, wait_until
+from harness.steps import must, refusal, refused, start_alone
 
 
 def get(place, path="/version", **headers):

@@ -11,9 +11,9 @@ import threading
 import time
 import urllib.request
 
-from cases import Failed, expect, run
-from members import NAMES, etcdctl, wait_until
-from steps import REMOVED, ended, must, refusal, refused, start_alone
+from harness.cases import Failed, expect, run
+from harness.members import NAMES, etcdctl, wait_until
+from harness.steps import REMOVED, ended, must, refusal, refused, start_alone
 
 
 def members(cluster, asked=0):

@@ -8,10 +8,10 @@ import pathlib
 import shutil
 import sys
 
-from api_client import expect_equal
-from bad_days import Member, ctl, exit_status, restore, snapshot_command, start, with_members
-from cases import Skipped, expect, run
-from members import Cluster
+from harness.api_client import expect_equal
+from harness.bad_days import Member, ctl, exit_status, restore, snapshot_command, start, with_members
+from harness.cases import Skipped, expect, run
+from harness.members import Cluster
 
 BUMP = 1000000000
 

@@ -17,10 +17,10 @@ import subprocess
 import sys
 import time
 
-from cases import Failed, Skipped, expect, run
-from members import etcdctl, wait_until
-from seeds import RANDOM
-from steps import END_SECONDS, ended, http_status, refused
+from harness.cases import Failed, Skipped, expect, run
+from harness.members import etcdctl, wait_until
+from harness.seeds import RANDOM
+from harness.steps import END_SECONDS, ended, http_status, refused
 
 LEVELDB = ["--log-storage=leveldb"]
 NOT_LOCAL = "http://203.0.113.7:2379"  # an address of the documentation's net: nobody has it

@@ -13,11 +13,11 @@ import signal
 import socket
 import sys
 
-from api_client import expect_equal
-from backups import restore_member
-from cases import run
-from members import Cluster, etcdctl, wait_until
-from releases import released_program
+from harness.api_client import expect_equal
+from harness.backups import restore_member
+from harness.cases import run
+from harness.members import Cluster, etcdctl, wait_until
+from harness.releases import released_program
 
 MEMBERS = range(3)
 WITNESS = 2

@@ -13,16 +13,16 @@ import pathlib
 import shutil
 import sys
 
-import backups
-import histories
-from api_client import DENIED, NO_IDENTITY, OK, Client, expect_equal, prefix
-from backups import etcd_tool, restore_member, snapshot_command, succeeded
-from calls import Caller
-from cases import NOT_INSTALLED, Failed, Skipped, expect, run
-from histories import ALL_KEYS, COMPACTED, History, as_root, expect_same, observe, password_of, revision_of
-from members import Cluster, wait_until
-from pages import ROOT
-from steps import refused
+from harness import backups
+from harness import histories
+from harness.api_client import DENIED, NO_IDENTITY, OK, Client, expect_equal, prefix
+from harness.backups import etcd_tool, restore_member, snapshot_command, succeeded
+from harness.calls import Caller
+from harness.cases import NOT_INSTALLED, Failed, Skipped, expect, run
+from harness.histories import ALL_KEYS, COMPACTED, History, as_root, expect_same, observe, password_of, revision_of
+from harness.members import Cluster, wait_until
+from harness.pages import ROOT
+from harness.steps import refused
 
 ETCD = "etcd"
 BUMP = 1_000_000

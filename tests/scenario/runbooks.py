@@ -13,10 +13,10 @@ import ssl
 import subprocess
 import sys
 
-import pages
-from cases import Failed, Skipped, expect, run, title
-from members import STEP_SECONDS, environment, wait_until
-from steps import REMOVED, ended, must, refusal, status
+from harness import pages
+from harness.cases import Failed, Skipped, expect, run, title
+from harness.members import STEP_SECONDS, environment, wait_until
+from harness.steps import REMOVED, ended, must, refusal, status
 
 PREFIX = "runbook: "
 PAGES = ("runbooks", "tls", "auth", "backup", "witness")

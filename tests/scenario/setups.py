@@ -6,7 +6,7 @@ import random
 import subprocess
 import sys
 
-from releases import released_program
+from harness.releases import released_program
 
 SETUPS = ("auth", "tls", "witness", "restored", "upgraded", "small-disk", "compaction", "backups")
 

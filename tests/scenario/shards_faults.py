@@ -17,11 +17,11 @@ import sys
 import threading
 import time
 
-from cases import NOT_INSTALLED
-from containers import NAMESPACES
-from registers import Operation, find_violation
-from seeds import SEED
-from shards_machines import HOSTS, Machines, Unavailable, demo
+from harness.cases import NOT_INSTALLED
+from harness.containers import NAMESPACES
+from harness.registers import Operation, find_violation
+from harness.seeds import SEED
+from harness.shards_machines import HOSTS, Machines, Unavailable, demo
 
 CLIENTS = 24  # Most of them wait for a timeout during a fault.
 HOT_GROUPS = 4  # They get a quarter of the requests, so that requests overlap.

@@ -15,8 +15,8 @@ import socket
 import sqlite3
 import sys
 
-import members
-from seeds import RANDOM
+from harness import members
+from harness.seeds import RANDOM
 
 ROWS = 400
 ROW_BYTES = 50_000

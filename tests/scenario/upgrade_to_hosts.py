@@ -16,9 +16,9 @@ import sys
 import threading
 import time
 
-import members
-from cases import Failed
-from releases import released_program
+from harness import members
+from harness.cases import Failed
+from harness.releases import released_program
 
 FLAGS = ["--heartbeat-interval=20", "--election-timeout=200", "--snapshot-count=10", "--snapshot-catchup-entries=2"]
 MISSED_WRITES = 30

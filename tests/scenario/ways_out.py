@@ -10,10 +10,10 @@ import shutil
 import subprocess
 import sys
 
-from api_client import expect_equal
-from bad_days import Member, add_again, ctl, exit_status, flip_bit, members_of, restore, snapshot_command, start, with_members
-from cases import Failed, expect, run
-from members import Cluster, wait_until
+from harness.api_client import expect_equal
+from harness.bad_days import Member, add_again, ctl, exit_status, flip_bit, members_of, restore, snapshot_command, start, with_members
+from harness.cases import Failed, expect, run
+from harness.members import Cluster, wait_until
 
 DRAW = random.Random(1)
 LARGE = {b"key%d" % number: DRAW.randbytes(4096) for number in range(30)}

@@ -18,12 +18,12 @@ import subprocess
 import sys
 import time
 
-from cases import NOT_INSTALLED, Failed
-from containers import NAMESPACES
-from members import NAMES, START_SECONDS, etcdctl, wait_until
-from seeds import RANDOM
-from steps import member_status
-from witness_meters import DATA_MEMBERS, WITNESS, MeteredCluster, Usage
+from harness.cases import NOT_INSTALLED, Failed
+from harness.containers import NAMESPACES
+from harness.members import NAMES, START_SECONDS, etcdctl, wait_until
+from harness.seeds import RANDOM
+from harness.steps import member_status
+from harness.witness_meters import DATA_MEMBERS, WITNESS, MeteredCluster, Usage
 
 BOUND = 0.03
 # With a margin for what a new witness writes only once.

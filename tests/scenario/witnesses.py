@@ -17,11 +17,11 @@ import sys
 import urllib.error
 import urllib.request
 
-from cases import Failed, expect, run
-from certificates import CertificateAuthority
-from members import STEP_SECONDS, STOP_SECONDS, environment, etcdctl, wait_until
-from releases import released_program
-from steps import REMOVED, ended, must, refusal, refused, status
+from harness.cases import Failed, expect, run
+from harness.certificates import CertificateAuthority
+from harness.members import STEP_SECONDS, STOP_SECONDS, environment, etcdctl, wait_until
+from harness.releases import released_program
+from harness.steps import REMOVED, ended, must, refusal, refused, status
 
 WITNESS = 2
 IS_WITNESS = "this member is a witness, which stores no data and serves no clients"

@@ -4,7 +4,7 @@ import json
 import re
 from typing import Any
 
-from calls import Ending, Message, Outcome
+from harness.calls import Ending, Message, Outcome
 from methods import LEASE, OTHER_LEASE, TTL, Client, Row
 
 # gRPC's status codes in their order, each with the HTTP status that the gateway gives it.

@@ -7,7 +7,7 @@ import subprocess
 import sys
 import time
 
-from members import wait_until
+from harness.members import wait_until
 from testbed import FIRST_GROUP, NEWCOMER, Testbed, encoded
 
 MIB = 1 << 20

@@ -3,7 +3,7 @@ import dataclasses
 import enum
 from collections.abc import Callable
 
-from calls import Message
+from harness.calls import Message
 from testbed import NEWCOMER, Testbed, encoded
 
 KV = "etcdserverpb.KV/"

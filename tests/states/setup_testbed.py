@@ -6,9 +6,9 @@ import time
 from collections.abc import Iterable
 
 import faults
-from calls import PATIENCE_SECONDS
-from certificates import CertificateAuthority
-from members import environment, wait_until
+from harness.calls import PATIENCE_SECONDS
+from harness.certificates import CertificateAuthority
+from harness.members import environment, wait_until
 from testbed import FOUNDERS, NEWCOMER, Programs, Testbed, encoded
 
 WITNESS = NEWCOMER + 1

@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable
 
 import faults
-from members import wait_until
+from harness.members import wait_until
 from testbed import FOUNDERS, NEWCOMER, STEADY_SECONDS, Testbed, encoded
 
 BALLAST_PARTS = 4  # one for the rows that are asked together, and one for each place's turn

@@ -28,12 +28,12 @@ sys.path.insert(1, str(ROOT / "tests/scenario"))
 
 import faults
 from asking import Answers, Survey
-from calls import PATIENCE_SECONDS
+from harness.calls import PATIENCE_SECONDS
 from differences import Difference, Entry, compare, read_entries, undocumented
-from judges import NOT_INSTALLED
-from members import etcd_version
+from harness.judges import NOT_INSTALLED
+from harness.members import etcd_version
 from methods import ROWS
-from protos import declared_methods
+from harness.protos import declared_methods
 from setup_testbed import UNSUITED_STATES, SetupTestbed, without_setups
 from setups import combinations
 from states import HEALTHY, STATES, State, with_older_program

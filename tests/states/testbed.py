@@ -5,8 +5,8 @@ import dataclasses
 import time
 from collections.abc import Iterable
 
-from calls import PATIENCE_SECONDS, Caller, Message, Outcome
-from members import Cluster, wait_until
+from harness.calls import PATIENCE_SECONDS, Caller, Message, Outcome
+from harness.members import Cluster, wait_until
 
 FOUNDERS = (0, 1, 2)
 NEWCOMER = 3  # the member that is added later, usually as a learner

@@ -15,10 +15,10 @@ import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "scenario"))
 # pylint: disable=wrong-import-position
-from cases import Failed  # noqa: E402
-from members import NAMES, Cluster  # noqa: E402
-from mixed_cluster import KEYS, MixedCluster, check_hashes, check_writes  # noqa: E402
-from traffic import Writers  # noqa: E402
+from harness.cases import Failed  # noqa: E402
+from harness.members import NAMES, Cluster  # noqa: E402
+from harness.mixed_cluster import KEYS, MixedCluster, check_hashes, check_writes  # noqa: E402
+from harness.traffic import Writers  # noqa: E402
 
 MEMBERS = range(len(NAMES))
 

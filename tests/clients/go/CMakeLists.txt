@@ -42,6 +42,6 @@ function(go_program name directory)
 endfunction()
 
 go_program(go-clients ${CMAKE_CURRENT_SOURCE_DIR})
-go_program(go-calls ${CMAKE_CURRENT_SOURCE_DIR}/calls)  # the client of tests/scenario/calls.py
+go_program(go-calls ${CMAKE_CURRENT_SOURCE_DIR}/calls)  # the client of tests/scenario/harness/calls.py
 add_dependencies(go-calls go-clients)  # else both would compile etcd's client at the same time
 add_dependencies(go-programs go-calls)

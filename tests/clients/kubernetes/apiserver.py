@@ -10,7 +10,7 @@ import subprocess
 from collections.abc import Iterator
 from typing import Any
 
-from members import wait_until
+from harness.members import wait_until
 
 Object = dict[str, Any]
 

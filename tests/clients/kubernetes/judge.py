@@ -20,8 +20,8 @@ from collections.abc import Iterator
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[2] / "scenario"))
 
 from apiserver import ApiServer, Refused
-from judges import NOT_INSTALLED, carry_out
-from members import Cluster, etcdctl, wait_until
+from harness.judges import NOT_INSTALLED, carry_out
+from harness.members import Cluster, etcdctl, wait_until
 from workload import Workload
 
 SHOWN_FAULTS = 5

@@ -16,11 +16,11 @@ from collections.abc import Iterator
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[2] / "scenario"))
 
-import backups
+from harness import backups
 from apiserver import ApiServer, Object, Refused
-from cases import NOT_INSTALLED, Failed
-from members import Cluster
-from steps import must
+from harness.cases import NOT_INSTALLED, Failed
+from harness.members import Cluster
+from harness.steps import must
 
 NAMESPACE = "/api/v1/namespaces/moved"
 CONFIG_MAPS = f"{NAMESPACE}/configmaps"

@@ -5,7 +5,7 @@ import threading
 from typing import NamedTuple
 
 from apiserver import ApiServer, Object, Refused
-from members import wait_until
+from harness.members import wait_until
 
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
 EVENTS = "/api/v1/namespaces/default/events"

@@ -12,8 +12,8 @@ import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parents[1] / "scenario"))
-import pages  # noqa: E402  pylint: disable=wrong-import-position
-from cases import NOT_INSTALLED  # noqa: E402  pylint: disable=wrong-import-position
+from harness import pages  # noqa: E402  pylint: disable=wrong-import-position
+from harness.cases import NOT_INSTALLED  # noqa: E402  pylint: disable=wrong-import-position
 
 RULES = pages.ROOT / "examples/kvstore/deploy/alerts.yml"
 TESTS = HERE / "alerts_test.yml"

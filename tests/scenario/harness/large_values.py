@@ -3,9 +3,9 @@ import base64
 import json
 import random
 
-from cases import Failed
-from members import NAMES
-from traffic import Watcher, encoded
+from harness.cases import Failed
+from harness.members import NAMES
+from harness.traffic import Watcher, encoded
 
 PREFIX = "large/"
 ALL_KEYS = [f"{PREFIX}{number:02}" for number in range(40)]

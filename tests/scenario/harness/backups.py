@@ -2,9 +2,9 @@
 import shutil
 import subprocess
 
-from cases import Failed
-from members import NAMES, STEP_SECONDS, Cluster, environment
-from steps import must
+from harness.cases import Failed
+from harness.members import NAMES, STEP_SECONDS, Cluster, environment
+from harness.steps import must
 
 
 def etcd_tool() -> str:

@@ -7,7 +7,7 @@ import subprocess
 import threading
 from typing import Callable
 
-from members import NAMES, Cluster, environment, etcdctl
+from harness.members import NAMES, Cluster, environment, etcdctl
 
 WRITERS = 3
 WRITTEN = "written/"

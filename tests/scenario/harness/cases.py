@@ -6,7 +6,7 @@ import queue
 import shutil
 import time
 
-from members import Cluster
+from harness.members import Cluster
 
 NOT_INSTALLED = 77
 

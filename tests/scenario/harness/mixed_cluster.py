@@ -5,11 +5,11 @@ import json
 import signal
 import time
 
-from cases import Failed
-from large_values import LargeValues
-from members import NAMES, START_SECONDS, STOP_SECONDS, etcdctl, wait_until
-from steps import hashes, member_status
-from traffic import encoded
+from harness.cases import Failed
+from harness.large_values import LargeValues
+from harness.members import NAMES, START_SECONDS, STOP_SECONDS, etcdctl, wait_until
+from harness.steps import hashes, member_status
+from harness.traffic import encoded
 
 KEYS = 3000  # of each prefix
 PUTS_PER_WRITE = 120

@@ -11,9 +11,9 @@ import struct
 import urllib.request
 from typing import NamedTuple
 
-from cases import Failed
-from containers import must
-from members import NAMES, STEP_SECONDS, Cluster
+from harness.cases import Failed
+from harness.containers import must
+from harness.members import NAMES, STEP_SECONDS, Cluster
 
 WITNESS = 2
 DATA_MEMBERS = (0, 1)

@@ -1,7 +1,7 @@
 """The gRPC methods that kvstore's proto files declare."""
 import re
 
-from pages import ROOT
+from harness.pages import ROOT
 
 
 def declared_methods() -> list[str]:

@@ -5,8 +5,8 @@ import subprocess
 import urllib.error
 import urllib.request
 
-from cases import Failed, expect
-from members import NAMES, etcdctl
+from harness.cases import Failed, expect
+from harness.members import NAMES, etcdctl
 
 END_SECONDS = 30
 REMOVED = 3  # the exit status of a member that was removed from its cluster

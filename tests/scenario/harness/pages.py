@@ -6,7 +6,7 @@ import os
 import pathlib
 import re
 
-ROOT = pathlib.Path(os.path.abspath(__file__)).parents[2]
+ROOT = pathlib.Path(os.path.abspath(__file__)).parents[3]
 BLOCK = re.compile(r"^<!-- test: (.+?) -->\n+```\w*\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 PROMPT = re.compile(r"^(\w+)# (.+)$")
 

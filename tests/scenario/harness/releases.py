@@ -3,7 +3,7 @@ import os
 import subprocess
 import sys
 
-from pages import ROOT
+from harness.pages import ROOT
 
 
 def released_program(older: str, name: str = "kvstore") -> str:

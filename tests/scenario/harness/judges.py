@@ -11,7 +11,7 @@ import subprocess
 import threading
 import time
 
-from members import Cluster, environment, wait_until
+from harness.members import Cluster, environment, wait_until
 
 NOT_INSTALLED = 77
 JUDGE_SECONDS = 100

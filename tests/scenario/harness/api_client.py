@@ -4,9 +4,9 @@ import re
 import time
 from typing import NamedTuple
 
-from calls import Caller, Message, Outcome
-from cases import Failed
-from protos import declared_methods
+from harness.calls import Caller, Message, Outcome
+from harness.cases import Failed
+from harness.protos import declared_methods
 
 PATIENCE_SECONDS = 30
 PROTOCOLS = ("gRPC", "JSON")

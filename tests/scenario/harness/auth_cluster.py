@@ -4,11 +4,11 @@ import functools
 import os
 from collections.abc import Callable, Iterable
 
-from api_client import OK, PROTOCOLS, Client
-from calls import Caller, Message
-from cases import NOT_INSTALLED, run
-from certificates import CertificateAuthority
-from members import Cluster, wait_until
+from harness.api_client import OK, PROTOCOLS, Client
+from harness.calls import Caller, Message
+from harness.cases import NOT_INSTALLED, run
+from harness.certificates import CertificateAuthority
+from harness.members import Cluster, wait_until
 
 # Cases count log entries, and the long election timeout keeps a busy machine from adding some.
 FLAGS = ["--bcrypt-cost=4", "--election-timeout=3000"]

@@ -2,9 +2,9 @@
 import itertools
 import random
 
-from api_client import OK, OUT_OF_RANGE, Client, error, prefix, verdict_of
-from calls import Message
-from cases import Failed
+from harness.api_client import OK, OUT_OF_RANGE, Client, error, prefix, verdict_of
+from harness.calls import Message
+from harness.cases import Failed
 
 ALL_KEYS = {"key": b"\0", "range_end": b"\0"}
 COMPACTED = error(OUT_OF_RANGE, "mvcc: required revision has been compacted")

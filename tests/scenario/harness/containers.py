@@ -7,8 +7,8 @@ import subprocess
 import sys
 import time
 
-from cases import Failed
-from members import wait_until
+from harness.cases import Failed
+from harness.members import wait_until
 
 ADDRESSES = {"etcd0": "172.31.43.166", "etcd1": "172.31.43.114", "etcd2": "172.31.34.237"}
 BOOT_SECONDS = 60

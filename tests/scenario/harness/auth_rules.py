@@ -2,9 +2,9 @@
 import dataclasses
 import enum
 
-from api_client import FAILED_PRECONDITION, OK, prefix
-from auth_cluster import AuthCluster, password_of, permission
-from calls import Message
+from harness.api_client import FAILED_PRECONDITION, OK, prefix
+from harness.auth_cluster import AuthCluster, password_of, permission
+from harness.calls import Message
 
 LEASE, SPARE_LEASE = 7, 8  # keys are attached to both
 

@@ -8,11 +8,11 @@ import os
 import shutil
 import subprocess
 
-from cases import Failed
-from certificates import CertificateAuthority
-from judges import NOT_INSTALLED, carry_out, holds
-from members import Cluster, etcdctl
-from steps import must
+from harness.cases import Failed
+from harness.certificates import CertificateAuthority
+from harness.judges import NOT_INSTALLED, carry_out, holds
+from harness.members import Cluster, etcdctl
+from harness.steps import must
 
 IDENTITIES = ["simple", "jwt", "certificate"]
 USER = "app"

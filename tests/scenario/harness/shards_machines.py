@@ -8,8 +8,8 @@ import struct
 import subprocess
 import sys
 
-import members
-import pages
+from harness import members
+from harness import pages
 
 sys.path.append(str(pages.ROOT / "examples/shards"))
 import demo

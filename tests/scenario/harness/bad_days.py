@@ -12,9 +12,9 @@ import subprocess
 import sys
 from collections.abc import Callable, Iterator
 
-from calls import Message
-from cases import Failed, Skipped
-from members import START_SECONDS, Cluster, etcdctl, wait_until
+from harness.calls import Message
+from harness.cases import Failed, Skipped
+from harness.members import START_SECONDS, Cluster, etcdctl, wait_until
 
 MIB = 1 << 20
 EVERYTHING = {"key": b"\0", "range_end": b"\0"}
