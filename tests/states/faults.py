@@ -4,16 +4,15 @@ import pathlib
 import shutil
 import signal
 import subprocess
-import sys
 import time
 
 from harness.members import wait_until
+from harness.namespaces import NAMESPACES, run_again_inside
 from testbed import FIRST_GROUP, NEWCOMER, Testbed, encoded
 
 MIB = 1 << 20
 SMALL_DISK_MIB = 256
 LEFT_FREE_MIB = 6  # less than kvstore's log leaves free
-NAMESPACES = ["unshare", "--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child=KILL"]
 INSIDE = "RAFTKIT_STATES_IN_NAMESPACES"
 
 
@@ -22,8 +21,8 @@ def enter_namespaces() -> None:
     end with it."""
     if INSIDE in os.environ:
         subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    elif os.geteuid() == 0 and subprocess.run([*NAMESPACES, "true"], capture_output=True, check=False).returncode == 0:
-        os.execvpe(NAMESPACES[0], [*NAMESPACES, sys.executable, *sys.argv], {**os.environ, INSIDE: "1"})
+    elif os.geteuid() == 0:
+        run_again_inside(NAMESPACES, INSIDE)
 
 
 def why_unavailable(tool: str) -> str | None:

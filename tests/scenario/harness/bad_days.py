@@ -9,13 +9,13 @@ import pathlib
 import re
 import shutil
 import subprocess
-import sys
 from collections.abc import Callable, Iterator
 
 from harness.calls import Message
 from harness.cases import Failed, Skipped
 from harness.members import START_SECONDS, Cluster, etcdctl, wait_until
 
+from harness.namespaces import MOUNT_NAMESPACE, run_again_inside
 MIB = 1 << 20
 EVERYTHING = {"key": b"\0", "range_end": b"\0"}
 PRIVATE_MOUNTS = "RAFTKIT_PRIVATE_MOUNTS"
@@ -24,8 +24,7 @@ Case = Callable[[Cluster], None]
 
 def enter_mount_namespace() -> None:
     """If it can, runs this program again so that its mounts end with it."""
-    if PRIVATE_MOUNTS not in os.environ and subprocess.run(["unshare", "--mount", "true"], capture_output=True, check=False).returncode == 0:
-        os.execvpe("unshare", ["unshare", "--mount", sys.executable, *sys.argv], {**os.environ, PRIVATE_MOUNTS: "1"})
+    run_again_inside(MOUNT_NAMESPACE, PRIVATE_MOUNTS)
 
 
 def with_members(*counts: int) -> Callable[..., list[Case]]:

@@ -10,11 +10,11 @@ import time
 from harness.cases import Failed
 from harness.members import wait_until
 
+from harness.namespaces import NAMESPACES
 ADDRESSES = {"etcd0": "172.31.43.166", "etcd1": "172.31.43.114", "etcd2": "172.31.34.237"}
 BOOT_SECONDS = 60
 STEP_SECONDS = 60
 REBOOTS = 133  # the status of systemd-nspawn when its container wants to be started again
-NAMESPACES = ["unshare", "--mount", "--net", "--pid", "--fork", "--mount-proc", "--kill-child=KILL"]
 
 
 def must(*command):
