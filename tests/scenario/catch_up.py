@@ -19,8 +19,8 @@ import subprocess
 import sys
 import threading
 import time
-import urllib.request
 
+from harness.http_calls import text_of
 from harness.members import NAMES, START_SECONDS, Cluster, etcdctl, wait_until
 from harness.seeds import RANDOM
 from harness.steps import member_status
@@ -135,9 +135,8 @@ def write(cluster, member, keys):
     deadline = time.monotonic() + START_SECONDS
     while True:
         try:
-            with urllib.request.urlopen(cluster.client_url(member) + "/v3/kv/txn", json.dumps({"success": puts}).encode(),
-                                        timeout=START_SECONDS):
-                return
+            text_of(cluster.client_url(member) + "/v3/kv/txn", json.dumps({"success": puts}).encode())
+            return
         except OSError as error:
             if time.monotonic() > deadline:
                 raise Failed(f"cannot write: {error}") from error

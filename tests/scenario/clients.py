@@ -11,11 +11,10 @@ import signal
 import socket
 import subprocess
 import sys
-import urllib.error
-import urllib.request
 
 from harness.cases import Failed, Skipped, expect, run
 from harness.http2_frames import GREETING, request_everything
+from harness.http_calls import fetch
 from harness.members import environment, etcdctl, wait_until
 from harness.seeds import RANDOM
 from harness.steps import start_alone
@@ -141,13 +140,7 @@ def process_1_of_a_container(cluster):
 
 def page(cluster, member, path):
     """Its status and text; 0 if there is no answer."""
-    try:
-        with urllib.request.urlopen(cluster.client_url(member) + path, timeout=STOP_SECONDS) as answer:
-            return answer.status, answer.read().decode()
-    except urllib.error.HTTPError as refusal:
-        return refusal.code, refusal.read().decode()
-    except OSError:
-        return 0, ""
+    return fetch(cluster.client_url(member) + path)
 
 
 def write_under_way_at_a_stop(cluster):

@@ -13,12 +13,12 @@ import tempfile
 import threading
 import time
 import urllib.error
-import urllib.request
 import warnings
 
 from harness import certificates
 from harness import members
 from harness.cases import Failed, expect, run
+from harness.http_calls import text_of
 from harness.members import wait_until
 from harness.steps import must, refused, start_alone, status
 
@@ -46,8 +46,7 @@ def context(name=None, trusted="ca.pem"):
 
 
 def get(url, own=None):
-    with urllib.request.urlopen(url, timeout=TIMEOUT, context=own or context("client")) as answer:
-        return answer.read().decode()
+    return text_of(url, tls=own or context("client"))
 
 
 def place_of(url):

@@ -5,11 +5,11 @@ Exit status: 0 all cases pass, 1 one fails, 77 etcdctl is not installed.
 """
 import re
 import sys
-import urllib.request
 
 from harness import pages
 from harness.cases import Failed, run
 from harness.certificates import CertificateAuthority
+from harness.http_calls import text_of
 from harness.members import STEP_SECONDS, wait_until
 from harness.steps import http_status
 
@@ -25,8 +25,7 @@ def text_of(path):
 
 def metrics_of(cluster, member):
     """The names of all series, and of the histograms that they belong to."""
-    with urllib.request.urlopen(f"{cluster.client_url(member)}/metrics", timeout=STEP_SECONDS) as response:
-        series = set(re.findall(r"^\w+", response.read().decode(), re.MULTILINE))
+    series = set(re.findall(r"^\w+", text_of(f"{cluster.client_url(member)}/metrics"), re.MULTILINE))
     return series | {name.removesuffix("_bucket") for name in series}
 
 

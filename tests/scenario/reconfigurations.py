@@ -9,9 +9,9 @@ import shutil
 import sys
 import threading
 import time
-import urllib.request
 
 from harness.cases import Failed, expect, run
+from harness.http_calls import text_of
 from harness.members import NAMES, etcdctl, wait_until
 from harness.steps import REMOVED, ended, must, refusal, refused, start_alone
 
@@ -162,8 +162,7 @@ def member_that_nobody_expects(cluster):
 
 
 def metrics(cluster, member):
-    with urllib.request.urlopen(f"{cluster.client_url(member)}/metrics", timeout=10) as page:
-        return page.read().decode()
+    return text_of(f"{cluster.client_url(member)}/metrics")
 
 
 def removed_member_that_is_started_again(cluster):

@@ -14,11 +14,10 @@ import socket
 import ssl
 import subprocess
 import sys
-import urllib.error
-import urllib.request
 
 from harness.cases import Failed, expect, run
 from harness.certificates import CertificateAuthority
+from harness.http_calls import fetch
 from harness.members import STEP_SECONDS, STOP_SECONDS, environment, etcdctl, wait_until
 from harness.releases import released_program
 from harness.steps import REMOVED, ended, must, refusal, refused, status
@@ -33,17 +32,6 @@ OLDER = None  # the path of kvstore 0.2.0
 def same(found, wanted):
     if found != wanted:
         raise Failed(f"found {found!r}, not {wanted!r}")
-
-
-def fetch(url, body=None, tls=None):
-    """Returns the status and the text of the response. The status is 0 if nothing listens."""
-    try:
-        with urllib.request.urlopen(url, data=body, timeout=STEP_SECONDS, context=tls) as response:
-            return response.status, response.read().decode()
-    except urllib.error.HTTPError as error:
-        return error.code, error.read().decode()
-    except urllib.error.URLError as error:
-        return 0, str(error)
 
 
 def await_same(what, find, wanted):

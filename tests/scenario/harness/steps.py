@@ -2,10 +2,9 @@
 import json
 import os
 import subprocess
-import urllib.error
-import urllib.request
 
 from harness.cases import Failed, expect
+from harness.http_calls import fetch
 from harness.members import NAMES, etcdctl
 
 END_SECONDS = 30
@@ -70,8 +69,4 @@ def hashes(cluster):
 
 def http_status(place):
     """Of GET http://PLACE."""
-    try:
-        with urllib.request.urlopen(f"http://{place}", timeout=END_SECONDS) as answer:
-            return answer.status
-    except urllib.error.HTTPError as error:
-        return error.code
+    return fetch(f"http://{place}")[0]

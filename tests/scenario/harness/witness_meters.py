@@ -8,11 +8,11 @@ import pathlib
 import re
 import socket
 import struct
-import urllib.request
 from typing import NamedTuple
 
 from harness.cases import Failed
 from harness.containers import must
+from harness.http_calls import text_of
 from harness.members import NAMES, STEP_SECONDS, Cluster
 
 WITNESS = 2
@@ -102,8 +102,7 @@ class MeteredCluster(Cluster):
     def metric(self, member: int, name: str) -> float | None:
         """Returns None if the member does not answer."""
         try:
-            with urllib.request.urlopen(f"{self.client_url(member)}/metrics", timeout=STEP_SECONDS) as answer:
-                page = answer.read().decode()
+            page = text_of(f"{self.client_url(member)}/metrics")
         except OSError:
             return None
         found = re.search(rf"^{name} (\S+)$", page, re.MULTILINE)
