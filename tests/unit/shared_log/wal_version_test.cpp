@@ -91,6 +91,20 @@ TEST_CASE("The first replica begins a segment of version 2, and older data stays
   CHECK(log.shared().catalog().stored.back() == ReplicaId{GroupId{1}, NodeId{1}});
 }
 
+TEST_CASE("A log does not open without the header of its first segment of version 2",
+          "[storage][wal][damage]") {
+  SharedWal log;
+  REQUIRE(log.fill(0, 1, 3));
+  const std::string path = log.segments().back();
+  const std::string old_header = log.memory().content(path).substr(0, wal::kHeaderBytes);
+  REQUIRE(log.shared().begin(new_replicas(1)));
+  log.close();
+
+  log.memory().set_content(path, old_header + log.memory().content(path).substr(wal::kHeaderBytes));
+
+  CHECK(log.try_open().error() == Errc::corrupt_data);
+}
+
 TEST_CASE("A log of version 1 erases a group although no segment of version 2 fits on the disk",
           "[storage][wal]") {
   SharedWal log;
