@@ -74,6 +74,7 @@ enum class SimFault : std::uint8_t {
   crawling_disk,    ///< writes take over an election timeout; with even `b`, the leader's
   block_group,      ///< all state machines of a group (even `b`), or one, do not return
   join_while_away,  ///< a member comes back to a leader that it has never heard of
+  stale_log,  ///< a leader that is cut off appends many entries, and returns as its successor dies
   // These need SimulationOptions::groups.
   upgrade,       ///< a single Node restarts as a host
   end_group,     ///< a replica is destroyed; with odd `b`, the notices of that are lost
@@ -89,7 +90,7 @@ enum class SimFault : std::uint8_t {
   change_alone,    ///< a data site is lost, and the other one changes the members
   bad_request,     ///< a change that the rules of witnesses forbid, or a write to a witness
 };
-inline constexpr std::size_t kSimFaults = 58;
+inline constexpr std::size_t kSimFaults = 59;
 
 [[nodiscard]] std::string_view to_string(SimFault fault);
 

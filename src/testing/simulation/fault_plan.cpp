@@ -60,6 +60,7 @@ constexpr std::array<FaultKind, kSimFaults> kFaultKinds = {{
     {"crawling_disk", Part::disk, true, true},
     {"block_group", Part::members, true, true},
     {"join_while_away", Part::members, true, false},
+    {"stale_log", Part::members, true, false},
     {"upgrade", Part::replica, true, false},
     {"end_group", Part::replica, true, false},
     {"stop_group", Part::replica, true, false},

@@ -79,6 +79,7 @@ class SimFaults {
   bool strike_sites(const Target& target);
   bool transfer(const Target& target, SimReplica* by);
   bool join_while_away(const Target& target, SimReplica& leader);
+  bool grow_stale_log(const Target& target, SimReplica& leader);
   bool make_bad_request(const Target& target);
   void lose_site(Site site, std::uint32_t manner, SimTime lasts);
 

@@ -21,6 +21,7 @@ bool SimFaults::strike_members(const Target& target) {
   }
   if (by == nullptr) return false;
   if (target.fault == SimFault::join_while_away) return join_while_away(target, *by);
+  if (target.fault == SimFault::stale_log) return grow_stale_log(target, *by);
   if (target.fault == SimFault::transfer) return transfer(target, by);
 
   // Whoever is asked passes it on.
@@ -61,6 +62,24 @@ bool SimFaults::join_while_away(const Target& target, SimReplica& leader) {
                         : away->end();
   after(lasts - seconds(1), [&leader, id = newcomer->id()] {
     if (leader.leads()) leader.transfer_leadership(id);
+  });
+  return true;
+}
+
+/// The next election then has a candidate whose log is the longest, but not the newest.
+bool SimFaults::grow_stale_log(const Target& target, SimReplica& leader) {
+  constexpr int entries = 60;
+  constexpr SimTime lasts = milliseconds(2'500);
+  const SimHost* host = &leader.host();
+  if (!cut(lasts,
+           [host](const SimHost& from, const SimHost& to) { return &from == host || &to == host; }))
+    return false;
+  for (int count = 0; count < entries; ++count)
+    leader.propose(world_.spare_command(leader), [](error_code, const ProposeResult&) {});
+  after(lasts, [this, target] {
+    const SimReplica* successor = target.in.leader();
+    if (successor != nullptr && !world_.is_healed)
+      go_down(successor->host(), Farewell::silent, target.lasts);
   });
   return true;
 }

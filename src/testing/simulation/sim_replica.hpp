@@ -150,6 +150,8 @@ class SimReplica final : public runtime::GroupTracer {
   bool is_ending_ = false;
   bool spoils_batch_ = false;
   bool has_spoiled_batch_ = false;
+  bool awaits_first_restore_ = false;
+  bool has_replaced_entries_ = false;       // since it learned who the leader is
   std::uint32_t ticks_without_leader_ = 0;  // asleep under a leader that is none
   std::uint32_t ticks_of_silence_ = 0;      // following a leader whose host sends nothing
 };

@@ -27,6 +27,7 @@ void SimReplica::on_recovered(runtime::Group& group, const driver::Recovered& re
   note("start", recovered.initial.applied.value, id_.value);
   runtime_ = group.shared_from_this();
   ticks_without_leader_ = ticks_of_silence_ = 0;
+  awaits_first_restore_ = recovered.restore.has_value();
 }
 
 void SimReplica::on_write(PersistBatch& batch) {
@@ -56,6 +57,7 @@ void SimReplica::on_restored(const SnapshotMeta& snapshot) {
   world_.marks.hit_if(checks().durable_log(id_).base().index > snapshot.last.index,
                       "snapshot: followed by a newer one before it was restored");
   if (files_) files_->made_durable();
+  awaits_first_restore_ = false;
   checks().restored(id_, snapshot);
   check_state(snapshot.last.index);
   note("restored", snapshot.last.index.value);
@@ -80,8 +82,15 @@ void SimReplica::on_event(const Event& event) {
   world_.marks.hit_if(
       std::holds_alternative<event::TransferStarted>(event) && driver().is_log_full(),
       "disk: full leader hands over");
+  // After one replacement the log is a prefix of the leader's, which never changes its own.
+  require(!std::holds_alternative<event::SuffixReplaced>(event) ||
+              !std::exchange(has_replaced_entries_, true),
+          "truncation: ",
+          id_,
+          " replaces entries that it got from its present leader");
   const auto* change = std::get_if<event::RoleChanged>(&event);
   if (change == nullptr) return;
+  has_replaced_entries_ = false;
 
   world_.last_group = group_->id;
   group_->history.has_role(host_.id(), change->role, change->term);
@@ -109,6 +118,10 @@ void SimReplica::on_status_changed() {
 
 void SimReplica::on_flushed() {
   group_->marks.looked(id_, driver());
+  require(!awaits_first_restore_ || driver().applied_index() == Index{0},
+          "reads: ",
+          id_,
+          " counts a snapshot as applied that it has yet to restore");
   if (driver().soft_state().role != Role::leader) return;
   require(!host_.is_impostor(), "identity: ", id_, " leads with a new data directory");
   checks().leads(id_, driver().term());

@@ -20,6 +20,20 @@ void between_members(Envelope& envelope, const Check& check) {
   envelope.to = to;
 }
 
+void check_batch(const Envelope& envelope, std::size_t max_append_bytes) {
+  const auto* request = std::get_if<ProposeRequest>(&envelope.message);
+  if (request == nullptr || request->proposals.size() == 1) return;
+  std::size_t bytes = 0;
+  for (const Proposal& proposal : request->proposals)
+    bytes += proposal.payload.size();
+  require(bytes <= max_append_bytes,
+          "limit accounting: ",
+          envelope.from,
+          " forwards ",
+          bytes,
+          " bytes in one batch");
+}
+
 }  // namespace
 
 // --- sending
@@ -38,6 +52,7 @@ void SimTraffic::sends(Envelope& envelope) {
             envelope.from,
             " votes or sends another message");
     group.checks.sent(envelope.from, envelope);
+    check_batch(envelope, world_.settings.node.max_append_bytes);
     const SimReplica* replica = host_.find(group.id);
     if (replica == nullptr) return;
     group.marks.sent(envelope, replica->driver());
