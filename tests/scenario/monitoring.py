@@ -10,7 +10,7 @@ from harness import pages
 from harness.cases import Failed, run
 from harness.certificates import CertificateAuthority
 from harness.http_calls import text_of
-from harness.members import STEP_SECONDS, wait_until
+from harness.members import wait_until
 from harness.steps import http_status
 
 PAGE = "docs/monitoring.md"
