@@ -61,7 +61,7 @@ using SourceFactory = std::function<Result<std::unique_ptr<SnapshotSource>>()>;
 /// Returns a seed that passes the content of a source to StateMachine::restore(). Its digest is the
 /// SHA-256 of the content, so every initial member needs the same bytes. The log continues after
 /// the source's `meta().last`. If that is left empty, it continues after the default of Seed::last.
-/// The source's membership is not used.
+/// Of the source's membership, only the level is used.
 [[nodiscard]] SeedFactory seed_from_source(SourceFactory open);
 
 /// The same for a backup file, which is verified before the state machine sees any of it. The file

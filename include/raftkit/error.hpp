@@ -32,6 +32,8 @@ enum class Errc {
   /// The member is a witness, which has no state and never leads: use a data member. As the failure
   /// of a node: it was started as a data member, but the group knows it as a witness.
   is_witness = 15,
+  /// The command is newer than the group's level allows (CommandVersions); nothing was done.
+  level_too_low = 16,
 
   // Why a node cannot start or go on.
   storage_failed = 20,  ///< a write or sync failed: what is durable is unknown, the node is done

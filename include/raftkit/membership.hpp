@@ -17,6 +17,10 @@ namespace raftkit {
 /// The attribute in which a member publishes where clients reach it: URLs with commas between them.
 inline constexpr std::string_view kClientUrlsAttribute = "client_urls";
 
+/// The attribute in which raftkit publishes the highest Membership::level that a member allows. It
+/// is absent for 0.
+inline constexpr std::string_view kMaxLevelAttribute = "raftkit_max_level";
+
 /// What the cluster knows about one member. Name, store and attributes are empty until the member
 /// has published itself through the log, which it does at each start.
 struct Member {
@@ -54,6 +58,10 @@ struct Membership {
   /// groups from before 0.4.0, and with launch(), whose cluster ID serves that purpose.
   std::vector<NodeId> founders = {};
   std::uint64_t founding_digest = 0;
+  /// The newest version of the application's commands that the group may use; see CommandVersions.
+  /// It rises at the entry after which all data members, learners included, allow a higher one. It
+  /// never falls.
+  std::uint32_t level = 0;
 
   [[nodiscard]] bool is_joint() const { return !voters_outgoing.empty(); }
   /// In either half.
@@ -73,7 +81,8 @@ struct Membership {
   friend bool operator==(const Membership& left, const Membership& right) {
     return left.voters == right.voters && left.voters_outgoing == right.voters_outgoing &&
            left.learners == right.learners && left.learners_next == right.learners_next &&
-           left.auto_leave == right.auto_leave && left.members == right.members;
+           left.auto_leave == right.auto_leave && left.members == right.members &&
+           left.level == right.level;
   }
 };
 

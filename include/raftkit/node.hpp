@@ -143,6 +143,10 @@ struct NodeOptions {
   /// it has the disk space.
   std::uint64_t max_retained_bytes = std::uint64_t{128} << 20;
 
+  /// This member keeps Membership::level from rising above this, so that the program can still be
+  /// rolled back to the release of that version. It does not lower a level that is higher already.
+  std::optional<std::uint32_t> held_level = {};
+
   /// Errors: invalid_option, naming the field, the value and the bound.
   [[nodiscard]] Result<void> validate() const;
 };
@@ -243,7 +247,7 @@ class Node {
   /// Replicates `command`; completes with void(error_code, ProposeResult) when this node has
   /// applied it. While no leader is known it waits. On a follower it travels to the leader and the
   /// answer comes from this node's own state machine. Errors: proposal_dropped, no_leader,
-  /// overloaded, command_too_large, invalid_argument (empty), stopped, out_of_space
+  /// overloaded, command_too_large, invalid_argument (empty), level_too_low, stopped, out_of_space
   /// (NodeStatus::log_full): it was not appended and never will be, safe to retry · commit_unknown:
   /// it may yet commit. Limits: 1 byte to NodeOptions::max_command_bytes.
   template <class CompletionToken>
@@ -362,6 +366,10 @@ class Node {
   /// does when its disk is full. A leader keeps what connected followers lack, unless they have
   /// made no progress since a call at least three election timeouts ago. Threads: any.
   void shrink_log();
+
+  /// Replaces NodeOptions::held_level until the node stops. It takes effect when the member has
+  /// published it, as kMaxLevelAttribute. Threads: any.
+  void hold_level(std::optional<std::uint32_t> level);
 
   /// Hands leadership to `target`, or to the voter whose log is furthest; completes with
   /// void(error_code) when the new leader is known here. Errors: not_leader · peer_not_found (no

@@ -37,6 +37,7 @@ enum class Idempotent : std::uint8_t { no, yes };
     case Errc::is_witness:
       return true;
     case Errc::command_too_large:
+    case Errc::level_too_low:
     case Errc::peer_not_found:
     case Errc::invalid_argument:
     case Errc::not_supported:

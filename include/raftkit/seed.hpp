@@ -35,6 +35,7 @@ struct Seed {
   /// The new cluster's log continues after this entry. The index must be at least 2.
   EntryId last = {Term{1}, Index{2}};
   std::optional<Founding> founding = {};
+  std::uint32_t level = 0;  ///< the Membership::level at which the data were written
 };
 
 /// Called only at the first start of an initial member.

@@ -110,6 +110,10 @@ struct StampedSessionRequest {
 /// Errors: malformed · not_supported: written by a later release. Threads: any.
 [[nodiscard]] Result<StampedSessionRequest> decode_session_request(const Bytes& payload);
 
+/// Returns `versions` with a function `of` that looks inside session requests. A state machine with
+/// StoredSessions returns this from command_versions(). SessionStateMachine does so by itself.
+[[nodiscard]] CommandVersions in_sessions(CommandVersions versions);
+
 /// Part of the log's meaning: never reuse a value.
 enum class SessionStatus : std::uint8_t {
   applied = 1,  ///< by this entry or, in a session, by an earlier one
@@ -207,6 +211,9 @@ class SessionStateMachine final : public StateMachine {
   /// short, fails a checksum, contradicts itself, or belongs to another snapshot · not_supported:
   /// written by a later release.
   [[nodiscard]] Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& meta) override;
+  [[nodiscard]] CommandVersions command_versions() const override {
+    return in_sessions(machine_->command_versions());
+  }
 
   [[nodiscard]] StateMachine& machine() { return *machine_; }
   [[nodiscard]] const StateMachine& machine() const { return *machine_; }

@@ -22,6 +22,21 @@ struct Command {
   /// Milliseconds, the same on all members, and never less than in an earlier command: for
   /// time-outs and leases. Only with sessions (ClusterClock says what it means); otherwise 0.
   std::uint64_t cluster_time = 0;
+  /// The group's Membership::level at this entry. apply() must do what the program of that version
+  /// does, because other members may run it.
+  std::uint32_t level = 0;
+};
+
+/// The versions of the commands that a state machine can apply. A release that adds a command, or
+/// changes what one does, takes the next version.
+struct CommandVersions {
+  /// The state machine can apply this version and all earlier ones.
+  std::uint32_t newest = 0;
+  /// Returns the version that introduced a command, or more than `newest` for an unknown command.
+  /// The node refuses a proposal above the group's level. If the function throws, it refuses the
+  /// proposal with invalid_argument. Proposers call it on their own threads, so it must not refer
+  /// to the state machine. Empty: all commands have version 0.
+  std::function<std::uint32_t(const Bytes& command)> of = {};
 };
 
 /// Where the state lives.
@@ -91,6 +106,10 @@ class StateMachine {
   /// (file_snapshot.hpp). launch() then stores a received snapshot once instead of twice. It is
   /// called like kind().
   [[nodiscard]] virtual bool has_file_snapshots() const { return false; }
+
+  /// It is called like kind(). The node stops with not_supported if the group's level is above
+  /// CommandVersions::newest.
+  [[nodiscard]] virtual CommandVersions command_versions() const { return {}; }
 };
 
 /// Returns the empty state machine that every witness runs. Pass it wherever a witness has to name

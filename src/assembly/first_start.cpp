@@ -10,6 +10,7 @@
 #include "assembly/listen_probe.hpp"
 #include "assembly/seeding.hpp"
 #include "assembly/witness.hpp"
+#include "base/level.hpp"
 #include "base/no_throw.hpp"
 #include "base/text/text.hpp"
 #include "driver/recovery.hpp"
@@ -179,6 +180,7 @@ Result<FirstStart> plan_to_found(const config::MemberOptions& options,
   auto plan = founding ? plan_of(*founding) : plan_without_seed(options);
   if (!plan) return plan;
   if (auto valid = driver::check_seed({seed->last, plan->membership}); !valid) return valid.error();
+  plan->membership = base::at_level(*plan->membership, seed->level);
   plan->seed = *std::move(seed);
   return plan;
 }

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "base/level.hpp"
 #include "base/no_throw.hpp"
 #include "config/digest.hpp"
 #include "driver/recovery.hpp"
@@ -25,6 +26,8 @@ Result<ClusterId> install_seed(const Seed& seed,
                                const MembershipPtr& founders,
                                ClusterId unseeded) {
   return base::no_throw(Errc::state_machine_failed, [&]() -> Result<ClusterId> {
+    if (auto known = base::check_level(*founders, state_machine.command_versions().newest); !known)
+      return known.error();
     const auto digest = seed.install(state_machine, {seed.last, founders});
     if (!digest) return digest.error();
     if (auto at_index = driver::check_installed(state_machine, seed.last.index); !at_index)

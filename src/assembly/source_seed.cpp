@@ -42,6 +42,7 @@ SeedFactory seed_from_source(SourceFactory open) {
     Seed seed;
     const EntryId last = (*opened)->meta().last;
     if (last != EntryId{}) seed.last = last;
+    if (const MembershipPtr& members = (*opened)->meta().membership) seed.level = members->level;
     // A source can be read only once, so a second installation opens another one.
     const auto unread = std::make_shared<std::unique_ptr<SnapshotSource>>(*std::move(opened));
     seed.install = [open, unread](StateMachine& state_machine,

@@ -150,6 +150,7 @@ Bytes encode(const Membership& membership) {
   for (const NodeId node : membership.founders)
     writer.always_varint(7, node.value);
   writer.varint(8, membership.founding_digest);
+  writer.varint(9, membership.level);
   return Bytes::copy_of(writer.bytes());
 }
 
@@ -188,6 +189,9 @@ Result<Membership> decode_membership(const Bytes& bytes) {
         break;
       case 8:
         membership.founding_digest = reader.number();
+        break;
+      case 9:
+        membership.level = static_cast<std::uint32_t>(reader.number());
         break;
       default:
         break;  // from a newer version

@@ -4,6 +4,7 @@
 #include <functional>
 #include <iterator>
 
+#include "base/level.hpp"
 #include "core/quorum.hpp"
 
 namespace raftkit::core {
@@ -166,6 +167,7 @@ MembershipPtr after_update(const MembershipPtr& before, const Entry& entry) {
   member.name = update->name;
   member.store = update->store;
   member.attributes = update->attributes;  // its peer URLs change only through a membership change
+  base::raise_level(*after);
   return after;
 }
 
@@ -275,6 +277,7 @@ Result<MembershipPtr> after_entry(const MembershipPtr& before,
   if (entry.type != EntryType::membership) return after_update(before, entry);
   auto changed = change_membership(*before, *decode_membership_change(entry.payload));
   if (!changed) return before;
+  base::raise_level(changed->membership);
   if (renewed != nullptr) *renewed = std::move(changed->renewed);
   return std::make_shared<const Membership>(std::move(changed->membership));
 }

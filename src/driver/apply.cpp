@@ -15,18 +15,21 @@ void Driver::dispatch(std::vector<Entry>& entries) {
     bytes += entry.size_bytes();
     if (entry.type == EntryType::hollow) continue;
     if (entry.type == EntryType::normal) {
-      if (!entry.payload.empty()) batch.commands.push_back({entry.id, std::move(entry.payload)});
+      if (!entry.payload.empty())
+        batch.commands.push_back({entry.id, std::move(entry.payload), 0, membership()->level});
       continue;
     }
     // Activated as it is handed on, so that a snapshot taken behind this batch carries it.
     batch.own.push_back(entry.id);
     auto after = node_.membership_applied(entry);
     if (after == nullptr) return;  // the core is poisoned, and nothing more is applied
+    if (!follows_level(*after)) return;
     if (after != membership()) lease_.revoke();
     dispatched_.membership = std::move(after);
   }
   dispatched_.last = batch.last;
   if (membership() != before) note_departure(*before);
+  if (!batch.own.empty()) check_published_level();
   announce(membership());
   snapshotter_.on_dispatched(dispatched_.last.index, bytes);
   metrics_.add(CounterMetric::proposals_committed, entries.size());

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/level.hpp"
 #include "base/random.hpp"
 #include "core/membership_changer.hpp"
 #include "driver/data_loss.hpp"
@@ -14,6 +15,8 @@ Result<std::unique_ptr<Driver>> Driver::create(const DriverOptions& options,
                                                Recovered recovered,
                                                Ports& ports,
                                                MetricsSink& metrics) {
+  const auto known = base::check_level(*recovered.initial.membership, options.newest_version);
+  if (!known && !options.self.is_witness) return known.error();
   RaftOptions raft = options.raft;
   raft.hand_over_on_removal = true;
   raft.is_witness = options.self.is_witness;
@@ -60,6 +63,7 @@ Driver::Driver(const DriverOptions& options,
   if (recovered.applied_bytes > 0)
     snapshotter_.on_dispatched(recovered.snapshot.last.index + 1, recovered.applied_bytes);
   offer_snapshot(recovered.snapshot);
+  hold_level(options.held_level);
 }
 
 void Driver::offer_snapshot(const SnapshotMeta& snapshot) {
@@ -83,20 +87,12 @@ std::optional<Errc> Driver::refusal() const {
   return std::nullopt;
 }
 
-void Driver::propose(Bytes command, ProposeHandler handler) {
-  if (const auto refused = refusal_of_callers()) {
-    proposals_.refuse(std::move(handler), *refused);
-    return;
-  }
-  proposals_.add({EntryType::normal, std::move(command)}, std::move(handler));
-}
-
-void Driver::propose_in_term(Term term, Bytes command, ProposeHandler handler) {
+void Driver::propose(Bytes command, ProposeHandler handler, const ProposalTerms& terms) {
   if (const auto refused = refusal_of_callers())
     return proposals_.refuse(std::move(handler), *refused);
-  if (soft_state().role != Role::leader || node_.term() != term)
+  if (terms.only_in && (soft_state().role != Role::leader || node_.term() != terms.only_in))
     return proposals_.refuse(std::move(handler), Errc::not_leader);
-  proposals_.add({EntryType::normal, std::move(command)}, std::move(handler), term);
+  proposals_.add({EntryType::normal, std::move(command)}, std::move(handler), terms);
 }
 
 void Driver::read_index(ReadHandler handler) {
@@ -296,6 +292,7 @@ void Driver::complete_next_write() {
   if (life_.failure()) return;
   node_.persisted(write.id);
   if (write.restore) {
+    if (!follows_level(*write.restore->membership)) return;
     dispatched_ = *std::move(write.restore);
     snapshot_files_.installed(dispatched_.last);
     ports_.restore(dispatched_);
@@ -373,6 +370,8 @@ void Driver::publish() {
                     kLostDirectory);
       return;
     }
+    published_at_ = now_;
+    check_published_level();
     ports_.status_changed();
   });
 }
@@ -382,6 +381,7 @@ void Driver::flush() {
   settle_strangers();
   while (!life_.failure()) {
     publish();
+    admit_by_level();
     if (is_log_full()) proposals_.refuse_queued(Errc::out_of_space);
     if (!follows_departed_leader()) proposals_.submit(node_, contacts_.connected());
     check_lease();

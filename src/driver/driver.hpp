@@ -58,6 +58,8 @@ struct DriverOptions {
   /// The node is one of many groups on a host. It then publishes itself only if the membership says
   /// something else, and on a full disk it takes a snapshot only when shrink_log() asks for one.
   bool is_hosted = false;
+  std::uint32_t newest_version = 0;  ///< CommandVersions::newest
+  std::optional<std::uint32_t> held_level = {};
 };
 
 /// What the driver wakes up with, made by recover().
@@ -91,10 +93,9 @@ class Driver {
   // --- requests. Each handler is called exactly once, from inside flush(), tick() or stop-related
   // calls.
 
-  void propose(Bytes command, ProposeHandler handler);
-  /// Appends the command as the leader of `term`, or never. Errors: those of propose() ·
-  /// not_leader.
-  void propose_in_term(Term term, Bytes command, ProposeHandler handler);
+  void propose(Bytes command, ProposeHandler handler, const ProposalTerms& terms = {});
+  /// As Node::hold_level().
+  void hold_level(std::optional<std::uint32_t> level);
   void read_index(ReadHandler handler);
   /// Answered with the applied index once it has reached `index`. Errors: timed_out · overloaded ·
   /// stopped.
@@ -319,6 +320,13 @@ class Driver {
   [[nodiscard]] bool supports_witnesses_of(const SmallVector<Proposal, 1>& proposals) const;
   void report_reliance();
 
+  // levels.cpp
+  /// Stops the node, and returns false, if its state machine is too old for `members`.
+  [[nodiscard]] bool follows_level(const Membership& members);
+  /// Publishes this member again if the group has another level on record for it.
+  void check_published_level();
+  void admit_by_level();
+
   // hosted.cpp
   /// Returns whether the publication is unnecessary, or must wait until that is known.
   [[nodiscard]] bool skips_publication();
@@ -369,6 +377,7 @@ class Driver {
   std::vector<Transfer> transfers_;
   std::optional<Index> promotion_goal_;  // committed when the present round of promotions began
   Publication publication_ = Publication::due;
+  std::uint64_t published_at_ = 0;  // in ticks
 
   LeaderHandover handover_{
       {options_.raft.election_timeout_ticks, options_.stall_timeout_ticks, options_.is_hosted},

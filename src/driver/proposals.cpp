@@ -21,7 +21,7 @@ std::size_t size_of(const Proposal& proposal) {
 
 }  // namespace
 
-void Proposals::add(Proposal proposal, ProposeHandler handler, std::optional<Term> only_in) {
+void Proposals::add(Proposal proposal, ProposeHandler handler, const ProposalTerms& terms) {
   const std::size_t bytes = proposal.payload.size() + kMemoryBytes;
   if (pending_ > 0 && pending_bytes_ + bytes > limits_.pending_bytes) {
     refuse(std::move(handler), Errc::overloaded);
@@ -29,9 +29,25 @@ void Proposals::add(Proposal proposal, ProposeHandler handler, std::optional<Ter
   }
   ++pending_;
   pending_bytes_ += bytes;
-  queue_.push_back(
-      {std::move(proposal), {std::move(handler), bytes, now_ + limits_.timeout_ticks}, only_in});
-  if (!oldest_only_in_) oldest_only_in_ = only_in;
+  enqueue({std::move(proposal), {std::move(handler), bytes, now_ + limits_.timeout_ticks}, terms});
+}
+
+void Proposals::enqueue(Queued queued) {
+  if (queued.terms.version > level_) return above_level_.push_back(std::move(queued));
+  if (const auto term = queued.terms.only_in)
+    oldest_only_in_ = std::min(*term, oldest_only_in_.value_or(*term));
+  queue_.push_back(std::move(queued));
+}
+
+void Proposals::set_level(std::uint32_t level) {
+  if (std::exchange(level_, level) == level) return;
+  for (Queued& queued : std::exchange(above_level_, {}))
+    enqueue(std::move(queued));
+}
+
+void Proposals::refuse_above_level(Errc reason) {
+  for (Queued& queued : std::exchange(above_level_, {}))
+    answer(queued.waiter, reason);
 }
 
 void Proposals::refuse(ProposeHandler handler, error_code code) {
@@ -48,7 +64,8 @@ void Proposals::refuse_other_terms(const RawNode& node) {
   if (oldest_only_in_ == leads_in) return;
   oldest_only_in_ = leads_in;
   for (Queued& queued : queue_) {
-    if (queued.only_in && queued.only_in != leads_in) answer(queued.waiter, Errc::not_leader);
+    if (queued.terms.only_in && queued.terms.only_in != leads_in)
+      answer(queued.waiter, Errc::not_leader);
   }
   std::erase_if(queue_, [](const Queued& queued) { return !queued.waiter.handler; });
 }
@@ -213,11 +230,13 @@ void Proposals::on_skipped(Index to) {
 
 void Proposals::tick(bool has_leader) {
   ++now_;
-  erase_over(queue_, [&](Queued& queued) {
+  const auto expire = [&](Queued& queued) {
     if (queued.waiter.deadline > now_) return false;
     answer(queued.waiter, has_leader ? Errc::proposal_dropped : Errc::no_leader);
     return true;
-  });
+  };
+  erase_over(queue_, expire);
+  erase_over(above_level_, expire);
   erase_over(forwarded_, [&](auto& item) {
     // Those answered keep their place: the leader's answer counts from the first of the batch.
     bool is_over = true;
@@ -236,6 +255,7 @@ void Proposals::tick(bool has_leader) {
 }
 
 void Proposals::refuse_queued(Errc reason) {
+  refuse_above_level(reason);
   for (Queued& item : std::exchange(queue_, {}))
     answer(item.waiter, reason);
 }

@@ -26,6 +26,14 @@ struct Proposed {
 
 using ProposeHandler = base::UniqueFunction<void(error_code, Proposed)>;
 
+/// The conditions under which a proposal may be appended.
+struct ProposalTerms {
+  /// The proposal is appended by this node as the leader of that term, or answered with
+  /// `not_leader`.
+  std::optional<Term> only_in = {};
+  std::uint32_t version = 0;  ///< the level that the group must have
+};
+
 /// Each proposal is answered exactly once: with its result; as dropped, when it certainly never
 /// commits; or as unknown. Its way: queued -> appended here, or forwarded and then bound to its
 /// place in the leader's log -> applied here. Nothing that may have been appended is ever proposed
@@ -43,10 +51,12 @@ class Proposals {
 
   explicit Proposals(Limits limits) : limits_(limits) {}
 
-  /// Takes a proposal. Answers with `overloaded` at once if too many wait. With `only_in`, the
-  /// term in which this node leads now, the proposal is appended here in that term or answered with
-  /// `not_leader`.
-  void add(Proposal proposal, ProposeHandler handler, std::optional<Term> only_in = {});
+  /// Takes a proposal. Answers with `overloaded` at once if too many wait.
+  void add(Proposal proposal, ProposeHandler handler, const ProposalTerms& terms = {});
+  /// Proposals above the group's level wait outside the queue.
+  void set_level(std::uint32_t level);
+  [[nodiscard]] bool awaits_level() const { return !above_level_.empty(); }
+  void refuse_above_level(Errc reason);
   /// Answers one that is not even taken.
   void refuse(ProposeHandler handler, error_code code);
 
@@ -100,7 +110,7 @@ class Proposals {
   struct Queued {
     Proposal proposal;
     Waiter waiter;
-    std::optional<Term> only_in;
+    ProposalTerms terms;
   };
   struct Forwarded {
     NodeId leader;
@@ -114,6 +124,7 @@ class Proposals {
     Waiter waiter;
   };
 
+  void enqueue(Queued queued);
   void refuse_other_terms(const RawNode& node);
   std::vector<Queued> take_batch();
   void put_back(std::vector<Queued> batch);
@@ -128,6 +139,8 @@ class Proposals {
   std::size_t pending_bytes_ = 0;
   std::size_t placed_bytes_ = 0;  // the part of those that has its place in the log
   std::list<Queued> queue_;
+  std::list<Queued> above_level_;
+  std::uint32_t level_ = 0;
   std::optional<Term> oldest_only_in_;  // at most the least `only_in` in the queue, if it has any
   std::map<std::uint64_t, Forwarded> forwarded_;  // by sequence
   std::size_t forwarded_bytes_ = 0;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/founders.hpp"
+#include "base/level.hpp"
 #include "base/no_throw.hpp"
 #include "core/membership_changer.hpp"
 #include "driver/recovery.hpp"
@@ -81,7 +82,9 @@ Result<SnapshotMeta> prepare_beginning(GroupOptions& options, GroupParts& parts,
     const auto seed = options.seed();
     if (!seed) return seed.error();
     if (!seed->install) return Error(Errc::invalid_argument, "Seed::install must be set");
-    beginning.last = seed->last;
+    beginning = {seed->last, base::at_level(*node.bootstrap, seed->level)};
+    if (auto known = base::check_level(*beginning.membership, parts.versions.newest); !known)
+      return std::move(known).error();
     if (auto valid = driver::check_seed(beginning); !valid) return std::move(valid).error();
     const auto installed = seed->install(parts.state_machine, beginning);
     if (!installed) return installed.error();
@@ -90,7 +93,7 @@ Result<SnapshotMeta> prepare_beginning(GroupOptions& options, GroupParts& parts,
     digest = to_string(seed->last) + "/" + *installed;
   }
   beginning.membership =
-      base::with_founders(*hub::derive_founders(node.bootstrap, options.generation, digest));
+      base::with_founders(*hub::derive_founders(beginning.membership, options.generation, digest));
   if (node.join) return beginning;
   node.self.id = hub::member_on(*beginning.membership, host)->id;
   if (!options.seed || parts.kind != StateMachineKind::in_memory) return beginning;
@@ -136,7 +139,7 @@ void GroupManager::start_group(GroupId group,
                                StateMachine& machine,
                                StartCompletion done) {
   StateMachine& used = state_machine_of(options.node.self, machine);
-  Start start{group, std::move(options), {nullptr, used, {}}, std::move(done)};
+  Start start{group, std::move(options), {nullptr, used}, std::move(done)};
   in_strand([this, start = std::move(start)]() mutable {
     if (auto reserved = reserve(start.group); !reserved)
       return start.done(std::move(reserved).error());
@@ -174,12 +177,9 @@ void GroupManager::begin_start(Start& start) {
 
 Result<void> GroupManager::open_stores(Start& start) {
   GroupParts& parts = start.parts;
-  const auto kind = base::no_throw(Errc::state_machine_failed, [&] {
-    return Result<StateMachineKind>(parts.state_machine.kind());
-  });
-  if (!kind) return kind.error();
-  parts.kind = *kind;
-  parts.may_unpack = *kind == StateMachineKind::on_disk && takes_files_over(parts.state_machine);
+  if (auto known = parts.ask_state_machine(); !known) return known;
+  parts.may_unpack =
+      parts.kind == StateMachineKind::on_disk && takes_files_over(parts.state_machine);
   auto snapshots = base::no_throw(Errc::io_error, [&] {
     auto store = parts.may_unpack ? stores_->open_unpacking(start.group) : Errc::not_supported;
     parts.may_unpack = store || store.error() != Errc::not_supported;

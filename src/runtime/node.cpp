@@ -157,6 +157,10 @@ void Node::shrink_log() {
   impl_->shrink_log();
 }
 
+void Node::hold_level(std::optional<std::uint32_t> level) {
+  impl_->hold_level(level);
+}
+
 void Node::stop(detail::Completion<error_code> done) {
   impl_->stop(std::move(done));
 }
@@ -180,11 +184,8 @@ Result<std::shared_ptr<Group>> start_alone(const std::shared_ptr<Engine>& engine
                                            StateMachine& state_machine) {
   if (auto whole = engine->check(); !whole) return std::move(whole).error();
   StateMachine& machine = state_machine_of(options.self, state_machine);
-  const auto kind = no_throw(Errc::state_machine_failed,
-                             [&]() -> Result<StateMachineKind> { return machine.kind(); });
-  if (!kind) return kind.error();
-
-  GroupParts parts{std::move(snapshots), machine, *kind};
+  GroupParts parts{std::move(snapshots), machine};
+  if (auto known = parts.ask_state_machine(); !known) return std::move(known).error();
   auto recovered = recover(*engine, {}, options.self, parts, [&] {
     return begin_if_empty(engine->log(), machine, options);
   });
@@ -207,14 +208,23 @@ void Group::propose(Bytes command,
                     std::optional<Term> only_in) {
   if (command.empty()) return done(Errc::invalid_argument, {});
   if (command.size() > max_command_bytes_) return done(Errc::command_too_large, {});
-  as_request([this, command = std::move(command), done = std::move(done), only_in]() mutable {
-    driver::ProposeHandler handler = [done = std::move(done)](error_code code,
-                                                              driver::Proposed proposed) mutable {
+  driver::ProposalTerms terms{only_in};
+  if (versions_.of) {
+    const auto version = no_throw(Errc::invalid_argument,
+                                  [&] { return Result<std::uint32_t>(versions_.of(command)); });
+    if (!version) return done(Errc::invalid_argument, {});
+    terms.version = *version;
+  }
+  as_request([this, command = std::move(command), done = std::move(done), terms]() mutable {
+    auto handler = [done = std::move(done)](error_code code, driver::Proposed proposed) mutable {
       done(code, {proposed.index, std::move(proposed.result)});
     };
-    if (!only_in) return driver().propose(std::move(command), std::move(handler));
-    driver().propose_in_term(*only_in, std::move(command), std::move(handler));
+    driver().propose(std::move(command), std::move(handler), terms);
   });
+}
+
+void Group::hold_level(std::optional<std::uint32_t> level) {
+  as_request([this, level] { driver().hold_level(level); });
 }
 
 void Group::read_index(detail::Completion<error_code, Index> done) {
@@ -355,6 +365,12 @@ void Group::publish_status() {
   }
   // Only this strand writes status_, so it can read it without the mutex.
   if (now.relies_on_witness != status_.relies_on_witness) log_reliance(now);
+  if (status_.membership != nullptr && now.membership->level > status_.membership->level) {
+    log_.log(LogLevel::info,
+             "level_raised",
+             "the group now uses a newer version of the application's commands",
+             {{"level", std::to_string(now.membership->level)}});
+  }
   for (const ProgressStatus& each : raft.progress) {
     if (now.role == Role::leader && each.node != raft.id)
       now.followers.push_back({each.node, each.match, each.state, driver.is_connected(each.node)});

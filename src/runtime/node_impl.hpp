@@ -30,9 +30,13 @@ namespace raftkit::runtime {
 struct GroupParts {
   std::unique_ptr<SnapshotStore> snapshots;
   StateMachine& state_machine;
-  StateMachineKind kind;
+  StateMachineKind kind = {};
+  CommandVersions versions = {};
   bool is_forced = false;  ///< as in driver::RecoverOptions
   bool may_unpack = true;  ///< false if `snapshots` is known to keep file snapshots as streams
+
+  /// Sets `kind` and `versions`. Errors: state_machine_failed.
+  [[nodiscard]] Result<void> ask_state_machine();
 };
 
 /// Returns the state machine that the member `self` runs.
@@ -81,6 +85,7 @@ class Group final : private hub::GroupPorts,
   void capture(detail::Completion<error_code, std::unique_ptr<SnapshotSource>> done);
   void snapshot(detail::Completion<error_code, Index> done);
   void shrink_log();
+  void hold_level(std::optional<std::uint32_t> level);
   void read_index(detail::Completion<error_code, Index> done);
   void transfer_leadership(std::optional<NodeId> target, detail::Completion<error_code> done);
   void read_state(std::function<void()> read, std::function<void(error_code)> done);
@@ -185,6 +190,7 @@ class Group final : private hub::GroupPorts,
   const GroupId group_;
   GroupTracer* const tracer_ = engine_->tracer_of(group_);  // null outside a simulation
   const std::size_t max_command_bytes_;
+  const CommandVersions versions_;
   const bool applies_on_strand_;
   const bool is_witness_;
   const bool restores_by_copy_;  // the state machine writes a snapshot to the disk once more

@@ -40,6 +40,14 @@ void fit_to_transport(NodeOptions& options, Engine& engine, GroupId group) {
 
 // --- starting
 
+Result<void> GroupParts::ask_state_machine() {
+  return base::no_throw(Errc::state_machine_failed, [this]() -> Result<void> {
+    kind = state_machine.kind();
+    versions = state_machine.command_versions();
+    return {};
+  });
+}
+
 Result<driver::Recovered> recover(Engine& engine,
                                   GroupId group,
                                   const Member& self,
@@ -72,7 +80,8 @@ Result<std::shared_ptr<Group>> Group::create(const std::shared_ptr<Engine>& engi
   fit_to_transport(options, *engine, group);
   auto node = std::make_shared<Group>(engine, group, options, std::move(parts));
   if (node->tracer_ != nullptr) node->tracer_->on_recovered(*node, recovered);
-  const auto given = driver_options(options, kind, engine->draw_number());
+  auto given = driver_options(options, kind, engine->draw_number());
+  given.newest_version = node->versions_.newest;
   auto replica = engine->hub().add(group, given, std::move(recovered), *node);
   if (!replica) return std::move(replica).error();
   node->replica_ = *std::move(replica);
@@ -85,6 +94,7 @@ Group::Group(std::shared_ptr<Engine> engine, GroupId group, NodeOptions& options
     : engine_(std::move(engine)),
       group_(group),
       max_command_bytes_(options.max_command_bytes),
+      versions_(std::move(parts.versions)),
       applies_on_strand_(options.apply_on_strand),
       is_witness_(options.self.is_witness),
       restores_by_copy_(parts.kind == StateMachineKind::on_disk &&

@@ -163,6 +163,7 @@ driver::DriverOptions driver_options(const NodeOptions& given,
   options.raft.entry_memory_bytes = kEntryMemoryBytes;
   options.self = given.self;
   options.kind = kind;
+  options.held_level = given.held_level;
   options.incarnation = incarnation;
   options.request_timeout_ticks = std::max(1U, ticks(request_timeout));
   options.stall_timeout_ticks =

@@ -45,6 +45,7 @@ class SessionStateMachine::Impl {
   StateMachine& machine_;
   ClusterClock* clock_;
   sessions::SessionTable table_;
+  std::uint32_t level_ = 0;  // of the entry that is being taken
   // What is gathered of the present batch.
   std::vector<Command> commands_;
   std::vector<Waiting> waiting_;
@@ -62,6 +63,7 @@ void SessionStateMachine::Impl::apply(std::span<const Command> commands,
       continue;
     }
     table_.advance(stamped->cluster_time);
+    level_ = command.level;
     std::visit([&](const auto& request) { take(request, command.id, results[i]); },
                stamped->request);
   }
@@ -70,7 +72,7 @@ void SessionStateMachine::Impl::apply(std::span<const Command> commands,
 }
 
 void SessionStateMachine::Impl::take(const PlainCommand& plain, EntryId id, Bytes& result) {
-  commands_.push_back({id, plain.command, table_.cluster_time()});
+  commands_.push_back({id, plain.command, table_.cluster_time(), level_});
   waiting_.push_back({&result, std::nullopt, 0});
 }
 
@@ -84,7 +86,7 @@ void SessionStateMachine::Impl::take(const SessionCommand& command, EntryId id, 
     result = *std::move(answer);
     return;
   }
-  commands_.push_back({id, command.command, table_.cluster_time()});
+  commands_.push_back({id, command.command, table_.cluster_time(), level_});
   waiting_.push_back({&result, command.session, command.sequence});
   unsettled_.insert(command.session);
 }
@@ -225,6 +227,18 @@ Result<std::unique_ptr<SnapshotSink>> SessionStateMachine::restore(const Snapsho
       meta.last.index, *std::move(content), [this](sessions::SessionTable table) {
         impl_->replace(std::move(table));
       }));
+}
+
+CommandVersions in_sessions(CommandVersions versions) {
+  if (!versions.of) return versions;
+  return {versions.newest, [of = std::move(versions.of)](const Bytes& payload) -> std::uint32_t {
+            const auto stamped = sessions::decode_committed_request(payload);
+            if (!stamped) return 0;
+            if (const auto* plain = std::get_if<PlainCommand>(&stamped->request))
+              return of(plain->command);
+            const auto* command = std::get_if<SessionCommand>(&stamped->request);
+            return command == nullptr ? 0 : of(command->command);
+          }};
 }
 
 }  // namespace raftkit

@@ -173,28 +173,29 @@ class StoredSessions::Impl {
     const auto stamped = sessions::decode_committed_request(entry.payload);
     if (!stamped) return sessions::encode_answer({SessionStatus::malformed, {}, {}});
     table_.advance(stamped->cluster_time);
-    return std::visit([&](const auto& request) { return take(request, entry.id, carry_out); },
+    return std::visit([&](const auto& request) { return take(request, entry, carry_out); },
                       stamped->request);
   }
 
-  Bytes take(const PlainCommand& plain, EntryId id, const CarryOut& carry_out) {
-    const Bytes response = carry_out({id, plain.command, table_.cluster_time()});
-    return sessions::encode_answer({SessionStatus::applied, id.index, response});
+  Bytes take(const PlainCommand& plain, const Command& entry, const CarryOut& carry_out) {
+    const Bytes response = carry_out({entry.id, plain.command, table_.cluster_time(), entry.level});
+    return sessions::encode_answer({SessionStatus::applied, entry.id.index, response});
   }
-  Bytes take(const OpenSession& open, EntryId id, const CarryOut& /*carry_out*/) {
-    return table_.open(id.index, open.options);
+  Bytes take(const OpenSession& open, const Command& entry, const CarryOut& /*carry_out*/) {
+    return table_.open(entry.id.index, open.options);
   }
-  Bytes take(const SessionCommand& command, EntryId id, const CarryOut& carry_out) {
-    if (auto known = table_.admit(id.index, command)) return *std::move(known);
-    const Bytes response = carry_out({id, command.command, table_.cluster_time()});
-    Bytes answer = sessions::encode_answer({SessionStatus::applied, id.index, response});
+  Bytes take(const SessionCommand& command, const Command& entry, const CarryOut& carry_out) {
+    if (auto known = table_.admit(entry.id.index, command)) return *std::move(known);
+    const Bytes response =
+        carry_out({entry.id, command.command, table_.cluster_time(), entry.level});
+    Bytes answer = sessions::encode_answer({SessionStatus::applied, entry.id.index, response});
     table_.keep(command.session, {command.sequence, answer, response.size()});
     return answer;
   }
-  Bytes take(const KeepSessionAlive& alive, EntryId id, const CarryOut& /*carry_out*/) {
-    return table_.keep_alive(id.index, alive);
+  Bytes take(const KeepSessionAlive& alive, const Command& entry, const CarryOut& /*carry_out*/) {
+    return table_.keep_alive(entry.id.index, alive);
   }
-  Bytes take(const CloseSession& close, EntryId /*id*/, const CarryOut& /*carry_out*/) {
+  Bytes take(const CloseSession& close, const Command& /*entry*/, const CarryOut& /*carry_out*/) {
     return table_.close(close.session);
   }
 

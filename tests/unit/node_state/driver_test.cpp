@@ -37,10 +37,11 @@ AnswerPtr wait(DriverGroup& group, std::uint64_t id, Index index, std::uint64_t 
 
 AnswerPtr propose_in(DriverGroup& group, std::uint64_t id, Term term) {
   auto answer = std::make_shared<Answer>();
-  group.node(id).propose_in_term(
-      term, Bytes::copy_of("bound"), [answer](error_code code, const driver::Proposed& proposed) {
-        record_in(answer)(code, proposed.index);
-      });
+  group.node(id).propose(Bytes::copy_of("bound"),
+                         [answer](error_code code, const driver::Proposed& proposed) {
+                           record_in(answer)(code, proposed.index);
+                         },
+                         {term});
   return answer;
 }
 
