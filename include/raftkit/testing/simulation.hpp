@@ -89,8 +89,11 @@ enum class SimFault : std::uint8_t {
   slow_site,       ///< the disks of a data site hang, and are slow while it catches up
   change_alone,    ///< a data site is lost, and the other one changes the members
   bad_request,     ///< a change that the rules of witnesses forbid, or a write to a witness
+  // These need SimulationOptions::previous_release.
+  switch_release,  ///< a machine is upgraded, or rolled back while the level is held
+  end_hold,        ///< the level may rise, and every machine that restarts is upgraded
 };
-inline constexpr std::size_t kSimFaults = 59;
+inline constexpr std::size_t kSimFaults = 61;
 
 [[nodiscard]] std::string_view to_string(SimFault fault);
 
@@ -245,6 +248,11 @@ struct SimulationOptions {
   /// One machine runs only witnesses, and the others stand in two sites. `nodes` must be odd and at
   /// least 3. The simulator makes no state machine for a witness.
   bool witness = false;
+  /// Makes the state machine of the program's previous release; needs `member_state_machine`. All
+  /// machines begin with it. In the first half of the run they are upgraded and rolled back, while
+  /// the level is held at that release's version. In the second half the hold ends and all are
+  /// upgraded. Clients send all commands to both releases.
+  std::function<std::unique_ptr<StateMachine>(const SimMember&)> previous_release = {};
 };
 
 /// A random plan of the faults that fit the options' groups and witness.

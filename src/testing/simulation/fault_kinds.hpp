@@ -20,7 +20,8 @@ struct FaultKind {
     identity,
     members,
     replica,
-    site
+    site,
+    release
   };
 
   std::string_view name;
@@ -31,6 +32,7 @@ struct FaultKind {
   [[nodiscard]] static const FaultKind& of(SimFault fault);
 
   [[nodiscard]] bool fits(const SimulationOptions& options) const {
+    if (part == Part::release) return static_cast<bool>(options.previous_release);
     if (part == Part::replica) return options.groups > 0;
     return part != Part::none && part != (options.witness ? Part::identity : Part::site);
   }

@@ -73,6 +73,8 @@ constexpr std::array<FaultKind, kSimFaults> kFaultKinds = {{
     {"slow_site", Part::site, true, true},
     {"change_alone", Part::site, true, false},
     {"bad_request", Part::site, false, false},
+    {"switch_release", Part::release, true, false},
+    {"end_hold", Part::release, false, false},
 }};
 
 /// Few kinds at a time, since many at once hide what each of them does; three are sure to happen.
@@ -95,7 +97,8 @@ std::vector<SimFault> draw_kinds(base::Random& random, const SimulationOptions& 
   const std::size_t count = 3 + random.below(5);
   std::size_t certain = 0;
   while (kinds.size() < count || certain < 3) {
-    const auto kind = static_cast<SimFault>(random.below(kSimFaults));
+    const auto kind =
+        static_cast<SimFault>(random.below(static_cast<std::uint32_t>(SimFault::switch_release)));
     if (std::ranges::count(kinds, kind) > 0 || !FaultKind::of(kind).fits(options)) continue;
     kinds.push_back(kind);
     if (FaultKind::of(kind).is_certain) ++certain;
@@ -189,6 +192,39 @@ SimFaultPlan come_late(std::uint64_t seed) {
   return plan;
 }
 
+SimFaultPlan draw_faults(const SimulationOptions& options) {
+  if (cuts_paths_in_turn(options.seed)) return cut_paths_in_turn(options.seed, options.duration);
+  base::Random random(options.seed ^ 0xfa017);
+  if (random.below(options.groups > 0 || options.witness ? 3 : 12) == 0)
+    return long_faults_in_turn(random, options);
+
+  const std::vector<SimFault> kinds = draw_kinds(random, options);
+  const std::uint32_t most_pause = 500U << random.below(4);
+  const std::uint32_t most_length = 500U << random.below(4);
+  SimFaultPlan plan = come_late(options.seed);
+  for (milliseconds at(random.below(2000)); at < options.duration;
+       at += milliseconds(50 + random.below(most_pause))) {
+    const SimFault kind = random.below(16) == 0 ? SimFault::check_progress : any_of(random, kinds);
+    plan.push_back(
+        draw_step(random, options, at, kind, milliseconds(50 + random.below(most_length))));
+  }
+  return plan;
+}
+
+void add_upgrade(SimFaultPlan& plan, const SimulationOptions& options) {
+  constexpr std::uint32_t steps = 12;  // in each half
+  constexpr milliseconds restart{300};
+  base::Random random(options.seed ^ 0x9e1ea5e);
+  const milliseconds half = options.duration / 2;
+  plan.push_back({half, SimFault::end_hold});
+  for (std::uint32_t step = 0; step < steps; ++step) {
+    const milliseconds offset = half * (step + 1) / (steps + 1);
+    plan.push_back(draw_step(random, options, offset, SimFault::switch_release, restart));
+    plan.push_back({half + offset / 2, SimFault::switch_release, step, 0, restart});
+  }
+  std::ranges::stable_sort(plan, {}, &SimFaultStep::at);
+}
+
 }  // namespace
 
 const FaultKind& FaultKind::of(SimFault fault) {
@@ -210,21 +246,8 @@ SimFaultPlan make_fault_plan(std::uint64_t seed, std::chrono::milliseconds durat
 }
 
 SimFaultPlan make_fault_plan(const SimulationOptions& options) {
-  if (cuts_paths_in_turn(options.seed)) return cut_paths_in_turn(options.seed, options.duration);
-  base::Random random(options.seed ^ 0xfa017);
-  if (random.below(options.groups > 0 || options.witness ? 3 : 12) == 0)
-    return long_faults_in_turn(random, options);
-
-  const std::vector<SimFault> kinds = draw_kinds(random, options);
-  const std::uint32_t most_pause = 500U << random.below(4);
-  const std::uint32_t most_length = 500U << random.below(4);
-  SimFaultPlan plan = come_late(options.seed);
-  for (milliseconds at(random.below(2000)); at < options.duration;
-       at += milliseconds(50 + random.below(most_pause))) {
-    const SimFault kind = random.below(16) == 0 ? SimFault::check_progress : any_of(random, kinds);
-    plan.push_back(
-        draw_step(random, options, at, kind, milliseconds(50 + random.below(most_length))));
-  }
+  SimFaultPlan plan = draw_faults(options);
+  if (options.previous_release) add_upgrade(plan, options);
   return plan;
 }
 

@@ -69,6 +69,7 @@ class SimFaults {
   bool strike_process(const Target& target);
   bool strike_disk(const Target& target);
   bool strike_identity(const Target& target);
+  bool change_release(const Target& target);
   bool go_down(SimHost& host, Farewell farewell, SimTime lasts);
   bool set_trap(const Target& target);
   void start_impostor(const SimHost& host, SimHost::Kind kind, SimTime lasts);

@@ -79,6 +79,24 @@ bool SimFaults::strike_process(const Target& target) {
   }
 }
 
+bool SimFaults::change_release(const Target& target) {
+  if (target.fault == SimFault::end_hold) {
+    victims_ = "all";
+    world_.is_level_held = false;
+    for (auto& [id, group] : world_.groups) {
+      for (const auto& [member, replica] : group.replicas) {
+        if (replica->is_up()) replica->end_hold();
+      }
+    }
+    return true;
+  }
+  SimHost& host = target.host;
+  if (host.is_upgraded && !world_.is_level_held) return false;
+  go_down(host, Farewell::close, target.lasts);
+  host.is_upgraded = !host.is_upgraded;
+  return true;
+}
+
 // --- disks
 
 bool SimFaults::strike_disk(const Target& target) {

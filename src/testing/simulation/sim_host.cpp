@@ -47,6 +47,7 @@ Member SimHost::describe(NodeId member) const {
 void SimHost::start() {
   if (kind_ != Kind::duplicate) world_.network.set_power(id_, true);
   life_ = std::make_unique<Life>(*this);
+  if (!world_.is_level_held) is_upgraded = true;
   const bool was_damaged = log_.is_damaged();
   Result<void> started = log_.files().is_open() ? Result<void>() : log_.files().try_open();
   if (started) started = is_node_ ? start_node() : start_host();

@@ -149,6 +149,7 @@ class SimHost final : private runtime::EngineTracer {
   [[nodiscard]] const SimMetrics& metrics() const { return *life_->metrics; }
 
   Faults faults;
+  bool is_upgraded = false;  ///< it does not run SimulationOptions::previous_release
 
  private:
   using Task = base::Scheduler::Task;

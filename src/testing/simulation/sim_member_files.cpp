@@ -41,15 +41,14 @@ void SimMemberFiles::create_directory() {
   directory_ = std::move(pattern);
 }
 
-std::unique_ptr<StateMachine> SimMemberFiles::start() {
+std::unique_ptr<StateMachine> SimMemberFiles::start(bool is_upgraded) {
   const bool is_new = directory_.empty();
   if (is_new) create_directory();
   clock_ = std::make_shared<ClusterClock>(local_time_);
   storage::Disk& disk = real_disk_ != nullptr ? *real_disk_ : memory_disk_;
-  auto machine =
-      options_.member_state_machine
-          ? options_.member_state_machine({id_.member, disk, directory_, is_new, clock_, id_.group})
-          : options_.state_machine(id_.member);
+  const auto& make = is_upgraded ? options_.member_state_machine : options_.previous_release;
+  auto machine = make ? make({id_.member, disk, directory_, is_new, clock_, id_.group})
+                      : options_.state_machine(id_.member);
   require(machine != nullptr, "state machine: the factory returns null for node ", id_.member);
   made_durable();
   return machine;

@@ -32,7 +32,7 @@ class SimMemberFiles {
   SimMemberFiles& operator=(SimMemberFiles&&) = delete;
 
   /// Calls the embedder's factory.
-  [[nodiscard]] std::unique_ptr<StateMachine> start();
+  [[nodiscard]] std::unique_ptr<StateMachine> start(bool is_upgraded = true);
   /// The state machine has promised that its current state is durable.
   void made_durable();
   /// Call this before the state machine is destroyed, so that its destructor cannot save anything.

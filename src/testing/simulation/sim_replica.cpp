@@ -35,6 +35,7 @@ GroupOptions SimReplica::prepare() {
   options.node.self = host_.describe(is_founder() ? host_.id() : id_);
   options.node.seed = world_.random.next();
   options.node.join = !is_founder();
+  if (world_.is_level_held) options.node.held_level = world_.previous_version;
   if (knows_founders()) options.node.bootstrap = group_->bootstrap;
   if (world_.settings.has_priorities)
     options.node.priority = static_cast<std::uint32_t>(host_.id().value);
@@ -46,7 +47,8 @@ GroupOptions SimReplica::prepare() {
 
 void SimReplica::make_state_machine() {
   if (files_) {
-    machine_ = files_->start();
+    machine_ = files_->start(host_.is_upgraded);
+    if (!host_.is_upgraded) world_.previous_version = machine_->command_versions().newest;
     return;
   }
   auto lists = std::make_unique<ListMachine>(group_->is_on_disk ? &list_disk_ : nullptr,
@@ -66,7 +68,7 @@ Seed SimReplica::make_seed() {
     if (files_) files_->made_durable();
     return Result<std::string>(std::string());
   };
-  return {install, group_->first.last};
+  return {.install = install, .last = group_->first.last, .level = group_->first.membership->level};
 }
 
 void SimReplica::stop() {

@@ -57,6 +57,7 @@ class SimReplica final : public runtime::GroupTracer {
   void read(std::function<void()> look, Done done);
   void change_membership(const MembershipChange& change, Done done = {});
   void promote(NodeId learner);
+  void end_hold() { runtime_->hold_level({}); }
   void transfer_leadership(NodeId target) { runtime_->transfer_leadership(target, {}); }
   /// Holds `source`, and passes it to `use` after `delay`, unless the replica ends first or this
   /// function is called again.

@@ -139,7 +139,13 @@ bool SimReplica::is_expected(const Error& error) const {
 
 void SimReplica::on_failed(const Error& error) {
   world_.last_group = group_->id;
-  if (!is_expected(error)) {
+  if (error == Errc::not_supported && !host_.is_upgraded && !world_.is_level_held) {
+    // A group whose level had risen was moved here. The operator upgrades this machine, too.
+    world_.faults_ended = world_.now();
+    for (auto& [id, each] : world_.groups)
+      each.disturb();
+    host_.stop();
+  } else if (!is_expected(error)) {
     host_.require_disk_fault(error, SimHost::Stage::running);
     world_.marks.hit_if(host_.log().is_damaged(), "damage: found by a running node");
   } else if (host_.is_impostor()) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/founders.hpp"
+#include "base/level.hpp"
 #include "driver/recovery.hpp"
 #include "testing/simulation/sim_backup.hpp"
 #include "testing/simulation/sim_host.hpp"
@@ -124,7 +125,9 @@ void SimWorld::add_group(GroupId id) {
   const MembershipPtr bootstrap = choose_founders(id);
   const EntryId last = origin != nullptr ? origin->meta.last : driver::kBootstrap;
   const std::string digest = origin != nullptr && has_hosts() ? to_string(last) + "/" : "";
-  const MembershipPtr first = base::with_founders(*hub::derive_founders(bootstrap, 0, digest));
+  const MembershipPtr first =
+      base::at_level(*base::with_founders(*hub::derive_founders(bootstrap, 0, digest)),
+                     origin != nullptr ? origin->meta.membership->level : 0);
   SimGroup& group = groups.try_emplace(id, clock, id, SnapshotMeta{last, first}).first->second;
   group.bootstrap = bootstrap;
   group.is_on_disk = settings.is_on_disk == (id.value % 3 != 1);
@@ -172,9 +175,16 @@ void SimWorld::guarded(const std::function<void()>& check) {
 // --- queries
 
 Bytes SimWorld::spare_command(const SimReplica& through, std::size_t padding) {
-  const std::uint64_t number = next_spare_++;
-  return through.as_proposed(options.command ? options.command(number)
-                                             : ListCommand{kSpareList, number}.encode(padding));
+  if (!options.command)
+    return through.as_proposed(ListCommand{kSpareList, next_spare_++}.encode(padding));
+  // The checks of progress need a command that the group's level allows.
+  const CommandVersions versions = through.state_machine().command_versions();
+  for (int attempts = 100;; --attempts) {
+    Bytes command = through.as_proposed(options.command(next_spare_++));
+    if (!versions.of || attempts == 0 ||
+        versions.of(command) <= through.driver().membership()->level)
+      return command;
+  }
 }
 
 SimReplica* SimWorld::find(NodeId host, GroupId group) const {

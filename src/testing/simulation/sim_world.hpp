@@ -142,6 +142,9 @@ class SimWorld {
       -seconds(60);  ///< by a host that fell silent without a fault of a path
   bool is_healed = false;
 
+  bool is_level_held = options.previous_release && origin == nullptr;
+  std::uint32_t previous_version = 0;  ///< of SimulationOptions::previous_release, once it has run
+
  private:
   [[nodiscard]] MembershipPtr choose_founders(GroupId id);
   void add_group(GroupId id);

@@ -42,6 +42,8 @@ std::optional<std::string> find_mistake(const SimulationOptions& options) {
     return "sessions, check_answer and read need a state machine and command";
   if (options.real_files && !options.member_state_machine)
     return "real_files needs member_state_machine";
+  if (options.previous_release && !options.member_state_machine)
+    return "previous_release needs member_state_machine";
   if (options.check_read && !options.read) return "check_read needs read";
   if (options.on_restore && !options.back_up_and_restore)
     return "on_restore needs back_up_and_restore";
