@@ -1,5 +1,9 @@
 cmake_minimum_required(VERSION 3.25)
-project(raftkit VERSION 0.3.0 LANGUAGES CXX
+file(STRINGS include/raftkit/version.hpp raftkit_version_lines REGEX "^#define RAFTKIT_VERSION_[A-Z]+ [0-9]+$")
+string(REGEX MATCHALL "[0-9]+" raftkit_version_parts "${raftkit_version_lines}")
+list(JOIN raftkit_version_parts . raftkit_version_text)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS include/raftkit/version.hpp)
+project(raftkit VERSION ${raftkit_version_text} LANGUAGES CXX
         DESCRIPTION "Raft consensus for C++20 with etcd's configuration semantics")
 
 option(RAFTKIT_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})

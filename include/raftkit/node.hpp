@@ -15,7 +15,9 @@
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/async_result.hpp>
 
+#include "raftkit/backup.hpp"
 #include "raftkit/bytes.hpp"
+#include "raftkit/call_limits.hpp"
 #include "raftkit/detail/completion.hpp"
 #include "raftkit/error.hpp"
 #include "raftkit/event.hpp"
@@ -170,6 +172,15 @@ struct ProposeResult {
   Bytes result;  ///< what StateMachine::apply answered
 };
 
+/// The state that Node::async_read_local() sees.
+struct ReadPosition {
+  Index applied;
+  /// How many more entries this node has heard to be committed. Empty: it knows no leader, so the
+  /// state may be arbitrarily old. A node notices the loss of its leader within two election
+  /// timeouts.
+  std::optional<std::uint64_t> lag;
+};
+
 /// What the leader knows about the log of one other member, a voter or a learner.
 struct FollowerProgress {
   NodeId node;
@@ -204,6 +215,8 @@ struct NodeStatus {
   /// acknowledgement. With two sites, new writes are then stored in one site only. It stays true
   /// until a quorum of data members has caught up.
   bool relies_on_witness = false;
+  /// The highest commit index that a leader has told this node, or its own if that is higher.
+  Index leader_commit = {};
 };
 
 /// A subscription ends with this object. Thread-safe to destroy; a call that has begun may still be
@@ -218,7 +231,8 @@ class [[nodiscard]] Subscription {
 };
 
 /// A running member. Every asynchronous operation takes any Asio completion token; its handler runs
-/// on its associated executor (or the node's), never inside the call that started it.
+/// on its associated executor (or the node's), never inside the call that started it. with_limits()
+/// gives a call a timeout, or lets the caller cancel it.
 ///
 /// When the node cannot go on (status().failure says why; Errc::removed: the others have removed
 /// this member), it answers all callers, closes its connections and does nothing more; the embedder
@@ -254,7 +268,7 @@ class Node {
   auto async_propose(Bytes command, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, ProposeResult)>(
         [this](auto handler, Bytes bytes) {
-          propose(std::move(bytes), {std::move(handler), executor()});
+          propose(std::move(bytes), {std::move(handler), executor(), detail::Effect::write});
         },
         token,
         std::move(command));
@@ -269,7 +283,8 @@ class Node {
   auto async_propose_in_term(Term term, Bytes command, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, ProposeResult)>(
         [this, term](auto handler, Bytes bytes) {
-          propose_in_term(term, std::move(bytes), {std::move(handler), executor()});
+          propose_in_term(
+              term, std::move(bytes), {std::move(handler), executor(), detail::Effect::write});
         },
         token,
         std::move(command));
@@ -282,7 +297,7 @@ class Node {
   auto async_read_index(CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, Index)>(
         [this](auto handler) {
-          read_index({std::move(handler), executor()});
+          read_index({std::move(handler), executor(), detail::Effect::read});
         },
         token);
   }
@@ -296,18 +311,20 @@ class Node {
   /// overloaded or timed_out.
   template <class Read, class CompletionToken>
   auto async_read(Read read, CompletionToken&& token) {
-    using Value = std::invoke_result_t<Read&>;
-    return boost::asio::async_initiate<CompletionToken, void(error_code, Value)>(
-        [this](auto handler, Read look) {
-          auto done = std::make_shared<detail::Completion<error_code, Value>>(std::move(handler),
-                                                                              executor());
-          const auto value = std::make_shared<Value>();
-          read_state(
-              [value, look = std::make_shared<Read>(std::move(look))] { *value = (*look)(); },
-              [value, done](error_code failed) { (*done)(failed, std::move(*value)); });
-        },
-        token,
-        std::move(read));
+    return initiate_read(
+        Consistency::linearizable,
+        [read = std::move(read)](const ReadPosition&) mutable { return read(); },
+        std::forward<CompletionToken>(token));
+  }
+
+  /// Like async_read(), but asks no other member, so it also works without a quorum and may see old
+  /// data. `read` takes a `const ReadPosition&`, which says how old they are. After
+  /// async_wait_applied() it sees at least that index. Errors: not_caught_up (this member is
+  /// joining and has no state yet) · is_witness · overloaded · timed_out · state_machine_failed ·
+  /// stopped.
+  template <class Read, class CompletionToken>
+  auto async_read_local(Read read, CompletionToken&& token) {
+    return initiate_read(Consistency::local, std::move(read), std::forward<CompletionToken>(token));
   }
 
   /// Waits until this node's state machine has applied `index`, and completes with
@@ -319,7 +336,7 @@ class Node {
   auto async_wait_applied(Index index, std::chrono::milliseconds timeout, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, Index)>(
         [this, index, timeout](auto handler) {
-          wait_applied(index, timeout, {std::move(handler), executor()});
+          wait_applied(index, timeout, {std::move(handler), executor(), detail::Effect::read});
         },
         token);
   }
@@ -340,9 +357,22 @@ class Node {
     using Signature = void(error_code, std::unique_ptr<SnapshotSource>);
     return boost::asio::async_initiate<CompletionToken, Signature>(
         [this](auto handler) {
-          capture({std::move(handler), executor()});
+          capture({std::move(handler), executor(), detail::Effect::read});
         },
         token);
+  }
+
+  /// Does what raftkit::async_backup() does, and completes with void(Result<BackupInfo>).
+  /// Destroying the node cancels the backup. It needs raftkit::assembly.
+  template <class CompletionToken>
+  auto async_backup(std::string path, BackupOptions options, CompletionToken&& token) {
+    return boost::asio::async_initiate<CompletionToken, void(Result<BackupInfo>)>(
+        [this](auto handler, std::string to, BackupOptions how) {
+          back_up(std::move(to), std::move(how), {std::move(handler), executor()});
+        },
+        token,
+        std::move(path),
+        std::move(options));
   }
 
   /// Takes a snapshot of at least what this node has applied, or syncs a state machine on disk, and
@@ -357,7 +387,7 @@ class Node {
   auto async_snapshot(CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, Index)>(
         [this](auto handler) {
-          snapshot({std::move(handler), executor()});
+          snapshot({std::move(handler), executor(), detail::Effect::read});
         },
         token);
   }
@@ -379,11 +409,27 @@ class Node {
   auto async_transfer_leadership(std::optional<NodeId> target, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(
         [this](auto handler, std::optional<NodeId> to) {
-          transfer_leadership(to, {std::move(handler), executor()});
+          transfer_leadership(to, {std::move(handler), executor(), detail::Effect::unknown});
         },
         token,
         target);
   }
+
+  /// Asks the leader to hand over to this node; completes with void(error_code) when it leads. On a
+  /// Host, turn HostOptions::balance_leaders off, or the leadership moves on. Errors: no_leader ·
+  /// peer_not_found (this node is no voter) · is_witness · transfer_aborted · stopped.
+  template <class CompletionToken>
+  auto async_request_leadership(CompletionToken&& token) {
+    return boost::asio::async_initiate<CompletionToken, void(error_code)>(
+        [this](auto handler) {
+          request_leadership({std::move(handler), executor(), detail::Effect::unknown});
+        },
+        token);
+  }
+
+  /// Replaces NodeOptions::priority until the node stops. It counts from the next election on.
+  /// Threads: any.
+  void set_priority(std::uint32_t priority);
 
   /// Changes who belongs to the group; completes with void(error_code, MembershipPtr) when the
   /// change is applied here and survives a power cut, with a membership that holds it, and perhaps
@@ -399,7 +445,7 @@ class Node {
   auto async_change_membership(MembershipChange change, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, MembershipPtr)>(
         [this](auto handler, const MembershipChange& wanted) {
-          change_membership(wanted, {std::move(handler), executor()});
+          change_membership(wanted, {std::move(handler), executor(), detail::Effect::unknown});
         },
         token,
         std::move(change));
@@ -415,7 +461,7 @@ class Node {
   auto async_add_learner(std::string peer_urls, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, NodeId)>(
         [this](auto handler, const std::string& urls) {
-          add_learner(urls, {std::move(handler), executor()});
+          add_learner(urls, {std::move(handler), executor(), detail::Effect::unknown});
         },
         token,
         std::move(peer_urls));
@@ -429,7 +475,7 @@ class Node {
   auto async_add_learner(const Member& host, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, NodeId)>(
         [this](auto handler, const Member& place) {
-          add_learner_on(place, {std::move(handler), executor()});
+          add_learner_on(place, {std::move(handler), executor(), detail::Effect::unknown});
         },
         token,
         host);
@@ -445,7 +491,7 @@ class Node {
   auto async_add_witness(std::string peer_urls, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, NodeId)>(
         [this](auto handler, const std::string& urls) {
-          add_witness(urls, {std::move(handler), executor()});
+          add_witness(urls, {std::move(handler), executor(), detail::Effect::unknown});
         },
         token,
         std::move(peer_urls));
@@ -456,7 +502,7 @@ class Node {
   auto async_add_witness(const Member& host, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, NodeId)>(
         [this](auto handler, const Member& place) {
-          add_witness_on(place, {std::move(handler), executor()});
+          add_witness_on(place, {std::move(handler), executor(), detail::Effect::unknown});
         },
         token,
         host);
@@ -469,7 +515,9 @@ class Node {
   auto async_promote(NodeId learner, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(
         [this, learner](auto handler) {
-          change_one(MemberOperation::make_voter, learner, {std::move(handler), executor()});
+          change_one(MemberOperation::make_voter,
+                     learner,
+                     {std::move(handler), executor(), detail::Effect::unknown});
         },
         token);
   }
@@ -479,7 +527,9 @@ class Node {
   auto async_remove(NodeId member, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(
         [this, member](auto handler) {
-          change_one(MemberOperation::remove, member, {std::move(handler), executor()});
+          change_one(MemberOperation::remove,
+                     member,
+                     {std::move(handler), executor(), detail::Effect::unknown});
         },
         token);
   }
@@ -497,7 +547,8 @@ class Node {
   auto async_request(NodeId to, Bytes request, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, Bytes)>(
         [this, to](auto handler, Bytes bytes) {
-          this->request(to, std::move(bytes), {std::move(handler), executor()});
+          this->request(
+              to, std::move(bytes), {std::move(handler), executor(), detail::Effect::unknown});
         },
         token,
         std::move(request));
@@ -532,13 +583,43 @@ class Node {
   friend class Host;
   explicit Node(std::shared_ptr<runtime::Group> impl);
 
+  enum class Consistency : std::uint8_t { linearizable, local };
+  template <class Read, class CompletionToken>
+  auto initiate_read(Consistency consistency, Read read, CompletionToken&& token) {
+    using Value = std::invoke_result_t<Read&, const ReadPosition&>;
+    struct Reading {
+      Read look;
+      detail::Completion<error_code, Value> done;
+      Value value = Value();
+    };
+    return boost::asio::async_initiate<CompletionToken, void(error_code, Value)>(
+        [this, consistency](auto handler, Read look) {
+          const auto reading = std::make_shared<Reading>(
+              Reading{std::move(look), {std::move(handler), executor(), detail::Effect::read}});
+          read_state(
+              consistency,
+              [reading, call = reading->done.call()](const ReadPosition& position) {
+                if (call == nullptr || call->begin()) reading->value = reading->look(position);
+              },
+              [reading](error_code failed) { reading->done(failed, std::move(reading->value)); });
+        },
+        token,
+        std::move(read));
+  }
+
   [[nodiscard]] boost::asio::any_io_executor executor() const;
   void propose(Bytes command, detail::Completion<error_code, ProposeResult> done);
   void read_index(detail::Completion<error_code, Index> done);
   void transfer_leadership(std::optional<NodeId> target, detail::Completion<error_code> done);
   void change_membership(const MembershipChange& change,
                          detail::Completion<error_code, MembershipPtr> done);
-  void read_state(std::function<void()> read, std::function<void(error_code)> done);
+  void read_state(Consistency consistency,
+                  std::function<void(const ReadPosition&)> read,
+                  std::function<void(error_code)> done);
+  void request_leadership(detail::Completion<error_code> done);
+  void back_up(std::string path,
+               BackupOptions options,
+               detail::Completion<Result<BackupInfo>> done);
   void add_learner(const std::string& peer_urls, detail::Completion<error_code, NodeId> done);
   void add_learner_on(const Member& host, detail::Completion<error_code, NodeId> done);
   void add_witness(const std::string& peer_urls, detail::Completion<error_code, NodeId> done);

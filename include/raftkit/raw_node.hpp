@@ -97,6 +97,8 @@ class RawNode {
   /// A follower forgets whom it follows, so that it may support a new candidate at once. Does
   /// nothing if there are leases.
   void forget_leader();
+  /// Replaces RaftOptions::priority.
+  void set_priority(std::uint32_t priority);
 
   /// The last messages to `peer` may be lost.
   void report_unreachable(NodeId peer);

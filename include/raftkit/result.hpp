@@ -2,6 +2,7 @@
 // one day it can be an alias.
 #pragma once
 
+#include <cstdlib>
 #include <type_traits>
 #include <utility>
 #include <variant>
@@ -70,11 +71,19 @@ class [[nodiscard]] Result<void> {
   [[nodiscard]] bool has_value() const { return !failed_; }
   [[nodiscard]] explicit operator bool() const { return !failed_; }
   void value() const {
+#ifdef __cpp_exceptions
     if (failed_) throw std::bad_variant_access();
+#else
+    if (failed_) std::abort();
+#endif
   }
 
-  [[nodiscard]] const Error& error() const& { return error_; }
-  [[nodiscard]] Error&& error() && { return std::move(error_); }
+  [[nodiscard]] const Error& error() const& {
+    return error_;
+  }
+  [[nodiscard]] Error&& error() && {
+    return std::move(error_);
+  }
 
  private:
   Error error_{error_code{}};

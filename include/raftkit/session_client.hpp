@@ -73,7 +73,10 @@ class Session {
     return boost::asio::async_initiate<CompletionToken, void(error_code, Session)>(
         [&node](
             auto handler, std::shared_ptr<ClusterClock> on, const SessionClientOptions& wanted) {
-          open(node, std::move(on), wanted, {std::move(handler), executor_of(node)});
+          open(node,
+               std::move(on),
+               wanted,
+               {std::move(handler), executor_of(node), detail::Effect::unknown});
         },
         token,
         std::move(clock),
@@ -87,15 +90,17 @@ class Session {
   /// SessionOptions::max_unanswered numbers from the oldest command on that is not answered are in
   /// use; when the time is up if the node's queue stayed full, or SessionOptions::max_answer_bytes
   /// are kept for others · malformed: the node's state machine is no SessionStateMachine, or not
-  /// any more, and what it did is not known · session_expired, command_too_large, invalid_argument,
-  /// stopped, no_leader, proposal_dropped, out_of_space: it was not applied and never will be ·
-  /// commit_unknown: it may have been applied, or be applied yet, once: the time was up, or node or
-  /// session ended meanwhile.
+  /// any more, and what it did is not known · session_expired, level_too_low, command_too_large,
+  /// invalid_argument, stopped, no_leader, proposal_dropped, out_of_space: it was not applied and
+  /// never will be · commit_unknown: it may have been applied, or be applied yet, once: the time
+  /// was up, or node or session ended meanwhile.
   template <class CompletionToken>
   auto async_propose(Bytes command, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, ProposeResult)>(
         [impl = impl_](auto handler, Bytes bytes) {
-          propose(impl, std::move(bytes), {std::move(handler), executor_of(impl)});
+          propose(impl,
+                  std::move(bytes),
+                  {std::move(handler), executor_of(impl), detail::Effect::write});
         },
         token,
         std::move(command));
@@ -108,7 +113,7 @@ class Session {
   auto async_close(CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(
         [impl = impl_](auto handler) {
-          close(impl, {std::move(handler), executor_of(impl)});
+          close(impl, {std::move(handler), executor_of(impl), detail::Effect::unknown});
         },
         token);
   }

@@ -9,6 +9,8 @@
 #include <string>
 #include <string_view>
 
+#include "raftkit/version.hpp"
+
 namespace raftkit {
 
 namespace detail {

@@ -13,6 +13,7 @@
 
 #include "base/no_throw.hpp"
 #include "driver/recovery.hpp"
+#include "runtime/node_impl.hpp"
 
 namespace raftkit {
 
@@ -125,6 +126,22 @@ std::unique_ptr<BackupTask> async_backup(Node& node,
                std::string("cannot start a thread for the backup: ") + thrown.what()));
     return nullptr;
   }
+}
+
+void Node::back_up(std::string path,
+                   BackupOptions options,
+                   detail::Completion<Result<BackupInfo>> done) {
+  const auto place = impl_->backups().add();
+  const auto drop = [group = std::weak_ptr(impl_), task = std::weak_ptr(place)] {
+    if (const auto node = group.lock()) node->backups().drop(task.lock());
+  };
+  const auto answer =
+      [drop, on = executor(), done = std::make_shared<decltype(done)>(std::move(done))](
+          Result<BackupInfo> written) {
+        boost::asio::post(on, drop);  // The backup's thread cannot wait for itself.
+        (*done)(std::move(written));
+      };
+  *place = raftkit::async_backup(*this, std::move(path), std::move(options), answer);
 }
 
 }  // namespace raftkit

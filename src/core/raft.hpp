@@ -37,6 +37,7 @@ class Raft {
   void campaign();
   void transfer_leadership(NodeId target);
   void forget_leader();
+  void set_priority(std::uint32_t priority) { options_.priority = priority; }
   void report_unreachable(NodeId peer);
   void report_disconnected(NodeId peer);
   void report_snapshot(NodeId peer, SnapshotOutcome outcome);

@@ -94,6 +94,10 @@ void RawNode::transfer_leadership(NodeId target) {
   impl_->guarded([&] { impl_->raft.transfer_leadership(target); });
 }
 
+void RawNode::set_priority(std::uint32_t priority) {
+  impl_->raft.set_priority(priority);
+}
+
 void RawNode::forget_leader() {
   impl_->guarded([&] { impl_->raft.forget_leader(); });
 }

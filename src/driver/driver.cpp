@@ -210,6 +210,8 @@ void Driver::receive(Envelope envelope, StoreId store) {
   if (is_fenced(envelope.from, envelope.term)) return;
   metrics_.add(CounterMetric::messages_received, 1);
   if (is_refused_by_promise(envelope)) return;
+  if (const auto* append = std::get_if<AppendRequest>(&envelope.message))
+    heard_commit_ = std::max(heard_commit_, append->commit);
   // Each would only add to what is held.
   const bool needs_room = std::holds_alternative<AppendRequest>(envelope.message) ||
                           std::holds_alternative<TimeoutNow>(envelope.message);

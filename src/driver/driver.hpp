@@ -128,6 +128,9 @@ class Driver {
   /// Hands leadership to `target`, or to the voter that is furthest. Answers: ok; not_leader;
   /// transfer_aborted after an election timeout; peer_not_found.
   void transfer_leadership(std::optional<NodeId> target, TransferHandler handler);
+  /// As Node::async_request_leadership().
+  void request_leadership(TransferHandler handler);
+  void set_priority(std::uint32_t priority) { node_.set_priority(priority); }
 
   // --- what the world reports
 
@@ -214,6 +217,10 @@ class Driver {
   [[nodiscard]] const MembershipPtr& membership() const { return dispatched_.membership; }
   /// What the state machine holds; behind status().applied while a snapshot is being restored.
   [[nodiscard]] Index applied_index() const { return applied_; }
+  /// Returns the last entry that was passed to the state machine.
+  [[nodiscard]] Index dispatched_index() const { return dispatched_.last.index; }
+  /// Returns the highest commit index that a leader has sent with entries, which this log may lack.
+  [[nodiscard]] Index heard_commit() const { return heard_commit_; }
   /// Returns the state that the state machine will have after the jobs that the ports have been
   /// given so far. Errors: stopped · not_caught_up (a joining member has no state yet).
   [[nodiscard]] Result<SnapshotMeta> state_to_capture() const;
@@ -241,6 +248,7 @@ class Driver {
  private:
   enum class Publication : std::uint8_t { due, proposed, done };
   struct Transfer {
+    NodeId leader;
     std::optional<NodeId> target;
     std::uint64_t deadline = 0;  // in ticks
     TransferHandler handler;
@@ -358,6 +366,7 @@ class Driver {
   Seen seen_;
   SnapshotMeta dispatched_;  // the state after the last entry handed to the state machine
   Index applied_;            // what the state machine has reported
+  Index heard_commit_;
 
   Contacts contacts_;
   Strangers strangers_;

@@ -20,14 +20,31 @@ void Driver::transfer_leadership(std::optional<NodeId> target, TransferHandler h
   if (!target) return handler(Errc::transfer_aborted);
   if (!membership()->is_voter(*target)) return handler(Errc::peer_not_found);
   node_.transfer_leadership(*target);
+  transfers_.push_back({options_.raft.id,
+                        target,
+                        now_ + options_.raft.election_timeout_ticks + 1,
+                        std::move(handler)});
+}
+
+void Driver::request_leadership(TransferHandler handler) {
+  const NodeId self = options_.raft.id;
+  const auto leader = soft_state().leader;
+  if (!life_.takes_requests()) return handler(Errc::stopped);
+  if (is_witness()) return handler(Errc::is_witness);
+  if (leader == self) return handler({});
+  if (!leader) return handler(Errc::no_leader);
+  if (!membership()->is_voter(self)) return handler(Errc::peer_not_found);
+  // The leader would refuse proposals for an election timeout, and in vain.
+  if (is_log_full() || handover_.declines_to_lead()) return handler(Errc::transfer_aborted);
+  node_.transfer_leadership(self);
   transfers_.push_back(
-      {target, now_ + options_.raft.election_timeout_ticks + 1, std::move(handler)});
+      {*leader, self, now_ + options_.raft.election_timeout_ticks + 1, std::move(handler)});
 }
 
 void Driver::settle_transfers() {
   const SoftState state = soft_state();
   erase_over(transfers_, [&](Transfer& transfer) {
-    const bool has_moved = state.role != Role::leader && state.leader.has_value();
+    const bool has_moved = state.leader && state.leader != transfer.leader;
     if (!has_moved && now_ < transfer.deadline) return false;
     const bool is_there = has_moved && state.leader == transfer.target;
     transfer.handler(is_there ? error_code{} : make_error_code(Errc::transfer_aborted));

@@ -78,7 +78,12 @@ std::vector<Proposals::Queued> Proposals::take_batch() {
     // What is about members travels alone, so that nothing else is refused with it.
     const bool is_change = queue_.front().proposal.type != EntryType::normal;
     if (!batch.empty() && (is_change || bytes > limits_.batch_bytes)) break;
-    batch.push_back(std::move(queue_.front()));
+    Queued& next = queue_.front();
+    if (next.terms.call == nullptr || next.terms.call->begin()) {
+      batch.push_back(std::move(next));
+    } else {
+      answer(next.waiter, Errc::proposal_dropped);
+    }
     queue_.pop_front();
     if (is_change) break;
   }
@@ -87,6 +92,9 @@ std::vector<Proposals::Queued> Proposals::take_batch() {
 
 void Proposals::put_back(std::vector<Queued> batch) {
   std::erase_if(batch, [](const Queued& queued) { return !queued.waiter.handler; });
+  for (const Queued& queued : batch) {
+    if (queued.terms.call != nullptr) queued.terms.call->take_back();
+  }
   queue_.insert(
       queue_.begin(), std::make_move_iterator(batch.begin()), std::make_move_iterator(batch.end()));
 }
@@ -126,6 +134,7 @@ void Proposals::submit(RawNode& node, const std::set<NodeId>& connected) {
   while (!queue_.empty()) {
     if (is_forwarding && forwarded_bytes_ >= kMaxForwardedBytes) return;
     std::vector<Queued> batch = take_batch();
+    if (batch.empty()) return;
     SmallVector<Proposal, 1> proposals;
     proposals.reserve(batch.size());
     for (const Queued& queued : batch)
@@ -231,7 +240,8 @@ void Proposals::on_skipped(Index to) {
 void Proposals::tick(bool has_leader) {
   ++now_;
   const auto expire = [&](Queued& queued) {
-    if (queued.waiter.deadline > now_) return false;
+    const bool is_abandoned = queued.terms.call != nullptr && queued.terms.call->has_ended();
+    if (queued.waiter.deadline > now_ && !is_abandoned) return false;
     answer(queued.waiter, has_leader ? Errc::proposal_dropped : Errc::no_leader);
     return true;
   };

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "raftkit/detail/call.hpp"
 #include "raftkit/raw_node.hpp"
 #include "raftkit/result.hpp"
 
@@ -32,6 +33,7 @@ struct ProposalTerms {
   /// `not_leader`.
   std::optional<Term> only_in = {};
   std::uint32_t version = 0;  ///< the level that the group must have
+  detail::CallPtr call = {};  ///< if set, it must not have been interrupted
 };
 
 /// Each proposal is answered exactly once: with its result; as dropped, when it certainly never

@@ -95,8 +95,19 @@ void Node::read_index(detail::Completion<error_code, Index> done) {
   impl_->read_index(std::move(done));
 }
 
-void Node::read_state(std::function<void()> read, std::function<void(error_code)> done) {
-  impl_->read_state(std::move(read), std::move(done));
+void Node::read_state(Consistency consistency,
+                      std::function<void(const ReadPosition&)> read,
+                      std::function<void(error_code)> done) {
+  const auto asked = std::make_shared<runtime::StateRead>(std::move(read), std::move(done));
+  consistency == Consistency::local ? impl_->read_local(asked) : impl_->read_state(asked);
+}
+
+void Node::request_leadership(detail::Completion<error_code> done) {
+  impl_->request_leadership(std::move(done));
+}
+
+void Node::set_priority(std::uint32_t priority) {
+  impl_->set_priority(priority);
 }
 
 void Node::transfer_leadership(std::optional<NodeId> target, detail::Completion<error_code> done) {
@@ -208,7 +219,7 @@ void Group::propose(Bytes command,
                     std::optional<Term> only_in) {
   if (command.empty()) return done(Errc::invalid_argument, {});
   if (command.size() > max_command_bytes_) return done(Errc::command_too_large, {});
-  driver::ProposalTerms terms{only_in};
+  driver::ProposalTerms terms{.only_in = only_in, .call = done.call()};
   if (versions_.of) {
     const auto version = no_throw(Errc::invalid_argument,
                                   [&] { return Result<std::uint32_t>(versions_.of(command)); });
@@ -231,18 +242,17 @@ void Group::read_index(detail::Completion<error_code, Index> done) {
   as_request([this, done = std::move(done)]() mutable { driver().read_index(std::move(done)); });
 }
 
-void Group::read_state(std::function<void()> read, std::function<void(error_code)> done) {
-  const auto asked = std::make_shared<StateRead>(std::move(read), std::move(done));
-  as_request([this, asked] {
-    driver().read_index([this, asked](error_code failed, Index) {
-      if (failed) return asked->end(failed);
-      const driver::DriverOptions& limits = replica_->driver().options();
-      if (waiting_reads_.count() >= limits.max_pending_reads) return asked->end(Errc::overloaded);
-      waiting_reads_.add(asked, limits.request_timeout_ticks);
-      engine_->watch_requests(group_);
-      apply_.look([asked](const Result<void>& state) { asked->carry_out(state); });
+void Group::request_leadership(detail::Completion<error_code> done) {
+  as_request([this, done = std::move(done)]() mutable {
+    driver().request_leadership([this, done = std::move(done)](error_code code) mutable {
+      if (!code) publish_status();  // so that the caller sees its role
+      done(code);
     });
   });
+}
+
+void Group::set_priority(std::uint32_t priority) {
+  in_strand([this, priority] { driver().set_priority(priority); });
 }
 
 void Group::transfer_leadership(std::optional<NodeId> target, detail::Completion<error_code> done) {
@@ -357,7 +367,8 @@ void Group::publish_status() {
                  .failure = driver.failure(),
                  .stalled = driver.is_stalled(),
                  .group = group_,
-                 .relies_on_witness = raft.relies_on_witness};
+                 .relies_on_witness = raft.relies_on_witness,
+                 .leader_commit = std::max(raft.commit, driver.heard_commit())};
   if (life_ == Life::stopped || now.failure) {
     now.role = Role::follower;
     now.leader.reset();

@@ -15,6 +15,7 @@
 #include "driver/driver.hpp"
 #include "hub/replica.hpp"
 #include "runtime/apply_worker.hpp"
+#include "runtime/backup_tasks.hpp"
 #include "runtime/engine.hpp"
 #include "runtime/first_wait.hpp"
 #include "runtime/group_log.hpp"
@@ -88,7 +89,11 @@ class Group final : private hub::GroupPorts,
   void hold_level(std::optional<std::uint32_t> level);
   void read_index(detail::Completion<error_code, Index> done);
   void transfer_leadership(std::optional<NodeId> target, detail::Completion<error_code> done);
-  void read_state(std::function<void()> read, std::function<void(error_code)> done);
+  void request_leadership(detail::Completion<error_code> done);
+  void set_priority(std::uint32_t priority);
+  void read_state(const std::shared_ptr<StateRead>& read);
+  void read_local(const std::shared_ptr<StateRead>& read);
+  [[nodiscard]] BackupTasks& backups() { return backups_; }
   void change_membership(const MembershipChange& change,
                          detail::Completion<error_code, MembershipPtr> done);
   /// Adds a witness or a learner, under a new ID.
@@ -172,6 +177,7 @@ class Group final : private hub::GroupPorts,
   }
   [[nodiscard]] driver::Driver& driver() { return replica_->input(); }
 
+  void queue_read(const std::shared_ptr<StateRead>& read);
   void send_captured(Envelope request, Result<std::unique_ptr<SnapshotSource>> source);
   /// Runs on the apply worker.
   Result<std::unique_ptr<SnapshotSource>> capture_now(const SnapshotMeta& meta);
@@ -205,6 +211,7 @@ class Group final : private hub::GroupPorts,
   std::unique_ptr<FirstWait> first_wait_;  // null unless it is shortened
 
   WaitingReads waiting_reads_;
+  BackupTasks backups_;
   bool notify_due_ = false;
   std::size_t pending_captures_ = 0;  // calls of async_capture() that the apply worker has not run
   Life life_ = Life::running;

@@ -230,6 +230,7 @@ void Group::finish_stop() {
 // --- destruction
 
 void Group::close() {
+  backups_.drop_all();
   if (!engine_->is_shared()) return engine_->close();
   answer_permit_.reset();
   leave_state_machine();

@@ -1,4 +1,5 @@
-// The calls of Node that concern only its own applied state: waiting, capturing and snapshots.
+// The calls of Node that concern only its own applied state: reading, waiting, capturing and
+// snapshots.
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -39,6 +40,34 @@ class PendingCapture {
 };
 
 }  // namespace
+
+void Group::read_state(const std::shared_ptr<StateRead>& read) {
+  as_request([this, read] {
+    driver().read_index(
+        [this, read](error_code failed, Index) { failed ? read->end(failed) : queue_read(read); });
+  });
+}
+
+/// It lets a sleeping group sleep.
+void Group::read_local(const std::shared_ptr<StateRead>& read) {
+  if (is_witness_) return read->end(Errc::is_witness);
+  in_strand([this, read] {
+    const auto state = replica_->driver().state_to_capture();
+    state ? queue_read(read) : read->end(state.error().code());
+  });
+}
+
+void Group::queue_read(const std::shared_ptr<StateRead>& read) {
+  const driver::Driver& own = replica_->driver();
+  if (waiting_reads_.count() >= own.options().max_pending_reads) return read->end(Errc::overloaded);
+  waiting_reads_.add(read, own.options().request_timeout_ticks);
+  engine_->watch_requests(group_);
+  ReadPosition position{own.dispatched_index(), {}};
+  // A follower that waits for its turn to wake may have lost its leader.
+  if (own.soft_state().leader && replica_->state() != hub::Replica::State::waiting)
+    position.lag = std::max(status_.leader_commit, position.applied).value - position.applied.value;
+  apply_.look([read, position](const Result<void>& state) { read->carry_out(state, position); });
+}
 
 void Group::shrink_log() {
   as_request([this] { driver().free_disk(); });

@@ -56,16 +56,18 @@ class Session::Attempts : public std::enable_shared_from_this<Session::Attempts>
   /// With an error, the answer is the one that it follows from, if there was any.
   using Done = base::UniqueFunction<void(error_code, const SessionAnswer&)>;
 
-  Attempts(Way way, milliseconds retry_for, Make make, Done done)
+  Attempts(Way way, milliseconds retry_for, Make make, Done done, detail::CallPtr call = {})
       : way_(std::move(way)),
         give_up_at_(steady_clock::now() + retry_for),
         make_(std::move(make)),
         done_(std::move(done)),
+        call_(std::move(call)),
         timer_(way_.strand) {}
 
   void start() {
     const auto node = way_.node.lock();
     if (node == nullptr) return finish(Errc::stopped);
+    if (call_ != nullptr && !call_->begin()) return finish(Errc::proposal_dropped);
     began_at_ = steady_clock::now();
     auto request = encode_session_request(make_(), way_.clock->now());
     if (!request) return finish(request.error().code());
@@ -106,6 +108,7 @@ class Session::Attempts : public std::enable_shared_from_this<Session::Attempts>
   }
 
   void retry(error_code code) {
+    if (call_ != nullptr && !may_be_applied_) call_->take_back();
     const auto pause = std::exchange(pause_, std::min(2 * pause_, kLongestPause));
     if (steady_clock::now() + pause >= give_up_at_) return finish(code);
     timer_.expires_after(pause);
@@ -121,6 +124,7 @@ class Session::Attempts : public std::enable_shared_from_this<Session::Attempts>
   steady_clock::time_point began_at_;  // the present attempt
   Make make_;
   Done done_;
+  detail::CallPtr call_;
   boost::asio::steady_timer timer_;
   milliseconds pause_ = kFirstPause;
   bool may_be_applied_ = false;  // a copy that nobody answered
@@ -173,8 +177,12 @@ class Session::Impl : public std::enable_shared_from_this<Session::Impl> {
   }
 
  private:
-  void start(milliseconds retry_for, Attempts::Make make, Attempts::Done done) {
-    std::make_shared<Attempts>(way_, retry_for, std::move(make), std::move(done))->start();
+  void start(milliseconds retry_for,
+             Attempts::Make make,
+             Attempts::Done done,
+             detail::CallPtr call = {}) {
+    std::make_shared<Attempts>(way_, retry_for, std::move(make), std::move(done), std::move(call))
+        ->start();
   }
 
   [[nodiscard]] std::uint64_t first_unanswered() const {
@@ -188,6 +196,7 @@ class Session::Impl : public std::enable_shared_from_this<Session::Impl> {
       return done(Errc::overloaded, {});
     const std::uint64_t sequence = next_sequence_++;
     unanswered_.insert(sequence);
+    const detail::CallPtr call = done.call();
     start(
         options_.retry_for,
         [self = shared_from_this(), sequence, command = std::move(command)]() -> SessionRequest {
@@ -198,7 +207,8 @@ class Session::Impl : public std::enable_shared_from_this<Session::Impl> {
           self->unanswered_.erase(sequence);
           if (answer.status == SessionStatus::expired) self->is_over_ = true;
           done(code, {answer.index, answer.response});
-        });
+        },
+        call);
   }
 
   [[nodiscard]] steady_clock::time_point keep_alive_due() const {

@@ -8,6 +8,7 @@
 #include <memory>
 #include <utility>
 
+#include "raftkit/node.hpp"
 #include "raftkit/result.hpp"
 
 #include "base/no_throw.hpp"
@@ -18,7 +19,7 @@ namespace raftkit::runtime {
 /// Thread-safe: the first call of carry_out() or end() decides.
 class StateRead {
  public:
-  StateRead(std::function<void()> read, std::function<void(error_code)> done)
+  StateRead(std::function<void(const ReadPosition&)> read, std::function<void(error_code)> done)
       : read_(std::move(read)), done_(std::move(done)) {}
   StateRead(const StateRead&) = delete;
   StateRead& operator=(const StateRead&) = delete;
@@ -27,12 +28,12 @@ class StateRead {
   ~StateRead() { end(make_error_code(Errc::stopped)); }
 
   /// Runs the read, unless `state` says that the state machine has failed.
-  void carry_out(const Result<void>& state) {
+  void carry_out(const Result<void>& state, const ReadPosition& position) {
     is_reached_ = true;
     if (is_taken_.exchange(true)) return;
     const auto looked = state ? base::no_throw(Errc::state_machine_failed,
-                                               [this]() -> Result<void> {
-                                                 read_();
+                                               [&]() -> Result<void> {
+                                                 read_(position);
                                                  return {};
                                                })
                               : state;
@@ -46,7 +47,7 @@ class StateRead {
   }
 
  private:
-  std::function<void()> read_;
+  std::function<void(const ReadPosition&)> read_;
   std::function<void(error_code)> done_;
   std::atomic<bool> is_taken_ = false;
   std::atomic<bool> is_reached_ = false;

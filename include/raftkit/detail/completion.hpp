@@ -14,6 +14,9 @@
 #include <boost/asio/prefer.hpp>
 #include <boost/asio/use_future.hpp>
 
+#include "raftkit/call_limits.hpp"
+#include "raftkit/detail/interruption.hpp"
+
 namespace raftkit::detail {
 
 /// Calls a handler once, by posting it to its associated executor: never inline, never under a
@@ -37,6 +40,31 @@ class Completion {
   Completion(Handler handler, const boost::asio::any_io_executor& /*fallback*/)
       : held_(std::make_unique<Direct<Handler>>(std::move(handler))) {}
 
+  /// For a call that cannot be interrupted.
+  template <class Handler>
+  Completion(Limited<Handler> handler, const boost::asio::any_io_executor& fallback)
+      : Completion(std::move(handler.target), fallback) {}
+
+  /// These two are for a call that can. Its first result must be an error_code.
+  template <class Handler>
+  Completion(Handler handler, const boost::asio::any_io_executor& fallback, Effect effect)
+      : Completion(with_limits({}, std::move(handler)), fallback, effect) {}
+  template <class Handler>
+  Completion(Limited<Handler> handler,
+             const boost::asio::any_io_executor& fallback,
+             Effect effect) {
+    CancellationSlot<Handler> slot(handler.target);
+    *this = Completion(std::move(handler.target), fallback);
+    if (!slot.is_connected() && !handler.limits.timeout && !handler.limits.stop.stop_possible())
+      return;
+    auto outer = std::make_unique<Interruptible>(std::move(*this), effect);
+    slot.connect(outer->interruption);
+    outer->watch = outer->interruption->watch(handler.limits, fallback);
+    held_ = std::move(outer);
+  }
+
+  [[nodiscard]] CallPtr call() const { return held_ ? held_->call() : nullptr; }
+
   void operator()(Args... args) {
     if (held_) std::exchange(held_, nullptr)->complete(std::move(args)...);
   }
@@ -48,6 +76,25 @@ class Completion {
     Held& operator=(const Held&) = delete;
     virtual ~Held() = default;
     virtual void complete(Args... args) = 0;
+    [[nodiscard]] virtual CallPtr call() const { return nullptr; }
+  };
+  struct Interruptible final : Held {
+    Interruptible(Completion plain, Effect effect)
+        : inner(std::make_shared<Completion>(std::move(plain))),
+          interruption(std::make_shared<Interruption>(effect, [done = inner](error_code code) {
+            std::tuple<Args...> values;
+            std::get<0>(values) = code;
+            std::apply(*done, std::move(values));
+          })) {}
+    void complete(Args... args) override {
+      watch.reset();  // The context may be gone after the handler.
+      if (interruption->finish()) (*inner)(std::move(args)...);
+    }
+    [[nodiscard]] CallPtr call() const override { return interruption; }
+
+    std::shared_ptr<Completion> inner;
+    std::shared_ptr<Interruption> interruption;
+    std::shared_ptr<void> watch;
   };
   template <class Handler>
   struct Direct final : Held {

@@ -117,10 +117,11 @@ void SimReplica::force(SimGroup& branch) {
 
 void SimReplica::read(std::function<void()> look, Done done) {
   if (chance(world_.random, 50)) {
-    return runtime_->read_state([this, look = std::move(look)] { world_.guarded(look); },
-                                [this, done = std::move(done)](error_code code) {
-                                  host_.post([done, code] { done(code); });
-                                });
+    return runtime_->read_state(std::make_shared<runtime::StateRead>(
+        [this, look = std::move(look)](const ReadPosition& /*position*/) { world_.guarded(look); },
+        [this, done = std::move(done)](error_code code) {
+          host_.post([done, code] { done(code); });
+        }));
   }
   auto handler = [this, look = std::move(look), done = std::move(done)](error_code code,
                                                                         Index index) {

@@ -90,6 +90,8 @@ void SimClients::attempt_failed(const Attempt& attempt, error_code code) {
   if (code == make_error_code(Errc::commit_unknown)) pending.may_be_applied = true;
   world_.trace.note(
       "attempt failed", pending.node, attempt.operation, static_cast<std::uint64_t>(code.value()));
+  if (code == Errc::level_too_low && !pending.may_be_applied && pending.unanswered == 0)
+    return failed(attempt.operation, code);
   if (pending.attempts == attempt.number)
     attempt_later(attempt.operation, milliseconds(10), milliseconds(500));
 }
