@@ -84,7 +84,8 @@ Result<void> SimLog::outcome_in_memory() const {
 }
 
 bool SimLog::may_be_stored(const Result<void>& outcome) {
-  files_.work();
+  // LevelDB's work waits for the next change, so that a power cut can find it with two log files.
+  if (files_.kind() != SimLogKind::leveldb) files_.work();
   if (outcome) return true;
   require(is_excused(outcome.error()),
           "storage: the log of ",
@@ -118,6 +119,7 @@ void SimLog::add_model(const NewReplica& replica, const Result<void>& outcome) {
 }
 
 Result<void> SimLog::write(std::span<const PersistBatch> batches) {
+  files_.work();
   auto outcome = is_in_memory() ? outcome_in_memory() : files_.log().write(batches);
   if (models_.empty()) {
     add_model({host_, batches.front()}, outcome);
@@ -185,6 +187,7 @@ Result<std::vector<GroupId>> SimLog::compact_groups(std::span<const LogCompactio
 }
 
 Result<void> SimLog::compact(GroupId group, const SnapshotMeta& snapshot, Index keep_from) {
+  files_.work();
   hooks_.before_compaction();
   auto outcome =
       is_in_memory() ? outcome_in_memory() : files_.log().compact(group, snapshot, keep_from);
