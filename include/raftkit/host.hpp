@@ -77,6 +77,15 @@ struct HostParts {
   std::shared_ptr<LogSink> log_sink = null_log_sink();
   /// Receives the sums over all groups; may be null.
   std::shared_ptr<MetricsSink> metrics = nullptr;
+  /// With this factory the host *owns its replicas*. It starts those that it has stored and those
+  /// that a group adds on it, and erases those that their group has removed. It calls the factory
+  /// on a worker thread at each start of a data member, perhaps before create() has returned. An
+  /// error or exception fails only that replica.
+  std::function<Result<std::unique_ptr<StateMachine>>(GroupId group, bool is_first_start)>
+      state_machine = {};
+  /// Changes the options of an owned replica at each start, on the same thread. They begin as
+  /// Host::node_options() without `promote_learners`.
+  std::function<void(GroupId group, NodeOptions& options)> tune_group = {};
 };
 
 /// How a replica of a group starts.
@@ -97,6 +106,18 @@ struct GroupOptions {
   /// Everything in its log is then committed. The group ignores its old replicas from then on, but
   /// these can still serve old data until they are erased.
   bool force_new_group = false;
+};
+
+/// How a replica begins on a host that owns its replicas. With the defaults, a stored one starts
+/// again.
+struct ReplicaOptions {
+  std::vector<Member> founders = {};  ///< the hosts of a new group, as for founding_membership()
+  SeedFactory seed = {};              ///< as in GroupOptions
+  std::uint64_t generation = 0;       ///< as in GroupOptions
+  bool force_new_group = false;       ///< as in GroupOptions; a running replica is stopped first
+  /// The `id` and `is_witness` of a member that was added. It is needed only under a leader of
+  /// raftkit 0.3.0, which tells no host of its new member.
+  std::optional<Member> added = {};
 };
 
 /// A stored replica that has stopped with an error, or could not start.
@@ -157,19 +178,43 @@ class Host {
   ~Host();
 
   /// Returns the groups that have data here, running or not, in ascending order. After a restart
-  /// the application starts these.
+  /// the application starts these, unless the host owns its replicas.
   [[nodiscard]] std::vector<GroupId> stored_groups() const;
   [[nodiscard]] bool is_stored(GroupId group) const;
 
   /// Returns options with this host's identity and timing.
   [[nodiscard]] NodeOptions node_options() const;
 
+  /// Returns the status of each stored replica, in ascending order of groups. Of one that is not
+  /// running, only `group` and `failure` are set.
+  [[nodiscard]] std::vector<NodeStatus> replicas() const;
+
+  /// Returns an owned replica, or null unless it is running. Keep the result only for one request:
+  /// the host destroys a stopped replica's state machine when all copies are gone, and cannot start
+  /// or erase the replica before. When the host is destroyed, so are all state machines.
+  [[nodiscard]] std::shared_ptr<Node> find(GroupId group) const;
+
+  /// Founds, restores or restarts an owned replica, and completes with void(Result<void>) when it
+  /// is running. A program can make the same call with `founders` at each start. Errors: those of
+  /// async_start_group() and of the factory, which are also logged · not_found (this host is no
+  /// founder) · already_exists (there is a seed or a generation, and the group is stored) ·
+  /// invalid_argument (the host does not own its replicas).
+  template <class CompletionToken>
+  auto async_start_replica(GroupId group, ReplicaOptions options, CompletionToken&& token) {
+    return boost::asio::async_initiate<CompletionToken, void(Result<void>)>(
+        [this, group](auto handler, ReplicaOptions given) {
+          start_replica(group, std::move(given), {std::move(handler), executor()});
+        },
+        token,
+        std::move(options));
+  }
+
   /// Starts this host's replica of `group`, and completes with void(Result<std::unique_ptr<Node>>).
   /// A new replica is durable by then. Calls that overlap share their syncs. `state_machine` must
   /// live until the Node is destroyed or the call has failed, and one in memory must be empty.
   /// Errors: those of Node::create() · already_exists (the group runs here, or another member of it
   /// is stored here) · removed (this replica was erased) · overloaded (HostOptions::max_groups) ·
-  /// stopped · those of the seed.
+  /// stopped · those of the seed · invalid_argument (the host owns its replicas).
   template <class CompletionToken>
   auto async_start_group(GroupId group,
                          GroupOptions options,
@@ -195,11 +240,11 @@ class Host {
                              std::forward<CompletionToken>(token));
   }
 
-  /// Erases the data of a group that is not running, and completes with void(Result<void>). That
-  /// replica can never start again, so remove it from its group first. The host can get a new
-  /// replica of the group later. Errors: not_found · already_exists (the group runs, or is being
-  /// started or erased) · out_of_space · io_error (the replica is erased but some files are left;
-  /// call again) · storage_failed · stopped.
+  /// Erases the data of a group that is not running, and completes with void(Result<void>). An
+  /// owned replica is stopped first. That replica can never start again, so remove it from its
+  /// group first. The host can get a new replica of the group later. Errors: not_found ·
+  /// already_exists (the group runs, or is being started or erased) · out_of_space · io_error (the
+  /// replica is erased but some files are left; call again) · storage_failed · stopped.
   template <class CompletionToken>
   auto async_erase_group(GroupId group, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(Result<void>)>(
@@ -236,6 +281,7 @@ class Host {
                    GroupOptions options,
                    StateMachine& state_machine,
                    detail::Completion<Result<std::unique_ptr<Node>>> done);
+  void start_replica(GroupId group, ReplicaOptions options, detail::Completion<Result<void>> done);
   void erase_group(GroupId group, detail::Completion<Result<void>> done);
   void stop(detail::Completion<error_code> done);
 

@@ -42,6 +42,14 @@ struct HostLaunchOptions {
   std::uint32_t program_version = 0;                   ///< as in TcpTransportOptions
   AdmitProgram admit_program = {};                     ///< as in TcpTransportOptions
   std::string admin_tool = {};                         ///< as in TcpTransportOptions
+
+  /// With this factory the host owns its replicas; see HostParts::state_machine. The home's
+  /// directory exists only if the state machine creates it.
+  std::function<Result<std::unique_ptr<StateMachine>>(GroupId, const StateMachineHome&)>
+      state_machine = {};
+  /// As in HostParts. The options begin with the settings of --pre-vote, --snapshot-count and the
+  /// like.
+  std::function<void(GroupId, NodeOptions&)> tune_group = {};
 };
 
 /// A running host and its data directory, which is locked while this object exists. Stop the host
@@ -86,8 +94,8 @@ class HostInstance {
   std::unique_ptr<Host> host_;  // uses the members above
 };
 
-/// Starts a host with no group running. Blocks while it reads the log. What the data directory
-/// holds decides who the host is:
+/// Starts a host. One that owns its replicas then starts the stored ones in the background. Blocks
+/// while it reads the log. What the data directory holds decides who the host is:
 ///
 /// * Nothing, with --initial-cluster-state new: a founding host. It gets the IDs that launch()
 ///   would give a member.

@@ -38,7 +38,8 @@ namespace raftkit {
 
 namespace runtime {
 class Group;
-}
+class ReplicaOwner;
+}  // namespace runtime
 
 /// Answers a request that is not in the log. `from` may be this node itself. `reply` is called at
 /// most once, on any thread, as late as it likes: the caller waits for one election timeout. After
@@ -534,6 +535,29 @@ class Node {
         token);
   }
 
+  /// Moves this group's voter on the host `from` to the host with `to.id`, at `to.peer_urls`, and
+  /// completes with void(error_code). `to` must own its replicas (HostParts::state_machine). `from`
+  /// may be dead, and `to` may then have its address. With `from` 0, the group gains a data member.
+  ///
+  /// A data member is replaced only when the new one has caught up, however long that takes. A
+  /// witness is replaced at once, by a witness. After any error or crash, the same call on any data
+  /// member continues the move, or succeeds if it is over. To call a move off, remove its learner.
+  ///
+  /// Errors: peer_not_found (neither host has a replica) · already_exists (both have a voter; with
+  /// NodeOptions::promote_learners, that of `from` is removed instead) · invalid_argument (`from`
+  /// has a learner) · not_supported (a member runs on no Host) · after NodeOptions::request_timeout
+  /// without progress: not_caught_up (the new replica does not run), and those of
+  /// async_change_membership().
+  template <class CompletionToken>
+  auto async_move_replica(NodeId from, const Member& to, CompletionToken&& token) {
+    return boost::asio::async_initiate<CompletionToken, void(error_code)>(
+        [this, from](auto handler, const Member& place) {
+          move_replica(from, place, {std::move(handler), executor(), detail::Effect::unknown});
+        },
+        token,
+        to);
+  }
+
   /// Asks node `to` something that is not in the log: what its NodeOptions::answer says. Completes
   /// with void(error_code, Bytes). `to` may be this node. It reaches the other node at most once;
   /// on an error that one may have done what was asked or not. Errors: peer_not_found (no member) ·
@@ -570,6 +594,10 @@ class Node {
   /// What this node knows now. Does not wait for disk, network or state machine.
   [[nodiscard]] NodeStatus status() const;
 
+  /// Returns the state machine, or witness_state_machine() on a witness. Look at its state only
+  /// inside a read.
+  [[nodiscard]] StateMachine& state_machine() const;
+
   /// Calls `observer` on `on` with the status: once at the beginning, and after every change of
   /// role, term, leader, membership, log_full, stalled, relies_on_witness, publication or failure;
   /// in order and one call at a time, also if several threads run `on`. For work that only the
@@ -581,6 +609,7 @@ class Node {
  private:
   friend class Session;  // may be there when the node is gone
   friend class Host;
+  friend class runtime::ReplicaOwner;
   explicit Node(std::shared_ptr<runtime::Group> impl);
 
   enum class Consistency : std::uint8_t { linearizable, local };
@@ -625,6 +654,7 @@ class Node {
   void add_witness(const std::string& peer_urls, detail::Completion<error_code, NodeId> done);
   void add_witness_on(const Member& host, detail::Completion<error_code, NodeId> done);
   void change_one(MemberOperation operation, NodeId member, detail::Completion<error_code> done);
+  void move_replica(NodeId from, const Member& to, detail::Completion<error_code> done);
   void request(NodeId to, Bytes request, detail::Completion<error_code, Bytes> done);
   void stop(detail::Completion<error_code> done);
   void propose_in_term(Term term,

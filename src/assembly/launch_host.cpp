@@ -42,6 +42,10 @@ Result<void> refuse_options_of_one_group(const config::MemberOptions& member) {
   return {};
 }
 
+std::string state_directory_of(const config::MemberOptions& member, GroupId group) {
+  return storage::group_directory(member.data_dir + "/member/groups", group) + "/state";
+}
+
 }  // namespace
 
 /// Performs one launch_host(). The functions are its steps, in their order.
@@ -122,7 +126,22 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
       return assembly::in_context("--data-dir " + options_.member.data_dir, saved.error());
     parts->metrics = options_.metrics;
     parts->transport = transport_;
+    if (options_.state_machine) add_factory(*parts);
     return parts;
+  }
+
+  void add_factory(HostParts& parts) const {
+    parts.state_machine = [make = options_.state_machine, member = options_.member, disk = &disk_](
+                              GroupId group, bool is_first_start) {
+      return make(group, {state_directory_of(member, group), is_first_start, disk});
+    };
+    parts.tune_group = [tune = options_.tune_group,
+                        member = options_.member,
+                        limit = options_.max_command_bytes](GroupId group, NodeOptions& node) {
+      assembly::apply_group_settings(member, node);
+      node.max_command_bytes = limit;
+      if (tune) tune(group, node);
+    };
   }
 
   assembly::AdvertisedUrls advertised_;
@@ -138,9 +157,7 @@ GroupOptions HostInstance::group_options() const {
 }
 
 StateMachineHome HostInstance::home(GroupId group) const {
-  return {storage::group_directory(member_.data_dir + "/member/groups", group) + "/state",
-          !host_->is_stored(group),
-          disk_};
+  return {state_directory_of(member_, group), !host_->is_stored(group), disk_};
 }
 
 Result<std::unique_ptr<HostInstance>> launch_host(boost::asio::any_io_executor executor,

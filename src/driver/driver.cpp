@@ -122,6 +122,7 @@ void Driver::end_stop() {
   for (Transfer& transfer : std::exchange(transfers_, {}))
     transfer.handler(Errc::stopped);
   membership_requests_.fail_all();
+  moves_.fail_all();
   fail_state_requests();
   report_requests();
   life_.settle();
@@ -165,6 +166,7 @@ void Driver::tick() {
   settle_transfers();
   membership_requests_.tick_resignations();
   membership_requests_.tick_promotions();
+  moves_.tick();
   applied_waits_.tick(now_);
 }
 

@@ -26,6 +26,7 @@
 #include "driver/ports.hpp"
 #include "driver/proposals.hpp"
 #include "driver/reads.hpp"
+#include "driver/replica_moves.hpp"
 #include "driver/snapshot_files.hpp"
 #include "driver/snapshot_sends.hpp"
 #include "driver/snapshotter.hpp"
@@ -116,10 +117,14 @@ class Driver {
   void request_change(MembershipChange change, ProposeHandler handler) {
     membership_requests_.request_change(std::move(change), std::move(handler));
   }
-  /// Makes a voter of a learner once it has caught up. Errors: those of change_membership() ·
-  /// peer_not_found · not_caught_up.
-  void promote(NodeId learner, ProposeHandler handler) {
-    membership_requests_.promote(learner, std::move(handler));
+  /// Makes a voter of a learner once it has caught up, and removes `replaced` in the same change.
+  /// Errors: those of change_membership() · peer_not_found · not_caught_up.
+  void promote(NodeId learner, ProposeHandler handler, std::optional<NodeId> replaced = {}) {
+    membership_requests_.promote(learner, std::move(handler), replaced);
+  }
+  /// As Node::async_move_replica().
+  void move_replica(MoveRequest request, ReplicaMoves::Handler handler) {
+    moves_.add(std::move(request), std::move(handler));
   }
   /// Removes a member. Errors: those of request_change() · peer_not_found.
   void remove(NodeId member, ProposeHandler handler) {
@@ -395,6 +400,7 @@ class Driver {
       contacts_.connected()};
   std::optional<Departure> departure_;
   MembershipRequests membership_requests_{*this, proposals_, ports_, now_};
+  ReplicaMoves moves_{*this, now_};
   AppliedWaits applied_waits_{options_.max_pending_reads};
   std::list<SnapshotWaiter> snapshot_waiters_;  // in ascending order of their goals
   SnapshotMeta offered_;

@@ -8,7 +8,7 @@ namespace raftkit::driver {
 
 bool Driver::has_callers() const {
   return proposals_.pending() > 0 || reads_.pending() > 0 || !transfers_.empty() ||
-         !membership_requests_.is_empty() || !applied_waits_.is_empty() ||
+         !membership_requests_.is_empty() || !moves_.is_empty() || !applied_waits_.is_empty() ||
          !snapshot_waiters_.empty();
 }
 

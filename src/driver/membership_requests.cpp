@@ -99,25 +99,30 @@ void MembershipRequests::tick_resignations() {
 
 // --- promotions
 
-void MembershipRequests::promote(NodeId learner, ProposeHandler handler) {
+void MembershipRequests::promote(NodeId learner,
+                                 ProposeHandler handler,
+                                 std::optional<NodeId> replaced) {
   constexpr std::size_t most_promotions = 1'000;
-  when_up_to_date(std::move(handler), [this, learner](ProposeHandler done, Index commit) {
+  when_up_to_date(std::move(handler), [this, learner, replaced](ProposeHandler done, Index commit) {
     if (!driver_.membership()->contains(learner))
       return proposals_.refuse(std::move(done), Errc::peer_not_found);
     // If this node is the learner, it has just applied all that was committed.
     if (learner == driver_.options().raft.id || !driver_.membership()->is_learner(learner))
-      return propose_promotion(learner, std::move(done));
+      return propose_promotion(learner, std::move(done), replaced);
     if (promotions_.size() >= most_promotions)
       return proposals_.refuse(std::move(done), Errc::overloaded);
-    promotions_.push_back({learner, std::move(done), commit, now_});
+    promotions_.push_back({learner, std::move(done), commit, now_, replaced});
     driver_.ask_for_progress(learner);
   });
 }
 
-void MembershipRequests::propose_promotion(NodeId learner, ProposeHandler handler) {
+void MembershipRequests::propose_promotion(NodeId learner,
+                                           ProposeHandler handler,
+                                           std::optional<NodeId> replaced) {
   MembershipChange change;
   change.steps.push_back({MemberOperation::make_voter, {learner, "", {}, {}, {}}, true});
-  driver_.change_membership(change, std::move(handler));
+  if (replaced) change.steps.push_back({MemberOperation::remove, {*replaced}, true});
+  hand_over_and_change(std::move(change), std::move(handler));
 }
 
 /// The learner has an election timeout to reach what was committed at the beginning of it; then it
@@ -127,7 +132,7 @@ void MembershipRequests::tick_promotions() {
   std::set<NodeId> awaited;
   erase_over(promotions_, [&](Promotion& each) {
     if (!driver_.membership()->is_learner(each.learner)) {  // another change came first
-      propose_promotion(each.learner, std::move(each.handler));
+      propose_promotion(each.learner, std::move(each.handler), each.replaced);
       return true;
     }
     const std::uint64_t waited = now_ - each.began;
@@ -157,7 +162,7 @@ void MembershipRequests::note_progress(const Envelope& envelope) {
   }
   erase_over(promotions_, [&](Promotion& each) {
     if (!is_sender(each) || reached < each.goal) return false;
-    propose_promotion(each.learner, std::move(each.handler));
+    propose_promotion(each.learner, std::move(each.handler), each.replaced);
     return true;
   });
 }

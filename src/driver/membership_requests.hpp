@@ -24,7 +24,7 @@ class MembershipRequests {
       : driver_(driver), proposals_(proposals), ports_(ports), now_(now) {}
 
   void request_change(MembershipChange change, ProposeHandler handler);
-  void promote(NodeId learner, ProposeHandler handler);
+  void promote(NodeId learner, ProposeHandler handler, std::optional<NodeId> replaced);
   void remove(NodeId member, ProposeHandler handler);
   void note_progress(const Envelope& envelope);
   void tick_resignations();
@@ -45,12 +45,13 @@ class MembershipRequests {
     ProposeHandler handler;
     Index goal;
     std::uint64_t began = 0;  // in ticks
+    std::optional<NodeId> replaced;
   };
 
   template <class Next>
   void when_up_to_date(ProposeHandler handler, Next next);
   void hand_over_and_change(MembershipChange change, ProposeHandler handler);
-  void propose_promotion(NodeId learner, ProposeHandler handler);
+  void propose_promotion(NodeId learner, ProposeHandler handler, std::optional<NodeId> replaced);
 
   Driver& driver_;
   Proposals& proposals_;  // answers and counts the refusals

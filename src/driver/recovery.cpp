@@ -413,4 +413,22 @@ Result<std::optional<PersistBatch>> plan_to_survive(LogStorage& log,
   return std::optional(decree.take());
 }
 
+Result<StoredMember> describe_stored(LogStorage& log, GroupId group, NodeId member) {
+  const auto loaded = log.load(group);
+  if (!loaded) return loaded.error();
+  if (!*loaded) return Error(Errc::not_found, "the log was never written");
+  const Membership& first = *(*loaded)->snapshot.membership;
+  StoredMember stored{(*loaded)->hard_state, first.founding_digest, {}};
+  if (first.is_voter(member)) {
+    stored.is_witness = first.is_witness(member);
+    return stored;
+  }
+  // Its addition, or its conversion into a witness, may be in the entries.
+  const auto newest = newest_members(log, group, **loaded, {member});
+  if (!newest) return newest.error();
+  if (newest->members->contains(member) || newest->survivor.store != StoreId{0})
+    stored.is_witness = newest->survivor.is_witness;
+  return stored;
+}
+
 }  // namespace raftkit::driver

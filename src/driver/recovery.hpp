@@ -77,6 +77,16 @@ enum class Fence : std::uint8_t { by_cluster_id, by_era };
 [[nodiscard]] Result<std::optional<PersistBatch>> plan_to_survive(
     LogStorage& log, GroupId group, const Member& self, Fence fence = Fence::by_cluster_id);
 
+/// What a log says about its own member.
+struct StoredMember {
+  HardState hard_state;
+  std::uint64_t founding_digest = 0;
+  std::optional<bool>
+      is_witness;  ///< empty: it has joined, and has not received its membership yet
+};
+/// Errors: those of the log · not_found.
+[[nodiscard]] Result<StoredMember> describe_stored(LogStorage& log, GroupId group, NodeId member);
+
 /// Reads the log back and fits the state machine to it: the commit index is at least what was
 /// applied, the membership is as of the applied index, and a snapshot that was received but not
 /// installed is due. Stored snapshots that nobody needs any more are removed. Errors: those of the

@@ -161,8 +161,17 @@ void Hub::on_notices(NodeId host, StoreId store, const Bytes& bytes) {
   if (arrival == Links::Arrival::after_gap) {
     for_each_replica([host](Replica& replica) { replica.on_gap(host); });
   }
-  for (const Notice& notice : notices->notices) {
-    if (Replica* replica = find_or_deny(host, notice)) replica->on_notice(host, store, notice);
+  for (const Notice& notice : notices->notices)
+    on_notice(host, store, notice);
+}
+
+void Hub::on_notice(NodeId host, StoreId store, const Notice& notice) {
+  if (notice.kind == NoticeKind::invite || notice.kind == NoticeKind::dismiss) {
+    context_.ports.on_placement(notice);
+  } else if (notice.kind == NoticeKind::inquire) {
+    if (Replica* replica = find(notice.group)) replica->on_inquiry(host, notice);
+  } else if (Replica* replica = find_or_deny(host, notice)) {
+    replica->on_notice(host, store, notice);
   }
 }
 

@@ -91,6 +91,8 @@ class Hub {
   void remove(Replica& replica, LogHandler done);
   /// Returns the group's replica unless it has ended; otherwise null.
   [[nodiscard]] Replica* find(GroupId group) const;
+  /// Sends `inquire` to all hosts.
+  void inquire(const Notice& notice) { context_.links.notify_all(notice); }
 
   // --- time
 
@@ -139,6 +141,7 @@ class Hub {
   }
   /// Returns the replica that `notice` or a message is for. Otherwise tells the sender.
   [[nodiscard]] Replica* find_or_deny(NodeId host, const Notice& notice);
+  void on_notice(NodeId host, StoreId store, const Notice& notice);
   void serve_queues();
 
   // hub_log.cpp

@@ -192,6 +192,11 @@ void Links::notify(NodeId host, const Notice& notice) {
   has_output_ = true;
 }
 
+void Links::notify_all(const Notice& notice) {
+  for (const auto& [host, link] : links_)
+    notify(host, notice);
+}
+
 bool Links::send() {
   if (!std::exchange(has_output_, false)) return false;
   for (auto& [host, link] : links_) {

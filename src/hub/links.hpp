@@ -56,6 +56,7 @@ class Links {
   // --- outputs
 
   void notify(NodeId host, const Notice& notice);
+  void notify_all(const Notice& notice);
   /// Sets what the next notices say about this host's disk.
   void set_cannot_write(bool cannot_write) { cannot_write_ = cannot_write; }
   /// Keeps a ticket at each host for which `is_wanted` holds, and at no other.

@@ -25,9 +25,11 @@ Result<std::optional<Notice>> notice_from(std::string_view bytes) {
     if (*field == 7) notice.error = static_cast<Errc>(number & 0xffffU);
     if (*field == 8) notice.founding_digest = number;
     if (*field == 9) notice.wants_welcome = number != 0;
+    if (*field == 10) notice.is_witness = number != 0;
+    if (*field == 11) notice.is_newcomer = number != 0;
   }
   if (reader.failed()) return Error(Errc::malformed, "malformed notice");
-  if (kind == 0 || kind > static_cast<std::uint64_t>(NoticeKind::welcome))
+  if (kind == 0 || kind > static_cast<std::uint64_t>(NoticeKind::dismiss))
     return std::optional<Notice>();
   notice.kind = static_cast<NoticeKind>(kind);
   return std::optional(notice);
@@ -55,6 +57,8 @@ Bytes encode(const Notices& notices) {
     one.varint(7, static_cast<std::uint64_t>(notice.error));
     one.varint(8, notice.founding_digest);
     one.varint(9, notice.wants_welcome ? 1 : 0);
+    one.varint(10, notice.is_witness ? 1 : 0);
+    one.varint(11, notice.is_newcomer ? 1 : 0);
     writer.always_text(3, one.bytes());
   }
   return Bytes::copy_of(writer.bytes());

@@ -27,6 +27,13 @@ enum class NoticeKind : std::uint8_t {
   claim = 6,
   /// Answers an `introduce` that asks for it: the sender accepts that replica.
   welcome = 7,
+  /// Answers `absent`: the leader's membership has that member, which was added to the running
+  /// group.
+  invite = 8,
+  /// To all hosts, with `to` 0: is `from` still a member? It knows that `index` is committed.
+  inquire = 9,
+  /// Answers `inquire`: a leader has confirmed that the member was removed.
+  dismiss = 10,
 };
 
 /// A notice from one member of a group to another.
@@ -38,8 +45,11 @@ struct Notice {
   Term term = {};
   Index index = {};
   Errc error = {};
-  std::uint64_t founding_digest = 0;  ///< of `introduce` and `welcome`; as in Introduction
+  std::uint64_t founding_digest = 0;  ///< of `introduce`, `welcome` and `inquire`
   bool wants_welcome = false;         ///< of `introduce`
+  bool is_witness = false;            ///< of `invite`
+  bool is_newcomer =
+      false;  ///< of `invite`: the member has promised nothing, so it may begin with no data
 
   friend bool operator==(const Notice&, const Notice&) = default;
 };

@@ -129,6 +129,8 @@ class Replica final : private driver::Ports {
   [[nodiscard]] bool admits(StoreId store, const Notice& notice);
   void on_introduce(StoreId store, const Notice& notice);
   void on_absent(Peer& peer);
+  void invite(const Peer& peer);
+  void on_inquiry(NodeId host, const Notice& notice);
 
   // replica_founding.cpp
   [[nodiscard]] bool is_founder() const;

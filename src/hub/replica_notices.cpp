@@ -3,6 +3,7 @@
 #include <string>
 
 #include "base/founders.hpp"
+#include "driver/era.hpp"
 #include "hub/replica.hpp"
 
 namespace raftkit::hub {
@@ -63,6 +64,9 @@ void Replica::on_notice(NodeId host, StoreId store, const Notice& notice) {
           {notice.from, PeerState::rejected, Error(notice.error, why), PeerReport::By::peer});
     }
     case NoticeKind::introduce:
+    case NoticeKind::invite:
+    case NoticeKind::inquire:
+    case NoticeKind::dismiss:
       return;
   }
 }
@@ -116,10 +120,41 @@ void Replica::on_introduce(StoreId store, const Notice& notice) {
 void Replica::on_absent(Peer& peer) {
   const bool is_leader = driver_->soft_state().leader == peer.member;
   set_absent(peer, true);
+  if (leads()) invite(peer);
   if (state() != State::awake) return sleep_.review();
   if (!is_leader) return;
   input().abandon_leader();
   seek_leader();
+}
+
+/// A founder is never invited, because it needs the founders' list and their seed.
+void Replica::invite(const Peer& peer) {
+  const RaftStatus status = driver_->status();
+  const Member* invited = status.membership->find(peer.member);
+  const auto progress = std::ranges::find(status.progress, peer.member, &ProgressStatus::node);
+  if (invited == nullptr || progress == status.progress.end()) return;
+  if (invited->host == NodeId{0} || base::is_founder(*status.membership, peer.member)) return;
+  Notice notice{NoticeKind::invite, group_, member(), peer.member, status.term};
+  notice.is_witness = invited->is_witness;
+  notice.is_newcomer = invited->store == StoreId{0} && progress->match == Index{0} &&
+                       driver_->has_dispatched_this_term();
+  context_.links.notify(peer.host.node, notice);
+}
+
+/// The sender's addition was committed before it asked, and IDs are not reused. A linearizable read
+/// that does not list it therefore proves its removal. That holds only within one history: not for
+/// a group that was founded again or forced.
+void Replica::on_inquiry(NodeId host, const Notice& notice) {
+  const Membership& members = *driver_->membership();
+  const bool is_same_history = notice.founding_digest == members.founding_digest &&
+                               driver::era_of(notice.term) == driver::era_of(driver_->term());
+  if (!leads() || members.contains(notice.from) || (notice.index > Index{0} && !is_same_history))
+    return;
+  wake(Cause::caller);
+  input().read_index([this, host, notice](error_code failed, Index commit) {
+    if (failed || commit < notice.index || driver_->membership()->contains(notice.from)) return;
+    context_.links.notify(host, {NoticeKind::dismiss, group_, member(), notice.from});
+  });
 }
 
 }  // namespace raftkit::hub

@@ -64,6 +64,8 @@ class EngineListener {
   /// The group has stopped, and nothing of it is in use any more.
   virtual void on_stopped(GroupId group) = 0;
   virtual void on_failed() = 0;
+  /// As in hub::HostPorts.
+  virtual void on_placement(const hub::Notice& notice) = 0;
 };
 
 /// Makes no decisions of its own. Owner: its strand, unless a method says otherwise; worker threads
@@ -113,6 +115,7 @@ class Engine final : private hub::HostPorts,
   /// Gives the group's unreplicated requests ticks until none is pending.
   void watch_requests(GroupId group) { asking_.insert(group); }
   [[nodiscard]] std::size_t max_message_bytes() const { return transport_->max_message_bytes(); }
+  [[nodiscard]] bool can_use(const std::vector<std::string>& peer_urls) const;
   /// `source` is for the slot that hub::Hub::begin_transfer() has confirmed.
   void send_snapshot(Envelope request,
                      std::unique_ptr<SnapshotSource> source,
@@ -170,6 +173,7 @@ class Engine final : private hub::HostPorts,
   [[nodiscard]] std::uint64_t now() const override;
   void set_alarm(std::uint32_t milliseconds) override;
   void failed(const Error& error) override;
+  void on_placement(const hub::Notice& notice) override { listener_->on_placement(notice); }
   [[nodiscard]] DiskWorker::Reports disk_reports();
   /// Passes a worker's report to the hub. Any thread.
   void tell_hub(Work report);

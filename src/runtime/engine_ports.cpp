@@ -22,6 +22,12 @@ Result<std::string> Engine::normalize_peer_url(const std::string& url) const {
                         [&] { return transport_->normalize_peer_url(url); });
 }
 
+bool Engine::can_use(const std::vector<std::string>& peer_urls) const {
+  return is_finished() || std::ranges::all_of(peer_urls, [this](const std::string& url) {
+           return normalize_peer_url(url).has_value();
+         });
+}
+
 bool Engine::carries_groups(NodeId host) const {
   return life_ == Life::running && is_shared() && group_transport_->carries_groups(host);
 }

@@ -49,6 +49,7 @@ Result<std::unique_ptr<Host>> Host::create(boost::asio::any_io_executor executor
                                                                          std::move(parts.metrics)});
     std::unique_ptr<Host> host(new Host(std::make_shared<runtime::GroupManager>(
         std::move(engine), options, std::move(parts.stores))));
+    if (parts.state_machine) host->impl_->own_replicas(parts);
     if (auto started = host->impl_->start(); !started) return std::move(started).error();
     return host;
   });
@@ -60,6 +61,14 @@ std::vector<GroupId> Host::stored_groups() const {
 
 bool Host::is_stored(GroupId group) const {
   return impl_->is_stored(group);
+}
+
+std::vector<NodeStatus> Host::replicas() const {
+  return impl_->replicas();
+}
+
+std::shared_ptr<Node> Host::find(GroupId group) const {
+  return impl_->find(group);
 }
 
 HostStatus Host::status() const {
@@ -79,6 +88,9 @@ void Host::start_group(GroupId group,
                        GroupOptions options,
                        StateMachine& state_machine,
                        detail::Completion<Result<std::unique_ptr<Node>>> done) {
+  if (impl_->owns_replicas())
+    return done(
+        Error(Errc::invalid_argument, "this host owns its replicas: call async_start_replica()"));
   auto wrap = [done = std::move(done)](Result<std::shared_ptr<runtime::Group>> started) mutable {
     if (!started) return done(std::move(started).error());
     done(std::unique_ptr<Node>(new Node(*std::move(started))));
@@ -86,7 +98,17 @@ void Host::start_group(GroupId group,
   impl_->start_group(group, std::move(options), state_machine, std::move(wrap));
 }
 
+void Host::start_replica(GroupId group,
+                         ReplicaOptions options,
+                         detail::Completion<Result<void>> done) {
+  if (impl_->owns_replicas()) return impl_->order(group, {std::move(options), std::move(done)});
+  done(Error(Errc::invalid_argument,
+             "this host has no factory of state machines: set `state_machine`, or call "
+             "async_start_group()"));
+}
+
 void Host::erase_group(GroupId group, detail::Completion<Result<void>> done) {
+  if (impl_->owns_replicas()) return impl_->order(group, {.done = std::move(done)});
   impl_->erase_group(group, std::move(done));
 }
 
@@ -119,7 +141,27 @@ Result<void> GroupManager::start() {
   for (const HostGaugeMetric gauge : kHostGaugeMetrics)
     engine_->metrics().set_host_gauge(gauge, 0);
   publish_status();
-  return engine_->listen({});
+  if (!owner_) return engine_->listen({});
+  return engine_->listen({shared_from_this(), [this] {
+                            for (const GroupId group : stored_groups())
+                              owner_->add(group, {ReplicaOptions()});
+                          }});
+}
+
+// --- owned replicas
+
+void GroupManager::order(GroupId group, ReplicaOwner::Order order) {
+  in_strand(
+      [this, group, order = std::move(order)]() mutable { owner_->add(group, std::move(order)); });
+}
+
+void GroupManager::on_placement(const hub::Notice& notice) {
+  if (owner_) in_strand([this, notice] { owner_->on_placement(notice); });
+}
+
+void GroupManager::on_tick() {
+  if (owner_) owner_->tick();
+  publish_status();
 }
 
 // --- status
@@ -134,6 +176,20 @@ bool GroupManager::is_stored(GroupId group) const {
   return stored_.contains(group);
 }
 
+std::vector<NodeStatus> GroupManager::replicas() const {
+  const std::vector<FailedReplica> failed = status().failed;
+  std::vector<NodeStatus> all;
+  for (const GroupId group : stored_groups()) {
+    const auto node = engine_->find(group);
+    NodeStatus& status = all.emplace_back(node != nullptr ? node->status() : NodeStatus());
+    status.group = group;
+    const auto found = std::ranges::lower_bound(failed, group, {}, &FailedReplica::group);
+    if (node == nullptr && found != failed.end() && found->group == group)
+      status.failure = found->error;
+  }
+  return all;
+}
+
 HostStatus GroupManager::status() const {
   const std::lock_guard lock(mutex_);
   return status_;
@@ -146,6 +202,7 @@ void GroupManager::on_status(const NodeStatus& status) {
   } else {
     failed_.erase(status.group);
   }
+  if (owner_) owner_->on_status(status);
   observers_.notify(status);
 }
 
@@ -208,12 +265,14 @@ void GroupManager::on_failed() {
 
 void GroupManager::begin_stop() {
   if (is_closed_ || std::exchange(is_stopping_, true)) return;
+  if (owner_) owner_->stop();
   for (const auto& node : engine_->groups())
     left_to_stop_.push_back(node->status().group);
   go_on_stopping();
 }
 
 void GroupManager::on_stopped(GroupId group) {
+  if (owner_) owner_->on_stopped(group);
   stopping_.erase(group);
   unreserve(group);
 }
@@ -229,6 +288,7 @@ void GroupManager::go_on_stopping() {
     node->stop({});
   }
   if (!stopping_.empty() || !starts_.empty() || !erasures_.empty()) return;
+  if (owner_ && owner_->is_working()) return;
   is_disconnected_ = true;
   in_strand([this] {
     if (is_closed_) return;
@@ -259,6 +319,7 @@ void GroupManager::close() {
     for (auto& done : std::exchange(stop_done_, {}))
       done({});
   }
+  if (owner_) owner_->close();
   stores_.reset();
 }
 

@@ -132,6 +132,10 @@ void GroupManager::note_stored(GroupId group) {
   }
 }
 
+void GroupManager::note_failure(GroupId group, const Error& error) {
+  if (is_stored(group)) failed_.insert_or_assign(group, FailedReplica{group, {}, error});
+}
+
 // --- starting
 
 void GroupManager::start_group(GroupId group,
@@ -254,8 +258,7 @@ void GroupManager::end_start(Start& start, Result<std::shared_ptr<Group>> result
   const GroupId group = start.group;
   if (!result && result.error().message().find(name_of(group)) == std::string::npos)
     result = Error(result.error().code(), name_of(group) + ": " + result.error().message());
-  if (!result && result.error() != Errc::stopped && is_stored(group))
-    failed_.insert_or_assign(group, FailedReplica{group, {}, result.error()});
+  if (!result && result.error() != Errc::stopped) note_failure(group, result.error());
   StartCompletion done = std::move(start.done);
   starts_.erase(group);
   result ? publish_status() : unreserve(group);

@@ -15,11 +15,14 @@
 #include "runtime/engine.hpp"
 #include "runtime/node_impl.hpp"
 #include "runtime/observers.hpp"
+#include "runtime/replica_owner.hpp"
 
 namespace raftkit::runtime {
 
 /// `options` must be valid.
 [[nodiscard]] EngineOptions engine_options(const HostOptions& options);
+[[nodiscard]] NodeOptions node_options_of(const HostOptions& host);
+
 /// Checks a group's options, and that they agree with the host's. Errors: invalid_option.
 [[nodiscard]] Result<void> check_group_options(const NodeOptions& group, const HostOptions& host);
 
@@ -28,12 +31,14 @@ class GroupManager final : private EngineListener,
                            public std::enable_shared_from_this<GroupManager> {
  public:
   using StartCompletion = base::UniqueFunction<void(Result<std::shared_ptr<Group>>)>;
-  using EraseCompletion = detail::Completion<Result<void>>;
+  using EraseCompletion = base::UniqueFunction<void(Result<void>)>;
 
   GroupManager(std::shared_ptr<Engine> engine,
                HostOptions options,
                std::unique_ptr<GroupStores> stores);
 
+  /// Makes the host own its replicas. Call it before start().
+  void own_replicas(const HostParts& parts) { owner_.emplace(*this, *engine_, parts); }
   /// Removes what an interrupted erasure has left, and listens. Called by Host::create().
   [[nodiscard]] Result<void> start();
   /// As Engine::close().
@@ -45,6 +50,13 @@ class GroupManager final : private EngineListener,
                    StateMachine& machine,
                    StartCompletion done);
   void erase_group(GroupId group, EraseCompletion done);
+  /// Requires owns_replicas().
+  void order(GroupId group, ReplicaOwner::Order order);
+  [[nodiscard]] bool owns_replicas() const { return owner_.has_value(); }
+  [[nodiscard]] std::shared_ptr<Node> find(GroupId group) const {
+    return owner_ ? owner_->find(group) : nullptr;
+  }
+  [[nodiscard]] std::vector<NodeStatus> replicas() const;
   void stop(detail::Completion<error_code> done);
   [[nodiscard]] std::vector<GroupId> stored_groups() const;
   [[nodiscard]] bool is_stored(GroupId group) const;
@@ -55,6 +67,7 @@ class GroupManager final : private EngineListener,
   [[nodiscard]] const boost::asio::any_io_executor& executor() const { return engine_->executor(); }
 
  private:
+  friend class ReplicaOwner;
   using Work = Engine::Work;
 
   /// A group that is being started. Its steps run one after the other, each on one thread.
@@ -70,7 +83,8 @@ class GroupManager final : private EngineListener,
   using Step = void (GroupManager::*)(Start&);
 
   // EngineListener
-  void on_tick() override { publish_status(); }
+  void on_tick() override;
+  void on_placement(const hub::Notice& notice) override;
   void on_status(const NodeStatus& status) override;
   void on_stopped(GroupId group) override;
   void on_failed() override;
@@ -86,6 +100,9 @@ class GroupManager final : private EngineListener,
   [[nodiscard]] Result<void> reserve(GroupId group);
   void unreserve(GroupId group);
   void note_stored(GroupId group);
+  /// Records why a stored replica could not start.
+  void note_failure(GroupId group, const Error& error);
+  [[nodiscard]] bool has_failed(GroupId group) const { return failed_.contains(group); }
   void begin_start(Start& start);
   /// Goes on with `next` on the strand, unless `outcome` or a stop ends the start. Any thread.
   void then(Start& start, Result<void> outcome, Step next);
@@ -101,6 +118,7 @@ class GroupManager final : private EngineListener,
   const HostOptions options_;
   std::unique_ptr<GroupStores> stores_;
   const std::shared_ptr<Engine> engine_;
+  std::optional<ReplicaOwner> owner_;
 
   std::map<GroupId, Start> starts_;
   std::map<GroupId, EraseCompletion> erasures_;

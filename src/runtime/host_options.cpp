@@ -21,21 +21,11 @@ Result<void> check_range(const char* field,
                std::string(field) + " = " + std::to_string(value) + ": must be " + bound);
 }
 
-NodeOptions node_options_of(const HostOptions& host) {
-  NodeOptions node;
-  node.cluster = host.cluster;
-  node.self = host.self;
-  node.heartbeat_interval = host.heartbeat_interval;
-  node.election_timeout = host.election_timeout;
-  node.worker_spin = host.worker_spin;
-  return node;
-}
-
 }  // namespace
 
 Result<void> HostOptions::validate() const {
   constexpr std::uint64_t mebibyte = std::uint64_t{1} << 20;
-  for (const Result<void>& checked : {node_options_of(*this).validate(),
+  for (const Result<void>& checked : {runtime::node_options_of(*this).validate(),
                                       check_range("apply_threads", apply_threads, 1, 256),
                                       check_range("max_log_bytes", max_log_bytes, mebibyte),
                                       check_range("max_held_bytes", max_held_bytes, mebibyte),
@@ -48,7 +38,7 @@ Result<void> HostOptions::validate() const {
 }
 
 NodeOptions Host::node_options() const {
-  return node_options_of(impl_->options());
+  return runtime::node_options_of(impl_->options());
 }
 
 MembershipPtr founding_membership(const std::vector<Member>& hosts) {
@@ -66,6 +56,16 @@ MembershipPtr founding_membership(const std::vector<Member>& hosts) {
 }
 
 namespace runtime {
+
+NodeOptions node_options_of(const HostOptions& host) {
+  NodeOptions node;
+  node.cluster = host.cluster;
+  node.self = host.self;
+  node.heartbeat_interval = host.heartbeat_interval;
+  node.election_timeout = host.election_timeout;
+  node.worker_spin = host.worker_spin;
+  return node;
+}
 
 EngineOptions engine_options(const HostOptions& options) {
   const Member& self = options.self;

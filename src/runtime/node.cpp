@@ -72,6 +72,10 @@ NodeStatus Node::status() const {
   return impl_->status();
 }
 
+StateMachine& Node::state_machine() const {
+  return impl_->state_machine();
+}
+
 Subscription Node::subscribe(boost::asio::any_io_executor on,
                              std::function<void(const NodeStatus&)> observer) {
   return impl_->subscribe(std::move(on), std::move(observer));
@@ -144,6 +148,10 @@ void Node::change_one(MemberOperation operation,
                       detail::Completion<error_code> done) {
   if (operation == MemberOperation::make_voter) return impl_->promote(member, std::move(done));
   impl_->remove(member, std::move(done));
+}
+
+void Node::move_replica(NodeId from, const Member& to, detail::Completion<error_code> done) {
+  impl_->move_replica(from, to, std::move(done));
 }
 
 void Node::request(NodeId to, Bytes request, detail::Completion<error_code, Bytes> done) {
@@ -322,6 +330,21 @@ void Group::remove(NodeId member, detail::Completion<error_code> done) {
     driver().remove(
         member,
         [done = std::move(done)](error_code code, const driver::Proposed&) mutable { done(code); });
+  });
+}
+
+void Group::move_replica(NodeId from, const Member& to, detail::Completion<error_code> done) {
+  if (to.id == NodeId{0} || to.id == from || to.peer_urls.empty())
+    return done(Errc::invalid_argument);
+  const driver::MoveRequest request{
+      from,
+      {.id = NodeId{engine_->draw_number()}, .peer_urls = to.peer_urls, .host = to.id},
+      done.call()};
+  as_request([this, request, done = std::move(done)]() mutable {
+    const auto placed = replica_->check_new_host(request.to.host);
+    if (!placed && placed.error() != Errc::already_exists) return done(placed.error().code());
+    if (!engine_->can_use(request.to.peer_urls)) return done(Errc::invalid_argument);
+    driver().move_replica(request, std::move(done));
   });
 }
 

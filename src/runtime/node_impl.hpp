@@ -100,6 +100,8 @@ class Group final : private hub::GroupPorts,
   void add_member(Member member, detail::Completion<error_code, NodeId> done);
   void promote(NodeId learner, detail::Completion<error_code> done);
   void remove(NodeId member, detail::Completion<error_code> done);
+  void move_replica(NodeId from, const Member& to, detail::Completion<error_code> done);
+  [[nodiscard]] StateMachine& state_machine() const { return state_machine_; }
   void request(NodeId to, Bytes request, detail::Completion<error_code, Bytes> done);
   void stop(detail::Completion<error_code> done);
   [[nodiscard]] NodeStatus status() const;

@@ -1,0 +1,127 @@
+#include "driver/replica_moves.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <optional>
+#include <utility>
+
+#include "base/random.hpp"
+#include "driver/driver.hpp"
+
+namespace raftkit::driver {
+
+namespace {
+
+const Member* replica_on(const Membership& membership, NodeId host) {
+  const auto found = std::ranges::find(membership.members, host, &Member::host_id);
+  return found == membership.members.end() ? nullptr : &*found;
+}
+
+MemberStep removal_of(const Member& member) {
+  return {MemberOperation::remove, {member.id}, true};
+}
+
+}  // namespace
+
+void ReplicaMoves::add(MoveRequest request, Handler handler) {
+  constexpr std::size_t most_moves = 100;
+  if (const auto refused = driver_.refusal_of_callers()) return handler(*refused);
+  if (moves_.size() >= most_moves) return handler(Errc::overloaded);
+  begin_step(moves_.emplace_back(Move{std::move(request), std::move(handler), now_}));
+}
+
+void ReplicaMoves::tick() {
+  for (Move& move : moves_) {
+    if (move.handler && !move.is_busy) begin_step(move);
+  }
+  moves_.remove_if([](const Move& move) { return !move.handler && !move.is_busy; });
+}
+
+void ReplicaMoves::fail_all() {
+  for (Move& move : moves_)
+    move.handler(Errc::stopped);
+}
+
+void ReplicaMoves::begin_step(Move& move) {
+  if (move.call != nullptr && move.call->has_ended()) return finish(move, Errc::commit_unknown);
+  move.is_busy = true;
+  driver_.read_index(
+      [this, &move](error_code code, Index) { code ? end_step(move, code) : take_step(move); });
+}
+
+void ReplicaMoves::take_step(Move& move) {
+  const MembershipPtr members = driver_.membership();
+  if (members->is_joint()) return end_step(move, Errc::proposal_dropped);
+  const Member* source = replica_on(*members, move.from);
+  const Member* target = replica_on(*members, move.to.host);
+  if (source != nullptr && !members->is_voter(source->id))
+    return finish(move, Errc::invalid_argument);
+  if (target == nullptr) return add_newcomer(move, source);
+  move.has_seen_newcomer = true;
+  if (source != nullptr && (source->is_witness || target->is_witness))
+    return finish(move, Errc::already_exists);
+  if (members->is_learner(target->id)) return promote(move, target->id, source);
+  // A witness is a voter before it runs.
+  if (target->store == StoreId{0}) return end_step(move, Errc::not_caught_up);
+  if (source == nullptr) return finish(move, {});
+  // Unless the leader has promoted the learner by itself, this move would only lose a replica.
+  if (!driver_.options().promote_learners) return finish(move, Errc::already_exists);
+  driver_.request_change({.steps = {removal_of(*source)}}, after_change(move));
+}
+
+void ReplicaMoves::add_newcomer(Move& move, const Member* source) {
+  // Removing the learner is how an operator calls a move off.
+  if (move.has_seen_newcomer || (source == nullptr && move.from != NodeId{0}))
+    return finish(move, Errc::peer_not_found);
+  // An attempt with an unknown outcome may have been added and removed since, and no ID may come
+  // back.
+  move.to.id = NodeId{base::Random(move.to.id.value).next() | 1U};
+  const bool is_witness = source != nullptr && source->is_witness;
+  MembershipChange change{
+      .steps = {
+          {is_witness ? MemberOperation::make_witness : MemberOperation::make_learner, move.to}}};
+  // Two members cannot have one address, so a dead host's replica must go first.
+  const bool takes_address =
+      source != nullptr && source->id != driver_.options().raft.id &&
+      !driver_.is_connected(source->id) &&
+      std::ranges::find_first_of(source->peer_urls, move.to.peer_urls) != source->peer_urls.end();
+  if (is_witness || takes_address) change.steps.push_back(removal_of(*source));
+  driver_.request_change(std::move(change), after_change(move));
+}
+
+void ReplicaMoves::promote(Move& move, NodeId learner, const Member* source) {
+  auto handler = [this, &move, learner](error_code code, const Proposed& proposed) {
+    // A snapshot may take any time.
+    if (code == Errc::not_caught_up && driver_.is_connected(learner)) return end_step(move, {});
+    after_change(move)(code, proposed);
+  };
+  driver_.promote(learner, handler, source == nullptr ? std::nullopt : std::optional(source->id));
+}
+
+ProposeHandler ReplicaMoves::after_change(Move& move) {
+  return [this, &move](error_code code, const Proposed&) {
+    // If this node is the one that leaves, it may stop before it sees the end of the joint phase.
+    const Membership& members = *driver_.membership();
+    const Member* target = replica_on(members, move.to.host);
+    const Member& self = driver_.options().self;
+    if (self.host_id() == move.from && !std::ranges::binary_search(members.voters, self.id) &&
+        target != nullptr && members.is_voter(target->id))
+      return finish(move, {});
+    end_step(move, code);
+  };
+}
+
+/// Even invalid_argument may only mean that another node has just taken the same step.
+void ReplicaMoves::end_step(Move& move, error_code code) {
+  move.is_busy = false;
+  if (!code) move.last_progress = now_;
+  if (code == Errc::stopped || now_ >= move.last_progress + driver_.options().request_timeout_ticks)
+    move.handler(code);
+}
+
+void ReplicaMoves::finish(Move& move, error_code code) {
+  move.is_busy = false;
+  move.handler(code);
+}
+
+}  // namespace raftkit::driver

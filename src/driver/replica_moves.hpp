@@ -1,0 +1,57 @@
+// The moves of replicas between hosts that callers of this node wait for.
+#pragma once
+
+#include <cstdint>
+#include <list>
+
+#include "raftkit/detail/call.hpp"
+#include "raftkit/membership_change.hpp"
+
+#include "driver/proposals.hpp"
+
+namespace raftkit::driver {
+
+class Driver;
+
+struct MoveRequest {
+  NodeId from;  ///< a host; 0: the group only gains a replica
+  Member to;    ///< `host`, `peer_urls`, and a random `id`
+  detail::CallPtr call = {};
+};
+
+/// Carries out Node::async_move_replica(). Each step follows from the membership alone, so any node
+/// can continue a move that another one began. Owner: driver.
+class ReplicaMoves {
+ public:
+  using Handler = base::UniqueFunction<void(error_code)>;
+
+  ReplicaMoves(Driver& driver, const std::uint64_t& now) : driver_(driver), now_(now) {}
+
+  void add(MoveRequest request, Handler handler);
+  void tick();
+  void fail_all();
+  [[nodiscard]] bool is_empty() const { return moves_.empty(); }
+
+ private:
+  struct Move : MoveRequest {
+    Handler handler;                  // empty once it is answered
+    std::uint64_t last_progress = 0;  // in ticks
+    bool is_busy = false;             // a handler refers to it
+    bool has_seen_newcomer = false;
+  };
+
+  void begin_step(Move& move);
+  void take_step(Move& move);
+  void add_newcomer(Move& move, const Member* source);
+  void promote(Move& move, NodeId learner, const Member* source);
+  [[nodiscard]] ProposeHandler after_change(Move& move);
+  /// Ends a step. The next tick begins another one, unless `code` ends the move.
+  void end_step(Move& move, error_code code);
+  static void finish(Move& move, error_code code);
+
+  Driver& driver_;
+  const std::uint64_t& now_;  // the driver's, in ticks
+  std::list<Move> moves_;
+};
+
+}  // namespace raftkit::driver

@@ -1,0 +1,310 @@
+#include "runtime/replica_owner.hpp"
+
+#include <string>
+#include <utility>
+
+#include "base/no_throw.hpp"
+#include "runtime/host_impl.hpp"
+
+namespace raftkit::runtime {
+
+std::shared_ptr<Node> ReplicaOwner::find(GroupId group) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = running_.find(group);
+  return found == running_.end() ? nullptr : found->second;
+}
+
+// --- orders
+
+void ReplicaOwner::add(GroupId group, Order order) {
+  if (engine_.is_finished()) return order.done(Error(Errc::stopped, "the host has stopped"));
+  slots_[group].orders.push_back(std::move(order));
+  advance(group);
+}
+
+void ReplicaOwner::advance(GroupId group) {
+  Slot& slot = slots_.at(group);
+  if (slot.is_busy) return;
+  for (; !slot.orders.empty(); slot.orders.pop_front()) {
+    Order& order = slot.orders.front();
+    if (auto outcome = settle(group, order)) {
+      order.done(*std::move(outcome));
+      continue;
+    }
+    if (slot.replica != nullptr) return slot.replica->node->impl_->stop({});
+    slot.is_busy = true;
+    if (order.start) return begin_start(group, slot);
+    return manager_.erase_group(
+        group, [this, group](Result<void> erased) { end_order(group, std::move(erased)); });
+  }
+  if (!slot.has_run) slots_.erase(group);
+}
+
+std::optional<Result<void>> ReplicaOwner::settle(GroupId group, const Order& order) const {
+  if (is_stopping_) return Error(Errc::stopped, "the host has stopped");
+  const hub::Catalog& catalog = engine_.hub().catalog();
+  const auto stored = catalog.member_of(group);
+  if (order.only_if_stored && order.only_if_stored != stored) return Error(Errc::not_found);
+  if (!order.start) return std::nullopt;
+  const ReplicaOptions& start = *order.start;
+  const bool is_new_history = start.seed || start.generation != 0;
+  const std::string name = "group " + std::to_string(group.value);
+  if (stored && (is_new_history || (start.added && start.added->id != stored)))
+    return Error(
+        Errc::already_exists,
+        "this host stores member " + to_string(*stored) + " of " + name + ": erase it first");
+  if (!stored && !is_new_history && !start.added && catalog.has_erased(group))
+    return Error(Errc::removed,
+                 name +
+                     " was erased on this host. Move a replica here, or found the group again with "
+                     "a new generation");
+  if (!stored && !start.added &&
+      std::ranges::count(start.founders, manager_.options().self.id, &Member::id) == 0)
+    return Error(Errc::not_found,
+                 name + " is not stored on this host, which is not among its founders");
+  const auto node = find(group);
+  if (node != nullptr && !node->status().failure && !start.force_new_group) return Result<void>();
+  return std::nullopt;
+}
+
+void ReplicaOwner::end_order(GroupId group, Result<void> outcome) {
+  if (engine_.is_finished()) return;
+  Slot& slot = slots_.at(group);
+  if (!manager_.is_stored(group)) {
+    doubts_.erase(group);
+    slot.has_run = false;
+  }
+  manager_.publish_status();
+  slot.orders.front().done(std::move(outcome));
+  slot.orders.pop_front();
+  slot.is_busy = false;
+  advance(group);
+}
+
+void ReplicaOwner::in_background(std::function<void()> work, std::function<void()> then) {
+  ++jobs_;
+  engine_.in_background([this, work = std::move(work), then = std::move(then)] {
+    work();
+    manager_.in_strand([this, then] {
+      if (engine_.is_finished()) return;
+      --jobs_;
+      then();
+      manager_.go_on_stopping();
+    });
+  });
+}
+
+// --- starting
+
+void ReplicaOwner::begin_start(GroupId group, Slot& slot) {
+  slot.replica = std::make_shared<Replica>();
+  const auto start = std::make_shared<Preparation>(
+      Preparation{*slot.orders.front().start, engine_.hub().catalog().member_of(group)});
+  in_background(
+      [this, group, start, &replica = *slot.replica] {
+        start->outcome = base::no_throw(Errc::state_machine_failed,
+                                        [&] { return prepare(group, *start, replica); });
+      },
+      [this, group, start] { launch(group, *start); });
+}
+
+Result<void> ReplicaOwner::prepare(GroupId group, Preparation& start, Replica& replica) const {
+  const ReplicaOptions& given = start.given;
+  start.options = {
+      node_options_of(manager_.options()), given.seed, given.generation, given.force_new_group};
+  NodeOptions& node = start.options.node;
+  node.promote_learners = false;
+  std::optional<bool> is_witness;
+  if (given.added) {
+    node.join = true;
+    node.self.id = given.added->id;
+    is_witness = given.added->is_witness;
+  }
+  if (start.stored) {
+    const auto described = driver::describe_stored(engine_.log(), group, *start.stored);
+    if (!described) return described.error();
+    start.described = *described;
+    if (described->is_witness) is_witness = described->is_witness;
+    if (!is_witness)
+      return Error(Errc::not_caught_up,
+                   "the replica has no data yet, and starts when its leader calls it");
+  } else if (!given.added) {
+    node.bootstrap = founding_membership(given.founders);
+
+    is_witness = node.bootstrap->is_witness(node.self.id);
+  }
+  node.self.is_witness = is_witness.value_or(false);
+  if (tune_) tune_(group, node);
+  if (node.self.is_witness) return {};
+  auto machine = base::not_null(Errc::state_machine_failed,
+                                "the factory of state machines",
+                                make_state_machine_(group, !start.stored));
+  if (!machine) return std::move(machine).error();
+  replica.machine = *std::move(machine);
+  return {};
+}
+
+void ReplicaOwner::launch(GroupId group, Preparation& start) {
+  if (start.described) doubt({group, *start.stored}, *start.described);
+  if (!start.outcome) return end_start(group, start.outcome.error());
+  StateMachine* machine = slots_.at(group).replica->machine.get();
+  ++jobs_;  // The host's stop must wait for the state machine's destructor if the start fails.
+  manager_.start_group(group,
+                       std::move(start.options),
+                       machine != nullptr ? *machine : witness_state_machine(),
+                       [this, group](Result<std::shared_ptr<Group>> started) {
+                         --jobs_;
+                         if (!engine_.is_finished()) end_start(group, std::move(started));
+                       });
+}
+
+void ReplicaOwner::end_start(GroupId group, Result<std::shared_ptr<Group>> started) {
+  Slot& slot = slots_.at(group);
+  if (!started) {
+    const Error error = started.error();
+    if (error == Errc::removed) {
+      // The factory may have made files for a replica that was erased.
+      slot.orders.emplace(std::next(slot.orders.begin()));
+    } else if (error != Errc::stopped && error != Errc::not_caught_up) {
+      manager_.note_failure(group, error);
+      engine_.log_sink().log(LogLevel::error,
+                             "replica_not_started",
+                             error.message(),
+                             {{"group", std::to_string(group.value)}});
+    }
+    return destroy(group, [this, group, error] { end_order(group, error); });
+  }
+  slot.replica->node = std::unique_ptr<Node>(new Node(*std::move(started)));
+  slot.has_run = true;
+  slot.replica->is_lent = true;
+  {
+    const std::lock_guard lock(mutex_);
+    running_[group] = {slot.replica->node.get(),
+                       [replica = slot.replica](Node*) { replica->is_lent = false; }};
+  }
+  end_order(group, {});
+}
+
+// --- stopping
+
+void ReplicaOwner::on_stopped(GroupId group) {
+  {
+    const std::lock_guard lock(mutex_);
+    running_.erase(group);
+  }
+  if (is_stopping_) return;
+  stopped_.emplace(group, now_);
+  release_stopped();
+}
+
+void ReplicaOwner::release_stopped() {
+  std::erase_if(stopped_, [this](const auto& each) {
+    const GroupId group = each.first;
+    Slot& slot = slots_.at(group);
+    if (slot.replica->is_lent) return false;
+    slot.is_busy = true;
+    destroy(group, [this, group] {
+      slots_.at(group).is_busy = false;
+      advance(group);
+    });
+    return true;
+  });
+}
+
+void ReplicaOwner::destroy(GroupId group, const std::function<void()>& then) {
+  in_background(
+      [&replica = *slots_.at(group).replica] {
+        replica.node.reset();
+        replica.machine.reset();
+      },
+      [this, group, then] {
+        slots_.at(group).replica.reset();
+        then();
+      });
+}
+
+void ReplicaOwner::stop() {
+  is_stopping_ = true;
+  stopped_.clear();
+  for (auto next = slots_.begin(); next != slots_.end();)
+    advance((next++)->first);
+}
+
+void ReplicaOwner::close() {
+  for (auto& [group, slot] : std::exchange(slots_, {})) {
+    for (Order& order : slot.orders)
+      order.done(Errc::stopped);
+    if (slot.replica == nullptr) continue;
+    if (slot.replica->node != nullptr) slot.replica->node->impl_->close();
+    slot.replica->machine.reset();
+  }
+  const std::lock_guard lock(mutex_);
+  running_.clear();
+}
+
+// --- following the groups' memberships
+
+/// Members that have not applied a removal yet may need the removed member's vote for a while.
+std::uint64_t ReplicaOwner::patience_ticks() const {
+  return std::uint64_t{10} * engine_.options().hub.election_timeout_ticks;
+}
+
+void ReplicaOwner::doubt(const ReplicaId& replica, const driver::StoredMember& known) {
+  const HardState& state = known.hard_state;
+  doubts_.try_emplace(replica.group, Doubt{{}, now_ + patience_ticks()}).first->second.inquiry = {
+      hub::NoticeKind::inquire,
+      replica.group,
+      replica.member,
+      {},
+      state.term,
+      state.commit,
+      {},
+      known.founding_digest};
+}
+
+void ReplicaOwner::on_status(const NodeStatus& status) {
+  if (status.leader && status.membership->contains(status.id)) {
+    doubts_.erase(status.group);
+    return;
+  }
+  doubt({status.group, status.id},
+        {{status.term, {}, status.commit}, status.membership->founding_digest, {}});
+  if (status.failure && *status.failure == Errc::removed)
+    add(status.group, {.only_if_stored = status.id});
+}
+
+void ReplicaOwner::on_placement(const hub::Notice& notice) {
+  if (engine_.is_finished()) return;
+  // The leader repeats itself, so its notices need not pile up behind a slow start.
+  const auto slot = slots_.find(notice.group);
+  if (slot != slots_.end() && slot->second.orders.size() > 1) return;
+  if (notice.kind == hub::NoticeKind::dismiss)
+    return add(notice.group, {.only_if_stored = notice.to});
+  const auto stored = engine_.hub().catalog().member_of(notice.group);
+  // A replica that has failed or was stopped stays as it is.
+  const bool has_run = slot != slots_.end() && slot->second.has_run;
+  if (stored ? has_run || manager_.has_failed(notice.group) : !notice.is_newcomer) return;
+  const Member member{.id = notice.to, .is_witness = notice.is_witness};
+  add(notice.group, {.start = ReplicaOptions{.added = member}, .only_if_stored = stored});
+}
+
+void ReplicaOwner::tick() {
+  ++now_;
+  release_stopped();
+  for (const auto& [group, since] : stopped_) {
+    if (now_ != since + patience_ticks()) continue;
+    engine_.log_sink().log(LogLevel::warn,
+                           "replica_in_use",
+                           "a stopped replica cannot be started or erased while the application "
+                           "keeps the result of Host::find()",
+                           {{"group", std::to_string(group.value)}});
+  }
+  if (now_ % engine_.options().hub.election_timeout_ticks != 0) return;
+  for (auto& [group, doubt] : doubts_) {
+    if (doubt.due > now_) continue;
+    doubt.due = now_ + patience_ticks();
+    engine_.hub().inquire(doubt.inquiry);
+  }
+}
+
+}  // namespace raftkit::runtime

@@ -1,0 +1,114 @@
+// The state machines and Nodes of a host that owns its replicas.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+
+#include "raftkit/host.hpp"
+
+#include "driver/recovery.hpp"
+#include "runtime/engine.hpp"
+
+namespace raftkit::runtime {
+
+class GroupManager;
+
+/// Does with a GroupManager what the application otherwise does. The orders for one group are
+/// carried out one after the other. Owner: the engine's strand, unless a method says otherwise.
+class ReplicaOwner {
+ public:
+  struct Order {
+    std::optional<ReplicaOptions> start = {};  ///< empty: erase
+    detail::Completion<Result<void>> done = {};
+    std::optional<NodeId> only_if_stored =
+        {};  ///< the order is void unless this member is the stored one
+  };
+
+  ReplicaOwner(GroupManager& manager, Engine& engine, const HostParts& parts)
+      : manager_(manager),
+        engine_(engine),
+        make_state_machine_(parts.state_machine),
+        tune_(parts.tune_group) {}
+
+  void add(GroupId group, Order order);
+  void tick();
+  void on_status(const NodeStatus& status);
+  void on_stopped(GroupId group);
+  void on_placement(const hub::Notice& notice);
+  /// Refuses all orders that have not begun, now and later.
+  void stop();
+  /// Destroys the state machines, after Engine::close().
+  void close();
+
+  /// Returns whether a worker may be in the application's code.
+  [[nodiscard]] bool is_working() const { return jobs_ > 0; }
+  /// Any thread.
+  [[nodiscard]] std::shared_ptr<Node> find(GroupId group) const;
+
+ private:
+  struct Replica {
+    std::unique_ptr<StateMachine> machine;  // null for a witness
+    std::unique_ptr<Node> node;
+    std::atomic<bool> is_lent = false;  // a result of find() may exist
+  };
+  struct Slot {
+    std::list<Order> orders;
+    bool is_busy = false;  // with the first order, or with destroying the replica
+    std::shared_ptr<Replica> replica;
+    bool has_run = false;  // the stored replica, in this process
+  };
+  /// A stored replica that does not take part in its group, and may have missed its removal.
+  struct Doubt {
+    hub::Notice inquiry;
+    std::uint64_t due = 0;  // in ticks
+  };
+  /// What a worker finds out and makes for a start.
+  struct Preparation {
+    ReplicaOptions given;
+    std::optional<NodeId> stored;
+    std::optional<driver::StoredMember> described = {};
+    GroupOptions options = {};
+    Result<void> outcome = {};
+  };
+
+  void advance(GroupId group);
+  /// Returns the outcome of an order that needs no work.
+  [[nodiscard]] std::optional<Result<void>> settle(GroupId group, const Order& order) const;
+  void begin_start(GroupId group, Slot& slot);
+  /// Runs on a worker.
+  [[nodiscard]] Result<void> prepare(GroupId group, Preparation& start, Replica& replica) const;
+  void launch(GroupId group, Preparation& start);
+  void end_start(GroupId group, Result<std::shared_ptr<Group>> started);
+  void end_order(GroupId group, Result<void> outcome);
+  /// Destroys the Node and the state machine on a worker.
+  void destroy(GroupId group, const std::function<void()>& then);
+  void release_stopped();
+  void in_background(std::function<void()> work, std::function<void()> then);
+  void doubt(const ReplicaId& replica, const driver::StoredMember& known);
+  [[nodiscard]] std::uint64_t patience_ticks() const;
+
+  GroupManager& manager_;
+  Engine& engine_;
+  const decltype(HostParts::state_machine) make_state_machine_;
+  const decltype(HostParts::tune_group) tune_;
+
+  std::map<GroupId, Slot> slots_;
+  std::map<GroupId, std::uint64_t>
+      stopped_;  // replicas that are yet to be destroyed, and since when
+  std::map<GroupId, Doubt> doubts_;
+  std::uint64_t now_ = 0;  // in ticks
+  std::size_t jobs_ = 0;
+  bool is_stopping_ = false;
+
+  mutable std::mutex mutex_;  // guards running_: written by the strand, read by any thread
+  std::map<GroupId, std::shared_ptr<Node>> running_;
+};
+
+}  // namespace raftkit::runtime
