@@ -12,6 +12,9 @@ void Raft::tick_leader(Leader& self) {
     timer_.elapsed = 0;
     if (blocks_remaining_voters(self)) {
       become_follower(ballot_.term, std::nullopt, "no data voter that remains a member answers");
+      // The other voter needs an election timeout to learn the witness's term, and up to two more
+      // to campaign.
+      timer_.randomized_timeout += 3 * options_.election_timeout_ticks;
       return;
     }
     // Cut off from its quorum, it could neither commit nor know that another leader does. [thesis

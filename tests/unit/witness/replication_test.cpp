@@ -303,6 +303,7 @@ TEST_CASE("A new leader that only waits for its own removal makes way for the ot
   REQUIRE(cores.within(3 * kTimeout, [&] { return cores.relies(); }));
 
   CHECK(cores.within(kTimeout, [&] { return !cores.leads(1); }));
+  CHECK_FALSE(cores.within(3 * kTimeout, [&] { return cores.leads(1); }));
 }
 
 TEST_CASE("A leaning leader can remove the members of the lost site", "[witness][W7]") {
