@@ -111,10 +111,14 @@ class Cluster:
     def add_host(self):
         host = len(self.urls)
         self.start(host)
-        host_id = self.operator.insist([self.url(host)], "status")[1].removeprefix("host=")
-        member = self.operator.insist(self.urls, f"add {host_id} {self.url(host, is_peer=True)}")[1]
-        self.operator.insist([self.url(host)], f"join {member}")
+        self.admit(host)
         self.urls.append(self.url(host))
+
+    def id_of(self, host):
+        return self.operator.insist([self.url(host)], "status")[1].removeprefix("host=")
+
+    def admit(self, host):
+        self.operator.insist(self.urls, f"add {self.id_of(host)} {self.url(host, is_peer=True)}")
 
     def status(self, host):
         """Returns the fields of the host's status, or None if it does not answer."""
@@ -133,6 +137,8 @@ class Cluster:
         while True:
             self.check_processes()
             hosts = [self.status(host) for host in sorted(self.processes) if host != without]
+            if any(each["failed"] for each in hosts if each):
+                raise Failed("a replica has failed")
             is_done = all(hosts) and condition(hosts)
             if all(hosts) and (is_done or time.monotonic() > shown + 3):
                 shown = time.monotonic()

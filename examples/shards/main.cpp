@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <utility>  // Boost 1.74 needs it before Asio on g++ 12
 
+#include <boost/asio/detached.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
-#include <boost/asio/signal_set.hpp>
 #include <boost/asio/steady_timer.hpp>
 
 #include "raftkit/launch_host.hpp"
@@ -47,92 +47,46 @@ void add_options(config::OptionTable& table, Settings& settings) {
       config::bind(settings.max_log_mib, {1, 8'192}));
 }
 
-/// Owner: the main thread, which alone runs `io`.
+/// Founds the groups, and runs the mover and the balancer. Owner: the main thread, which alone runs
+/// `io`.
 class Program {
  public:
   Program(asio::io_context& io,
           raftkit::HostInstance& instance,
-          raftkit::LogSink& log,
+          const Placement& placement,
           const Settings& settings)
-      : io_(io),
-        instance_(instance),
-        log_(log),
+      : instance_(instance),
+        placement_(placement),
         groups_(settings.groups),
-        replicas_(
-            instance,
-            [this](const std::string& key, const std::string& value) {
-              asio::post(io_, [this, key, value] { placement_.note(key, value); });
-            },
-            [this](const raftkit::Error& error) { fail(error); }),
-        balancer_(placement_, settings.max_moves) {}
+        timer_(io),
+        balancer_(placement, settings.max_moves) {}
 
-  /// Runs until SIGINT, SIGTERM or a failure, and returns the exit status.
-  int run(asio::ip::tcp::acceptor& port) {
-    const raftkit::Subscription failures = instance_.host().subscribe(
-        io_.get_executor(), [this](GroupId, const raftkit::NodeStatus& status) {
-          if (status.failure && *status.failure != raftkit::Errc::removed) fail(*status.failure);
-        });
-    asio::signal_set signals(io_, SIGINT, SIGTERM);
-    signals.async_wait([this](raftkit::error_code, int) { stop(); });
-    serve(port, [this](const Words& words, const Reply& reply) { service_.handle(words, reply); });
-    tick();
-    io_.run();
-    return exit_status_;
+  void tick() {
+    timer_.expires_after(std::chrono::milliseconds(100));
+    timer_.async_wait([this](raftkit::error_code) { tick(); });
+    // This does nothing on other hosts than the founders, or if the group is stored or has moved
+    // away.
+    const auto& founders = instance_.founding_hosts();
+    for (; unfounded_.value <= placement_.groups(); ++unfounded_.value)
+      instance_.host().async_start_replica(unfounded_, {founders}, asio::detached);
+    const auto group_zero = instance_.host().find(kPlacementGroup);
+    if (group_zero == nullptr) return;
+    if (placement_.groups() > 0) {
+      mover_.tick(*group_zero);
+      balancer_.tick(*group_zero);
+    } else if (!founders.empty() && group_zero->status().role == raftkit::Role::leader) {
+      group_zero->async_propose(founding_command(groups_, founders), asio::detached);
+    }
   }
 
  private:
-  enum class View : std::uint8_t { outdated, refreshing, current };
-
-  void tick() {
-    if (is_stopping_) return;
-    timer_.expires_after(std::chrono::milliseconds(100));
-    timer_.async_wait([this](raftkit::error_code) { tick(); });
-    if (const auto failure = instance_.host().status().failure) return fail(*failure);
-    const Replica* replica = replicas_.find(kPlacementGroup);
-    if (replica == nullptr) return;
-    if (view_ == View::outdated) refresh(*replica->node);
-    if (view_ != View::current) return;
-    replicas_.follow(placement_);
-    mover_.tick();
-    balancer_.tick(*replica->node);
-  }
-
-  /// After a start, group 0 replays its log. The host does not act on the old placements in it.
-  void refresh(raftkit::Node& node) {
-    view_ = View::refreshing;
-    node.async_read_index([this, &node](raftkit::error_code failed, raftkit::Index) {
-      view_ = failed || placement_.groups() == 0 ? View::outdated : View::current;
-      if (failed || placement_.groups() != 0 || instance_.founding_hosts().empty()) return;
-      node.async_propose(founding_command(groups_, instance_.founding_hosts()),
-                         [](const auto&... /*outcome*/) {});
-    });
-  }
-
-  void fail(const raftkit::Error& error) {
-    if (is_stopping_) return;
-    log_.log(raftkit::LogLevel::error, "host_failed", error.message());
-    exit_status_ = 1;
-    stop();
-  }
-
-  void stop() {
-    if (std::exchange(is_stopping_, true)) return;
-    instance_.host().async_stop([this](raftkit::error_code) { io_.stop(); });
-  }
-
-  asio::io_context& io_;
   raftkit::HostInstance& instance_;
-  raftkit::LogSink& log_;
+  const Placement& placement_;
   std::uint64_t groups_;
-  View view_ = View::outdated;
-  bool is_stopping_ = false;
-  int exit_status_ = 0;
-  asio::steady_timer timer_{io_};
-  Placement placement_;
-  Replicas replicas_;
-  Mover mover_{replicas_, placement_};
+  GroupId unfounded_;
+  asio::steady_timer timer_;
+  Mover mover_{instance_.host(), placement_};
   Balancer balancer_;
-  Service service_{instance_, replicas_, placement_};
 };
 
 }  // namespace
@@ -158,9 +112,24 @@ int main(int argc, char** argv) {
   options.attributes.emplace(raftkit::kClientUrlsAttribute, settings.client_urls.front().text());
 
   boost::asio::io_context io;
+  shards::Placement placement;
+  const shards::Map::Observer observer = [&](const std::string& key, const std::string& value) {
+    boost::asio::post(io, [&placement, key, value] { placement.note(key, value); });
+  };
+  options.state_machine = [&](raftkit::GroupId group, const raftkit::StateMachineHome& /*home*/) {
+    return std::make_unique<shards::Map>(group == shards::kPlacementGroup ? observer : nullptr);
+  };
+  options.tune_group = [](raftkit::GroupId group, raftkit::NodeOptions& node) {
+    node.promote_learners = group == shards::kPlacementGroup;
+  };
+
   auto port = raftkit::listen(io.get_executor(), settings.client_urls.front());
   if (!port) return raftkit::report(*start.log, port.error());
   const auto instance = raftkit::launch_host(io.get_executor(), options);
   if (!instance) return raftkit::report(*start.log, instance.error());
-  return shards::Program(io, **instance, *start.log, settings).run(*port);
+  shards::Service service((*instance)->host(), placement);
+  shards::serve(*port, [&](const auto& words, const auto& reply) { service.handle(words, reply); });
+  shards::Program program(io, **instance, placement, settings);
+  program.tick();
+  return raftkit::run_until_signal(io, **instance);
 }

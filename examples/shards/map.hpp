@@ -68,6 +68,14 @@ class Map final : public raftkit::StateMachine {
     });
   }
 
+  /// Only group 0 has an observer. Before version 1, that could not read the keys of leaving hosts.
+  [[nodiscard]] raftkit::CommandVersions command_versions() const override {
+    if (!observer_) return {};
+    return {1, [](const raftkit::Bytes& command) {
+              return command.view().starts_with("put leaving/") ? 1U : 0U;
+            }};
+  }
+
   [[nodiscard]] std::string get(const std::string& key) const {
     const auto found = values_.find(key);
     return found == values_.end() ? "-" : found->second;

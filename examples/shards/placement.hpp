@@ -4,12 +4,14 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "raftkit/crc32c.hpp"
 #include "raftkit/membership.hpp"
+#include "raftkit/node.hpp"
 
 #include "map.hpp"
 
@@ -20,6 +22,13 @@ using raftkit::NodeId;
 
 /// Its members are the list of hosts. The keys of clients are in the groups from 1 on.
 inline constexpr GroupId kPlacementGroup{0};
+
+/// Returns the member of group 0 that runs on `host`, with the host's URLs and attributes.
+inline std::optional<raftkit::Member> describe(const raftkit::Node& group_zero, NodeId host) {
+  const raftkit::MembershipPtr hosts = group_zero.status().membership;
+  const auto found = std::ranges::find(hosts->members, host, &raftkit::Member::host_id);
+  return found == hosts->members.end() ? std::nullopt : std::optional(*found);
+}
 
 /// The placement of one group.
 struct Record {
@@ -67,6 +76,10 @@ class Placement {
  public:
   /// Takes over a key that was set in the Map of group 0.
   void note(const std::string& key, const std::string& value) {
+    if (key.starts_with("leaving/")) {
+      leaving_.insert(raftkit::parse_node_id(split(key, "/").at(1)).value());
+      return;
+    }
     const Words parts = split(value, "/");
     Record& record = key == "founding" ? founding_ : records_[GroupId{std::stoull(key)}];
     record = {};
@@ -98,6 +111,8 @@ class Placement {
     return found == records_.end() ? founding_ : found->second;
   }
 
+  [[nodiscard]] bool is_leaving(NodeId host) const { return leaving_.contains(host); }
+
   [[nodiscard]] std::size_t moves() const {
     return static_cast<std::size_t>(
         std::ranges::count_if(records_, [](auto& each) { return each.second.is_moving(); }));
@@ -107,6 +122,7 @@ class Placement {
   std::uint64_t groups_ = 0;
   Record founding_;
   std::map<GroupId, Record> records_;
+  std::set<NodeId> leaving_;
 };
 
 }  // namespace shards

@@ -5,17 +5,17 @@
 #include <sstream>
 #include <string>
 
+#include "raftkit/host.hpp"
+
 #include "balancer.hpp"
 #include "line_server.hpp"
-#include "replicas.hpp"
 
 namespace shards {
 
 /// Owner: the main thread.
 class Service {
  public:
-  Service(raftkit::HostInstance& instance, Replicas& replicas, const Placement& placement)
-      : instance_(instance), replicas_(replicas), placement_(placement) {}
+  Service(raftkit::Host& host, const Placement& placement) : host_(host), placement_(placement) {}
 
   void handle(const Words& request, const Reply& reply) {
     const auto is = [&](const char* verb, std::size_t arguments) {
@@ -23,17 +23,18 @@ class Service {
     };
     if (is("status", 0)) return reply(status());
     if (is("leaders", 0)) return reply(leaders());
-    if (is("join", 1)) return reply(join(request[1]));
-    const Replica* replica = replicas_.find(kPlacementGroup);
-    if (replica == nullptr || placement_.groups() == 0)
+    if (is("join", 1)) return join(request[1], reply);
+    const auto group_zero = host_.find(kPlacementGroup);
+    if (group_zero == nullptr || placement_.groups() == 0)
       return reply("retry this host does not know the placement yet");
-    if (is("get", 1) || is("put", 2) || is("cas", 3)) return access(request, reply);
+    if (is("get", 1) || is("put", 2) || is("cas", 3)) return access(*group_zero, request, reply);
     if (is("where", 1)) return reply(where(request[1]));
-    if (is("add", 2)) return add_host(*replica->node, request, reply);
-    if (is("move", 3)) return move(*replica->node, request, reply);
+    if (is("add", 2)) return add_host(*group_zero, request, reply);
+    if (is("remove", 1)) return remove_host(*group_zero, request[1], reply);
+    if (is("move", 3)) return move(*group_zero, request, reply);
     reply(
         "error send get KEY, put KEY VALUE, cas KEY OLD NEW, where KEY, status, leaders, "
-        "add HOST PEER-URL, join MEMBER or move GROUP FROM TO");
+        "add HOST PEER-URL, remove HOST or move GROUP FROM TO");
   }
 
  private:
@@ -49,31 +50,31 @@ class Service {
   }
 
   /// Any voter serves a request: a follower forwards writes, and asks the leader for a read index.
-  void access(const Words& request, const Reply& reply) {
+  void access(const raftkit::Node& group_zero, const Words& request, const Reply& reply) {
     const GroupId group = placement_.group_of(request[1]);
-    const Replica* replica = replicas_.find(group);
-    if (replica == nullptr || !is_voter(replica->node->status())) return reply(redirect(group));
+    const auto node = host_.find(group);
+    if (node == nullptr || !is_voter(node->status())) return reply(redirect(group_zero, group));
     if (request[0] == "get") {
-      return replica->node->async_read(
-          [replica, key = request[1]] { return replica->map.get(key); },
-          [reply](raftkit::error_code failed, const std::string& value) {
-            reply(failed ? refusal(failed) : "ok " + value);
-          });
+      return node->async_read([&map = dynamic_cast<Map&>(node->state_machine()),
+                               key = request[1]] { return map.get(key); },
+                              [reply](raftkit::error_code failed, const std::string& value) {
+                                reply(failed ? refusal(failed) : "ok " + value);
+                              });
     }
     std::string command;
     for (const std::string& word : request)
       command.append(word).append(" ");
-    propose(*replica->node, raftkit::Bytes::copy_of(command), reply);
+    propose(*node, raftkit::Bytes::copy_of(command), reply);
   }
 
   static bool is_voter(const raftkit::NodeStatus& status) {
     return !status.failure && status.membership->is_voter(status.id);
   }
 
-  std::string redirect(GroupId group) {
+  std::string redirect(const raftkit::Node& group_zero, GroupId group) {
     std::string urls;
     for (const auto& [host, member] : placement_.of(group).members) {
-      auto other = host == instance_.self().id ? std::nullopt : replicas_.describe(host);
+      auto other = host == self_ ? std::nullopt : describe(group_zero, host);
       if (other) urls += ' ' + other->attributes[std::string(raftkit::kClientUrlsAttribute)];
     }
     return split(urls).empty() ? "retry no other host of the group is known" : "redirect" + urls;
@@ -88,22 +89,21 @@ class Service {
   }
 
   [[nodiscard]] std::string status() const {
-    const raftkit::HostStatus status = instance_.host().status();
+    const raftkit::HostStatus status = host_.status();
     std::ostringstream line;
     line << "ok host=" << to_string(status.id) << " groups=" << placement_.groups()
-         << " moves=" << placement_.moves() << " stored=" << instance_.host().stored_groups().size()
+         << " moves=" << placement_.moves() << " stored=" << host_.stored_groups().size()
          << " running=" << status.groups << " leaders=" << status.leaders
          << " leaderless=" << status.leaderless << " awake=" << status.awake
-         << " waiting=" << status.waiting << " log_bytes=" << status.log_bytes;
+         << " waiting=" << status.waiting << " log_bytes=" << status.log_bytes
+         << " failed=" << status.failed.size();
     return line.str();
   }
 
   std::string leaders() {
     std::string line = "ok";
-    for (GroupId group; group.value <= placement_.groups(); ++group.value) {
-      const Replica* replica = replicas_.find(group);
-      if (replica != nullptr && replica->node->status().role == raftkit::Role::leader)
-        line += ' ' + std::to_string(group.value);
+    for (const raftkit::NodeStatus& replica : host_.replicas()) {
+      if (replica.role == raftkit::Role::leader) line += ' ' + std::to_string(replica.group.value);
     }
     return line;
   }
@@ -112,7 +112,9 @@ class Service {
   void add_host(raftkit::Node& node, const Words& request, const Reply& reply) {
     const auto host = raftkit::parse_node_id(request[1]);
     if (!host) return reply("error " + request[1] + " is no host ID; status shows the new host's");
-    if (const auto known = replicas_.describe(*host)) return reply("ok " + to_string(known->id));
+    if (placement_.is_leaving(*host))
+      return reply("error this host was removed; start it with an empty --data-dir");
+    if (const auto known = describe(node, *host)) return reply("ok " + to_string(known->id));
     const std::string& url = request[2];
     node.async_add_learner(
         raftkit::Member{.id = *host, .peer_urls = {url}},
@@ -123,12 +125,30 @@ class Service {
         });
   }
 
-  std::string join(const std::string& text) {
+  void remove_host(raftkit::Node& node, const std::string& text, const Reply& reply) {
+    const NodeId host = raftkit::parse_node_id(text).value_or(NodeId{});
+    if (placement_.is_leaving(host))
+      return reply(describe(node, host) ? "ok leaving" : "ok removed");
+    if (!describe(node, host)) return reply("error " + text + " is no host");
+    const raftkit::MembershipPtr hosts = node.status().membership;
+    const auto stays = [&](const raftkit::Member& each) {
+      return !placement_.is_leaving(each.host_id());
+    };
+    if (std::ranges::count_if(hosts->members, stays) <=
+        std::ssize(placement_.of(GroupId{1}).wanted))
+      return reply("error its replicas have nowhere to go; add a host first");
+    propose(node, raftkit::Bytes::copy_of("put leaving/" + to_string(host) + " yes"), reply);
+  }
+
+  void join(const std::string& text, const Reply& reply) {
     const auto member = raftkit::parse_node_id(text);
-    if (!member || *member == instance_.self().id)
-      return "error " + text + " is no member ID; send the one that add returned";
-    replicas_.create(kPlacementGroup, *member);
-    return replicas_.find(kPlacementGroup) != nullptr ? "ok" : "retry the replica is starting";
+    if (!member || *member == self_)
+      return reply("error " + text + " is no member ID; send the one that add returned");
+    host_.async_start_replica(kPlacementGroup,
+                              {.added = raftkit::Member{*member}},
+                              [reply](const raftkit::Result<void>& started) {
+                                reply(started ? "ok" : "error " + started.error().message());
+                              });
   }
 
   void move(raftkit::Node& node, const Words& request, const Reply& reply) {
@@ -138,14 +158,16 @@ class Service {
       return reply("error the group must be from 1 to " + std::to_string(placement_.groups()));
     const NodeId from = raftkit::parse_node_id(request[2]).value_or(NodeId{});
     const NodeId to = raftkit::parse_node_id(request[3]).value_or(NodeId{});
-    if (!replicas_.describe(to)) return reply("error " + request[3] + " is no host; add it first");
+    if (!describe(node, to) || placement_.is_leaving(to))
+      return reply("error " + request[3] + " is no host; add it first");
     const auto command = move_command(placement_, group, from, to);
-    if (!command) return reply("error the group must be on FROM, not on TO, and not moving");
+    if (!command || placement_.of(group).is_moving())
+      return reply("error the group must be on FROM, not on TO, and not moving");
     propose(node, *command, reply);
   }
 
-  raftkit::HostInstance& instance_;
-  Replicas& replicas_;
+  raftkit::Host& host_;
+  NodeId self_ = host_.status().id;
   const Placement& placement_;
 };
 

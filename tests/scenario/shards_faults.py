@@ -2,7 +2,8 @@
 """Runs examples/shards on four hosts under kills, freezes, partitions and power cuts, while replicas move.
 
 Clients read, write and compare-and-set one key in each group. The history of every group must be linearizable. While one host
-is away, the others must lead all groups. At the end all moves must finish, and all groups must sleep under exactly one leader.
+is away, the others must lead all groups. Then a host dies for good, and is replaced under further faults. At the end all moves
+must finish, all groups must sleep under exactly one leader, and a host that is removed must be left empty.
 
 Exit status: 0 if all checks hold, 1 if not, 77 without root, namespaces or loop devices.
 """
@@ -193,6 +194,30 @@ def inject(cluster, load, options):
             cluster.wait_until("all hosts answer", lambda hosts: True)
 
 
+def await_removal(cluster, host_id):
+    cluster.wait_until("the host is removed",
+                       lambda _: cluster.operator.insist(cluster.urls, f"remove {host_id}") == ["ok", "removed"])
+
+
+def replace_dead_host(cluster, options):
+    *others, dead = HOSTS
+    host_id = cluster.id_of(dead)
+    cluster.kill(dead)
+    shutil.rmtree(cluster.directory / f"host{dead}/data")
+    cluster.operator.insist(cluster.urls, f"remove {host_id}")
+    chance = random.Random(options.seed)
+    faults = [fault for fault in FAULTS if fault is not cut_all_power]
+    for fault in chance.sample(faults, len(faults)):
+        time.sleep(options.pause * chance.uniform(0.2, 1))
+        print(f"replacing host {dead}: {fault.__name__}", flush=True)
+        for _ in fault(cluster, chance.choice(others)):
+            time.sleep(options.pause * chance.uniform(0.2, 1))
+        cluster.wait_until("the other hosts answer", lambda hosts: True)
+    await_removal(cluster, host_id)
+    cluster.start(dead)
+    cluster.admit(dead)
+
+
 def check_rest(cluster):
     def has_settled(hosts):
         return (demo.is_balanced(hosts) and demo.is_at_rest(hosts) and all(each["running"] == each["stored"] for each in hosts)
@@ -232,10 +257,13 @@ def run(cluster, options):
     cluster.add_host()
     cluster.wait_until("the new host gets replicas", lambda hosts: hosts[-1]["running"] > 1)
     inject(cluster, load, options)
+    replace_dead_host(cluster, options)
     load.stop()
     check_rest(cluster)
     load.read_all()
     check_history(options, load)
+    await_removal(cluster, cluster.id_of(0))
+    cluster.wait_until("the removed host is empty", lambda hosts: hosts[0]["stored"] == 0 and demo.is_balanced(hosts[1:]))
 
 
 def run_in_namespaces():
