@@ -6,6 +6,7 @@ add_subdirectory(counter)
 add_subdirectory(jobs)
 add_subdirectory(shards)
 add_subdirectory(sqlite)
+add_subdirectory(grpc)
 add_subdirectory(kvstore)
 
 raftkit_use_precompiled(raftkit_precompiled kvstore kvstore_proto kvstore_mvcc kvstore_state_machine

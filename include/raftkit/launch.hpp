@@ -68,6 +68,7 @@ struct LaunchOptions {
   AdmitProgram admit_program = {};    ///< as in TcpTransportOptions
   std::string admin_tool = {};        ///< as in TcpTransportOptions
   SeedFactory seed = {};              ///< the data of a new cluster; empty: it starts without any
+  std::shared_ptr<Tunnel> tunnel = nullptr;  ///< as in TcpTransportOptions
 };
 
 /// A running member and what it stands on. Destroying it ends the node abruptly; stop it first with

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>  // Boost 1.74 needs it before Asio on g++ 12
 #include <vector>
@@ -50,6 +51,20 @@ struct HostLaunchOptions {
   /// As in HostParts. The options begin with the settings of --pre-vote, --snapshot-count and the
   /// like.
   std::function<void(GroupId, NodeOptions&)> tune_group = {};
+
+  // Parts of the application's own. HostParts says which interfaces they need.
+  std::shared_ptr<Tunnel> tunnel = nullptr;  ///< as in TcpTransportOptions
+  LogFactory log = {};  ///< it must be set at the first start and all later ones, or never
+  /// Opens the stores for `directory`. Their erase() must also remove the files of the group's
+  /// state machine.
+  std::function<Result<std::unique_ptr<GroupStores>>(storage::Disk& disk,
+                                                     const std::string& directory)>
+      stores = {};
+  TransportFactory transport =
+      {};  ///< the options of the peer port, TLS included, do not apply to it
+  /// The cluster that a new host joins, with --initial-cluster-state existing. It then asks no
+  /// other host for the ID, which it could not do through `transport`.
+  std::optional<ClusterId> cluster = {};
 };
 
 /// A running host and its data directory, which is locked while this object exists. Stop the host

@@ -20,6 +20,7 @@
 #include "raftkit/result.hpp"
 #include "raftkit/tls_options.hpp"
 #include "raftkit/transport.hpp"
+#include "raftkit/tunnel.hpp"
 
 namespace raftkit {
 
@@ -112,6 +113,8 @@ struct TcpTransportOptions {
   /// The name of a command-line tool that manages this program's cluster with etcdctl's commands.
   /// Errors and log lines then end with the command to run. Empty: they only say what to do.
   std::string admin_tool = {};
+  /// Makes and accepts all connections, in place of `listen_urls`, `look_up` and `tls`.
+  std::shared_ptr<Tunnel> tunnel = nullptr;
 
   /// Errors: invalid_option, naming the field and the value.
   [[nodiscard]] Result<void> validate() const;
@@ -154,6 +157,7 @@ struct RemoteCluster {
     std::chrono::milliseconds timeout,
     std::string_view client_urls_attribute = kClientUrlsAttribute,
     const NameLookup& look_up = {},
-    const TlsOptions& tls = {});
+    const TlsOptions& tls = {},
+    const std::shared_ptr<Tunnel>& tunnel = nullptr);
 
 }  // namespace raftkit

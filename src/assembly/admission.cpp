@@ -29,11 +29,11 @@ std::string described(const Membership& membership) {
 Result<RemoteCluster> ask_the_others(const config::InitialCluster& described,
                                      const config::ClusterMember& self,
                                      std::chrono::milliseconds timeout,
-                                     const TlsOptions& tls) {
+                                     const PeerAccess& peers) {
   std::string failures;
   for (const config::ClusterMember& other : described.members) {
     if (other.id == self.id) continue;
-    auto known = fetch_members(other.peer_urls, timeout, kClientUrlsAttribute, {}, tls);
+    auto known = peers.members(other.peer_urls, timeout);
     if (known) return known;
     failures += "; " + other.name + ": " + known.error().message();
   }
@@ -75,12 +75,12 @@ Result<void> check_never_started(const RemoteCluster& cluster,
                                  NodeId id,
                                  const std::string& missing,
                                  std::chrono::milliseconds timeout,
-                                 const TlsOptions& tls) {
+                                 const PeerAccess& peers) {
   const Member* const known = cluster.membership.find(id);
   if (known == nullptr || known->name.empty()) return {};
   const std::string member = "member " + to_string(id) + " (--name " + known->name + ")";
   // This one was given the options of another host's member, which must not be removed for that.
-  const auto answer = fetch_members(known->peer_urls, timeout, kClientUrlsAttribute, {}, tls);
+  const auto answer = peers.members(known->peer_urls, timeout);
   if (answer && answer->cluster == cluster.cluster) {
     return Error(Errc::store_mismatch,
                  member + " is already running at " + joined(known->peer_urls) +

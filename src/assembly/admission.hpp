@@ -11,6 +11,17 @@
 
 namespace raftkit::assembly {
 
+/// How a member that has not started yet reaches the others.
+struct PeerAccess {
+  TlsOptions tls;
+  std::shared_ptr<Tunnel> tunnel;
+
+  [[nodiscard]] Result<RemoteCluster> members(const std::vector<std::string>& urls,
+                                              std::chrono::milliseconds timeout) const {
+    return fetch_members(urls, timeout, kClientUrlsAttribute, {}, tls, tunnel);
+  }
+};
+
 /// The IDs that the cluster assigned to a member when it was added.
 struct Admission {
   ClusterId cluster;
@@ -24,7 +35,7 @@ struct Admission {
 [[nodiscard]] Result<RemoteCluster> ask_the_others(const config::InitialCluster& described,
                                                    const config::ClusterMember& self,
                                                    std::chrono::milliseconds timeout,
-                                                   const TlsOptions& tls = {});
+                                                   const PeerAccess& peers = {});
 
 /// The option from which a joining member learns of the cluster.
 enum class JoinBy { initial_cluster, url };
@@ -44,6 +55,6 @@ enum class JoinBy { initial_cluster, url };
                                                NodeId id,
                                                const std::string& missing,
                                                std::chrono::milliseconds timeout,
-                                               const TlsOptions& tls);
+                                               const PeerAccess& peers);
 
 }  // namespace raftkit::assembly

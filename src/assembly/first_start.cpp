@@ -123,9 +123,8 @@ struct JoinRequest {
   RemoteCluster cluster;
 };
 
-Result<JoinRequest> ask_by_url(const config::MemberOptions& options, const TlsOptions& tls) {
-  auto known = fetch_members(
-      config::texts(options.initial_join), kJoinTimeout, kClientUrlsAttribute, {}, tls);
+Result<JoinRequest> ask_by_url(const config::MemberOptions& options, const PeerAccess& peers) {
+  auto known = peers.members(config::texts(options.initial_join), kJoinTimeout);
   if (!known) {
     return Error(
         known.error().code(),
@@ -137,11 +136,11 @@ Result<JoinRequest> ask_by_url(const config::MemberOptions& options, const TlsOp
 }
 
 Result<JoinRequest> ask_initial_cluster(const config::MemberOptions& options,
-                                        const TlsOptions& tls) {
+                                        const PeerAccess& peers) {
   const auto described = config::validate_bootstrap(options, addresses_of_host);
   if (!described) return described.error();
   const config::ClusterMember& self = *described->find(options.name);
-  auto known = ask_the_others(*described, self, kJoinTimeout, tls);
+  auto known = ask_the_others(*described, self, kJoinTimeout, peers);
   if (!known) {
     return Error(known.error().code(),
                  "--initial-cluster-state existing: " + known.error().message());
@@ -151,13 +150,13 @@ Result<JoinRequest> ask_initial_cluster(const config::MemberOptions& options,
 
 Result<Admission> admission_of(const JoinRequest& request,
                                const std::string& member_directory,
-                               const TlsOptions& tls,
+                               const PeerAccess& peers,
                                const std::string& admin_tool,
                                JoinBy by) {
   auto admission = find_admission(request.cluster, request.self, admin_tool, by);
   if (!admission) return admission;
   const auto is_new = check_never_started(
-      request.cluster, admission->member, member_directory + "/identity", kProbeTimeout, tls);
+      request.cluster, admission->member, member_directory + "/identity", kProbeTimeout, peers);
   if (!is_new) return is_new.error();
   return admission;
 }
@@ -187,16 +186,16 @@ Result<FirstStart> plan_to_found(const config::MemberOptions& options,
 
 Result<void> check_founder(const FirstStart& plan,
                            const std::string& member_directory,
-                           const TlsOptions& tls) {
+                           const PeerAccess& peers) {
   const Identity& self = plan.identity;
   std::optional<RemoteCluster> founded_otherwise;
   for (const Member& other : plan.membership->members) {
     if (other.id == self.member) continue;
-    const auto known = fetch_members(other.peer_urls, kProbeTimeout, kClientUrlsAttribute, {}, tls);
+    const auto known = peers.members(other.peer_urls, kProbeTimeout);
     if (!known) continue;
     if (known->cluster == self.cluster) {
       return check_never_started(
-          *known, self.member, member_directory + "/identity", kProbeTimeout, tls);
+          *known, self.member, member_directory + "/identity", kProbeTimeout, peers);
     }
     // The next member may still have the same data as this one.
     if (may_differ_only_in_seed(known->cluster, self.cluster) &&
@@ -209,7 +208,7 @@ Result<void> check_founder(const FirstStart& plan,
 
 Result<FirstStart> plan_to_join(const config::MemberOptions& options,
                                 const std::string& member_directory,
-                                const TlsOptions& tls,
+                                const PeerAccess& peers,
                                 const std::string& admin_tool,
                                 LogSink& log) {
   const JoinBy by = options.initial_join.empty() ? JoinBy::initial_cluster : JoinBy::url;
@@ -218,9 +217,9 @@ Result<FirstStart> plan_to_join(const config::MemberOptions& options,
   // the others: one of those could be so far behind that it admits a member that was removed.
   for (bool is_first = true;; is_first = false) {
     const auto asked =
-        by == JoinBy::url ? ask_by_url(options, tls) : ask_initial_cluster(options, tls);
+        by == JoinBy::url ? ask_by_url(options, peers) : ask_initial_cluster(options, peers);
     if (!asked) return asked.error();
-    const auto admission = admission_of(*asked, member_directory, tls, admin_tool, by);
+    const auto admission = admission_of(*asked, member_directory, peers, admin_tool, by);
     if (admission) {
       const auto fits = check_added_role(asked->cluster.membership, admission->member, options);
       if (!fits) return fits.error();
@@ -236,7 +235,9 @@ Result<FirstStart> plan_to_join(const config::MemberOptions& options,
   }
 }
 
-Result<Identity> plan_host(const config::MemberOptions& options, const TlsOptions& tls) {
+Result<Identity> plan_host(const config::MemberOptions& options,
+                           const PeerAccess& peers,
+                           std::optional<ClusterId> cluster) {
   if (!is_joining(options)) {
     auto plan = plan_without_seed(options);
     if (!plan) return std::move(plan).error();
@@ -244,13 +245,14 @@ Result<Identity> plan_host(const config::MemberOptions& options, const TlsOption
     plan->identity.founders = plan->membership->members;
     return std::move(plan->identity);
   }
-  const auto asked =
-      options.initial_join.empty() ? ask_initial_cluster(options, tls) : ask_by_url(options, tls);
-  if (!asked) return asked.error();
-  return Identity{.cluster = asked->cluster.cluster,
-                  .member = draw_host_id(),
-                  .store = draw_store_id(),
-                  .is_host = true};
+  if (!cluster) {
+    const auto asked = options.initial_join.empty() ? ask_initial_cluster(options, peers)
+                                                    : ask_by_url(options, peers);
+    if (!asked) return asked.error();
+    cluster = asked->cluster.cluster;
+  }
+  return Identity{
+      .cluster = *cluster, .member = draw_host_id(), .store = draw_store_id(), .is_host = true};
 }
 
 void await_own_names(const config::MemberOptions& options, LogSink& log) {

@@ -11,6 +11,7 @@
 #include "raftkit/seed.hpp"
 #include "raftkit/tls_options.hpp"
 
+#include "assembly/admission.hpp"
 #include "assembly/identity.hpp"
 
 namespace raftkit::assembly {
@@ -36,23 +37,24 @@ struct FirstStart {
 /// cluster_mismatch: those that answer started from different data or with other witnesses.
 [[nodiscard]] Result<void> check_founder(const FirstStart& plan,
                                          const std::string& member_directory,
-                                         const TlsOptions& tls);
+                                         const PeerAccess& peers);
 
 /// Plans the start of a member that was added, with the IDs that the running cluster gave it.
 /// Asks for three seconds before it concludes that the member was not added, or has run before.
 /// Errors: invalid_option · peer_unreachable · store_mismatch: as check_never_started().
 [[nodiscard]] Result<FirstStart> plan_to_join(const config::MemberOptions& options,
                                               const std::string& member_directory,
-                                              const TlsOptions& tls,
+                                              const PeerAccess& peers,
                                               const std::string& admin_tool,
                                               LogSink& log);
 
 /// Returns the identity for the first start of a host. A founder gets the IDs of plan_to_found().
-/// A host that joins asks a running one for the cluster's ID. It draws its own ID, which therefore
-/// differs from that of an earlier host at the same address. Errors: invalid_option ·
-/// peer_unreachable.
+/// A host that joins asks a running one for the cluster's ID, unless that is given. It draws its
+/// own ID, which therefore differs from that of an earlier host at the same address. Errors:
+/// invalid_option · peer_unreachable.
 [[nodiscard]] Result<Identity> plan_host(const config::MemberOptions& options,
-                                         const TlsOptions& tls);
+                                         const PeerAccess& peers,
+                                         std::optional<ClusterId> cluster);
 
 /// Waits up to 30 seconds, as etcd does, while this member's URLs cannot be compared with those in
 /// --initial-cluster because a name is not in DNS yet.

@@ -6,6 +6,7 @@
 #include "raftkit/shared_log.hpp"
 
 #include "assembly/data_directory.hpp"
+#include "base/no_throw.hpp"
 #include "storage/snapshots/group_directory.hpp"
 
 namespace raftkit::assembly {
@@ -27,15 +28,14 @@ std::vector<Member> founders_of(const Identity& identity, const config::MemberOp
 
 }  // namespace
 
-HostDirectory::HostDirectory(storage::Disk& disk,
-                             const config::MemberOptions& options,
-                             std::shared_ptr<LogSink> log)
+HostDirectory::HostDirectory(storage::Disk& disk, const HostLaunchOptions& launch)
     : disk_(disk),
-      options_(options),
-      log_(std::move(log)),
-      member_(options.data_dir + "/member"),
-      log_place_(member_, options.wal_dir),
-      wal_(*find_log_kind(config::LogStorageKind::wal, {})) {}
+      launch_(launch),
+      options_(launch.member),
+      log_(launch.log_sink),
+      member_(options_.data_dir + "/member"),
+      log_place_(member_, options_.wal_dir),
+      log_kind_(*find_log_kind(config::LogStorageKind::wal, launch.log)) {}
 
 Result<std::optional<Identity>> HostDirectory::examine() const {
   if (auto checked = check_log_kind(); !checked) return checked.error();
@@ -66,15 +66,21 @@ Result<std::optional<Identity>> HostDirectory::examine() const {
 Result<void> HostDirectory::check_log_kind() const {
   const auto kinds = log_kinds();
   const auto other = std::find_if(kinds.begin(), kinds.end(), [this](const LogKind& kind) {
-    return &kind != &wal_ && disk_.exists(log_place_.path(kind));
+    return &kind != &log_kind_ && disk_.exists(log_place_.path(kind));
   });
   if (other == kinds.end()) return {};
+  if (launch_.log)
+    return Error(Errc::invalid_option,
+                 log_place_.path(*other) +
+                     " holds one of raftkit's logs, but HostLaunchOptions::log is set. Nothing was "
+                     "changed: start without it, or with an empty --data-dir");
   const bool is_leveldb = &*other == find_log_kind(config::LogStorageKind::leveldb, {});
   return Error(Errc::not_supported,
                log_place_.path(*other) + " holds " +
                    (is_leveldb ? "a LevelDB log" : "a log of the application's own log storage") +
-                   ", but a host needs the write-ahead log. Nothing was changed: replace this "
-                   "member by one with --log-storage wal, and start that one as a host");
+                   ", but a host needs the write-ahead log or HostLaunchOptions::log. Nothing was "
+                   "changed: set that, or replace this member by one with --log-storage wal, and "
+                   "start that one as a host");
 }
 
 Result<void> HostDirectory::check_no_parts() const {
@@ -90,8 +96,9 @@ Result<void> HostDirectory::check_no_parts() const {
 
 // A host may hold no group at all, so only the absence of segments shows that its log is lost.
 Result<void> HostDirectory::check_log(const Identity& identity) const {
-  if (auto checked = log_place_.check(disk_, wal_, identity); !checked) return checked;
-  const std::string directory = log_place_.path(wal_);
+  if (auto checked = log_place_.check(disk_, log_kind_, identity); !checked) return checked;
+  if (launch_.log) return {};
+  const std::string directory = log_place_.path(log_kind_);
   const auto names = disk_.list(directory);
   if (!names) return names.error();
   const auto is_segment = [](const std::string& name) { return name.ends_with(".wal"); };
@@ -100,13 +107,18 @@ Result<void> HostDirectory::check_log(const Identity& identity) const {
                directory + " is empty, but " + path("identity") + " says that it was in use");
 }
 
-Result<HostParts> HostDirectory::open(const Identity& identity, std::uint64_t segment_bytes) const {
+Result<HostParts> HostDirectory::open(const Identity& identity) const {
   if (auto made = log_place_.make(disk_); !made) return made.error();
-  const LogFactory none;
-  LogSettings settings{log_place_.path(wal_), log_, options_.max_wals, none, segment_bytes};
+  LogSettings settings{
+      log_place_.path(log_kind_), log_, options_.max_wals, launch_.log, launch_.segment_bytes};
   if (!options_.wal_dir.empty()) settings.state_directory = options_.data_dir;
-  auto log_store = wal_.open(disk_, settings);
+  auto log_store = base::no_throw(Errc::storage_failed, [&] {
+    return base::not_null(
+        Errc::storage_failed, "HostLaunchOptions::log", log_kind_.open(disk_, settings));
+  });
   if (!log_store) return with_remedy(log_store.error(), kReplaceHost);
+  if (dynamic_cast<SharedLog*>(log_store->get()) == nullptr)
+    return Error(Errc::not_supported, "HostLaunchOptions::log does not implement SharedLog");
   Result<void> done;
   if (!identity.is_host) {
     done = adopt(identity, **log_store);
@@ -115,7 +127,10 @@ Result<HostParts> HostDirectory::open(const Identity& identity, std::uint64_t se
   }
   if (!done) return std::move(done).error();
   if (auto moved = move_into_group_zero(); !moved) return in_data_dir(moved.error());
-  auto stores = storage::open_file_group_stores(disk_, path("groups"));
+  auto stores = base::no_throw(Errc::io_error, [this] {
+    return launch_.stores ? launch_.stores(disk_, path("groups"))
+                          : storage::open_file_group_stores(disk_, path("groups"));
+  });
   if (!stores) return in_data_dir(stores.error());
   return HostParts{.log = *std::move(log_store),
                    .stores = *std::move(stores),
@@ -128,8 +143,8 @@ Result<void> HostDirectory::initialise(const Identity& identity, LogStorage& log
   const LogCatalog catalog = dynamic_cast<SharedLog&>(log_store).catalog();
   if (!catalog.stored.empty() || !catalog.erased.empty()) {
     return Error(Errc::corrupt_data,
-                 path("identity") + " is missing, but " + log_place_.path(wal_) + " was in use. " +
-                     log_place_.remedy_for_used_log() + kReplaceHost);
+                 path("identity") + " is missing, but " + log_place_.path(log_kind_) +
+                     " was in use. " + log_place_.remedy_for_used_log() + kReplaceHost);
   }
   if (auto claimed = log_place_.claim(disk_, identity); !claimed) return claimed;
   if (auto written = write_identity(disk_, path("identity"), identity); !written)
@@ -146,7 +161,8 @@ Result<void> HostDirectory::initialise(const Identity& identity, LogStorage& log
 
 // The identity changes before anything moves, so that launch() never sees half of the move.
 Result<void> HostDirectory::adopt(Identity identity, LogStorage& log_store) const {
-  if (auto begun = check_log_is_begun(log_store, log_place_.path(wal_), path("identity")); !begun)
+  if (auto begun = check_log_is_begun(log_store, log_place_.path(log_kind_), path("identity"));
+      !begun)
     return begun;
   identity.is_host = true;
   if (auto written = write_identity(disk_, path("identity"), identity); !written)

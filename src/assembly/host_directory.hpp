@@ -9,6 +9,7 @@
 #include "raftkit/config_member.hpp"
 #include "raftkit/disk.hpp"
 #include "raftkit/host.hpp"
+#include "raftkit/launch_host.hpp"
 
 #include "assembly/identity.hpp"
 #include "assembly/log_place.hpp"
@@ -19,9 +20,7 @@ namespace raftkit::assembly {
 /// directory's lock. Owner: one launch_host().
 class HostDirectory {
  public:
-  HostDirectory(storage::Disk& disk,
-                const config::MemberOptions& options,
-                std::shared_ptr<LogSink> log);
+  HostDirectory(storage::Disk& disk, const HostLaunchOptions& launch);
 
   /// Returns the path of a file or directory in DATA-DIR/member.
   [[nodiscard]] std::string path(const char* name) const { return member_ + "/" + name; }
@@ -34,7 +33,7 @@ class HostDirectory {
   /// Opens the log and the stores, after it has made the directory that of `identity`: it
   /// initialises an empty directory, and adopts that of a single member. The call can be repeated
   /// after a crash. Errors: corrupt_data · those of the log and of Disk.
-  [[nodiscard]] Result<HostParts> open(const Identity& identity, std::uint64_t segment_bytes) const;
+  [[nodiscard]] Result<HostParts> open(const Identity& identity) const;
 
  private:
   [[nodiscard]] Result<void> check_log_kind() const;
@@ -46,11 +45,12 @@ class HostDirectory {
   [[nodiscard]] Error in_data_dir(const Error& error) const;
 
   storage::Disk& disk_;
+  const HostLaunchOptions& launch_;
   const config::MemberOptions& options_;
   std::shared_ptr<LogSink> log_;
   std::string member_;
   LogPlace log_place_;
-  const LogKind& wal_;
+  const LogKind& log_kind_;
 };
 
 }  // namespace raftkit::assembly

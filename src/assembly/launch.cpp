@@ -183,7 +183,7 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
     if (joins) log_ignored_seed("this member joins a running cluster, which sends it the data");
     auto plan = joins ? assembly::plan_to_join(options_.member,
                                                member_directory(),
-                                               tls_,
+                                               peers(),
                                                options_.admin_tool,
                                                *options_.log_sink)
                       : assembly::plan_to_found(options_.member, seed_factory());
@@ -195,7 +195,7 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
 
   [[nodiscard]] Result<void> check_founder() const {
     if (is_offline_) return {};
-    return assembly::check_founder(*first_start_, member_directory(), tls_);
+    return assembly::check_founder(*first_start_, member_directory(), peers());
   }
 
   Result<void> open_stores() {

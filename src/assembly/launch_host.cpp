@@ -51,7 +51,9 @@ std::string state_directory_of(const config::MemberOptions& member, GroupId grou
 /// Performs one launch_host(). The functions are its steps, in their order.
 class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
  public:
-  explicit HostLauncher(HostLaunchOptions options) : Startup(std::move(options)) {}
+  explicit HostLauncher(HostLaunchOptions options) : Startup(std::move(options)) {
+    if (options_.transport) opens_peer_port_ = false;
+  }
 
   Result<std::unique_ptr<HostInstance>> run(boost::asio::any_io_executor executor) {
     // A failure before open_directory() leaves the data of a single member as they were.
@@ -77,7 +79,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
   }
 
  private:
-  assembly::HostDirectory directory() { return {disk_, options_.member, options_.log_sink}; }
+  assembly::HostDirectory directory() { return {disk_, options_}; }
 
   Result<void> find_identity() {
     auto found = directory().examine();
@@ -86,7 +88,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     is_new_ = !identity_;
     if (is_new_) {
       assembly::await_own_names(options_.member, *options_.log_sink);
-      auto planned = assembly::plan_host(options_.member, tls_);
+      auto planned = assembly::plan_host(options_.member, peers(), options_.cluster);
       if (!planned) return std::move(planned).error();
       identity_ = *std::move(planned);
       return {};
@@ -106,7 +108,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
 
     NodeOptions limits;
     limits.max_command_bytes = options_.max_command_bytes;
-    auto tcp = transport(limits);
+    auto tcp = options_.transport ? options_.transport : transport(limits);
     if (!tcp) return std::move(tcp).error();
     transport_ = *std::move(tcp);
 
@@ -120,7 +122,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
   }
 
   Result<HostParts> open_directory() {
-    auto parts = directory().open(*identity_, options_.segment_bytes);
+    auto parts = directory().open(*identity_);
     if (!parts) return parts;
     if (auto saved = advertised_.are_new() ? advertised_.save() : Result<void>(); !saved)
       return assembly::in_context("--data-dir " + options_.member.data_dir, saved.error());

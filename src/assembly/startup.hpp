@@ -14,6 +14,7 @@
 #include "raftkit/stream.hpp"
 #include "raftkit/tcp_transport.hpp"
 
+#include "assembly/admission.hpp"
 #include "assembly/advertised_urls.hpp"
 #include "assembly/data_directory.hpp"
 #include "assembly/identity.hpp"
@@ -43,7 +44,7 @@ class Startup {
   /// Checks the options and the peer port, locks the data directory, and prepares TLS.
   Result<void> open_member() {
     auto done = complete_and_validate();
-    if (done) done = check_peer_port();
+    if (done && opens_peer_port_) done = check_peer_port();
     if (done) done = take_directory();
     return done ? prepare_peer_tls() : done;
   }
@@ -107,6 +108,7 @@ class Startup {
     tcp.max_message_bytes = std::max(tcp.max_message_bytes, largest + message_overhead);
     tcp.listen_urls = config::texts(member.listen_peer_urls);
     tcp.tls = tls_;
+    tcp.tunnel = options_.tunnel;
     tcp.checks_certificate_hosts = !member.skip_peer_san_verification;
     tcp.dial_timeout = std::chrono::seconds(1) + std::chrono::milliseconds(member.election_timeout);
     tcp.snapshot_bytes_per_second = member.snapshot_bytes_per_second;
@@ -121,6 +123,7 @@ class Startup {
     });
   }
 
+  [[nodiscard]] PeerAccess peers() const { return {tls_, options_.tunnel}; }
   [[nodiscard]] std::string member_directory() const {
     return options_.member.data_dir + "/member";
   }
@@ -137,6 +140,7 @@ class Startup {
   std::optional<Identity> identity_;
   bool is_new_ = false;  // the identity comes from the options, not from stored or seeded data
   bool announces_move_ = false;
+  bool opens_peer_port_ = options_.tunnel == nullptr;
 
  private:
   /// Checks that the listen URLs can be bound and the TLS files can be read. It writes nothing, so

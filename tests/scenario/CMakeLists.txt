@@ -77,6 +77,10 @@ if(TARGET replicated_sql)
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/sqlite_service.py --program $<TARGET_FILE:replicated_sql>
             --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/sqlite_service.data)
 endif()
+if(TARGET grpc_member)
+  scenario(grpc_members 120 NEEDS grpc_member)
+  raftkit_test(cluster/grpc_conformance TIMEOUT 300 COMMAND $<TARGET_FILE:grpc_conformance>)
+endif()
 
 # Hosts with many groups. The tests under faults need root, and have a network of their own.
 add_executable(counter_host counter_host.cpp)

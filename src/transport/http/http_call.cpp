@@ -7,10 +7,12 @@ namespace raftkit::transport {
 HttpCall::HttpCall(const asio::any_io_executor& executor,
                    Url url,
                    std::chrono::milliseconds unanswered,
-                   std::shared_ptr<Tls> tls)
+                   std::shared_ptr<Tls> tls,
+                   std::shared_ptr<Tunnel> tunnel)
     : url_(std::move(url)),
       unanswered_(unanswered),
       tls_(std::move(tls)),
+      tunnel_(std::move(tunnel)),
       stream_(tcp::socket(executor)),
       timer_(executor) {}
 
@@ -29,12 +31,15 @@ void HttpCall::start(Resolver& resolver,
             Error(Errc::timed_out, to_string(self->url_) + ": timed out waiting for a response"));
     });
   }
-  resolve(resolver);
+  if (tunnel_ == nullptr) return resolve(resolver);
+  tunnel_->dial(host_and_port(url_),
+                dialled_.emplace(stream_.get_executor(), on_connected()).sender());
 }
 
 void HttpCall::cancel() {
   callbacks_.reset();
   query_.reset();
+  dialled_.reset();
   if (race_ != nullptr) std::exchange(race_, nullptr)->cancel();
   timer_.cancel();
   stream_.close();
@@ -57,17 +62,21 @@ void HttpCall::resolve(Resolver& resolver) {
 
 void HttpCall::connect(const Addresses& addresses) {
   race_ = std::make_shared<ConnectRace>(stream_.get_executor(), in_turn(addresses, url_.port));
+  race_->start(on_connected());
+}
+
+SocketInbox::Handler HttpCall::on_connected() {
   // Weak, since this call holds the race.
-  race_->start([weak = weak_from_this()](const boost::system::error_code& ec, tcp::socket socket) {
+  return [weak = weak_from_this()](const boost::system::error_code& ec, tcp::socket socket) {
     const auto self = weak.lock();
-    if (self == nullptr) return;
+    if (self == nullptr || !self->callbacks_) return;
     self->race_.reset();
     if (ec) return self->fail(ec);
     self->stream_ = std::move(socket);
     tune(self->stream_.lowest_layer(), self->unanswered_);
     if (self->callbacks_->opened) self->callbacks_->opened();
     if (self->callbacks_) self->url_.is_encrypted ? self->encrypt() : self->write_request();
-  });
+  };
 }
 
 void HttpCall::encrypt() {

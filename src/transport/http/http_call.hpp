@@ -15,6 +15,7 @@
 #include "transport/http/connect_race.hpp"
 #include "transport/http/http.hpp"
 #include "transport/http/resolver.hpp"
+#include "transport/socket_inbox.hpp"
 #include "transport/url.hpp"
 
 namespace raftkit::transport {
@@ -41,7 +42,8 @@ class HttpCall : public std::enable_shared_from_this<HttpCall> {
   HttpCall(const asio::any_io_executor& executor,
            Url url,
            std::chrono::milliseconds unanswered,
-           std::shared_ptr<Tls> tls);
+           std::shared_ptr<Tls> tls,
+           std::shared_ptr<Tunnel> tunnel = nullptr);
 
   /// Fails with timed_out after `timeout`, if there is one. `resolver` is not used after this call.
   void start(Resolver& resolver,
@@ -53,6 +55,7 @@ class HttpCall : public std::enable_shared_from_this<HttpCall> {
  private:
   void resolve(Resolver& resolver);
   void connect(const Addresses& addresses);
+  [[nodiscard]] SocketInbox::Handler on_connected();
   void encrypt();
   void write_request();
   void read_response();
@@ -67,6 +70,8 @@ class HttpCall : public std::enable_shared_from_this<HttpCall> {
   Resolver::Query query_;
   std::shared_ptr<ConnectRace> race_;
   std::shared_ptr<Tls> tls_;
+  std::shared_ptr<Tunnel> tunnel_;
+  std::optional<SocketInbox> dialled_;
   Stream stream_;
   asio::steady_timer timer_;
   std::string request_;

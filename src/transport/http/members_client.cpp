@@ -17,7 +17,8 @@ Result<RemoteCluster> fetch_from(const std::string& text,
                                  std::chrono::milliseconds timeout,
                                  std::string_view client_urls_attribute,
                                  const NameLookup& look_up,
-                                 const std::shared_ptr<Tls>& tls) {
+                                 const std::shared_ptr<Tls>& tls,
+                                 const std::shared_ptr<Tunnel>& tunnel) {
   auto url = transport::parse_url(text);
   if (!url) return std::move(url).error();
   boost::asio::io_context context;
@@ -25,7 +26,7 @@ Result<RemoteCluster> fetch_from(const std::string& text,
   Result<RemoteCluster> result = Errc::peer_unreachable;
   const auto request = transport::members_request(transport::host_and_port(*url));
   const auto call =
-      std::make_shared<HttpCall>(context.get_executor(), *std::move(url), timeout, tls);
+      std::make_shared<HttpCall>(context.get_executor(), *std::move(url), timeout, tls, tunnel);
   call->start(resolver,
               request,
               {{},
@@ -44,12 +45,13 @@ Result<RemoteCluster> fetch_members(std::span<const std::string> peer_urls,
                                     std::chrono::milliseconds timeout,
                                     std::string_view client_urls_attribute,
                                     const NameLookup& look_up,
-                                    const TlsOptions& tls_options) {
+                                    const TlsOptions& tls_options,
+                                    const std::shared_ptr<Tunnel>& tunnel) {
   const auto tls = Tls::open(tls_options, null_log_sink());
   if (!tls) return tls.error();
   std::string failures;
   for (const auto& url : peer_urls) {
-    auto remote = fetch_from(url, timeout, client_urls_attribute, look_up, *tls);
+    auto remote = fetch_from(url, timeout, client_urls_attribute, look_up, *tls, tunnel);
     if (remote) return remote;
     failures += (failures.empty() ? "" : "; ") + remote.error().message();
   }

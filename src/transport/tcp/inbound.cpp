@@ -207,7 +207,10 @@ void Inbound::open_stream(Stream connection,
                           const Hello& hello,
                           const Welcome& welcome) {
   boost::system::error_code ec;
-  const auto calls_from = plain(connection.lowest_layer().remote_endpoint(ec).address());
+  // Only the tunnel knows where its callers are, and which addresses it can reach.
+  const auto calls_from = context_->options.tunnel != nullptr
+                              ? asio::ip::address_v4::loopback()
+                              : plain(connection.lowest_layer().remote_endpoint(ec).address());
   const auto callback = ec ? CallbackUrls{} : callback_urls(hello, calls_from);
   auto& slot = streams_[hello.from];
   // The peer has given up the older connection, even if its end has not arrived yet: nothing that

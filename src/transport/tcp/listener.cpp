@@ -14,6 +14,10 @@ constexpr std::chrono::milliseconds kAcceptPause{100};
 }  // namespace
 
 Result<void> Listener::start() {
+  if (context_->options.tunnel != nullptr) {
+    listen_through(*context_->options.tunnel);
+    return {};
+  }
   for (const auto& url : context_->options.listen_urls) {
     auto address = open(url);
     if (!address) {
@@ -36,7 +40,19 @@ Result<void> Listener::start() {
   return {};
 }
 
+void Listener::listen_through(Tunnel& tunnel) {
+  tunnelled_.emplace(context_->executor,
+                     [weak = weak_from_this()](const error_code& failed, tcp::socket socket) {
+                       const auto self = weak.lock();
+                       if (!failed && self != nullptr && self->on_accept_)
+                         self->on_accept_(Stream(std::move(socket)));
+                     });
+  tunnel.listen([send = tunnelled_->sender()](int socket) { send({}, socket); });
+}
+
 void Listener::close() {
+  if (tunnelled_) context_->options.tunnel->listen({});
+  tunnelled_.reset();
   on_accept_ = nullptr;
   boost::system::error_code ignored;
   for (const auto& address : addresses_) {

@@ -3,9 +3,11 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "transport/socket_inbox.hpp"
 #include "transport/tcp/tcp_context.hpp"
 
 namespace raftkit::transport {
@@ -35,12 +37,14 @@ class Listener : public std::enable_shared_from_this<Listener> {
   };
 
   [[nodiscard]] Result<std::unique_ptr<Address>> open(const std::string& url);
+  void listen_through(Tunnel& tunnel);
   void accept(Address& address);
   void accept_later(Address& address, const boost::system::error_code& why);
 
   TcpContextPtr context_;
   OnAccept on_accept_;  ///< empty: closed
   std::vector<std::unique_ptr<Address>> addresses_;
+  std::optional<SocketInbox> tunnelled_;
 };
 
 }  // namespace raftkit::transport

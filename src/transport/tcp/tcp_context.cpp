@@ -21,7 +21,8 @@ Hello hello_to(TcpContext& context, NodeId peer, StreamKind kind) {
 std::shared_ptr<HttpCall> call_to(TcpContext& context,
                                   Url url,
                                   std::chrono::milliseconds unanswered) {
-  return std::make_shared<HttpCall>(context.executor, std::move(url), unanswered, context.tls);
+  return std::make_shared<HttpCall>(
+      context.executor, std::move(url), unanswered, context.tls, context.options.tunnel);
 }
 
 Result<Welcome> welcomed(const TcpContext& context,

@@ -16,7 +16,10 @@ Error refused(const std::string& field, const std::string& value, const std::str
 }  // namespace
 
 Result<void> TcpTransportOptions::validate() const {
-  if (listen_urls.empty())
+  if (tunnel != nullptr && !(tls.cert_file.empty() && tls.trusted_ca_file.empty()))
+    return refused(
+        "tls", "set", "with a tunnel, that has to encrypt and authenticate the connections");
+  if (listen_urls.empty() && tunnel == nullptr)
     return refused("listen_urls", "empty", "peers need at least one URL to connect to");
   for (const auto& url : listen_urls) {
     const auto parsed = transport::parse_url(url);
