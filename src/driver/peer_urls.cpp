@@ -48,6 +48,17 @@ Result<void> check_new_url(NodeId node,
   return {};
 }
 
+bool takes_used_host(const Membership& membership, const MembershipChange& change) {
+  const UrlsByMember after = urls_after(membership, change);
+  return std::ranges::any_of(change.steps, [&](const MemberStep& step) {
+    const auto shares_host = [&](const Member& other) {
+      return other.host_id() == step.member.host_id() && after.contains(other.id);
+    };
+    return !membership.contains(step.member.id) && after.contains(step.member.id) &&
+           std::ranges::any_of(membership.members, shares_host);
+  });
+}
+
 }  // namespace
 
 bool sets_peer_urls(const Membership& membership, const MembershipChange& change) {
@@ -80,7 +91,8 @@ bool takes_used_url(const Membership& membership, const SmallVector<Proposal, 1>
     if (proposal.type != EntryType::membership) return false;
     const auto change = decode_membership_change(proposal.payload);
     const auto as_it_is = [](const std::string& url) { return Result<std::string>(url); };
-    return change && !check_peer_urls(membership, *change, as_it_is);
+    return change && (!check_peer_urls(membership, *change, as_it_is) ||
+                      takes_used_host(membership, *change));
   });
 }
 

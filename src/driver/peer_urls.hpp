@@ -25,7 +25,8 @@ using NormalizeUrl = std::function<Result<std::string>(const std::string&)>;
                                            const MembershipChange& change,
                                            const NormalizeUrl& normalize);
 
-/// Whether one of `proposals` is a change that gives a member exactly the URL of another one.
+/// Whether one of `proposals` is a change that gives a member exactly the URL, or the host, of
+/// another one.
 [[nodiscard]] bool takes_used_url(const Membership& membership,
                                   const SmallVector<Proposal, 1>& proposals);
 

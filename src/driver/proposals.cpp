@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "driver/erase.hpp"
+#include "driver/peer_urls.hpp"
 
 namespace raftkit::driver {
 
@@ -11,7 +12,8 @@ namespace {
 
 /// Whether the core would say the same again.
 bool is_final(const Error& error) {
-  return error == Errc::invalid_argument || error == Errc::command_too_large;
+  return error == Errc::invalid_argument || error == Errc::command_too_large ||
+         error == Errc::already_exists;
 }
 
 /// What it counts for in a message.
@@ -140,7 +142,11 @@ void Proposals::submit(RawNode& node, const std::set<NodeId>& connected) {
     for (const Queued& queued : batch)
       proposals.push_back(queued.proposal);
     const ForwardTag tag{limits_.incarnation, next_sequence_};
-    const auto outcome = node.propose(std::move(proposals), tag);
+    // While a change was queued, another one may have taken its address.
+    const bool is_outdated = !is_forwarding && proposals[0].type == EntryType::membership &&
+                             takes_used_url(*node.status().membership, proposals);
+    const auto outcome =
+        is_outdated ? Errc::already_exists : node.propose(std::move(proposals), tag);
     if (!outcome && is_final(outcome.error())) {
       for (Queued& queued : batch)
         answer(queued.waiter, outcome.error().code());

@@ -167,6 +167,22 @@ TEST_CASE("The leader refuses a URL that the forwarding member did not know to b
   CHECK_FALSE(group.node(1).membership()->contains(NodeId{5}));
 }
 
+TEST_CASE("The leader checks the address and host of a queued change when it appends it",
+          "[driver][membership]") {
+  DriverGroup group(with_newcomers());
+  begin_with_learner(group);
+  MembershipChange change = add_learner(5, "four");
+  if (GENERATE(false, true))
+    change.steps[0].member = {.id = NodeId{5}, .peer_urls = {"five"}, .host = NodeId{4}};
+  error_code answer;
+
+  group.node(1).change_membership(change,
+                                  [&](error_code code, const driver::Proposed&) { answer = code; });
+  group.settle();
+
+  CHECK(answer == Errc::already_exists);
+}
+
 TEST_CASE("The URL of a member that leaves may be used again", "[driver][membership]") {
   DriverGroup group(with_newcomers());
   begin_with_learner(group);
