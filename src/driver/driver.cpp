@@ -289,6 +289,8 @@ void Driver::log_has_room() {
 
 void Driver::complete_next_write() {
   Writes::Write write = writes_.complete();
+// An acknowledgement would get a learner promoted that is about to stop.
+if (write.restore && !follows_level(*write.restore->membership)) return;
   auto withheld = writes_.take_withheld();
   send_now(withheld);
   if (!withheld.empty()) send_due();
@@ -296,7 +298,6 @@ void Driver::complete_next_write() {
   if (life_.failure()) return;
   node_.persisted(write.id);
   if (write.restore) {
-    if (!follows_level(*write.restore->membership)) return;
     dispatched_ = *std::move(write.restore);
     snapshot_files_.installed(dispatched_.last);
     ports_.restore(dispatched_);

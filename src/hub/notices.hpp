@@ -32,7 +32,7 @@ enum class NoticeKind : std::uint8_t {
   invite = 8,
   /// To all hosts, with `to` 0: is `from` still a member? It knows that `index` is committed.
   inquire = 9,
-  /// Answers `inquire`: a leader has confirmed that the member was removed.
+  /// Answers `inquire`: a linearizable read has shown that the member was removed.
   dismiss = 10,
 };
 

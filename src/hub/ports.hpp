@@ -73,7 +73,7 @@ class HostPorts {
   /// Calls Hub::alarm() after this time. A new request replaces the previous one.
   virtual void set_alarm(std::uint32_t milliseconds) = 0;
 
-  /// A leader has sent `invite` or `dismiss`. Only a host that owns its replicas acts on them.
+  /// Another host has sent `invite` or `dismiss`. Only a host that owns its replicas acts on them.
   virtual void on_placement(const Notice& /*notice*/) {}
   virtual void observe(const HostEvent& event) = 0;
   /// The log has failed. All groups fail after this call.

@@ -148,7 +148,7 @@ void Replica::on_inquiry(NodeId host, const Notice& notice) {
   const Membership& members = *driver_->membership();
   const bool is_same_history = notice.founding_digest == members.founding_digest &&
                                driver::era_of(notice.term) == driver::era_of(driver_->term());
-  if (!leads() || members.contains(notice.from) || (notice.index > Index{0} && !is_same_history))
+  if (!driver_->soft_state().leader || members.contains(notice.from) || (notice.index > Index{0} && !is_same_history))
     return;
   wake(Cause::caller);
   input().read_index([this, host, notice](error_code failed, Index commit) {
