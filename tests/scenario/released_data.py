@@ -7,6 +7,7 @@ Exit status: 0 all cases pass, 1 one fails, 77 etcdctl is not installed, or this
 """
 import argparse
 import contextlib
+import itertools
 import os
 import shutil
 import signal
@@ -18,6 +19,7 @@ from harness.backups import restore_member
 from harness.cases import run
 from harness.members import Cluster, etcdctl, wait_until
 from harness.releases import released_program
+from harness.traffic import Traffic
 
 MEMBERS = range(3)
 WITNESS = 2
@@ -59,26 +61,52 @@ def wipe(cluster: Cluster) -> None:
         shutil.rmtree(cluster.data(member))
 
 
-def two_sites_with_users_are_upgraded_and_restored(cluster: Cluster) -> None:
+class Puts(Traffic):
+    """Two clients of the user root, one in each site, which write a new key each time."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        super().__init__(cluster, [lambda: self._put(0), lambda: self._put(1)])
+        self.numbers = itertools.count()
+        self.acknowledged: list[str] = []
+
+    def _put(self, member: int) -> None:
+        while not self.is_over.is_set():
+            key = f"key{next(self.numbers)}"
+            if self.ask(member, ["--user=root:r", "--dial-timeout=1s", "put", key, "x" * 2000]) is not None:
+                self.acknowledged.append(key)
+
+    def await_more(self) -> None:
+        goal = len(self.acknowledged) + 25
+        wait_until("the clients make progress", lambda: len(self.acknowledged) >= goal)
+
+
+def two_sites_with_users_are_upgraded_rolled_back_and_restored(cluster: Cluster) -> None:
     def start(member: int) -> None:
         cluster.start_member(member, initial_witnesses=cluster.names[WITNESS], witness=str(member == WITNESS).lower())
 
     newer, cluster.program = cluster.program, OLDER["kvstore"]
+    cluster.flags = ["--bcrypt-cost=4", "--snapshot-count=20", "--snapshot-catchup-entries=2"]
     for member in MEMBERS:
         start(member)
     large, backup = "x" * 5000, f"{cluster.directory}/backup.db"
     for words in ("user add root:r", f"put large {large}", "auth enable", f"--user=root:r snapshot save {backup}"):
         ask_kvstore(cluster, 0, words)
-    cluster.program = newer
-    for member, survivor in ((0, 1), (WITNESS, 0), (1, 0)):
-        wait_until("the sites are in step", lambda s=survivor: b"relies" not in etcdctl(
-            ["--user=root:r", "endpoint", "status", "--cluster"], cluster.client(s)).stdout)
-        cluster.kill(member)
-        ask_kvstore(cluster, survivor, f"--user=root:r put without {member}")
-        start(member)
-        for reader in (0, 1):
-            found = ask_kvstore(cluster, reader, "--user=root:r get large z --print-value-only")
-            expect_equal("the values", found.split(), [large, str(member)])
+    with Puts(cluster) as puts:
+        for cluster.program, (member, survivor) in itertools.product((newer, OLDER["kvstore"], newer),
+                                                                     ((0, 1), (WITNESS, 0), (1, 0))):
+            wait_until("the sites are in step", lambda s=survivor: b"relies" not in etcdctl(
+                ["--user=root:r", "endpoint", "status", "--cluster"], cluster.client(s)).stdout)
+            cluster.kill(member)
+            ask_kvstore(cluster, survivor, f"--user=root:r put without {member}")
+            puts.await_more()
+            start(member)
+            for reader in (0, 1):
+                found = ask_kvstore(cluster, reader, "--user=root:r get large z --print-value-only")
+                expect_equal("the values", found.split(), [large, str(member)])
+    for reader in (0, 1):
+        keys = ask_kvstore(cluster, reader, "--user=root:r get key --prefix --keys-only").split()
+        expect_equal("the lost keys", set(puts.acknowledged) - set(keys), set())
+        expect_equal("the exit status without a login", etcdctl(["get", "large"], cluster.client(reader)).returncode, 1)
 
     wipe(cluster)
     for member in MEMBERS:
@@ -131,7 +159,7 @@ def main() -> int:
     own.add_argument("--older", default="3c76560", help="the commit of 0.3.0 or a later release")
     commit = own.parse_known_args()[0].older
     OLDER.update((name, released_program(commit, name)) for name in ("kvstore", "shards", "replicated_sql"))
-    return run([two_sites_with_users_are_upgraded_and_restored, hosts_are_upgraded_and_rolled_back,
+    return run([two_sites_with_users_are_upgraded_rolled_back_and_restored, hosts_are_upgraded_and_rolled_back,
                 sessions_and_a_backup_of_the_library_are_read], __doc__, "released_data.data", parents=[own])
 
 

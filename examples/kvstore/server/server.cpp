@@ -353,7 +353,7 @@ raftkit::LaunchOptions common_launch_options(const ServerOptions& options,
   launch.member = options.member;
   launch.member.peer_tls.options.expiry_sink =
       raftkit::make_expiry_sink(metrics, "kvstore", "peer");
-  launch.attributes[kLevelAttribute] = std::to_string(number_of(kNewestLevel));
+  launch.attributes[kLevelAttribute] = std::to_string(number_of(kLastAttributeLevel));
   launch.program_version = number_of(kNewestLevel);
   launch.admin_tool = "etcdctl";
   launch.version_json = version_json(options.reported_version);

@@ -43,14 +43,16 @@ Level level_of(const raftkit::Member& member) {
 }
 
 Level level_of_all_members(const raftkit::Membership& members) {
-  Level lowest = kNewestLevel;
+  if (Level{members.level} > kLastAttributeLevel) return Level{members.level};
+  Level lowest = kLastAttributeLevel;
   for (const raftkit::Member& member : members.members)
     lowest = std::min(lowest, level_of(member));
   return lowest;
 }
 
 Level level_of_started_members(const raftkit::Membership& members) {
-  Level lowest = kNewestLevel;
+  if (Level{members.level} > kLastAttributeLevel) return Level{members.level};
+  Level lowest = kLastAttributeLevel;
   for (const raftkit::Member& member : members.members) {
     if (has_started(member)) lowest = std::min(lowest, level_of(member));
   }

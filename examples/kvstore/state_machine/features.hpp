@@ -27,7 +27,12 @@ inline constexpr Level kPreviousReleaseLevel = Level::alarms;
 /// The level that every version with witnesses supports.
 inline constexpr Level kFirstLevelWithWitnesses = Level::auth;
 
-/// The member attribute in which each member publishes its kNewestLevel.
+/// Up to this level, members of 0.3.0 must be able to follow, and they do not know raftkit's
+/// Membership::level. That alone decides on all later levels.
+inline constexpr Level kLastAttributeLevel = Level::auth;
+
+/// The member attribute in which each member publishes the level that it supports, up to
+/// kLastAttributeLevel.
 inline constexpr const char* kLevelAttribute = "kvstore_limits";
 
 [[nodiscard]] constexpr std::uint32_t number_of(Level level) {
@@ -37,7 +42,7 @@ inline constexpr const char* kLevelAttribute = "kvstore_limits";
 /// The level that the cluster must have before `command` may be proposed.
 [[nodiscard]] Level level_needed(const Command& command);
 
-/// The lowest level that a member has published, and at most kNewestLevel. A data member that has
+/// The highest level that all members allow. A data member that has
 /// never started counts as Level::first_release.
 [[nodiscard]] Level level_of_all_members(const raftkit::Membership& members);
 /// Like level_of_all_members(), but ignores members that have never started.

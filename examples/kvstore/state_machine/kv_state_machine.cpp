@@ -83,4 +83,8 @@ Result<void> KvStateMachine::report_replacement() const {
   return observer == nullptr ? Result<void>() : observer->on_replaced(*view());
 }
 
+raftkit::CommandVersions KvStateMachine::command_versions() const {
+  return {number_of(kNewestLevel)};
+}
+
 }  // namespace kvstore

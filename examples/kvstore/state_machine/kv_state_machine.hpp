@@ -83,6 +83,8 @@ class KvStateMachine final : public raftkit::StateMachine {
     return raftkit::StateMachineKind::on_disk;
   }
   [[nodiscard]] raftkit::Result<raftkit::Index> applied_index() override;
+  /// submit() checks each proposal, because it has the command before it is encoded.
+  [[nodiscard]] raftkit::CommandVersions command_versions() const override;
   void async_sync(std::function<void(raftkit::Result<raftkit::Index>)> done) override;
   [[nodiscard]] raftkit::Result<std::unique_ptr<raftkit::SnapshotSource>> capture(
       const raftkit::SnapshotMeta& meta) override;

@@ -47,6 +47,10 @@ TEST_CASE("A member that has never started holds back a new level, and lowers no
   CHECK(level_of_started_members(members) == Level::leases);
   members.members.push_back(member_at(""));  // the first release publishes no level
   CHECK(level_of_started_members(members) == Level::first_release);
+  members.level = number_of(kLastAttributeLevel);
+  CHECK(level_of_all_members(members) == Level::first_release);
+  ++members.level;
+  CHECK(level_of_all_members(members) == Level{members.level});
 }
 
 TEST_CASE("The level rises, and only a hold lowers it", "[kvstore][level]") {
