@@ -82,7 +82,10 @@ HostParts Hosts::parts(std::uint64_t id) {
 }
 
 void Hosts::create(std::uint64_t id) {
-  auto host = Host::create(context_.get_executor(), options(id), parts(id));
+  HostParts given = parts(id);
+  given.state_machine = factory;
+  given.tune_group = [this](GroupId, NodeOptions& node) { tune_group(node); };
+  auto host = Host::create(context_.get_executor(), options(id), std::move(given));
   if (!host) throw std::runtime_error(host.error().message());
   hosts_[id] = *std::move(host);
 }

@@ -126,6 +126,8 @@ class Hosts {
 
   /// Is applied to the options of every replica.
   std::function<void(NodeOptions&)> tune_group = [](NodeOptions&) {};
+  /// The hosts that are created while this is set own their replicas.
+  decltype(HostParts::state_machine) factory;
 
  private:
   struct Replica {
