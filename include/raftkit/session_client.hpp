@@ -83,6 +83,27 @@ class Session {
         options);
   }
 
+  /// Proposes the request of a client in another process, which keeps its own session and repeats
+  /// the request itself. Completes with void(error_code, ProposeResult); after OpenSession, the
+  /// index is the session's ID. `clock` and `node` are as for async_open(). Errors: those of
+  /// async_propose() and of encode_session_request().
+  template <class CompletionToken>
+  static auto async_forward(Node& node,
+                            std::shared_ptr<ClusterClock> clock,
+                            SessionRequest request,
+                            CompletionToken&& token) {
+    return boost::asio::async_initiate<CompletionToken, void(error_code, ProposeResult)>(
+        [&node](auto handler, std::shared_ptr<ClusterClock> on, SessionRequest given) {
+          forward(node,
+                  std::move(on),
+                  std::move(given),
+                  {std::move(handler), executor_of(node), detail::Effect::unknown});
+        },
+        token,
+        std::move(clock),
+        std::move(request));
+  }
+
   /// Has `command` applied once; completes with void(error_code, ProposeResult) when this node has
   /// applied it, with the index where it was applied and what the wrapped state machine answered.
   /// Commands that are under way at the same time may be applied in any order.
@@ -131,6 +152,10 @@ class Session {
                    std::shared_ptr<ClusterClock> clock,
                    const SessionClientOptions& options,
                    detail::Completion<error_code, Session> done);
+  static void forward(Node& node,
+                      std::shared_ptr<ClusterClock> clock,
+                      SessionRequest request,
+                      detail::Completion<error_code, ProposeResult> done);
   static void propose(const std::shared_ptr<Impl>& impl,
                       Bytes command,
                       detail::Completion<error_code, ProposeResult> done);

@@ -288,6 +288,26 @@ void Session::open(Node& node,
       });
 }
 
+void Session::forward(Node& node,
+                      std::shared_ptr<ClusterClock> clock,
+                      SessionRequest request,
+                      detail::Completion<error_code, ProposeResult> done) {
+  if (clock == nullptr) return done(Errc::invalid_argument, {});
+  Attempts::Way way{boost::asio::make_strand(node.executor()),
+                    node.impl_,
+                    std::move(clock),
+                    std::make_shared<steady_clock::time_point>()};
+  auto answer = [done = std::move(done)](error_code code, const SessionAnswer& given) mutable {
+    done(code, {given.index, given.response});
+  };
+  std::make_shared<Attempts>(
+      std::move(way),
+      milliseconds(0),
+      [request = std::move(request)] { return request; },
+      std::move(answer))
+      ->start();
+}
+
 void Session::propose(const std::shared_ptr<Impl>& impl,
                       Bytes command,
                       detail::Completion<error_code, ProposeResult> done) {

@@ -6,6 +6,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "raftkit/session_client.hpp"
 #include "raftkit/stored_sessions.hpp"
 
 #include "support/account.hpp"
@@ -136,6 +137,27 @@ TEST_CASE("Both kinds of sessions pass versions and levels on", "[levels]") {
   CHECK(decode_session_answer(result)->response.view() == "-7 at level 2");
   CHECK(wrapped->command_versions().of(fee.payload) == 2);
   CHECK(wrapped->command_versions().of(encode_session_request(OpenSession{}, 0).value()) == 0);
+}
+
+TEST_CASE("A forwarded session request is applied once, and keeps to the level", "[levels]") {
+  Deployment group(Path::node);
+  const auto clock = make_cluster_clock();
+  group.found({.founders = 1, .machine = [clock] {
+                 return SessionStateMachine::create(std::make_unique<Account>(1), clock).value();
+               }});
+  const auto send = [&](const SessionRequest& request, const auto& token) {
+    return Session::async_forward(group.node(0), clock, request, token);
+  };
+  const SessionId session{send(OpenSession{}, use_future).get().index.value};
+  const SessionCommand deposit{session, 1, 1, Bytes::copy_of("deposit")};
+
+  send(deposit, use_future).get();
+  CHECK(send(deposit, use_future).get().result.view() == "100 at level 1");
+  CHECK(outcome_of([&](const auto& done) {
+          send(SessionCommand{session, 2, 1, Bytes::copy_of("fee")}, done);
+        }) == Errc::level_too_low);
+  send(CloseSession{session}, use_future).get();
+  CHECK(outcome_of([&](const auto& done) { send(deposit, done); }) == Errc::session_expired);
 }
 
 }  // namespace raftkit::test::guards::levels
