@@ -4,6 +4,8 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
+#include <memory>
 #include <optional>
 #include <stop_token>
 #include <type_traits>
@@ -31,11 +33,27 @@ struct CallLimits {
 
 namespace detail {
 
+/// Exists while a call is being started. A handler that ran on another thread in that time could
+/// destroy the call's arguments, so an early answer waits here.
+struct Initiation {
+  Initiation() = default;
+  Initiation(const Initiation&) = delete;
+  Initiation(Initiation&&) = delete;
+  Initiation& operator=(const Initiation&) = delete;
+  Initiation& operator=(Initiation&&) = delete;
+  ~Initiation() {
+    if (answer) answer();
+  }
+
+  std::function<void()> answer;
+};
+
 /// A completion token, or the handler that is made of it.
 template <class Target>
 struct Limited {
   CallLimits limits;
   Target target;
+  std::weak_ptr<Initiation> initiation = {};
 };
 
 }  // namespace detail
@@ -59,8 +77,10 @@ class boost::asio::async_result<raftkit::detail::Limited<Token>, Signature> {
     return boost::asio::async_initiate<Token, Signature>(
         [initiation = std::move(initiation), limits = std::move(token.limits)](
             auto handler, auto&&... given) mutable {
-          std::move(initiation)(raftkit::with_limits(limits, std::move(handler)),
-                                std::forward<decltype(given)>(given)...);
+          const auto starting = std::make_shared<raftkit::detail::Initiation>();
+          std::move(initiation)(
+              raftkit::detail::Limited<decltype(handler)>{limits, std::move(handler), starting},
+              std::forward<decltype(given)>(given)...);
         },
         token.target,
         std::forward<Args>(args)...);

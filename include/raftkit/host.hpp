@@ -79,8 +79,8 @@ struct HostParts {
   std::shared_ptr<MetricsSink> metrics = nullptr;
   /// With this factory the host *owns its replicas*. It starts those that it has stored and those
   /// that a group adds on it, and erases those that their group has removed. It calls the factory
-  /// on a worker thread at each start of a data member, perhaps before create() has returned. An
-  /// error or exception fails only that replica.
+  /// on worker threads at each start of a data member, perhaps for several groups at once, and
+  /// before create() has returned. An error or exception fails only that replica.
   std::function<Result<std::unique_ptr<StateMachine>>(GroupId group, bool is_first_start)>
       state_machine = {};
   /// Changes the options of an owned replica at each start, on the same thread. They begin as
@@ -189,9 +189,10 @@ class Host {
   /// running, only `group` and `failure` are set.
   [[nodiscard]] std::vector<NodeStatus> replicas() const;
 
-  /// Returns an owned replica, or null unless it is running. Keep the result only for one request:
-  /// the host destroys a stopped replica's state machine when all copies are gone, and cannot start
-  /// or erase the replica before. When the host is destroyed, so are all state machines.
+  /// Returns an owned replica, or null unless it is running. Keep the result for one request, and
+  /// for as long as you use the state machine or a captured state. The host destroys a stopped
+  /// replica's state machine when all copies are gone, and cannot start or erase the replica
+  /// before. When the host is destroyed, so are all state machines.
   [[nodiscard]] std::shared_ptr<Node> find(GroupId group) const;
 
   /// Founds, restores or restarts an owned replica, and completes with void(Result<void>) when it

@@ -388,7 +388,7 @@ class Node {
   auto async_snapshot(CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, Index)>(
         [this](auto handler) {
-          snapshot({std::move(handler), executor(), detail::Effect::read});
+          snapshot({std::move(handler), executor(), detail::Effect::unknown});
         },
         token);
   }
@@ -540,14 +540,15 @@ class Node {
   /// may be dead, and `to` may then have its address. With `from` 0, the group gains a data member.
   ///
   /// A data member is replaced only when the new one has caught up, however long that takes. A
-  /// witness is replaced at once, by a witness. After any error or crash, the same call on any data
-  /// member continues the move, or succeeds if it is over. To call a move off, remove its learner.
+  /// witness is replaced at once, by a witness. After any error or crash, the move may be partly
+  /// done. The same call on any data member continues it, or succeeds if it is over. To call a move
+  /// off, remove its learner. NodeOptions::promote_learners must be the same on all members.
   ///
   /// Errors: peer_not_found (neither host has a replica) · already_exists (both have a voter; with
-  /// NodeOptions::promote_learners, that of `from` is removed instead) · invalid_argument (`from`
-  /// has a learner) · not_supported (a member runs on no Host) · after NodeOptions::request_timeout
-  /// without progress: not_caught_up (the new replica does not run), and those of
-  /// async_change_membership().
+  /// promote_learners, that of `from` is removed instead) · invalid_argument (`from` has a learner)
+  /// · not_supported (a member runs on no Host) · after NodeOptions::request_timeout without
+  /// progress: not_caught_up (the new replica does not run), peer_unreachable (the group cannot
+  /// spare the witness now), and those of async_change_membership().
   template <class CompletionToken>
   auto async_move_replica(NodeId from, const Member& to, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(

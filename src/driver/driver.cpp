@@ -243,8 +243,8 @@ void Driver::on_forwarded(const Envelope& envelope, ProposeRequest& request) {
   if (!proposals_.is_new(envelope.from, request.tag)) return;
   ProposeResponse response{request.tag, std::nullopt};
   // The sender has checked the URLs, but another change may have come first.
-  const bool is_valid =
-      !takes_used_url(*membership(), request.proposals) && supports_witnesses_of(request.proposals);
+  const bool is_valid = !is_overtaken_change(*membership(), request.proposals) &&
+                        supports_witnesses_of(request.proposals);
   if (soft_state().role == Role::leader && !refusal() && is_valid) {
     // Answered before the entries themselves are sent, so that their sender knows where to expect
     // them.
@@ -289,8 +289,8 @@ void Driver::log_has_room() {
 
 void Driver::complete_next_write() {
   Writes::Write write = writes_.complete();
-// An acknowledgement would get a learner promoted that is about to stop.
-if (write.restore && !follows_level(*write.restore->membership)) return;
+  // An acknowledgement would get a learner promoted that is about to stop.
+  if (write.restore && !follows_level(*write.restore->membership)) return;
   auto withheld = writes_.take_withheld();
   send_now(withheld);
   if (!withheld.empty()) send_due();

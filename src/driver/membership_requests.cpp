@@ -121,7 +121,10 @@ void MembershipRequests::propose_promotion(NodeId learner,
                                            std::optional<NodeId> replaced) {
   MembershipChange change;
   change.steps.push_back({MemberOperation::make_voter, {learner, "", {}, {}, {}}, true});
-  if (replaced) change.steps.push_back({MemberOperation::remove, {*replaced}, true});
+  if (replaced) {
+    change.steps.push_back({MemberOperation::remove, {*replaced}, true});
+    change.context = Bytes::copy_of(kSwapContext);
+  }
   hand_over_and_change(std::move(change), std::move(handler));
 }
 

@@ -86,13 +86,15 @@ Result<void> check_peer_urls(const Membership& membership,
   return {};
 }
 
-bool takes_used_url(const Membership& membership, const SmallVector<Proposal, 1>& proposals) {
+bool is_overtaken_change(const Membership& membership, const SmallVector<Proposal, 1>& proposals) {
   return std::any_of(proposals.begin(), proposals.end(), [&](const Proposal& proposal) {
     if (proposal.type != EntryType::membership) return false;
     const auto change = decode_membership_change(proposal.payload);
     const auto as_it_is = [](const std::string& url) { return Result<std::string>(url); };
-    return change && (!check_peer_urls(membership, *change, as_it_is) ||
-                      takes_used_host(membership, *change));
+    if (!change || change->steps.empty()) return false;
+    if (change->context.view() == kSwapContext)
+      return !membership.is_learner(change->steps.front().member.id);
+    return !check_peer_urls(membership, *change, as_it_is) || takes_used_host(membership, *change);
   });
 }
 

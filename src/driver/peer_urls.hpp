@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <string>
+#include <string_view>
 
 #include "raftkit/membership.hpp"
 #include "raftkit/membership_change.hpp"
@@ -25,9 +26,13 @@ using NormalizeUrl = std::function<Result<std::string>(const std::string&)>;
                                            const MembershipChange& change,
                                            const NormalizeUrl& normalize);
 
-/// Whether one of `proposals` is a change that gives a member exactly the URL, or the host, of
-/// another one.
-[[nodiscard]] bool takes_used_url(const Membership& membership,
-                                  const SmallVector<Proposal, 1>& proposals);
+/// The context of a change whose first step promotes a learner in place of a voter.
+inline constexpr std::string_view kSwapContext = "raftkit/swap";
+
+/// Returns whether another change has come before one of `proposals`: it would give a member
+/// exactly the URL or the host of another one, or swap a voter for a member that is no longer a
+/// learner.
+[[nodiscard]] bool is_overtaken_change(const Membership& membership,
+                                       const SmallVector<Proposal, 1>& proposals);
 
 }  // namespace raftkit::driver

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/random.hpp"
+#include "core/quorum.hpp"
 #include "driver/driver.hpp"
 
 namespace raftkit::driver {
@@ -77,6 +78,13 @@ void ReplicaMoves::add_newcomer(Move& move, const Member* source) {
   // back.
   move.to.id = NodeId{base::Random(move.to.id.value).next() | 1U};
   const bool is_witness = source != nullptr && source->is_witness;
+  // Only a leader can invite the new witness, so the group must not need its vote to have one.
+  const auto stays = [&](NodeId voter) {
+    return voter != source->id &&
+           (voter == driver_.options().raft.id || driver_.is_connected(voter));
+  };
+  if (is_witness && !core::is_quorum(*driver_.membership(), stays))
+    return end_step(move, Errc::peer_unreachable);
   MembershipChange change{
       .steps = {
           {is_witness ? MemberOperation::make_witness : MemberOperation::make_learner, move.to}}};

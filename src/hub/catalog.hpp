@@ -41,6 +41,7 @@ class Catalog {
   [[nodiscard]] std::optional<NodeId> member_of(GroupId group) const;
   /// Returns whether any replica of the group was erased here.
   [[nodiscard]] bool has_erased(GroupId group) const;
+  [[nodiscard]] bool is_erased(const ReplicaId& replica) const { return erased_.contains(replica); }
   [[nodiscard]] std::size_t size() const { return stored_.size(); }
   [[nodiscard]] std::vector<GroupId> groups() const;
 

@@ -146,14 +146,18 @@ void Replica::invite(const Peer& peer) {
 /// a group that was founded again or forced.
 void Replica::on_inquiry(NodeId host, const Notice& notice) {
   const Membership& members = *driver_->membership();
-  const bool is_same_history = notice.founding_digest == members.founding_digest &&
-                               driver::era_of(notice.term) == driver::era_of(driver_->term());
-  if (!driver_->soft_state().leader || members.contains(notice.from) || (notice.index > Index{0} && !is_same_history))
+  // Groups of 0.3.0 have no digest, and two survivors that were both forced have the same era.
+  const bool is_same_history = members.founding_digest != 0 &&
+                               notice.founding_digest == members.founding_digest &&
+                               driver::era_of(std::max(notice.term, driver_->term())) == 0;
+  if (!driver_->soft_state().leader || members.contains(notice.from) ||
+      (notice.index > Index{0} && !is_same_history))
     return;
   wake(Cause::caller);
   input().read_index([this, host, notice](error_code failed, Index commit) {
     if (failed || commit < notice.index || driver_->membership()->contains(notice.from)) return;
-    context_.links.notify(host, {NoticeKind::dismiss, group_, member(), notice.from});
+    context_.links.notify(host,
+                          {NoticeKind::dismiss, group_, member(), notice.from, {}, notice.index});
   });
 }
 

@@ -10,8 +10,11 @@
 
 namespace raftkit::detail {
 
-Interruption::Interruption(Effect effect, std::function<void(error_code)> answer)
+Interruption::Interruption(Effect effect,
+                           std::weak_ptr<Initiation> initiation,
+                           std::function<void(error_code)> answer)
     : effect_(effect),
+      initiation_(std::move(initiation)),
       answer_(std::move(answer)),
       state_(effect == Effect::unknown ? State::begun : State::waiting) {}
 
@@ -42,9 +45,15 @@ void Interruption::interrupt(Cause cause) {
   do {
     if (state == State::ended || (state == State::begun && !ends_work)) return;
   } while (!state_.compare_exchange_weak(state, State::ended));
-  if (state == State::begun) return answer_(Errc::commit_unknown);
-  if (cause != Cause::timeout) return answer_(boost::asio::error::operation_aborted);
-  answer_(effect_ == Effect::read ? Errc::timed_out : Errc::proposal_dropped);
+  if (state == State::begun) return answer(Errc::commit_unknown);
+  if (cause != Cause::timeout) return answer(boost::asio::error::operation_aborted);
+  answer(effect_ == Effect::read ? Errc::timed_out : Errc::proposal_dropped);
+}
+
+void Interruption::answer(error_code code) {
+  const auto starting = initiation_.lock();
+  if (starting == nullptr) return answer_(code);
+  starting->answer = [later = answer_, code] { later(code); };
 }
 
 bool Interruption::begin() {

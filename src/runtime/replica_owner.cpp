@@ -83,7 +83,7 @@ void ReplicaOwner::end_order(GroupId group, Result<void> outcome) {
 
 void ReplicaOwner::in_background(std::function<void()> work, std::function<void()> then) {
   ++jobs_;
-  engine_.in_background([this, work = std::move(work), then = std::move(then)] {
+  engine_.apply_pool().write([this, work = std::move(work), then = std::move(then)] {
     work();
     manager_.in_strand([this, then] {
       if (engine_.is_finished()) return;
@@ -162,7 +162,7 @@ void ReplicaOwner::end_start(GroupId group, Result<std::shared_ptr<Group>> start
   Slot& slot = slots_.at(group);
   if (!started) {
     const Error error = started.error();
-    if (error == Errc::removed) {
+    if (error == Errc::removed && !manager_.is_stored(group)) {
       // The factory may have made files for a replica that was erased.
       slot.orders.emplace(std::next(slot.orders.begin()));
     } else if (error != Errc::stopped && error != Errc::not_caught_up) {
@@ -263,7 +263,7 @@ void ReplicaOwner::doubt(const ReplicaId& replica, const driver::StoredMember& k
 }
 
 void ReplicaOwner::on_status(const NodeStatus& status) {
-  if (status.leader && status.membership->contains(status.id)) {
+  if (status.leader && (status.membership->contains(status.id) || status.commit == Index{0})) {
     doubts_.erase(status.group);
     return;
   }
@@ -275,17 +275,32 @@ void ReplicaOwner::on_status(const NodeStatus& status) {
 
 void ReplicaOwner::on_placement(const hub::Notice& notice) {
   if (engine_.is_finished()) return;
-  // The leader repeats itself, so its notices need not pile up behind a slow start.
-  const auto slot = slots_.find(notice.group);
-  if (slot != slots_.end() && slot->second.orders.size() > 1) return;
-  if (notice.kind == hub::NoticeKind::dismiss)
-    return add(notice.group, {.only_if_stored = notice.to});
-  const auto stored = engine_.hub().catalog().member_of(notice.group);
+  const GroupId group = notice.group;
+  const auto slot = slots_.find(group);
+  const std::size_t orders = slot == slots_.end() ? 0 : slot->second.orders.size();
+  if (notice.kind == hub::NoticeKind::dismiss) {
+    // Since the inquiry, the operator may have chosen this replica as the group's survivor.
+    const auto asked = doubts_.find(group);
+    if (orders == 0 && asked != doubts_.end() && asked->second.inquiry.index == notice.index)
+      add(group, {.only_if_stored = notice.to});
+    return;
+  }
+  // The leader repeats its invitation, which need not pile up behind a slow start.
+  const hub::Catalog& catalog = engine_.hub().catalog();
+  if (orders > 1 || catalog.is_erased({group, notice.to})) return;
+  const auto stored = catalog.member_of(group);
+  if (stored && stored != notice.to) {
+    return engine_.log_sink().log(LogLevel::warn,
+                                  "replica_in_the_way",
+                                  "the group has added a new member on this host, which still "
+                                  "stores an old one; erase that if this goes on",
+                                  {{"group", std::to_string(group.value)}});
+  }
   // A replica that has failed or was stopped stays as it is.
   const bool has_run = slot != slots_.end() && slot->second.has_run;
-  if (stored ? has_run || manager_.has_failed(notice.group) : !notice.is_newcomer) return;
+  if (stored ? has_run || manager_.has_failed(group) : !notice.is_newcomer) return;
   const Member member{.id = notice.to, .is_witness = notice.is_witness};
-  add(notice.group, {.start = ReplicaOptions{.added = member}, .only_if_stored = stored});
+  add(group, {.start = ReplicaOptions{.added = member}, .only_if_stored = stored});
 }
 
 void ReplicaOwner::tick() {

@@ -57,7 +57,7 @@ class Completion {
     *this = Completion(std::move(handler.target), fallback);
     if (!slot.is_connected() && !handler.limits.timeout && !handler.limits.stop.stop_possible())
       return;
-    auto outer = std::make_unique<Interruptible>(std::move(*this), effect);
+    auto outer = std::make_unique<Interruptible>(std::move(*this), effect, handler.initiation);
     slot.connect(outer->interruption);
     outer->watch = outer->interruption->watch(handler.limits, fallback);
     held_ = std::move(outer);
@@ -79,13 +79,14 @@ class Completion {
     [[nodiscard]] virtual CallPtr call() const { return nullptr; }
   };
   struct Interruptible final : Held {
-    Interruptible(Completion plain, Effect effect)
+    Interruptible(Completion plain, Effect effect, const std::weak_ptr<Initiation>& initiation)
         : inner(std::make_shared<Completion>(std::move(plain))),
-          interruption(std::make_shared<Interruption>(effect, [done = inner](error_code code) {
-            std::tuple<Args...> values;
-            std::get<0>(values) = code;
-            std::apply(*done, std::move(values));
-          })) {}
+          interruption(
+              std::make_shared<Interruption>(effect, initiation, [done = inner](error_code code) {
+                std::tuple<Args...> values;
+                std::get<0>(values) = code;
+                std::apply(*done, std::move(values));
+              })) {}
     void complete(Args... args) override {
       watch.reset();  // The context may be gone after the handler.
       if (interruption->finish()) (*inner)(std::move(args)...);

@@ -33,7 +33,9 @@ class Interruption final : public Call, public std::enable_shared_from_this<Inte
   enum class Cause : std::uint8_t { timeout, cancellation, cancellation_without_effect };
 
   /// `answer` is called at most once, and not after finish() has returned true.
-  Interruption(Effect effect, std::function<void(error_code)> answer);
+  Interruption(Effect effect,
+               std::weak_ptr<Initiation> initiation,
+               std::function<void(error_code)> answer);
 
   /// Enforces the limits for as long as the result exists.
   [[nodiscard]] std::shared_ptr<void> watch(const CallLimits& limits,
@@ -49,7 +51,10 @@ class Interruption final : public Call, public std::enable_shared_from_this<Inte
  private:
   enum class State : std::uint8_t { waiting, begun, ended };
 
+  void answer(error_code code);
+
   Effect effect_;
+  std::weak_ptr<Initiation> initiation_;
   std::function<void(error_code)> answer_;
   std::atomic<State> state_;
 };

@@ -183,6 +183,19 @@ TEST_CASE("The leader checks the address and host of a queued change when it app
   CHECK(answer == Errc::already_exists);
 }
 
+TEST_CASE("One learner replaces only one voter", "[driver][membership]") {
+  DriverGroup group(with_newcomers());
+  begin_with_learner(group);
+
+  for (const NodeId replaced : {NodeId{2}, NodeId{3}}) {
+    group.node(1).promote(
+        NodeId{4}, [](error_code, const driver::Proposed&) {}, replaced);
+    group.tick_all(kElectionTimeout);
+  }
+
+  CHECK(group.node(1).membership()->voters == std::vector{NodeId{1}, NodeId{3}, NodeId{4}});
+}
+
 TEST_CASE("The URL of a member that leaves may be used again", "[driver][membership]") {
   DriverGroup group(with_newcomers());
   begin_with_learner(group);

@@ -199,6 +199,23 @@ TEST_CASE("A move that makes no sense is refused, and keeps the voters", "[host]
   CHECK(hosts.voters(1) == 3);
 }
 
+TEST_CASE("A witness is not moved while the group needs its vote", "[host][owned]") {
+  Owners hosts(true);
+  hosts.stop_host(2);
+
+  CHECK(hosts.try_move(1, 3, Hosts::member(4)) == Errc::peer_unreachable);
+}
+
+TEST_CASE("No error of the factory erases a replica", "[host][owned]") {
+  Owners hosts;
+  hosts.factory = [](GroupId, bool) { return Errc::removed; };
+
+  hosts.restart_host(3);
+
+  CHECK(hosts.start_owned(3) == Errc::removed);
+  CHECK(hosts.host(3)->is_stored(kGroup));
+}
+
 TEST_CASE("A state machine lives while the application holds its Node", "[host][owned]") {
   Owners hosts;
   auto held = hosts.at(1);
