@@ -1,5 +1,6 @@
 #include "testing/simulation/sim_replica.hpp"
 
+#include "base/level.hpp"
 #include "driver/recovery.hpp"
 #include "testing/simulation/sim_backup.hpp"
 #include "testing/simulation/sim_clients.hpp"
@@ -36,7 +37,8 @@ GroupOptions SimReplica::prepare() {
   options.node.seed = world_.random.next();
   options.node.join = !is_founder();
   if (world_.is_level_held) options.node.held_level = world_.previous_version;
-  if (knows_founders()) options.node.bootstrap = group_->bootstrap;
+  if (knows_founders())
+    options.node.bootstrap = base::at_level(*group_->bootstrap, group_->first.membership->level);
   if (world_.settings.has_priorities)
     options.node.priority = static_cast<std::uint32_t>(host_.id().value);
   if (is_founder() && group_->first.last != driver::kBootstrap &&

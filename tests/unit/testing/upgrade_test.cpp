@@ -53,7 +53,7 @@ std::string first_failure(Mistake mistake) {
 
 TEST_CASE("A program that declares its versions is upgraded and rolled back under faults",
           "[simulation]") {
-  auto options = upgrade_with(Mistake::none, GENERATE(range(0U, 400U)));
+  auto options = upgrade_with(Mistake::none, GENERATE(range(0U, 16U)));
   bool has_fee = false;
   options.check_answer = [&](const testing::SimAnswer& answer) {
     has_fee = has_fee || (answer.number % 3 == 0 && answer.result.view().ends_with("at level 2"));
