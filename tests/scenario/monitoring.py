@@ -19,7 +19,7 @@ FILES_WITH_METRICS = [PAGE, "examples/kvstore/deploy/alerts.yml", "examples/kvst
 METRIC = re.compile(r"\b(?!etcd_directory_|etcd_files_kept)(?:etcd|grpc_server|kvstore|os|process)_[a-z0-9_]+")
 
 
-def text_of(path):
+def file_text(path):
     return (pages.ROOT / path).read_text(encoding="utf-8")
 
 
@@ -39,7 +39,7 @@ def every_named_metric_exists(cluster):
     cluster.wait_until_healthy()
     exported = metrics_of(cluster, 0)
     for path in FILES_WITH_METRICS:
-        named = set(METRIC.findall(text_of(path)))
+        named = set(METRIC.findall(file_text(path)))
         if not named:
             raise Failed(f"{path} names no metric")
         if unknown := named - exported:
@@ -49,7 +49,7 @@ def every_named_metric_exists(cluster):
 def probes_differ_without_a_quorum(cluster):
     """Every probe that the page names succeeds with a quorum. Without one, only the local probes succeed."""
     cluster.start()
-    for path in sorted(set(re.findall(r"`(/(?:health|livez|readyz)[^`]*)`", text_of(PAGE)))):
+    for path in sorted(set(re.findall(r"`(/(?:health|livez|readyz)[^`]*)`", file_text(PAGE)))):
         if (found := http_status(cluster.client(0) + path)) != 200:
             raise Failed(f"{path} returns {found} in a healthy cluster")
     cluster.kill(1)

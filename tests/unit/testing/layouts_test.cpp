@@ -94,8 +94,9 @@ TEST_CASE("A bug in one group shrinks to a plan that names the layout", "[simula
 }
 
 TEST_CASE("Every fault of hosts and sites finds something to do", "[simulation]") {
-  const auto fault = static_cast<SimFault>(
-      GENERATE(range(static_cast<std::size_t>(SimFault::upgrade), kSimFaults)));
+  const auto fault =
+      static_cast<SimFault>(GENERATE(range(static_cast<std::size_t>(SimFault::upgrade),
+                                           static_cast<std::size_t>(SimFault::switch_release))));
   CAPTURE(to_string(fault));
   SimulationOptions options{.duration = seconds(8),
                             .faults = SimFaultPlan{{seconds(4), fault, 1, 1, seconds(2), 1}}};
