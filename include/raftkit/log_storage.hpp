@@ -69,6 +69,13 @@ class LogStorage {
   [[nodiscard]] virtual Result<void> compact(GroupId group,
                                              const SnapshotMeta& snapshot,
                                              Index keep_from) = 0;
+
+  /// Verifies about `bytes` more of the stored log, and returns whether any is left. After that, or
+  /// an error, the next call begins again. It counts as a write.
+  ///
+  /// Errors: corrupt_data (what, where): the log has stored its hard states and snapshot records
+  /// again, and is intact once the entries so far are compacted · io_error.
+  [[nodiscard]] virtual Result<bool> scrub(std::size_t /*bytes*/) { return false; }
 };
 
 }  // namespace raftkit

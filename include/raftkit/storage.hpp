@@ -62,6 +62,9 @@ struct WalLogOptions {
   /// The directory of the state machine, if it may be on another device. The reserve applies there
   /// too.
   std::string state_directory = {};
+  /// When the log is opened, damaged or missing segments are no error if snapshots cover all
+  /// entries up to them, and the later segments are intact.
+  bool drop_damaged_segments = false;
 };
 
 /// Opens or creates a write-ahead log: segments that are reserved before they are used, one write

@@ -44,7 +44,8 @@ struct Group {
   [[nodiscard]] std::optional<std::uint64_t> oldest_segment() const {
     if (log.last == log.base.index) return std::nullopt;
     const auto place = places.place_of(log.base.index + 1);
-    return place ? std::optional(place->sequence) : std::nullopt;
+    // Entries have no place between the loss of their segment and the compaction that drops them.
+    return place ? place->sequence : kFirstSequence;
   }
 };
 

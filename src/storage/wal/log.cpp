@@ -36,7 +36,14 @@ class WalLog final : public LogStorage, public SharedLog {
 
   Result<void> open(wal::Recovered found) {
     index_ = wal::GroupIndex(std::exchange(found.groups, {}), std::exchange(found.erased, {}));
-    return chain_.open(std::move(found));
+    std::vector<LogCompaction> lost;
+    for (const GroupId id : found.to_compact) {
+      if (const wal::Group* group = index_.find(id))
+        lost.push_back({id, group->log.snapshot, group->log.snapshot.last.index + 1});
+    }
+    if (auto opened = chain_.open(std::move(found)); !opened) return opened;
+    const auto compacted = compact_groups(lost);
+    return compacted ? Result<void>() : compacted.error();
   }
 
   // --- LogStorage
@@ -86,6 +93,8 @@ class WalLog final : public LogStorage, public SharedLog {
     }
     return entries;
   }
+
+  Result<bool> scrub(std::size_t bytes) override { return chain_.scrub(bytes); }
 
   // --- SharedLog
 
@@ -324,6 +333,16 @@ Result<std::unique_ptr<LogStorage>> open_wal_log(Disk& disk,
   auto lock = disk.lock(options.directory + "/LOCK");
   if (!lock) return std::move(lock).error();
   auto found = wal::recover(disk, options.directory, options.window_bytes);
+  if (!found && found.error() == Errc::corrupt_data && options.drop_damaged_segments) {
+    if (auto rest = wal::recover_newer_part(disk, options.directory, options.window_bytes)) {
+      options.log_sink->log(LogLevel::error,
+                            "log_repaired",
+                            "a damaged part of the log is dropped, because snapshots cover its "
+                            "entries; check the disk",
+                            {{"error", found.error().message()}});
+      found = *std::move(rest);
+    }
+  }
   if (!found) return std::move(found).error();
   auto log = std::make_unique<WalLog>(disk, options, std::move(internals), *std::move(lock));
   if (auto opened = log->open(*std::move(found)); !opened) return std::move(opened).error();

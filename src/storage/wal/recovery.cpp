@@ -23,8 +23,9 @@ bool is_unfinished(std::string_view name) {
 
 class Recovery {
  public:
-  Recovery(Disk& disk, std::string directory, std::size_t window_bytes)
-      : disk_(disk), directory_(std::move(directory)), window_bytes_(window_bytes) {}
+  /// With `first`, the segments before that one count as lost.
+  Recovery(Disk& disk, std::string directory, std::size_t window_bytes, std::uint64_t first = 0)
+      : disk_(disk), directory_(std::move(directory)), window_bytes_(window_bytes), first_(first) {}
 
   Result<Recovered> run() {
     if (auto found = find_segments(); !found) return std::move(found).error();
@@ -38,7 +39,10 @@ class Recovery {
     settle_all();
     for (const auto& [id, group] : found_.groups) {
       const Index first = group.log.base.index + 1;
-      if (group.log.last != group.log.base.index && !group.places.place_of(first))
+      if (group.log.last == group.log.base.index || group.places.place_of(first)) continue;
+      const Index covered = group.log.snapshot.last.index;
+      found_.to_compact.push_back(id);
+      if (first_ == 0 || (covered < group.log.last && !group.places.place_of(covered + 1)))
         return corrupt(directory_ + ": the entries from index " + to_string(first) +
                        " onward are lost: a segment file is missing");
     }
@@ -56,10 +60,25 @@ class Recovery {
     for (const std::string& name : *names) {
       if (is_unfinished(name)) found_.leftovers.push_back(directory_ + "/" + name);
       if (const auto sequence = sequence_of(name)) {
-        if (auto opened = open(*sequence); !opened) return opened;
+        if (auto opened = *sequence < first_ ? skip(directory_ + "/" + name) : open(*sequence);
+            !opened)
+          return opened;
       }
     }
     return {};
+  }
+
+  Result<void> skip(const std::string& path) {
+    found_.leftovers.push_back(path);
+    const auto opened = Segment::open(disk_, path);
+    return opened ? check_same_log(**opened) : Result<void>();
+  }
+
+  /// The others are not ours to remove, if it is this one that is strange here.
+  Result<void> check_same_log(const Segment& segment) {
+    if (!oldest_) oldest_ = segment.id();
+    if (segment.id().log == oldest_->log) return {};
+    return segment.damaged(0, "the segment belongs to a different log than the segments before it");
   }
 
   Result<void> open(std::uint64_t sequence) {
@@ -72,11 +91,8 @@ class Recovery {
                                  std::to_string(segment.id().sequence));
     if (sequence < kFirstSequence || sequence > kLastSequence)
       return segment.damaged(0, "the segment number is out of range");
+    if (auto same = check_same_log(segment); !same) return same;
     Segments& row = found_.segments;
-    // The others are not ours to remove, if it is this one that is strange here.
-    if (!row.empty() && segment.id().log != row.begin()->second->id().log)
-      return segment.damaged(0,
-                             "the segment belongs to a different log than the segments before it");
     if (!row.empty() && row.rbegin()->first + 1 != sequence) {
       for (const auto& [old, older] : row)
         found_.leftovers.push_back(older->path());
@@ -259,7 +275,9 @@ class Recovery {
   Disk& disk_;
   const std::string directory_;
   const std::size_t window_bytes_;
+  const std::uint64_t first_;
   Recovered found_;
+  std::optional<SegmentId> oldest_;
   std::vector<std::uint64_t> starts_;  // of some frames of the last segment that has any
   bool is_at_end_ = false;
   bool has_replicas_ = false;  // a replica was begun or erased
@@ -269,6 +287,20 @@ class Recovery {
 
 Result<Recovered> recover(Disk& disk, const std::string& directory, std::size_t window_bytes) {
   return Recovery(disk, directory, window_bytes).run();
+}
+
+std::optional<Recovered> recover_newer_part(Disk& disk,
+                                            const std::string& directory,
+                                            std::size_t window_bytes) {
+  const auto names = disk.list(directory);
+  if (!names) return std::nullopt;
+  for (const std::string& name : *names) {
+    const auto first = sequence_of(name);
+    if (!first) continue;
+    if (auto found = Recovery(disk, directory, window_bytes, *first).run())
+      return *std::move(found);
+  }
+  return std::nullopt;
 }
 
 }  // namespace raftkit::storage::wal

@@ -39,6 +39,8 @@ struct Recovered {
 
   /// Paths that no longer belong to the log: what interrupted work left.
   std::vector<std::string> leftovers;
+  /// Their first entries are lost, and must be compacted up to their snapshot.
+  std::vector<GroupId> to_compact;
 };
 
 /// Reads and verifies all of it, at most `window_bytes`, one MiB or two frames at a time. Changes
@@ -47,5 +49,12 @@ struct Recovered {
 [[nodiscard]] Result<Recovered> recover(Disk& disk,
                                         const std::string& directory,
                                         std::size_t window_bytes);
+
+/// Like recover(), for a log that it refuses. Does without as few of the oldest segments as it
+/// must, if snapshots cover all their entries. The later segments hold the hard states and the
+/// ends.
+[[nodiscard]] std::optional<Recovered> recover_newer_part(Disk& disk,
+                                                          const std::string& directory,
+                                                          std::size_t window_bytes);
 
 }  // namespace raftkit::storage::wal

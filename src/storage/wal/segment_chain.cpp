@@ -180,12 +180,57 @@ Result<void> SegmentChain::free_segments() {
       retired->push_back(std::move(segments_.begin()->second));
     }
   }
-  internals_.background([this, retired] {
-    for (auto& unused : *retired)
-      supply_.retire(std::move(unused));
+  internals_.background([this, retired, damaged = newest_damaged_] {
+    for (auto& unused : *retired) {
+      if (unused->id().sequence <= damaged) {
+        static_cast<void>(disk_.remove_file(unused->path()));
+      } else {
+        supply_.retire(std::move(unused));
+      }
+    }
   });
   prepare_next();  // there may not have been room for it before
   return {};
+}
+
+Result<bool> SegmentChain::scrub(std::size_t bytes) {
+  if (const auto failed = failure()) return *failed;
+  auto has_more = check_more(bytes);
+  if (has_more && *has_more) return true;
+  const std::uint64_t checked = std::exchange(checking_, 0);
+  check_.reset();
+  if (has_more || has_more.error() != Errc::corrupt_data) return has_more;
+  newest_damaged_ = newest_sequence();
+  if (checked == newest_sequence()) {
+    // The next checkpoint holds the terms, votes and ends. If this fails, the next pass tries
+    // again.
+    if (roll_over(0, {})) {
+      if (auto synced = writer_.sync(); !synced) return fail(synced.error());
+    }
+  }
+  if (const auto failed = failure()) return *failed;
+  if (auto freed = free_unused(); !freed) return std::move(freed).error();
+  return has_more;
+}
+
+Result<bool> SegmentChain::check_more(std::size_t bytes) {
+  if (checking_ == 0) last_to_check_ = newest_sequence();
+  if (checking_ < oldest_sequence()) {  // The file may hold another segment by now.
+    checking_ = oldest_sequence();
+    check_.reset();
+  }
+  if (checking_ > last_to_check_) return false;
+  if (check_ == nullptr) {
+    const auto end =
+        checking_ == newest_sequence() ? std::optional(writer_.durable()) : std::nullopt;
+    auto begun = SegmentCheck::begin(disk_, *segments_.at(checking_), end);
+    if (!begun) return std::move(begun).error();
+    check_ = *std::move(begun);
+  }
+  auto has_more = check_->step(bytes);
+  if (!has_more || *has_more) return has_more;
+  check_.reset();
+  return ++checking_ <= last_to_check_;
 }
 
 Result<void> SegmentChain::check_reserve() {

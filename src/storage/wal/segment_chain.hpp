@@ -12,6 +12,7 @@
 #include "storage/wal/group_index.hpp"
 #include "storage/wal/log.hpp"
 #include "storage/wal/recovery.hpp"
+#include "storage/wal/segment_check.hpp"
 #include "storage/wal/supply.hpp"
 #include "storage/wal/writer.hpp"
 
@@ -48,6 +49,9 @@ class SegmentChain {
   /// Checks that the device has WalLogOptions::reserve_bytes left. Errors: out_of_space.
   [[nodiscard]] Result<void> check_reserve();
 
+  /// As LogStorage::scrub().
+  [[nodiscard]] Result<bool> scrub(std::size_t bytes);
+
   /// The error after which the log must not be used again.
   [[nodiscard]] std::optional<Error> failure() const { return latch_.first(); }
   /// The segment must hold an entry that the index knows.
@@ -64,6 +68,7 @@ class SegmentChain {
   [[nodiscard]] Result<void> begin_segment(const SegmentId& next,
                                            std::unique_ptr<WritableFile> file);
   [[nodiscard]] Result<void> free_segments();
+  [[nodiscard]] Result<bool> check_more(std::size_t bytes);
   void prepare_next();
   Error fail(const Error& error);
 
@@ -78,7 +83,11 @@ class SegmentChain {
   FailureLatch latch_;
   Supply supply_;
   Writer writer_;
-  std::uint64_t used_bytes_ = 0;  // of segments_
+  std::uint64_t used_bytes_ = 0;     // of segments_
+  std::uint64_t checking_ = 0;       // the segment that scrub() is at; 0 between two passes
+  std::uint64_t last_to_check_ = 0;  // so that a pass ends even if the log grows faster
+  std::unique_ptr<SegmentCheck> check_;
+  std::uint64_t newest_damaged_ = 0;  // the files up to this one are not used again
 
   mutable std::mutex mutex_;  // guards segments_, which only the writer changes
   Segments segments_;

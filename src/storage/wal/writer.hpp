@@ -31,6 +31,7 @@ class Writer {
 
   [[nodiscard]] bool is_open() const { return file_ != nullptr; }
   [[nodiscard]] const SegmentId& segment() const { return at_.segment; }
+  [[nodiscard]] std::uint64_t durable() const { return at_.durable; }
   [[nodiscard]] bool is_empty() const { return at_.offset == kHeaderBytes; }
   /// Whether so much fits, and what ends the segment behind it.
   [[nodiscard]] bool has_room(std::uint64_t bytes) const {

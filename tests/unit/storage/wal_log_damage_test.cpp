@@ -418,4 +418,58 @@ TEST_CASE("Groups that share a write-ahead log all outlive the segments that the
     CHECK(log->load(GroupId{group}).value()->hard_state.term == Term{group});
 }
 
+TEST_CASE("A log does without a damaged segment only if a snapshot covers it", "[wal]") {
+  WalLog original;
+  fill(original);
+  Files files = files_of(original);
+  const auto which = GENERATE(range(std::size_t{0}, std::size_t{4}));
+  const std::string path = used(files).at(which);
+  if (GENERATE(false, true)) {
+    files.erase(path);
+  } else {
+    files[path][2000] ^= 1;
+  }
+  WalLog log;
+  put(files, log);
+  CHECK_FALSE(log.try_open());
+
+  log.options().drop_damaged_segments = true;
+  REQUIRE(log.try_open().has_value() == (which == 0));
+
+  if (which > 0) {
+    CHECK(files_of(log) == files);
+    return;
+  }
+  CHECK(everything(files_of(log)).value().size() == 40);
+}
+
+TEST_CASE("Scrubbing finds damage in any segment, and a compaction ends it", "[wal]") {
+  WalLog log;
+  fill(log);
+  const std::string path = used(files_of(log)).at(GENERATE(range(std::size_t{0}, std::size_t{4})));
+  REQUIRE(log.try_open());
+  const auto scrub_all = [&] {
+    auto has_more = log->scrub(10'000);
+    while (has_more && *has_more)
+      has_more = log->scrub(10'000);
+    return has_more;
+  };
+  REQUIRE(scrub_all());
+  std::string content = log.memory().content(path);
+  content[2000] ^= 1;
+  log.memory().set_content(path, content);
+
+  const auto found = scrub_all();
+  REQUIRE_FALSE(found);
+  CHECK_THAT(found.error().message(), Catch::Contains(path));
+
+  REQUIRE(log->compact({}, snapshot(3, 70), Index{71}));
+  CHECK(scrub_all());
+  log.close();
+  REQUIRE(log.try_open());
+  const LoadedLog held = log->load({}).value().value();
+  CHECK(held.last == Index{70});
+  CHECK(held.hard_state.voted_for == NodeId{2});
+}
+
 }  // namespace raftkit::test
