@@ -75,6 +75,7 @@ struct MemberOptions {
   bool witness = false;
   /// The names of the witnesses in initial_cluster. All initial members need the same.
   std::vector<std::string> initial_witnesses = {};
+  std::uint64_t max_repairs = 3;  ///< HealthOptions::max_repairs
 
   /// Whole heartbeat intervals in an election timeout, at least 5 if validate() agrees.
   [[nodiscard]] std::uint64_t election_timeout_ticks() const {

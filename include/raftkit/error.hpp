@@ -34,6 +34,8 @@ enum class Errc {
   is_witness = 15,
   /// The command is newer than the group's level allows (CommandVersions); nothing was done.
   level_too_low = 16,
+  /// This replica's state is not sound (NodeStatus::health); nothing was done, use another member.
+  damaged = 17,
 
   // Why a node cannot start or go on.
   storage_failed = 20,  ///< a write or sync failed: what is durable is unknown, the node is done

@@ -64,6 +64,7 @@ struct HostOptions {
   /// timeouts. Turn it off to place leaders with Node::async_transfer_leadership().
   bool balance_leaders = true;
   LeaderRank rank = {};  ///< empty: a hash of the group and the host
+  HealthOptions health = {};
 
   /// Errors: invalid_option, naming the field, the value and the bound.
   [[nodiscard]] Result<void> validate() const;

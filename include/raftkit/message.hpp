@@ -88,6 +88,9 @@ struct HeartbeatRequest {
 
 struct HeartbeatResponse {
   std::uint64_t read_round = 0;  ///< as in the request
+  /// If this is not 0, the message answers nothing: a damaged replica asks for a state that has at
+  /// least this index. The answer is a SnapshotRequest in term 0.
+  Index wants_state = {};
   friend bool operator==(const HeartbeatResponse&, const HeartbeatResponse&) = default;
 };
 

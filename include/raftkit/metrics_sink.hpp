@@ -24,6 +24,9 @@ enum class CounterMetric : std::uint8_t {
   messages_received,
   snapshots_sent,
   snapshots_received,
+  damage_found,  ///< in a state, a snapshot or the log
+  repairs,       ///< that have ended well
+  comparisons,   ///< of digests
 };
 
 /// Values that go up and down.
@@ -35,6 +38,9 @@ enum class GaugeMetric : std::uint8_t {
   applied_index,
   proposals_pending,  ///< of any kind, waiting here for their result
   relies_on_witness,  ///< 0 or 1; see NodeStatus
+  repairing,          ///< 0 or 1; see ReplicaHealth
+  suspended,          ///< 0 or 1
+  disputed,           ///< 0 or 1; see DigestComparison
 };
 
 /// Values of a Host as a whole; HostStatus describes them. A single Node reports none.
@@ -118,6 +124,9 @@ inline constexpr std::array kCounterMetrics = {
     CounterMetric::messages_received,
     CounterMetric::snapshots_sent,
     CounterMetric::snapshots_received,
+    CounterMetric::damage_found,
+    CounterMetric::repairs,
+    CounterMetric::comparisons,
 };
 inline constexpr std::array kGaugeMetrics = {
     GaugeMetric::has_leader,
@@ -127,6 +136,9 @@ inline constexpr std::array kGaugeMetrics = {
     GaugeMetric::applied_index,
     GaugeMetric::proposals_pending,
     GaugeMetric::relies_on_witness,
+    GaugeMetric::repairing,
+    GaugeMetric::suspended,
+    GaugeMetric::disputed,
 };
 inline constexpr std::array kHostGaugeMetrics = {
     HostGaugeMetric::groups,

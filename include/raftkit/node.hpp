@@ -47,6 +47,18 @@ class ReplicaOwner;
 using RequestAnswer =
     std::function<void(NodeId from, Bytes request, std::function<void(Result<Bytes>)> reply)>;
 
+/// How damage is looked for and repaired.
+struct HealthOptions {
+  /// The pause between two rounds of checks. A round reads the log, the snapshots and the states on
+  /// disk, and compares the digests of the groups that have changed. 0: no periodic checks.
+  std::chrono::milliseconds check_interval = std::chrono::hours(1);
+  /// Limits the reading for all checks and digests of a node or host together.
+  std::uint64_t check_bytes_per_second = std::uint64_t{16} << 20;
+  /// A replica, or the log, that is damaged more often than this within 24 hours of one run stops
+  /// with corrupt_data. 0 forbids automatic repairs.
+  std::uint32_t max_repairs = 3;
+};
+
 /// How a node is tuned. validate() names what is wrong; nothing is repaired silently.
 struct NodeOptions {
   ClusterId cluster;
@@ -149,6 +161,7 @@ struct NodeOptions {
   /// This member keeps Membership::level from rising above this, so that the program can still be
   /// rolled back to the release of that version. It does not lower a level that is higher already.
   std::optional<std::uint32_t> held_level = {};
+  HealthOptions health = {};  ///< on a Host, HostOptions::health counts instead
 
   /// Errors: invalid_option, naming the field, the value and the bound.
   [[nodiscard]] Result<void> validate() const;
@@ -218,6 +231,10 @@ struct NodeStatus {
   bool relies_on_witness = false;
   /// The highest commit index that a leader has told this node, or its own if that is higher.
   Index leader_commit = {};
+  /// Unless this is `sound`, `published` is false, and `applied` includes skipped commands.
+  ReplicaHealth health = ReplicaHealth::sound;
+  /// The latest that this node has seen since its start, or null.
+  std::shared_ptr<const DigestComparison> comparison = {};
 };
 
 /// A subscription ends with this object. Thread-safe to destroy; a call that has begun may still be
@@ -262,9 +279,9 @@ class Node {
   /// Replicates `command`; completes with void(error_code, ProposeResult) when this node has
   /// applied it. While no leader is known it waits. On a follower it travels to the leader and the
   /// answer comes from this node's own state machine. Errors: proposal_dropped, no_leader,
-  /// overloaded, command_too_large, invalid_argument (empty), level_too_low, stopped, out_of_space
-  /// (NodeStatus::log_full): it was not appended and never will be, safe to retry · commit_unknown:
-  /// it may yet commit. Limits: 1 byte to NodeOptions::max_command_bytes.
+  /// overloaded, command_too_large, invalid_argument (empty), level_too_low, damaged, stopped,
+  /// out_of_space (NodeStatus::log_full): it was not appended and never will be, safe to retry ·
+  /// commit_unknown: it may yet commit. Limits: 1 byte to NodeOptions::max_command_bytes.
   template <class CompletionToken>
   auto async_propose(Bytes command, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, ProposeResult)>(
@@ -293,7 +310,7 @@ class Node {
 
   /// Completes with void(error_code, Index) once the state machine reflects everything that was
   /// committed anywhere when this was called: what is read from it afterwards is linearizable.
-  /// Errors: no_leader, timed_out, overloaded, stopped.
+  /// Errors: no_leader, timed_out, overloaded, damaged, stopped.
   template <class CompletionToken>
   auto async_read_index(CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, Index)>(
@@ -392,6 +409,29 @@ class Node {
         },
         token);
   }
+
+  /// Has all data members compute StateMachine::capture_digest() at one index, and completes with
+  /// void(error_code, DigestComparison). It waits for the others twice as long as this node has
+  /// needed, plus NodeOptions::request_timeout. Errors: those of async_propose() · not_supported
+  /// (the state machine has no digest).
+  template <class CompletionToken>
+  auto async_compare(CompletionToken&& token) {
+    return boost::asio::async_initiate<CompletionToken, void(error_code, DigestComparison)>(
+        [this](auto handler) {
+          compare({std::move(handler), executor(), detail::Effect::read});
+        },
+        token);
+  }
+
+  /// Does what StateDamaged does, for damage that the application has met outside the node's calls.
+  /// Threads: any.
+  void report_damage(std::string what);
+
+  /// Replaces this replica's state with that of `source`, or of any sound member. It only logs a
+  /// warning if the replica is sound and the latest comparison does not dispute its state.
+  /// During a dispute, `source` is required if there is a choice. NodeStatus::health shows the
+  /// progress. Threads: any.
+  void repair(std::optional<NodeId> source = {});
 
   /// Frees disk space in the background: takes a snapshot and drops the retained log, as the node
   /// does when its disk is full. A leader keeps what connected followers lack, unless they have
@@ -600,10 +640,10 @@ class Node {
   [[nodiscard]] StateMachine& state_machine() const;
 
   /// Calls `observer` on `on` with the status: once at the beginning, and after every change of
-  /// role, term, leader, membership, log_full, stalled, relies_on_witness, publication or failure;
-  /// in order and one call at a time, also if several threads run `on`. For work that only the
-  /// leader may do: act only while the latest status says leader, and fence with its term.
-  /// As with a completion handler, an exception leaves the run() function of `on`.
+  /// role, term, leader, membership, log_full, stalled, relies_on_witness, health, comparison,
+  /// publication or failure; in order and one call at a time, also if several threads run `on`. For
+  /// work that only the leader may do: act only while the latest status says leader, and fence with
+  /// its term. As with a completion handler, an exception leaves the run() function of `on`.
   Subscription subscribe(boost::asio::any_io_executor on,
                          std::function<void(const NodeStatus&)> observer);
 
@@ -666,6 +706,7 @@ class Node {
                     detail::Completion<error_code, Index> done);
   void capture(detail::Completion<error_code, std::unique_ptr<SnapshotSource>> done);
   void snapshot(detail::Completion<error_code, Index> done);
+  void compare(detail::Completion<error_code, DigestComparison> done);
 
   std::shared_ptr<runtime::Group> impl_;
 };

@@ -72,11 +72,13 @@ struct ProgramStart {
 /// member and `io`. Other threads may run `io` too. Returns the exit status: 0 after a signal,
 /// kRemovedExitStatus if the member was removed, or 1 after any other failure, which is logged.
 ///
-/// If --backup-file is set, SIGUSR1 starts a backup to that file, and its result is logged.
+/// If --backup-file is set, SIGUSR1 starts a backup to that file, and its result is logged. SIGUSR2
+/// calls Node::repair(), unless the program has a handler for it already.
 [[nodiscard]] int run_until_signal(boost::asio::io_context& io, Instance& member);
 
 /// The same for the result of launch_host(). Returns 0 after a signal, or 1 if the host as a whole
 /// has failed. A group that fails or is removed does not end the call: see HostStatus::failed.
+/// SIGUSR2 repairs the suspended replicas that the host owns.
 [[nodiscard]] int run_until_signal(boost::asio::io_context& io, HostInstance& host);
 
 }  // namespace raftkit

@@ -34,6 +34,7 @@ enum class Idempotent : std::uint8_t { no, yes };
     case Errc::transfer_aborted:
     case Errc::stopped:
     case Errc::removed:
+    case Errc::damaged:
     case Errc::is_witness:
       return true;
     case Errc::command_too_large:

@@ -214,6 +214,11 @@ class SessionStateMachine final : public StateMachine {
   [[nodiscard]] CommandVersions command_versions() const override {
     return in_sessions(machine_->command_versions());
   }
+  [[nodiscard]] std::uint32_t digest_version() const override { return machine_->digest_version(); }
+  [[nodiscard]] Result<std::unique_ptr<DigestSource>> capture_digest(
+      const SnapshotMeta& meta) override {
+    return machine_->capture_digest(meta);
+  }
 
   [[nodiscard]] StateMachine& machine() { return *machine_; }
   [[nodiscard]] const StateMachine& machine() const { return *machine_; }

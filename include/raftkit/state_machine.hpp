@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "raftkit/bytes.hpp"
+#include "raftkit/health.hpp"
 #include "raftkit/result.hpp"
 #include "raftkit/snapshot.hpp"
 #include "raftkit/types.hpp"
@@ -55,7 +56,9 @@ enum class StateMachineKind : std::uint8_t {
 /// NodeOptions::apply_on_strand), so it may block without disturbing elections. Throwing, or
 /// returning an error where one is possible, stops the node with state_machine_failed; except for
 /// not_supported, and for a capture() and its source that serve Node::async_capture() or, on disk,
-/// a follower: only that call or that transfer fails.
+/// a follower: only that call or that transfer fails. StateDamaged and Errc::damaged make the node
+/// fetch the state of another member instead: its next call is then restore(). A state machine that
+/// cannot open its data returns that error from applied_index().
 class StateMachine {
  public:
   virtual ~StateMachine() = default;
@@ -110,6 +113,16 @@ class StateMachine {
   /// It is called like kind(). The node stops with not_supported if the group's level is above
   /// CommandVersions::newest.
   [[nodiscard]] virtual CommandVersions command_versions() const { return {}; }
+
+  /// Return 1 to have the replicas compared, and the next number whenever a release changes
+  /// capture_digest(). Only equal versions are compared. It is called like kind().
+  [[nodiscard]] virtual std::uint32_t digest_version() const { return 0; }
+
+  /// Captures the state for a digest, by the rules of capture(). Equal states must give equal
+  /// digests on all members. The default hashes the bytes of capture(), so override it if those
+  /// depend on the order of a hash table or the layout of a file.
+  [[nodiscard]] virtual Result<std::unique_ptr<DigestSource>> capture_digest(
+      const SnapshotMeta& meta);
 };
 
 /// Returns the empty state machine that every witness runs. Pass it wherever a witness has to name

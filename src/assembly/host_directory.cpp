@@ -112,6 +112,7 @@ Result<HostParts> HostDirectory::open(const Identity& identity) const {
   LogSettings settings{
       log_place_.path(log_kind_), log_, options_.max_wals, launch_.log, launch_.segment_bytes};
   if (!options_.wal_dir.empty()) settings.state_directory = options_.data_dir;
+  settings.may_repair = options_.max_repairs > 0;
   auto log_store = base::no_throw(Errc::storage_failed, [&] {
     return base::not_null(
         Errc::storage_failed, "HostLaunchOptions::log", log_kind_.open(disk_, settings));

@@ -18,6 +18,7 @@ Opened open_wal(storage::Disk& disk, const LogSettings& settings) {
   options.directory = settings.directory;
   options.log_sink = settings.log_sink;
   options.segment_bytes = settings.segment_bytes;
+  options.drop_damaged_segments = settings.may_repair;
   options.state_directory = settings.state_directory;
   options.max_spare_segments =
       settings.max_wals == 0 ? std::numeric_limits<std::size_t>::max() : settings.max_wals;

@@ -22,6 +22,7 @@ struct LogSettings {
   std::uint64_t segment_bytes = storage::WalLogOptions{}.segment_bytes;
   std::size_t write_buffer_bytes = storage::LevelDbLogOptions{}.write_buffer_bytes;
   std::string state_directory = {};  ///< set only if the log is outside the data directory
+  bool may_repair = false;
 };
 
 struct LogKind {

@@ -33,6 +33,23 @@ void ignore_signals_of_failed_writes() {
   (void)std::signal(SIGXFSZ, SIG_IGN);
 }
 
+bool has_handler(int signal) {
+  struct sigaction action = {};
+  return sigaction(signal, nullptr, &action) == 0 && action.sa_handler != SIG_DFL &&
+         action.sa_handler != SIG_IGN;
+}
+
+void repair_on_signal(Node& node) {
+  node.repair();
+}
+
+void repair_on_signal(Host& host) {
+  for (const NodeStatus& each : host.replicas()) {
+    const auto node = each.health == ReplicaHealth::suspended ? host.find(each.group) : nullptr;
+    if (node != nullptr) node->repair();
+  }
+}
+
 /// Stops a Node or a Host, and then `io`. It is not on the stack: another thread that runs `io` may
 /// be about to call a handler when run_until_signal() returns. Thread-safe.
 template <class Running>
@@ -45,11 +62,20 @@ struct Shutdown : std::enable_shared_from_this<Shutdown<Running>> {
     running.async_stop([to = &io](error_code) { boost::asio::post(*to, [to] { to->stop(); }); });
   }
 
-  void run_until_signal() {
-    boost::asio::signal_set signals(strand, SIGINT, SIGTERM);
-    signals.async_wait([self = this->shared_from_this()](error_code cancelled, int) {
-      if (!cancelled) self->begin();
+  void await_signal(const std::shared_ptr<boost::asio::signal_set>& signals) {
+    signals->async_wait([self = this->shared_from_this(), weak = std::weak_ptr(signals)](
+                            error_code cancelled, int signal) {
+      if (cancelled || self->has_begun) return;
+      if (signal != SIGUSR2) return self->begin();
+      repair_on_signal(self->running);
+      if (const auto again = weak.lock()) self->await_signal(again);
     });
+  }
+
+  void run_until_signal() {
+    const auto signals = std::make_shared<boost::asio::signal_set>(strand, SIGINT, SIGTERM);
+    if (!has_handler(SIGUSR2)) signals->add(SIGUSR2);
+    await_signal(signals);
     io.run();
     has_begun = true;  // The application may have stopped `io`, and may destroy `running` now.
   }

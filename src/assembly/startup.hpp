@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <string>
@@ -82,6 +83,8 @@ class Startup {
     settings.self = {identity_->member, member.name, urls, identity_->store, options_.attributes};
     settings.heartbeat_interval = std::chrono::milliseconds(member.heartbeat_interval);
     settings.election_timeout = std::chrono::milliseconds(member.election_timeout);
+    settings.health.max_repairs = static_cast<std::uint32_t>(
+        std::min<std::uint64_t>(member.max_repairs, std::numeric_limits<std::uint32_t>::max()));
     return settings;
   }
 

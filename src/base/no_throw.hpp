@@ -6,16 +6,19 @@
 #include <string>
 #include <type_traits>
 
+#include "raftkit/health.hpp"
 #include "raftkit/result.hpp"
 
 namespace raftkit::base {
 
 /// Returns the result of `call`. If it throws, returns an error with `code` and the exception's
-/// message.
+/// message. StateDamaged has its own code.
 template <class Call>
 std::invoke_result_t<Call> no_throw(Errc code, Call&& call) {
   try {
     return call();
+  } catch (const StateDamaged& damage) {
+    return Error(Errc::damaged, damage.what());
   } catch (const std::exception& thrown) {
     return Error(code, std::string("exception: ") + thrown.what());
   } catch (...) {

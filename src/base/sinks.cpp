@@ -45,6 +45,12 @@ std::string_view to_string(CounterMetric counter) {
       return "log_syncs";
     case CounterMetric::log_bytes:
       return "log_bytes";
+    case CounterMetric::damage_found:
+      return "damage_found";
+    case CounterMetric::repairs:
+      return "repairs";
+    case CounterMetric::comparisons:
+      return "comparisons";
     case CounterMetric::late_heartbeats:
       return "late_heartbeats";
     case CounterMetric::messages_sent:
@@ -73,6 +79,12 @@ std::string_view to_string(GaugeMetric gauge) {
       return "applied_index";
     case GaugeMetric::proposals_pending:
       return "proposals_pending";
+    case GaugeMetric::repairing:
+      return "repairing";
+    case GaugeMetric::suspended:
+      return "suspended";
+    case GaugeMetric::disputed:
+      return "disputed";
     case GaugeMetric::relies_on_witness:
       return "relies_on_witness";
   }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstring>
 
+#include "base/no_throw.hpp"
+
 namespace raftkit {
 
 namespace {
@@ -61,6 +63,12 @@ Result<std::unique_ptr<SnapshotSource>> StateMachine::capture(const SnapshotMeta
 
 Result<std::unique_ptr<SnapshotSink>> StateMachine::restore(const SnapshotMeta&) {
   return Errc::not_supported;
+}
+
+Result<std::unique_ptr<DigestSource>> StateMachine::capture_digest(const SnapshotMeta& meta) {
+  auto content = base::not_null(Errc::state_machine_failed, "StateMachine::capture", capture(meta));
+  if (!content) return std::move(content).error();
+  return make_digest_source(*std::move(content));
 }
 
 std::unique_ptr<SnapshotSource> make_snapshot_source(SnapshotMeta meta, Bytes content) {

@@ -66,6 +66,12 @@ void add_snapshots_and_timing(OptionTable& table, MemberOptions& options) {
              .help = "Maximum number of obsolete WAL files to keep. The member reuses them, which "
                      "is faster than creating new files. 0 means no limit."},
             bind(options.max_wals));
+  table.add({.name = "max-repairs",
+             .group = "Member",
+             .help = "How often within 24 hours this member repairs damaged data by itself. After "
+                     "that it exits, because its disk is failing. 0 forbids automatic repairs.",
+             .is_replaceable = true},
+            bind(options.max_repairs));
   table.add({.name = "heartbeat-interval",
              .group = "Member",
              .help = "Interval at which the leader sends heartbeats.",

@@ -6,7 +6,24 @@
 
 namespace raftkit::driver {
 
+/// A digest is of the state right after its question, and a verdict acts right before its entry.
 void Driver::dispatch(std::vector<Entry>& entries) {
+  auto first = entries.begin();
+  for (auto at = first; at != entries.end(); ++at) {
+    const auto note = at->type == EntryType::member_update ? DigestNote::of(*at) : std::nullopt;
+    if (!note) {
+      comparisons_.on_other_entry();
+      continue;
+    }
+    const auto end = note->kind == DigestNote::Kind::question ? std::next(at) : at;
+    if (!dispatch_batch({std::exchange(first, end), end})) return;
+    on_note(*note, at->id.index);
+  }
+  if (dispatch_batch({first, entries.end()})) maybe_save_snapshot();
+}
+
+bool Driver::dispatch_batch(std::span<Entry> entries) {
+  if (entries.empty()) return true;
   ApplyBatch batch;
   batch.last = entries.back().id;
   const MembershipPtr before = membership();
@@ -22,8 +39,8 @@ void Driver::dispatch(std::vector<Entry>& entries) {
     // Activated as it is handed on, so that a snapshot taken behind this batch carries it.
     batch.own.push_back(entry.id);
     auto after = node_.membership_applied(entry);
-    if (after == nullptr) return;  // the core is poisoned, and nothing more is applied
-    if (!follows_level(*after)) return;
+    if (after == nullptr) return false;  // the core is poisoned, and nothing more is applied
+    if (!follows_level(*after)) return false;
     if (after != membership()) lease_.revoke();
     dispatched_.membership = std::move(after);
   }
@@ -35,7 +52,7 @@ void Driver::dispatch(std::vector<Entry>& entries) {
   metrics_.add(CounterMetric::proposals_committed, entries.size());
   metrics_.set(GaugeMetric::commit_index, dispatched_.last.index.value);
   ports_.apply(std::move(batch));
-  maybe_save_snapshot();
+  return true;
 }
 
 void Driver::maybe_save_snapshot() {
@@ -53,16 +70,25 @@ void Driver::retry_awaited_snapshot() {
 }
 
 void Driver::save_snapshot() {
+  if (!is_sound()) return;
   snapshotter_.begun(dispatched_.last.index);
   snapshot_files_.saving(dispatched_.last);
   ports_.save_snapshot(dispatched_);
 }
 
+bool Driver::survives(const Result<void>& outcome) {
+  if (life_.is_over()) return false;
+  if (!outcome)
+    is_damage(outcome.error()) && !is_witness() ? report_damage(outcome.error())
+                                                : fail(outcome.error());
+  return !life_.is_over();
+}
+
 void Driver::applied(ApplyBatch batch, const Result<void>& outcome) {
-  if (life_.is_over()) return;
-  if (!outcome) return fail(outcome.error());
+  if (batch.suspends) --pending_suspensions_;
+  if (!survives(outcome)) return;
   handover_.on_applied();
-  metrics_.add(CounterMetric::proposals_applied, batch.commands.size());
+  if (outcome) metrics_.add(CounterMetric::proposals_applied, batch.commands.size());
   metrics_.set(GaugeMetric::applied_index, batch.last.index.value);
   applied_ = std::max(applied_, batch.last.index);
   node_.applied(batch.last.index);
@@ -72,8 +98,7 @@ void Driver::applied(ApplyBatch batch, const Result<void>& outcome) {
 }
 
 void Driver::restored(const SnapshotMeta& snapshot, const Result<void>& outcome) {
-  if (life_.is_over()) return;
-  if (!outcome) return fail(outcome.error());
+  if (!survives(outcome)) return;
   handover_.on_applied();
   snapshot_files_.restored();
   applied_ = std::max(applied_, snapshot.last.index);
@@ -81,6 +106,7 @@ void Driver::restored(const SnapshotMeta& snapshot, const Result<void>& outcome)
   reads_.on_applied(applied_);
   applied_waits_.on_applied(applied_);
   offer_snapshot(snapshot);
+  if (outcome && !is_sound() && pending_suspensions_ == 0) resume_serving();
 }
 
 void Driver::snapshot_saved(const SnapshotMeta& snapshot, const Result<void>& outcome) {
@@ -92,8 +118,10 @@ void Driver::snapshot_saved(const SnapshotMeta& snapshot, const Result<void>& ou
     // Without snapshots the log only grows: that may be the embedder's choice, or there may be no
     // room for the file now. The state itself is another matter.
     if (outcome.error() == Errc::state_machine_failed) fail(outcome.error());
+    if (outcome.error() == Errc::damaged) report_damage(outcome.error());
     return;
   }
+  if (std::exchange(is_rewriting_snapshot_, false)) metrics_.add(CounterMetric::repairs, 1);
   snapshotter_.saved(snapshot.last.index);
   if (!snapshot_files_.saved(snapshot)) return;  // overtaken by one from the leader
   offer_snapshot(snapshot);

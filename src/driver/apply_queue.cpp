@@ -24,7 +24,7 @@ std::optional<ApplyQueue::Job> ApplyQueue::next() {
   if (auto* batch = std::get_if<ApplyBatch>(&job)) {
     for (; !jobs_.empty(); jobs_.pop_front()) {
       auto* more = std::get_if<ApplyBatch>(&jobs_.front());
-      if (more == nullptr) break;
+      if (more == nullptr || more->suspends || batch->suspends) break;
       merge(*batch, std::move(*more));
     }
   }

@@ -1,6 +1,7 @@
 // The job queue of the state machine.
 #pragma once
 
+#include <functional>
 #include <list>
 #include <optional>
 #include <utility>
@@ -22,6 +23,8 @@ class ApplyQueue {
   /// A job that replaces the state with the stored snapshot.
   struct Restore {
     SnapshotMeta snapshot;
+    /// For a repair: takes the outcome in place of the usual report, and returns the final one.
+    std::function<Result<void>(Result<void>)> then = {};
   };
   /// A job that makes the current state durable as `snapshot`.
   struct Save {
@@ -46,6 +49,10 @@ class ApplyQueue {
   /// wrong.
   [[nodiscard]] const Result<void>& state() const { return state_; }
 
+  /// A restore replaces a damaged state, but does not make up for other failures.
+  void forget_damage() {
+    if (!state_ && is_damage(state_.error())) state_ = {};
+  }
   /// Whether a snapshot waits to be restored.
   [[nodiscard]] bool has_restore() const;
 

@@ -64,6 +64,10 @@ Driver::Driver(const DriverOptions& options,
     snapshotter_.on_dispatched(recovered.snapshot.last.index + 1, recovered.applied_bytes);
   offer_snapshot(recovered.snapshot);
   hold_level(options.held_level);
+  if (recovered.damage) {
+    damage_at_start_ = std::make_unique<Error>(*std::move(recovered.damage));
+    snapshot_files_.received(recovered.snapshot.last);  // so that what is left of it is removed
+  }
 }
 
 void Driver::offer_snapshot(const SnapshotMeta& snapshot) {
@@ -75,6 +79,7 @@ void Driver::start() {
   life_.start();
   announce(dispatched_.membership);
   if (snapshot_files_.is_restoring()) ports_.restore(dispatched_);
+  if (const auto damage = std::exchange(damage_at_start_, nullptr)) report_damage(*damage);
   flush();
 }
 
@@ -101,6 +106,7 @@ void Driver::read_index(ReadHandler handler) {
     return;
   }
   if (is_witness()) return reads_.refuse(std::move(handler), Errc::is_witness);
+  if (!is_sound()) return reads_.refuse(std::move(handler), Errc::damaged);
   reads_.add(std::move(handler));
 }
 
@@ -117,13 +123,14 @@ void Driver::begin_stop(base::UniqueFunction<void()> done, HandOver hand_over) {
 
 void Driver::end_stop() {
   life_.end();
+  comparisons_.fail_all(Errc::stopped);
   proposals_.fail_all(Errc::stopped);
   reads_.fail_all(Errc::stopped);
   for (Transfer& transfer : std::exchange(transfers_, {}))
     transfer.handler(Errc::stopped);
   membership_requests_.fail_all();
   moves_.fail_all();
-  fail_state_requests();
+  fail_state_requests(Errc::stopped);
   report_requests();
   life_.settle();
 }
@@ -167,6 +174,8 @@ void Driver::tick() {
   membership_requests_.tick_resignations();
   membership_requests_.tick_promotions();
   moves_.tick();
+  if (takes_requests()) comparisons_.tick();
+  ask_for_state();
   applied_waits_.tick(now_);
 }
 
@@ -174,7 +183,8 @@ void Driver::alarm() {
   outgoing_.on_alarm();
   const SoftState state = soft_state();
   const bool has_leader = state.leader || state.role == Role::leader;
-  if (has_leader || is_log_full() || is_stalled() || !failover_.take_campaign()) return;
+  if (has_leader || is_log_full() || is_stalled() || !is_sound() || !failover_.take_campaign())
+    return;
   // The others may not have noticed yet, or campaigned at the same moment: then once more. But an
   // election that runs needs the time that two writes take.
   if (state.role != Role::candidate) node_.campaign();
@@ -211,7 +221,7 @@ void Driver::receive(Envelope envelope, StoreId store) {
   if (store != StoreId{0} && is_another(envelope.from, store)) return;
   if (is_fenced(envelope.from, envelope.term)) return;
   metrics_.add(CounterMetric::messages_received, 1);
-  if (is_refused_by_promise(envelope)) return;
+  if (is_refused_by_promise(envelope) || receive_for_repair(envelope)) return;
   if (const auto* append = std::get_if<AppendRequest>(&envelope.message))
     heard_commit_ = std::max(heard_commit_, append->commit);
   // Each would only add to what is held.
@@ -300,6 +310,8 @@ void Driver::complete_next_write() {
   if (write.restore) {
     dispatched_ = *std::move(write.restore);
     snapshot_files_.installed(dispatched_.last);
+    replaced_at_ = dispatched_.last.index;
+    replaced_by_ = {};
     ports_.restore(dispatched_);
   }
   if (!write.apply.empty()) dispatch(write.apply);
@@ -400,6 +412,7 @@ void Driver::flush() {
     fail({Errc::invariant_violated, node_.violation()});
   }
   send_due();
+  install_state();
   settle_snapshot_requests();
   drop_unneeded_files();
   report_requests();

@@ -15,6 +15,7 @@
 
 #include "base/unique_function.hpp"
 #include "driver/applied_waits.hpp"
+#include "driver/comparisons.hpp"
 #include "driver/contacts.hpp"
 #include "driver/failover.hpp"
 #include "driver/leader_handover.hpp"
@@ -26,6 +27,8 @@
 #include "driver/ports.hpp"
 #include "driver/proposals.hpp"
 #include "driver/reads.hpp"
+#include "driver/repair.hpp"
+#include "driver/repair_budget.hpp"
 #include "driver/replica_moves.hpp"
 #include "driver/snapshot_files.hpp"
 #include "driver/snapshot_sends.hpp"
@@ -61,6 +64,8 @@ struct DriverOptions {
   bool is_hosted = false;
   std::uint32_t newest_version = 0;  ///< CommandVersions::newest
   std::optional<std::uint32_t> held_level = {};
+  std::uint32_t digest_version = 0;
+  std::uint32_t max_repairs = 0;
 };
 
 /// What the driver wakes up with, made by recover().
@@ -70,6 +75,7 @@ struct Recovered {
   EntryId applied_id;     ///< of initial.applied
   std::optional<SnapshotMeta> restore;  ///< the state machine must be brought to this first
   std::size_t applied_bytes = 0;        ///< of the entries between the snapshot and initial.applied
+  std::optional<Error> damage = {};     ///< the state machine does not hold initial.applied
 };
 
 using TransferHandler = base::UniqueFunction<void(error_code)>;
@@ -174,6 +180,22 @@ class Driver {
   /// Stops the node with a fatal error.
   void fail(Error error);
 
+  // --- damage and repair. Node describes the first three.
+  void compare(Comparisons::Handler handler) { comparisons_.ask(std::move(handler)); }
+  void report_damage(const Error& damage);
+  void repair(std::optional<NodeId> source);
+  void report_damaged_snapshot(EntryId file, const Error& damage);
+  void digest_computed(std::uint64_t round, std::optional<std::uint64_t> digest) {
+    comparisons_.answer(round, digest);
+  }
+  void repaired(const SnapshotMeta& state, const Result<void>& outcome);
+  [[nodiscard]] ReplicaHealth health() const;
+  [[nodiscard]] bool is_sound() const { return repair_ == nullptr; }
+  [[nodiscard]] bool wants_state() const {
+    return repair_ != nullptr && repair_->stage == Repair::Stage::asking;
+  }
+  [[nodiscard]] const Comparisons& comparisons() const { return comparisons_; }
+
   // --- for a host of many groups
 
   /// Returns whether no caller, write, snapshot or timer of this node is pending. Such a node needs
@@ -227,7 +249,7 @@ class Driver {
   /// Returns the highest commit index that a leader has sent with entries, which this log may lack.
   [[nodiscard]] Index heard_commit() const { return heard_commit_; }
   /// Returns the state that the state machine will have after the jobs that the ports have been
-  /// given so far. Errors: stopped · not_caught_up (a joining member has no state yet).
+  /// given so far. Errors: stopped · damaged · not_caught_up (a joining member has no state yet).
   [[nodiscard]] Result<SnapshotMeta> state_to_capture() const;
   /// This start's publication of the member has been applied.
   [[nodiscard]] bool is_published() const { return publication_ == Publication::done; }
@@ -340,6 +362,26 @@ class Driver {
   void check_published_level();
   void admit_by_level();
 
+  // repairs.cpp
+  void report_health(const HealthReport& report);
+  /// Stops the node, and returns false, if the damage must not be repaired.
+  [[nodiscard]] bool count_damage(const Error& damage);
+  void suspend_state_machine();
+  void stop_serving(Error cause);
+  void resume_serving();
+  void on_note(const DigestNote& note, Index index);
+  void on_verdict(const DigestComparison& verdict, Index index);
+  void review_repair(const DigestComparison& verdict, Index index);
+  void report_missing_digests(const DigestComparison& verdict);
+  /// Begins or continues a repair, as far as R6 allows.
+  void ask_again();
+  [[nodiscard]] std::vector<NodeId> other_copies() const;
+  void ask_for_state();
+  /// Returns false if the message is not about a repair.
+  [[nodiscard]] bool receive_for_repair(const Envelope& envelope);
+  void send_state(NodeId to, Index least);
+  void install_state();
+
   // hosted.cpp
   /// Returns whether the publication is unnecessary, or must wait until that is known.
   [[nodiscard]] bool skips_publication();
@@ -348,10 +390,14 @@ class Driver {
   void settle_snapshot_requests();
   /// Answers the requests that a snapshot at `up_to` satisfies, or would have satisfied.
   void answer_snapshot_requests(Index up_to, error_code code);
-  void fail_state_requests();
+  void fail_state_requests(Errc reason);
 
   // apply.cpp
   void dispatch(std::vector<Entry>& entries);
+  /// Returns false if nothing more may be applied.
+  [[nodiscard]] bool dispatch_batch(std::span<Entry> entries);
+  /// Takes the outcome of a job of the state machine. Returns whether the node goes on.
+  [[nodiscard]] bool survives(const Result<void>& outcome);
   void maybe_save_snapshot();
   void retry_awaited_snapshot();
   void save_snapshot();
@@ -408,6 +454,16 @@ class Driver {
   std::uint64_t next_conversion_ = 0;  // in ticks; 0: none was asked for
   bool is_short_of_memory_ = false;
   bool is_new_ = seen_.term <= Term{1};
+
+  Comparisons comparisons_{*this, proposals_, now_};
+  std::unique_ptr<Repair> repair_;  // null while the replica is sound
+  std::unique_ptr<Error> damage_at_start_;
+  RepairBudget repair_budget_{options_.max_repairs};
+  Index commit_at_start_ = written_.commit;
+  Index replaced_at_;   // a verdict on this index or an earlier one is about a state that is gone
+  NodeId replaced_by_;  // the source of that state, if a repair has installed it
+  std::uint32_t pending_suspensions_ = 0;  // a restore that was queued before one repairs nothing
+  bool is_rewriting_snapshot_ = false;
 };
 
 }  // namespace raftkit::driver

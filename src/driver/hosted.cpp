@@ -9,14 +9,15 @@ namespace raftkit::driver {
 bool Driver::has_callers() const {
   return proposals_.pending() > 0 || reads_.pending() > 0 || !transfers_.empty() ||
          !membership_requests_.is_empty() || !moves_.is_empty() || !applied_waits_.is_empty() ||
-         !snapshot_waiters_.empty();
+         !snapshot_waiters_.empty() || !comparisons_.is_idle();
 }
 
 bool Driver::is_idle() const {
   const bool has_work = !writes_.is_idle() || !outgoing_.is_empty() ||
                         applied_ < dispatched_.last.index || snapshot_files_.is_busy() ||
                         snapshot_sends_.is_busy();
-  const bool has_timers = departure_ || is_stalled() || (contacts_.has_move() && !is_witness());
+  const bool has_timers =
+      departure_ || is_stalled() || !is_sound() || (contacts_.has_move() && !is_witness());
   return life_.takes_requests() && !has_callers() && !has_work && !has_timers;
 }
 

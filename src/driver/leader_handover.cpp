@@ -106,6 +106,7 @@ void LeaderHandover::tick(const View& view, const Writes& writes) {
   const bool leads = node_.soft_state().role == Role::leader && view.takes_requests;
   if (leads && view.is_log_full && view.now % options_.election_timeout_ticks == 0)
     leave_full_disk();
+  if (leads && is_unsound_) leave_damage(view.now);
   watch_workers(view, writes);
   if (leads && (log_.is_late() || state_machine_.is_late())) {
     leave_stall(writes);
@@ -130,7 +131,7 @@ void LeaderHandover::watch_workers(const View& view, const Writes& writes) {
        {log_.tick(StallReport::Part::log, log_has_work),
         state_machine_.tick(StallReport::Part::state_machine, state_machine_has_work)}) {
     if (!report) continue;
-    node_.hold_back(is_stalled());
+    node_.hold_back(is_stalled() || is_unsound_);
     ports_.observe_stall(*report);
     ports_.status_changed();
   }
@@ -151,6 +152,21 @@ void LeaderHandover::leave_full_disk() {
   }
   if (status.commit < status.last && !can_elect_with_witness(status, connected_)) return;
   node_.transfer_leadership(*target);
+}
+
+void LeaderHandover::set_unsound(bool is_unsound) {
+  is_unsound_ = is_unsound;
+  node_.hold_back(is_stalled() || is_unsound_);
+}
+
+/// The others may be damaged too, and decline, so each gets its turn.
+void LeaderHandover::leave_damage(std::uint64_t now) {
+  if (now < next_unsound_attempt_) return;
+  auto successors = possible_successors(node_.status(), connected_, false);
+  if (successors.empty()) return;
+  std::ranges::sort(successors);
+  next_unsound_attempt_ = now + 3 * std::uint64_t{options_.election_timeout_ticks};
+  node_.transfer_leadership(successors[unsound_attempts_++ % successors.size()]);
 }
 
 void LeaderHandover::leave_stall(const Writes& writes) {

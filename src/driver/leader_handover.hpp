@@ -13,9 +13,9 @@
 
 namespace raftkit::driver {
 
-/// Moves the leadership away from a disk that is full, hung or slow, and from a stalled state
-/// machine. A leader never steps down without a successor: if no other voter can be elected, the
-/// group is no better off without a leader.
+/// Moves the leadership away from a disk that is full, hung or slow, and from a stalled or damaged
+/// state machine. A leader never steps down without a successor: if no other voter can be elected,
+/// the group is no better off without a leader.
 ///
 /// Owner: driver.
 class LeaderHandover {
@@ -40,6 +40,7 @@ class LeaderHandover {
 
   void on_written() { log_.on_progress(); }
   void on_applied() { state_machine_.on_progress(); }
+  void set_unsound(bool is_unsound);
   void tick(const View& view, const Writes& writes);
 
   /// Returns the voter that is furthest. With `after`, it must be a voter there, too.
@@ -50,7 +51,7 @@ class LeaderHandover {
   /// The leader cannot see the state machines of the others. If a long command keeps all of them
   /// busy, each successor declines and the leader stays.
   [[nodiscard]] bool declines_to_lead() const {
-    return log_.is_stalled() || state_machine_.is_late();
+    return is_unsound_ || log_.is_stalled() || state_machine_.is_late();
   }
   [[nodiscard]] bool is_stalled() const { return log_.is_stalled() || state_machine_.is_stalled(); }
   [[nodiscard]] bool was_too_slow(std::uint64_t now) const { return now < slow_until_; }
@@ -71,6 +72,7 @@ class LeaderHandover {
 
   void watch_workers(const View& view, const Writes& writes);
   void leave_full_disk();
+  void leave_damage(std::uint64_t now);
   void leave_stall(const Writes& writes);
   void leave_slow_disk(std::uint64_t now);
   void hand_over(NodeId successor, StallReport::Part part, std::uint64_t waited_ticks);
@@ -85,6 +87,9 @@ class LeaderHandover {
   Attempts attempts_;
   Lag lag_;
   std::uint64_t slow_until_ = 0;  // in ticks
+  bool is_unsound_ = false;
+  std::uint32_t unsound_attempts_ = 0;
+  std::uint64_t next_unsound_attempt_ = 0;  // in ticks
 };
 
 }  // namespace raftkit::driver

@@ -13,6 +13,7 @@
 #include "raftkit/state_machine.hpp"
 #include "raftkit/transport.hpp"
 
+#include "driver/health_ports.hpp"
 #include "driver/stalls.hpp"
 
 namespace raftkit::driver {
@@ -23,6 +24,8 @@ struct ApplyBatch {
   std::vector<EntryId> own;  ///< entries of raftkit's own that lie among them
   EntryId last;  ///< of the entries this batch stands for; may lie beyond the last command
   std::vector<Bytes> results;  ///< filled by the port: one per command
+  /// This batch, which is empty, and all later jobs fail with Errc::damaged until a restore.
+  bool suspends = false;
 };
 
 /// Every call starts something and returns at once; how it ends is reported to the driver by the
@@ -72,11 +75,12 @@ class Ports {
   virtual void drop_snapshot(EntryId last) = 0;
 
   /// Nanoseconds of a clock that never goes back and goes on while the machine sleeps. Asked only
-  /// if there are leases.
+  /// for leases and repairs.
   [[nodiscard]] virtual std::uint64_t now() const = 0;
   /// Calls Driver::alarm after this time; a new request replaces an old one.
   virtual void set_alarm(std::uint32_t milliseconds) = 0;
 
+  [[nodiscard]] virtual HealthPorts& health() = 0;
   virtual void observe(const Event& event) = 0;
   virtual void observe_stall(const StallReport& report) = 0;
   /// Leader, role, term or membership are not what they were; look at Driver::status.

@@ -85,6 +85,7 @@ void remove_others(SnapshotStore& snapshots, const std::optional<SnapshotMeta>& 
 struct Start {
   Index applied;
   std::optional<SnapshotMeta> restore;
+  std::optional<Error> damage = {};
 };
 
 Result<Start> find_start(const LoadedLog& loaded,
@@ -98,19 +99,29 @@ Result<Start> find_start(const LoadedLog& loaded,
                             ", but the log ends at " + to_string(loaded.last),
                         options.is_hosted);
   }
+  if (options.damage)
+    return Start{snapshot, {}, Error(Errc::corrupt_data, options.damage->message())};
   if (applied >= snapshot) return Start{applied, std::nullopt};
   if (loaded.snapshot.last == kBootstrap) return Start{snapshot, std::nullopt};  // it holds nothing
   auto stored = snapshots.list();
+  if (!stored && stored.error() == Errc::corrupt_data) {
+    // The damaged file may be one that nothing needs.
+    if (options.may_repair && snapshots.open(loaded.snapshot.last))
+      return Start{snapshot, loaded.snapshot};
+    return Start{snapshot, {}, stored.error()};
+  }
   if (!stored) return std::move(stored).error();
   if (auto found = find_stored(loaded, *stored)) {
     const Index last = found->last.index;
     return Start{last, *std::move(found)};
   }
-  return does_not_fit(
-      "the log starts from the snapshot at index " + to_string(snapshot) + ", but " +
-          (on_disk ? "the state machine has applied only up to index " + to_string(applied)
-                   : "there is no such snapshot"),
-      options.is_hosted);
+  return Start{
+      snapshot,
+      {},
+      Error(Errc::corrupt_data,
+            "the log starts from the snapshot at index " + to_string(snapshot) + ", but " +
+                (on_disk ? "the state machine has applied only up to index " + to_string(applied)
+                         : "there is no such snapshot"))};
 }
 
 /// Calls `visit` for the entries [first, last].
@@ -209,6 +220,20 @@ Result<NewestMembers> newest_members(LogStorage& log,
 /// A data member's log need not hold a command yet. Then only its publication shows the role.
 Result<void> check_published_role(const InitialState& initial, const core::WitnessRole& role) {
   return role.is_witness ? role.check(*after_all_entries(initial)) : Result<void>();
+}
+
+Result<void> check_repairable(const Error& damage,
+                              const InitialState& initial,
+                              const RecoverOptions& options) {
+  const MembershipPtr members = after_all_entries(initial);
+  const auto has_copy = [&](NodeId member) {
+    return member != options.role.id && !members->is_witness(member);
+  };
+  const bool is_joining = members->voters.empty();
+  if (options.may_repair && !options.role.is_witness &&
+      (is_joining || std::ranges::any_of(members->all(), has_copy)))
+    return {};
+  return does_not_fit(damage.message(), options.is_hosted);
 }
 
 Result<void> begin_after(LogStorage& log, GroupId group, const SnapshotMeta& snapshot) {
@@ -352,6 +377,7 @@ Result<Recovered> recover(LogStorage& log,
   walked = for_each_entry(log, options.group, first_in_memory, found.last, keep);
   if (walked && !options.is_forced) walked = check_no_loss(initial, options);
   if (walked) walked = check_published_role(initial, options.role);
+  if (walked && start->damage) walked = check_repairable(*start->damage, initial, options);
   if (!walked) return std::move(walked).error();
   initial.older_terms = older_terms(found.terms, first_in_memory);
 
@@ -363,7 +389,8 @@ Result<Recovered> recover(LogStorage& log,
                         options.is_hosted);
   }
   recovered.applied_id = {*applied_term, start->applied};
-  remove_others(snapshots, recovered.restore);
+  recovered.damage = start->damage;
+  if (!recovered.damage) remove_others(snapshots, recovered.restore);
   return recovered;
 }
 

@@ -18,6 +18,9 @@ struct RecoverOptions {
   bool is_hosted = false;  ///< selects the remedy that errors name
   StoreId store = {};
   bool is_forced = false;  ///< the operator accepts a loss of data
+  /// A missing or damaged state is no error if the log names another data member.
+  bool may_repair = false;
+  std::optional<Error> damage = {};  ///< what the state machine has reported
 };
 
 /// What a new log begins behind.

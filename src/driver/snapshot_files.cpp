@@ -42,7 +42,7 @@ bool SnapshotFiles::is_needed(const EntryId& file, Index dispatched) const {
   };
   // Ahead of the state machine: the core may want it, now or when it is offered again. Behind, it
   // never will, so it cannot be wanted while it is being removed.
-  if (file.index > dispatched || is_among(restoring_)) return true;
+  if (file.index > dispatched || is_among(restoring_) || file == for_repair_) return true;
   // A state machine on disk holds the content. One in memory starts from the snapshot that the log
   // names; and the log must have named the next one, durably, before that goes.
   if (kind_ != StateMachineKind::in_memory) return false;

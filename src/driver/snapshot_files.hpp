@@ -35,6 +35,9 @@ class SnapshotFiles {
   void restored() { restoring_.pop_front(); }
   [[nodiscard]] bool is_restoring() const { return !restoring_.empty(); }
 
+  /// Keeps this received snapshot, or none, for a repair.
+  void keep_for_repair(EntryId file) { for_repair_ = file; }
+
   // This node's own snapshot is saved and then recorded in the log, which is compacted up to it.
 
   void saving(EntryId file) { saving_ = file; }
@@ -68,8 +71,9 @@ class SnapshotFiles {
   Index installed_;  // the leader's newest snapshot, installed or being installed
   std::optional<SnapshotMeta> newest_;  // of this node's own
   std::optional<EntryId> saving_;       // by the state machine's worker
-  std::list<EntryId> compacting_;       // on their way to become in_log_
-  std::list<EntryId> restoring_;        // being read by the state machine's worker
+  EntryId for_repair_;
+  std::list<EntryId> compacting_;  // on their way to become in_log_
+  std::list<EntryId> restoring_;   // being read by the state machine's worker
 };
 
 }  // namespace raftkit::driver

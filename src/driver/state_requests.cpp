@@ -8,6 +8,7 @@ namespace raftkit::driver {
 
 Result<SnapshotMeta> Driver::state_to_capture() const {
   if (!life_.takes_requests()) return Errc::stopped;
+  if (!is_sound()) return Errc::damaged;
   // A member that joins knows no entry and no membership until the leader's snapshot arrives.
   if (dispatched_.last.index == Index{0}) return Errc::not_caught_up;
   return dispatched_;
@@ -16,6 +17,7 @@ Result<SnapshotMeta> Driver::state_to_capture() const {
 void Driver::wait_applied(Index index, std::uint64_t timeout_ticks, AppliedWaits::Handler handler) {
   if (!life_.takes_requests()) return handler(Errc::stopped, {});
   if (is_witness()) return handler(Errc::is_witness, {});
+  if (!is_sound()) return handler(Errc::damaged, {});
   if (index <= applied_) return handler({}, applied_);
   if (timeout_ticks == 0) return handler(Errc::timed_out, {});
   // The next tick may be due at once, so it does not count.
@@ -48,10 +50,10 @@ void Driver::answer_snapshot_requests(Index up_to, error_code code) {
   }
 }
 
-void Driver::fail_state_requests() {
-  applied_waits_.fail_all(Errc::stopped);
+void Driver::fail_state_requests(Errc reason) {
+  applied_waits_.fail_all(reason);
   for (SnapshotWaiter& waiter : std::exchange(snapshot_waiters_, {}))
-    waiter.handler(Errc::stopped, {});
+    waiter.handler(reason, {});
 }
 
 }  // namespace raftkit::driver

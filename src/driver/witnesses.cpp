@@ -16,6 +16,7 @@ bool is_witness_step(const MemberStep& step) {
 
 std::optional<Errc> Driver::refusal_of_callers() const {
   if (life_.takes_requests() && is_witness()) return Errc::is_witness;
+  if (life_.takes_requests() && !is_sound()) return Errc::damaged;
   return refusal();
 }
 

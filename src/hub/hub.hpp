@@ -125,6 +125,8 @@ class Hub {
   /// As in DiskPorts.
   void log_is_full(const Error& error);
   void log_has_room();
+  /// Stops all groups.
+  void fail(const Error& error);
 
   // --- queries
 
@@ -149,7 +151,6 @@ class Hub {
   void end_compactions(const std::vector<LogCompaction>& compactions,
                        const MaintenanceReport& report);
   void free_log(const std::vector<LogHolder>& oldest, const Result<void>& moved);
-  void fail(const Error& error);
 
   Context context_;
   Catalog catalog_;

@@ -100,6 +100,7 @@ class GroupPorts {
   virtual void send_snapshot(Envelope request, const SnapshotMeta& current) = 0;
   virtual void drop_snapshot(EntryId last) = 0;
 
+  [[nodiscard]] virtual driver::HealthPorts& health() = 0;
   virtual void observe(const Event& event) = 0;
   virtual void observe_stall(const driver::StallReport& report) = 0;
   virtual void status_changed() = 0;

@@ -229,7 +229,9 @@ void Replica::start_transfer(const SnapshotSlots::Wish& wish) {
   const auto follower = std::ranges::find(status.progress, wish.member, &ProgressStatus::node);
   const bool is_needed =
       follower != status.progress.end() && follower->match < driver_->offered_snapshot().last.index;
-  if (!current || !is_needed || status.term != wish.term) {
+  const bool is_wanted =
+      wish.term == driver::kRepairTerm || (is_needed && status.term == wish.term);
+  if (!current || !is_wanted) {
     static_cast<void>(context_.snapshots.end(wish.host));
     return input().snapshot_sent(wish.member, Errc::not_leader);
   }

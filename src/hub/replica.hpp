@@ -103,6 +103,7 @@ class Replica final : private driver::Ports {
   void drop_snapshot(EntryId last) override { ports_.drop_snapshot(last); }
   [[nodiscard]] std::uint64_t now() const override { return context_.ports.now(); }
   void set_alarm(std::uint32_t milliseconds) override;
+  driver::HealthPorts& health() override { return ports_.health(); }
   void observe(const Event& event) override { ports_.observe(event); }
   void observe_stall(const driver::StallReport& report) override { ports_.observe_stall(report); }
   void status_changed() override;

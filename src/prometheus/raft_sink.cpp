@@ -93,6 +93,12 @@ std::string help(CounterMetric counter) {
       return "Durable writes to the Raft log, each with one fsync.";
     case CounterMetric::log_bytes:
       return "Payload bytes passed to the Raft log.";
+    case CounterMetric::damage_found:
+      return "Times that a state, a snapshot or the log failed a check.";
+    case CounterMetric::repairs:
+      return "Completed repairs of a state, a snapshot or the log.";
+    case CounterMetric::comparisons:
+      return "Completed comparisons of the digests of the replicas.";
     case CounterMetric::late_heartbeats:
       return "Heartbeat ticks that ran more than one heartbeat interval late because this host is "
              "too slow.";
@@ -126,6 +132,15 @@ std::string help(GaugeMetric gauge) {
              "its groups.";
     case GaugeMetric::proposals_pending:
       return "Proposals submitted to this member that are waiting for their result.";
+    case GaugeMetric::repairing:
+      return "1 while this member is damaged and fetches the state of another. On a host, the "
+             "number of such groups.";
+    case GaugeMetric::suspended:
+      return "1 while this member serves nothing and waits for the command to repair it. On a "
+             "host, the number of such groups.";
+    case GaugeMetric::disputed:
+      return "1 if the replicas differ and no majority shows which are right. On a host, the "
+             "number of such groups.";
     case GaugeMetric::relies_on_witness:
       return "1 while this member leads and commits with a witness, so that new writes may be in "
              "one site only. On a host, the number of such groups.";

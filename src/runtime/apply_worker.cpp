@@ -38,6 +38,15 @@ ApplyWorker::ApplyWorker(ApplyPool& pool,
 void ApplyWorker::stop() {
   pool_.close(*this);
   saved_->close();
+  scans_.clear();
+}
+
+void ApplyWorker::step_scan(std::size_t bytes, std::function<void()> again) {
+  pool_.add(*this, [this, bytes, again = std::move(again)] {
+    pool_.write(*this, [this, bytes, again] {
+      if (scans_.step(bytes)) again();
+    });
+  });
 }
 
 void ApplyWorker::when_drained(std::function<void()> done) {
@@ -68,6 +77,7 @@ void ApplyWorker::carry_out() {
 
 void ApplyWorker::run(driver::ApplyBatch& batch) {
   batch.results.resize(batch.commands.size());
+  if (batch.suspends) queue_.ended(Errc::damaged);
   const auto begin = std::chrono::steady_clock::now();
   if (queue_.state()) {
     const auto applied = base::no_throw(Errc::state_machine_failed, [&]() -> Result<void> {
@@ -82,7 +92,10 @@ void ApplyWorker::run(driver::ApplyBatch& batch) {
 }
 
 void ApplyWorker::run(driver::ApplyQueue::Restore& job) {
+  scans_.outdate();
+  queue_.forget_damage();
   if (queue_.state()) queue_.ended(steps_.restore(job.snapshot));
+  if (job.then) return queue_.ended(job.then(queue_.state()));
   reports_.on_restored(std::move(job.snapshot), queue_.state());
 }
 

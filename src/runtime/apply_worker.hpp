@@ -14,6 +14,7 @@
 #include "driver/apply_queue.hpp"
 #include "driver/snapshot_steps.hpp"
 #include "runtime/apply_pool.hpp"
+#include "runtime/scans.hpp"
 
 namespace raftkit::runtime {
 
@@ -57,6 +58,7 @@ class ApplyWorker final : private ApplyPool::Lane {
   void restore(SnapshotMeta snapshot) {
     pool_.add(*this, driver::ApplyQueue::Restore{std::move(snapshot)});
   }
+  void rebuild(driver::ApplyQueue::Restore job) { pool_.add(*this, std::move(job)); }
   void save(SnapshotMeta snapshot) {
     pool_.add(*this, driver::ApplyQueue::Save{std::move(snapshot)});
   }
@@ -69,6 +71,11 @@ class ApplyWorker final : private ApplyPool::Lane {
   void look(std::function<void(const Result<void>&)> read) {
     pool_.add(*this, [this, read = std::move(read)] { read(queue_.state()); });
   }
+  /// Add to them only from look().
+  [[nodiscard]] Scans& scans() { return scans_; }
+  /// Takes one step of a scan on the thread that saves snapshots. Calls `again` if it needs
+  /// another.
+  void step_scan(std::size_t bytes, std::function<void()> again);
   /// Calls `done` when everything asked for before is done, snapshot files included, or has been
   /// dropped by stop().
   void when_drained(std::function<void()> done);
@@ -117,6 +124,7 @@ class ApplyWorker final : private ApplyPool::Lane {
   MetricsSink& metrics_;
   Reports& reports_;
   std::shared_ptr<SavedReport> saved_;
+  Scans scans_;
   driver::ApplyQueue queue_;  // used by the thread that runs the lane
 };
 

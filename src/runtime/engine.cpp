@@ -175,6 +175,7 @@ void Engine::on_tick() {
   }
   if (tracer_ != nullptr) tracer_->before_tick();
   hub_.tick();
+  scrubber_.tick();
   apply_pool_.tick(options_.hub.election_timeout_ticks);
   std::erase_if(asking_, [this](GroupId group) {
     const auto node = find(group);

@@ -25,6 +25,7 @@
 #include "runtime/disk_worker.hpp"
 #include "runtime/event_loop.hpp"
 #include "runtime/inbox.hpp"
+#include "runtime/scrubber.hpp"
 #include "runtime/tracer.hpp"
 
 namespace raftkit::runtime {
@@ -37,6 +38,7 @@ struct EngineOptions {
   std::chrono::milliseconds heartbeat_interval{};
   std::size_t apply_threads = 1;
   std::chrono::microseconds worker_spin{};
+  HealthOptions health = {};
 };
 
 struct EngineParts {
@@ -150,6 +152,8 @@ class Engine final : private hub::HostPorts,
   [[nodiscard]] LogSink& log_sink() const { return *log_sink_; }
   [[nodiscard]] MetricsSink& metrics() const { return *metrics_; }
   [[nodiscard]] ApplyPool& apply_pool() { return apply_pool_; }
+  [[nodiscard]] Scrubber& scrubber() { return scrubber_; }
+  [[nodiscard]] std::uint64_t now() const override;
   [[nodiscard]] EngineListener* listener() const { return listener_; }
   [[nodiscard]] RequestTransport* request_transport() const { return request_transport_; }
   [[nodiscard]] GroupTransport* group_transport() const { return group_transport_; }
@@ -170,7 +174,6 @@ class Engine final : private hub::HostPorts,
   void compact(const SnapshotMeta& snapshot, Index keep_from) override;
   void try_held() override { disk_.try_held(); }
   void maintain(hub::LogMaintenance maintenance) override;
-  [[nodiscard]] std::uint64_t now() const override;
   void set_alarm(std::uint32_t milliseconds) override;
   void failed(const Error& error) override;
   void on_placement(const hub::Notice& notice) override { listener_->on_placement(notice); }
@@ -220,6 +223,7 @@ class Engine final : private hub::HostPorts,
   GroupTransport* group_transport_;      // null unless the hub is shared
   hub::Hub hub_;
   EngineListener* listener_ = nullptr;
+  Scrubber scrubber_{*this, options_.health, options_.heartbeat_interval};
 
   DiskWorker disk_;
   ApplyPool apply_pool_;

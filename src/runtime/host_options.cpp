@@ -64,6 +64,7 @@ NodeOptions node_options_of(const HostOptions& host) {
   node.heartbeat_interval = host.heartbeat_interval;
   node.election_timeout = host.election_timeout;
   node.worker_spin = host.worker_spin;
+  node.health = host.health;
   return node;
 }
 
@@ -84,7 +85,8 @@ EngineOptions engine_options(const HostOptions& options) {
           .identity = {options.cluster, self.id, self.store, self.name, self.peer_urls},
           .heartbeat_interval = options.heartbeat_interval,
           .apply_threads = options.apply_threads,
-          .worker_spin = options.worker_spin};
+          .worker_spin = options.worker_spin,
+          .health = options.health};
 }
 
 Result<void> check_group_options(const NodeOptions& group, const HostOptions& host) {

@@ -172,6 +172,18 @@ void Node::snapshot(detail::Completion<error_code, Index> done) {
   impl_->snapshot(std::move(done));
 }
 
+void Node::compare(detail::Completion<error_code, DigestComparison> done) {
+  impl_->compare(std::move(done));
+}
+
+void Node::report_damage(std::string what) {
+  impl_->report_damage({Errc::damaged, std::move(what)});
+}
+
+void Node::repair(std::optional<NodeId> source) {
+  impl_->repair(source);
+}
+
 void Node::shrink_log() {
   impl_->shrink_log();
 }
@@ -194,7 +206,8 @@ EngineOptions engine_options(const NodeOptions& options) {
                   .requests_per_turn = std::numeric_limits<std::size_t>::max()},
           .identity = {options.cluster, self.id, self.store, self.name, self.peer_urls},
           .heartbeat_interval = options.heartbeat_interval,
-          .worker_spin = options.worker_spin};
+          .worker_spin = options.worker_spin,
+          .health = options.health};
 }
 
 Result<std::shared_ptr<Group>> start_alone(const std::shared_ptr<Engine>& engine,
@@ -386,12 +399,15 @@ void Group::publish_status() {
                  .applied = driver.applied_index(),
                  .membership = driver.membership(),
                  .log_full = driver.is_log_full(),
-                 .published = driver.is_published(),
+                 .published = driver.is_published() && driver.is_sound(),
                  .failure = driver.failure(),
                  .stalled = driver.is_stalled(),
                  .group = group_,
                  .relies_on_witness = raft.relies_on_witness,
-                 .leader_commit = std::max(raft.commit, driver.heard_commit())};
+                 .leader_commit = std::max(raft.commit, driver.heard_commit()),
+                 .health = driver.health(),
+                 .comparison = driver.comparisons().latest()};
+  wants_state_.store(driver.wants_state(), std::memory_order_relaxed);
   if (life_ == Life::stopped || now.failure) {
     now.role = Role::follower;
     now.leader.reset();

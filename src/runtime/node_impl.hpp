@@ -36,7 +36,9 @@ struct GroupParts {
   bool is_forced = false;  ///< as in driver::RecoverOptions
   bool may_unpack = true;  ///< false if `snapshots` is known to keep file snapshots as streams
 
-  /// Sets `kind` and `versions`. Errors: state_machine_failed.
+  std::uint32_t digest_version = 0;
+
+  /// Sets `kind` and the versions. Errors: state_machine_failed.
   [[nodiscard]] Result<void> ask_state_machine();
 };
 
@@ -64,6 +66,7 @@ struct GroupParts {
 
 /// Owner: the engine's strand, unless a method says otherwise; worker threads only post to it.
 class Group final : private hub::GroupPorts,
+                    private driver::HealthPorts,
                     private ApplyWorker::Reports,
                     public std::enable_shared_from_this<Group> {
  public:
@@ -86,6 +89,9 @@ class Group final : private hub::GroupPorts,
   void capture(detail::Completion<error_code, std::unique_ptr<SnapshotSource>> done);
   void snapshot(detail::Completion<error_code, Index> done);
   void shrink_log();
+  void compare(detail::Completion<error_code, DigestComparison> done);
+  void report_damage(Error damage);
+  void repair(std::optional<NodeId> source);
   void hold_level(std::optional<std::uint32_t> level);
   void read_index(detail::Completion<error_code, Index> done);
   void transfer_leadership(std::optional<NodeId> target, detail::Completion<error_code> done);
@@ -128,6 +134,11 @@ class Group final : private hub::GroupPorts,
   void close_snapshots() { snapshots_.reset(); }
   void shorten_first_wait(const PeerReport& report);
 
+  // node_health.cpp, for the Scrubber
+  /// Takes this group's turn in a round of checks.
+  void check();
+  void step_scan(std::size_t bytes);
+
   // node_requests.cpp. Nodes are named by their host IDs.
   /// Returns false if the node has stopped.
   [[nodiscard]] bool on_request(NodeId from, std::uint64_t id, Bytes request);
@@ -164,6 +175,21 @@ class Group final : private hub::GroupPorts,
   void status_changed() override;
   void flushed() override;
   void failed(const Error& error) override;
+
+  // node_health.cpp
+  driver::HealthPorts& health() override { return *this; }
+  void rebuild_state(const SnapshotMeta& snapshot, EntryId last) override;
+  void compute_digest(const SnapshotMeta& state, std::uint64_t round) override;
+  [[nodiscard]] bool is_receiving_state() const override {
+    return receiving_state_.use_count() > 1;
+  }
+  void observe_health(const driver::HealthReport& report) override;
+  /// Reads what the next start, or a follower, would get.
+  void verify_stored_state();
+  /// `open` runs on the apply worker, and `done` on the strand.
+  void scan(std::function<Result<std::unique_ptr<DigestSource>>()> open, Scans::Done done);
+  void scan_state(const SnapshotMeta& state, std::optional<std::uint64_t> round);
+  void on_transfer_failed(const Error& error);
 
   // ApplyWorker::Reports
   void on_applied(driver::ApplyBatch batch, Result<void> outcome) override;
@@ -214,6 +240,10 @@ class Group final : private hub::GroupPorts,
 
   WaitingReads waiting_reads_;
   BackupTasks backups_;
+  /// A snapshot that is being received for a repair holds a copy.
+  const std::shared_ptr<char> receiving_state_ = std::make_shared<char>();
+  std::atomic<bool> wants_state_ = false;  // as the driver says, for the transport's threads
+  bool was_compared_ = false;              // since the last check()
   bool notify_due_ = false;
   std::size_t pending_captures_ = 0;  // calls of async_capture() that the apply worker has not run
   Life life_ = Life::running;

@@ -44,6 +44,7 @@ Result<void> GroupParts::ask_state_machine() {
   return base::no_throw(Errc::state_machine_failed, [this]() -> Result<void> {
     kind = state_machine.kind();
     versions = state_machine.command_versions();
+    digest_version = state_machine.digest_version();
     return {};
   });
 }
@@ -55,7 +56,7 @@ Result<driver::Recovered> recover(Engine& engine,
                                   const std::function<Result<void>()>& prepare_log) {
   const auto applied = base::no_throw(Errc::state_machine_failed,
                                       [&] { return parts.state_machine.applied_index(); });
-  if (!applied) return applied.error();
+  if (!applied && applied.error() != Errc::damaged) return applied.error();
   return base::no_throw(Errc::storage_failed, [&]() -> Result<driver::Recovered> {
     if (auto prepared = prepare_log ? prepare_log() : Result<void>(); !prepared)
       return std::move(prepared).error();
@@ -63,11 +64,13 @@ Result<driver::Recovered> recover(Engine& engine,
                            *parts.snapshots,
                            {group,
                             parts.kind,
-                            *applied,
+                            applied ? *applied : Index{0},
                             {self.id, self.is_witness},
                             engine.is_shared(),
                             self.store,
-                            parts.is_forced});
+                            parts.is_forced,
+                            engine.options().health.max_repairs > 0,
+                            applied ? std::nullopt : std::optional(applied.error())});
   });
 }
 
@@ -77,11 +80,14 @@ Result<std::shared_ptr<Group>> Group::create(const std::shared_ptr<Engine>& engi
                                              GroupParts parts,
                                              driver::Recovered recovered) {
   const StateMachineKind kind = parts.kind;
+  const std::uint32_t digest_version = parts.digest_version;
   fit_to_transport(options, *engine, group);
   auto node = std::make_shared<Group>(engine, group, options, std::move(parts));
   if (node->tracer_ != nullptr) node->tracer_->on_recovered(*node, recovered);
   auto given = driver_options(options, kind, engine->draw_number());
   given.newest_version = node->versions_.newest;
+  given.digest_version = digest_version;
+  given.max_repairs = engine->options().health.max_repairs;
   auto replica = engine->hub().add(group, given, std::move(recovered), *node);
   if (!replica) return std::move(replica).error();
   node->replica_ = *std::move(replica);

@@ -104,6 +104,10 @@ Result<void> NodeOptions::validate() const {
   if (auto fits = check_size("max_command_bytes", max_command_bytes); !fits) return fits;
   if (auto fits = check_size("max_append_bytes", max_append_bytes); !fits) return fits;
   if (auto fits = check_size("max_request_bytes", max_request_bytes); !fits) return fits;
+  if (health.check_interval < milliseconds(0))
+    return refused("health.check_interval", show(health.check_interval), "must not be negative");
+  if (health.check_bytes_per_second == 0)
+    return refused("health.check_bytes_per_second", "0", "must be positive");
   if (snapshot_count == 0) return refused("snapshot_count", "0", "must be positive");
   return {};
 }

@@ -15,6 +15,11 @@ void Group::fetch(const FetchRequest& request) {
       return engine_->log().read({group_, request.first, request.last, request.max_bytes});
     });
     in_strand([this, id = request.id, entries = std::move(entries)]() mutable {
+      if (!entries && entries.error() == Errc::corrupt_data &&
+          engine_->options().health.max_repairs > 0) {
+        engine_->scrubber().suspect_log(group_, entries.error());
+        entries = Errc::unavailable;
+      }
       replica_->fetched(id, std::move(entries));
     });
   });
@@ -39,7 +44,8 @@ void Group::apply(driver::ApplyBatch batch) {
 }
 
 void Group::on_applied(driver::ApplyBatch batch, Result<void> outcome) {
-  if (tracer_ != nullptr && outcome) tracer_->on_applied(batch);
+  if (tracer_ != nullptr)
+    outcome ? tracer_->on_applied(batch) : tracer_->on_skipped(batch.last.index);
   in_strand([this, batch = std::move(batch), outcome = std::move(outcome)]() mutable {
     driver().applied(std::move(batch), outcome);
   });
@@ -54,7 +60,8 @@ void Group::restore(const SnapshotMeta& snapshot) {
 }
 
 void Group::on_restored(SnapshotMeta snapshot, Result<void> outcome) {
-  if (tracer_ != nullptr && outcome) tracer_->on_restored(snapshot);
+  if (tracer_ != nullptr)
+    outcome ? tracer_->on_restored(snapshot) : tracer_->on_skipped(snapshot.last.index);
   in_strand([this, snapshot = std::move(snapshot), outcome = std::move(outcome)] {
     driver().restored(snapshot, outcome);
   });
@@ -91,7 +98,9 @@ void Group::on_captured(Envelope request, Result<std::unique_ptr<SnapshotSource>
 void Group::send_captured(Envelope request, Result<std::unique_ptr<SnapshotSource>> source) {
   if (life_ == Life::stopped || !engine_->hub().begin_transfer(group_, request.to)) return;
   const std::string peer = to_string(hub::receiver_of(request));
+  if (!replica_->driver().is_sound()) source = Errc::damaged;  // since the capture
   if (!source) {
+    on_transfer_failed(source.error());
     log_.log(LogLevel::warn,
              "snapshot_unavailable",
              "cannot read the snapshot that a follower needs",
@@ -101,11 +110,14 @@ void Group::send_captured(Envelope request, Result<std::unique_ptr<SnapshotSourc
   const Index last = std::get<SnapshotRequest>(request.message).snapshot.last.index;
   log_.log(LogLevel::info,
            "snapshot_send",
-           "sending a snapshot to a follower whose entries were compacted away",
+           request.term == driver::kRepairTerm
+               ? "sending a snapshot to a damaged member"
+               : "sending a snapshot to a follower whose entries were compacted away",
            {{"peer", peer}, {"index", to_string(last)}});
   const auto log_outcome = [weak = weak_from_this(), peer](const Result<void>& outcome) {
     const auto self = weak.lock();
     if (self == nullptr || self->life_ == Life::stopped) return;
+    if (!outcome) self->on_transfer_failed(outcome.error());
     self->log_.log(
         outcome ? LogLevel::info : LogLevel::warn,
         "snapshot_sent",
@@ -123,8 +135,14 @@ Result<std::unique_ptr<SnapshotSink>> Group::accept_snapshot(const Envelope& env
   const auto* request = std::get_if<SnapshotRequest>(&envelope.message);
   if (request == nullptr) return Errc::malformed;
   const NodeStatus now = status();
-  if (envelope.term < now.term) return Error(Errc::not_leader, "the sender's term is stale");
-  if (request->snapshot.last.index <= now.commit) {
+  if (envelope.term == driver::kRepairTerm) {
+    if (!wants_state_ || is_receiving_state())
+      return Error(Errc::not_leader, "this member needs no further snapshot for a repair");
+    slot = std::make_shared<std::pair<std::shared_ptr<void>, std::shared_ptr<void>>>(
+        std::move(slot), receiving_state_);
+  } else if (envelope.term < now.term) {
+    return Error(Errc::not_leader, "the sender's term is stale");
+  } else if (request->snapshot.last.index <= now.commit) {
     // Nothing can make this node go back to it, so its content need not come; but the leader waits
     // to hear how far this node is.
     engine_->deliver(envelope);

@@ -66,7 +66,10 @@ void Group::queue_read(const std::shared_ptr<StateRead>& read) {
   // A follower that waits for its turn to wake may have lost its leader.
   if (own.soft_state().leader && replica_->state() != hub::Replica::State::waiting)
     position.lag = std::max(status_.leader_commit, position.applied).value - position.applied.value;
-  apply_.look([read, position](const Result<void>& state) { read->carry_out(state, position); });
+  apply_.look([this, read, position](const Result<void>& state) {
+    const auto looked = read->carry_out(state, position);
+    if (!looked && looked.error() == Errc::damaged) report_damage(looked.error());
+  });
 }
 
 void Group::shrink_log() {
@@ -107,7 +110,9 @@ void Group::capture(CaptureCompletion done) {
     if (pending_captures_ >= kMostPendingCaptures) return pending->answer(Errc::overloaded);
     ++pending_captures_;
     apply_.look([this, pending, at = *meta](const Result<void>& state) {
-      auto source = state ? capture_now(at) : Error(Errc::state_machine_failed);
+      auto source = state ? capture_now(at)
+                          : Error(driver::is_damage(state.error()) ? Errc::damaged
+                                                                   : Errc::state_machine_failed);
       in_strand([this] { --pending_captures_; });
       pending->answer(std::move(source));
     });
@@ -119,6 +124,7 @@ Result<std::unique_ptr<SnapshotSource>> Group::capture_now(const SnapshotMeta& m
     return base::not_null(
         Errc::state_machine_failed, "StateMachine::capture", state_machine_.capture(meta));
   });
+  if (!source && source.error() == Errc::damaged) report_damage(source.error());
   // The caller gets only the error code.
   if (!source) {
     log_.log(LogLevel::warn,

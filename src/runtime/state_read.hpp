@@ -12,6 +12,7 @@
 #include "raftkit/result.hpp"
 
 #include "base/no_throw.hpp"
+#include "driver/health_ports.hpp"
 
 namespace raftkit::runtime {
 
@@ -27,19 +28,20 @@ class StateRead {
   StateRead& operator=(StateRead&&) = delete;
   ~StateRead() { end(make_error_code(Errc::stopped)); }
 
-  /// Runs the read, unless `state` says that the state machine has failed.
-  void carry_out(const Result<void>& state, const ReadPosition& position) {
+  /// Runs the read, unless `state` says that the state machine has failed. Returns the read's own
+  /// error.
+  Result<void> carry_out(const Result<void>& state, const ReadPosition& position) {
     is_reached_ = true;
-    if (is_taken_.exchange(true)) return;
-    const auto looked = state ? base::no_throw(Errc::state_machine_failed,
-                                               [&]() -> Result<void> {
-                                                 read_(position);
-                                                 return {};
-                                               })
-                              : state;
-    std::exchange(done_,
-                  nullptr)(looked ? error_code() : make_error_code(Errc::state_machine_failed));
+    if (!state) end(driver::is_damage(state.error()) ? Errc::damaged : Errc::state_machine_failed);
+    if (is_taken_.exchange(true)) return {};
+    auto looked = base::no_throw(Errc::state_machine_failed, [&]() -> Result<void> {
+      read_(position);
+      return {};
+    });
+    std::exchange(done_, nullptr)(looked ? error_code() : looked.error().code());
+    return looked;
   }
+
   /// Returns whether the state machine's thread has come to this job.
   [[nodiscard]] bool is_reached() const { return is_reached_; }
   void end(error_code failed) {

@@ -24,6 +24,10 @@ class GroupTracer {
   virtual void on_write(PersistBatch& batch) = 0;
   virtual void on_applied(const driver::ApplyBatch& batch) = 0;
   virtual void on_restored(const SnapshotMeta& snapshot) = 0;
+  /// A damaged state machine has missed the entries up to `last`.
+  virtual void on_skipped(Index last) = 0;
+  virtual void on_replayed(const driver::ApplyBatch& batch) = 0;
+  virtual void on_rebuilt(Index last) = 0;
   virtual void on_saved(const SnapshotMeta& snapshot, const Result<void>& outcome) = 0;
   virtual void on_event(const Event& event) = 0;
   virtual void on_stall(const driver::StallReport& report) = 0;

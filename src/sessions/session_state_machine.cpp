@@ -38,6 +38,7 @@ class SessionStateMachine::Impl {
   void take(const CloseSession& close, EntryId id, Bytes& result);
   void settle(SessionId session);
   void apply_waiting(EntryId last);
+  void forget_waiting();
   void tell_clock() const {
     if (clock_ != nullptr) clock_->observe(table_.cluster_time());
   }
@@ -55,6 +56,7 @@ class SessionStateMachine::Impl {
 void SessionStateMachine::Impl::apply(std::span<const Command> commands,
                                       EntryId last,
                                       std::span<Bytes> results) {
+  forget_waiting();  // The previous call may have ended with StateDamaged.
   for (std::size_t i = 0; i < commands.size(); ++i) {
     const Command& command = commands[i];
     const auto stamped = sessions::decode_committed_request(command.payload);
@@ -116,6 +118,10 @@ void SessionStateMachine::Impl::apply_waiting(EntryId last) {
     if (waiting.session)
       table_.keep(*waiting.session, {waiting.sequence, *waiting.result, responses[i].size()});
   }
+  forget_waiting();
+}
+
+void SessionStateMachine::Impl::forget_waiting() {
   commands_.clear();
   waiting_.clear();
   unsettled_.clear();

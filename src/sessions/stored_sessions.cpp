@@ -119,6 +119,8 @@ class StoredSessions::Impl {
 
   void replace(SessionTable table) {
     table_ = std::move(table);
+    changes_.clear();  // of a batch that has ended with StateDamaged
+
     table_.set_observer(&changes_);
     tell_clock();
   }
@@ -146,6 +148,11 @@ class StoredSessions::Impl {
     void on_end(SessionId session) override {
       used_.erase(session);
       records_[head_key(session)] = std::nullopt;
+    }
+
+    void clear() {
+      used_.clear();
+      records_.clear();
     }
 
     [[nodiscard]] SessionRecords take(const SessionTable& table) {

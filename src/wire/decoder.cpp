@@ -84,7 +84,8 @@ class Reader {
                                         head_.heartbeat_request().read_round(),
                                         head_.heartbeat_request().to_witness()});
       case proto::Envelope::kHeartbeatResponse:
-        return Message(HeartbeatResponse{head_.heartbeat_response().read_round()});
+        return Message(HeartbeatResponse{head_.heartbeat_response().read_round(),
+                                         Index{head_.heartbeat_response().wants_state()}});
       case proto::Envelope::kSnapshotRequest:
         return snapshot_request(head_.snapshot_request());
       case proto::Envelope::kTransferRequest:

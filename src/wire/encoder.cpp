@@ -82,6 +82,7 @@ struct Filler {
   }
   void operator()(HeartbeatResponse& response) const {
     out.mutable_heartbeat_response()->set_read_round(response.read_round);
+    out.mutable_heartbeat_response()->set_wants_state(response.wants_state.value);
   }
   void operator()(SnapshotRequest& request) const {
     auto& message = *out.mutable_snapshot_request();

@@ -123,9 +123,9 @@ namespace {
 
 constexpr const char* kUsage =
     R"(usage: raftkit-sim --seed S [--nodes N] [--seconds T] [--rate R] [--verbose]
-                   [--until-event E] [--history FILE] [--html FILE] [--restore] [--groups] [--witness]
+                   [--until-event E] [--history FILE] [--html FILE] [--restore] [--groups] [--witness] [--damage]
        raftkit-sim --seeds N [--first S | --fresh] [--jobs J] [--nodes N] [--seconds T]
-                   [--rate R] [--restore] [--groups] [--witness]
+                   [--rate R] [--restore] [--groups] [--witness] [--damage]
        raftkit-sim --plan FILE-OR-DIRECTORY [--verbose] [--until-event E] [--history FILE] [--html FILE]
        raftkit-sim --seed S | --plan FILE --shrink FILE
        raftkit-sim --check FILE [--html FILE]
@@ -139,12 +139,13 @@ everything. A run follows from its seed.
   --fresh          begins with a seed that is drawn by chance, and says which
   --jobs J         runs at the same time (default: one per processor)
   --nodes N        machines at the beginning, 1 to 9 (default: 3, 4 or 5, by the seed)
-  --seconds T      simulated seconds of faults (default: 60, or 20 with --groups or --witness)
+  --seconds T      simulated seconds of faults (default: 60, or 20 with --groups, --witness or --damage)
   --rate R         operations that all clients together begin in a simulated second (default: as the
                    seed says)
   --restore        takes a backup during the run, and then runs a second cluster that starts from it;
                    in a plan, the line `restore` does the same
   --groups         simulates 3 to 5 hosts with 1 to 8 groups, instead of single nodes
+  --damage         damages the states and snapshots of replicas, and requires their repair
   --witness        simulates groups in two sites with a witness, and prints for how long the loss
                    of a site stops writes
   --verbose        a line per event: its number, time, node and what happened
@@ -179,6 +180,7 @@ struct Arguments {
   bool restore = false;
   bool groups = false;
   bool witness = false;
+  bool damage = false;
   std::string history;
   std::string check;
   std::string html;
@@ -186,7 +188,7 @@ struct Arguments {
   std::string shrink;
 
   [[nodiscard]] std::uint64_t duration() const {
-    return seconds.value_or(groups || witness ? 20 : 60);
+    return seconds.value_or(groups || witness || damage ? 20 : 60);
   }
 };
 
@@ -231,6 +233,7 @@ void refuse_what_would_be_ignored(const std::vector<std::string>& given) {
       {"--shrink", {"--verbose", "--until-event", "--marks", "--history", "--html"}},
       {"--groups", {"--plan", "--check"}},
       {"--witness", {"--plan", "--check"}},
+      {"--damage", {"--plan", "--check", "--restore"}},
       {"--first", {"--fresh"}}};
   const auto has = [&](std::string_view option) {
     return std::find(given.begin(), given.end(), option) != given.end();
@@ -278,6 +281,8 @@ Arguments parse(const std::vector<std::string>& words) {
       arguments.groups = true;
     } else if (option == "--witness") {
       arguments.witness = true;
+    } else if (option == "--damage") {
+      arguments.damage = true;
     } else if (option == "--seed") {
       arguments.seed = value();
     } else if (option == "--seeds") {
@@ -321,6 +326,7 @@ testing::SimulationOptions options_for(const Arguments& arguments, std::uint64_t
   options.nodes = arguments.nodes > 0 ? arguments.nodes : kSizes[seed % std::size(kSizes)];
   options.duration = std::chrono::seconds(arguments.duration());
   options.witness = arguments.witness;
+  options.damage = arguments.damage;
   if (options.witness && options.nodes == 4) options.nodes = 3;
   base::Random random(seed ^ 0x960);
   if (arguments.groups || (arguments.witness && random.below(2) == 0))
@@ -362,6 +368,7 @@ std::string command_for(const Arguments& arguments, std::uint64_t seed) {
   if (arguments.nodes > 0) command += " --nodes " + std::to_string(arguments.nodes);
   if (arguments.groups) command += " --groups";
   if (arguments.witness) command += " --witness";
+  if (arguments.damage) command += " --damage";
   if (arguments.seconds) command += " --seconds " + std::to_string(*arguments.seconds);
   if (arguments.rate) command += " --rate " + std::to_string(*arguments.rate);
   if (arguments.restore) command += " --restore";

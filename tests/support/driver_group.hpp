@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -45,6 +46,7 @@ class FakePorts final : public driver::Ports {
   void observe(const Event& event) override { events.push_back(event); }
   void observe_stall(const driver::StallReport& report) override { stalls.push_back(report); }
   void status_changed() override { ++status_changes; }
+  driver::HealthPorts& health() override { throw std::logic_error("these ports repair nothing"); }
   void failed(const Error& error) override { failures.push_back(error); }
 
   std::deque<Envelope> sent;

@@ -92,8 +92,12 @@ enum class SimFault : std::uint8_t {
   // These need SimulationOptions::previous_release.
   switch_release,  ///< a machine is upgraded, or rolled back while the level is held
   end_hold,        ///< the level may rise, and every machine that restarts is upgraded
+  // These need SimulationOptions::damage.
+  spoil_state,  ///< a state fails its checksums
+  lose_state,   ///< a state on disk, or the snapshot of one in memory, is deleted
+  diverge,      ///< a state changes unnoticed, which only a digest shows
 };
-inline constexpr std::size_t kSimFaults = 61;
+inline constexpr std::size_t kSimFaults = 64;
 
 [[nodiscard]] std::string_view to_string(SimFault fault);
 
@@ -253,6 +257,9 @@ struct SimulationOptions {
   /// the level is held at that release's version. In the second half the hold ends and all are
   /// upgraded. Clients send all commands to both releases.
   std::function<std::unique_ptr<StateMachine>(const SimMember&)> previous_release = {};
+  /// Damages one replica of a group at a time, often with a kill soon afterwards, and requires its
+  /// repair. Disks are not lost then. Only for the built-in state machine, without a restore.
+  bool damage = false;
 };
 
 /// A random plan of the faults that fit the options' groups and witness.

@@ -51,7 +51,8 @@ std::optional<ListValue> decode_list_value(const Bytes& bytes) {
   return value;
 }
 
-ListMachine::ListMachine(Disk* disk, std::uint64_t seed) : disk_(disk), random_(seed) {
+ListMachine::ListMachine(Disk* disk, std::uint64_t seed, bool has_digest)
+    : disk_(disk), random_(seed), has_digest_(has_digest) {
   if (disk_ != nullptr) state_ = disk_->durable;
 }
 
@@ -59,11 +60,27 @@ StateMachineKind ListMachine::kind() const {
   return disk_ != nullptr ? StateMachineKind::on_disk : StateMachineKind::in_memory;
 }
 
+Result<Index> ListMachine::applied_index() {
+  if (state_.is_spoiled && random_.below(2) == 0) return Errc::damaged;
+  return state_.applied;
+}
+
+void ListMachine::spoil() {
+  state_.is_spoiled = true;
+  if (disk_ != nullptr) disk_->durable = state_;
+}
+
+void ListMachine::diverge() {
+  state_.deviation = random_.next();
+  if (disk_ != nullptr) disk_->durable = state_;
+}
+
 void ListMachine::apply(std::span<const Command> commands, EntryId last, std::span<Bytes> results) {
   if (is_failing_) throw std::runtime_error(kInjectedFault);
   for (std::size_t i = 0; i < commands.size(); ++i) {
     const auto command = ListCommand::decode(commands[i].payload);
     if (!command) continue;
+    if (state_.is_spoiled && random_.below(3) == 0) throw StateDamaged("a spoiled list");
     ListValue& list = state_.lists[command->key];
     list.append(command->number);
     results[i] = encode(list);
@@ -80,16 +97,22 @@ void ListMachine::async_sync(std::function<void(Result<Index>)> done) {
 }
 
 Result<std::unique_ptr<SnapshotSource>> ListMachine::capture(const SnapshotMeta& meta) {
-  return make_snapshot_source(meta,
-                              Bytes::build(sizeof state_.lists, [this](std::span<std::byte> bytes) {
+  if (state_.is_spoiled) return Errc::damaged;
+  const std::size_t size = sizeof state_.lists + (has_digest_ ? sizeof state_.deviation : 0);
+  return make_snapshot_source(meta, Bytes::build(size, [this](std::span<std::byte> bytes) {
                                 std::memcpy(bytes.data(), state_.lists.data(), sizeof state_.lists);
+                                if (has_digest_) put(&bytes[sizeof state_.lists], state_.deviation);
                               }));
 }
 
 Result<std::unique_ptr<SnapshotSink>> ListMachine::restore(const SnapshotMeta& meta) {
   return make_snapshot_sink([this, index = meta.last.index](std::string content) -> Result<void> {
-    if (content.size() != sizeof state_.lists) return Errc::corrupt_data;
-    std::memcpy(state_.lists.data(), content.data(), content.size());
+    if (content.size() != sizeof state_.lists + (has_digest_ ? sizeof state_.deviation : 0))
+      return Errc::corrupt_data;
+    std::memcpy(state_.lists.data(), content.data(), sizeof state_.lists);
+    if (has_digest_)
+      std::memcpy(&state_.deviation, &content[sizeof state_.lists], sizeof state_.deviation);
+    state_.is_spoiled = false;
     state_.applied = index;
     if (disk_ != nullptr) disk_->durable = state_;
     return {};

@@ -54,6 +54,8 @@ class ListMachine final : public StateMachine {
   struct State {
     Index applied;
     Lists lists;
+    std::uint64_t deviation = 0;  ///< a part of the state that no answer shows
+    bool is_spoiled = false;
   };
   /// What a state machine on disk finds when its process starts again.
   struct Disk {
@@ -61,15 +63,19 @@ class ListMachine final : public StateMachine {
   };
 
   /// `disk` is null for a state machine in memory, and outlives this otherwise.
-  ListMachine(Disk* disk, std::uint64_t seed);
+  ListMachine(Disk* disk, std::uint64_t seed, bool has_digest = false);
 
   void apply(std::span<const Command> commands, EntryId last, std::span<Bytes> results) override;
   [[nodiscard]] StateMachineKind kind() const override;
-  [[nodiscard]] Result<Index> applied_index() override { return state_.applied; }
+  [[nodiscard]] Result<Index> applied_index() override;
+  [[nodiscard]] std::uint32_t digest_version() const override { return has_digest_ ? 1 : 0; }
   void async_sync(std::function<void(Result<Index>)> done) override;
   [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override;
   [[nodiscard]] Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& meta) override;
 
+  /// From now on, calls report damage when they happen to read it.
+  void spoil();
+  void diverge();
   /// While this is set, apply() throws kInjectedFault.
   void set_failing(bool is_failing) { is_failing_ = is_failing; }
   static constexpr const char* kInjectedFault = "an injected fault";
@@ -79,6 +85,7 @@ class ListMachine final : public StateMachine {
  private:
   Disk* disk_;
   base::Random random_;
+  bool has_digest_;
   State state_;
   bool is_failing_ = false;
 };

@@ -21,7 +21,8 @@ struct FaultKind {
     members,
     replica,
     site,
-    release
+    release,
+    state
   };
 
   std::string_view name;
@@ -33,6 +34,8 @@ struct FaultKind {
 
   [[nodiscard]] bool fits(const SimulationOptions& options) const {
     if (part == Part::release) return static_cast<bool>(options.previous_release);
+    if (part == Part::state) return options.damage;
+    if (part == Part::identity && options.damage) return false;
     if (part == Part::replica) return options.groups > 0;
     return part != Part::none && part != (options.witness ? Part::identity : Part::site);
   }

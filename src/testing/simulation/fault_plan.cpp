@@ -75,6 +75,9 @@ constexpr std::array<FaultKind, kSimFaults> kFaultKinds = {{
     {"bad_request", Part::site, false, false},
     {"switch_release", Part::release, true, false},
     {"end_hold", Part::release, false, false},
+    {"spoil_state", Part::state, false, false},
+    {"lose_state", Part::state, false, false},
+    {"diverge", Part::state, false, false},
 }};
 
 /// Few kinds at a time, since many at once hide what each of them does; three are sure to happen.
@@ -211,6 +214,15 @@ SimFaultPlan draw_faults(const SimulationOptions& options) {
   return plan;
 }
 
+void add_damage(SimFaultPlan& plan, const SimulationOptions& options) {
+  constexpr std::array kinds = {SimFault::spoil_state, SimFault::lose_state, SimFault::diverge};
+  base::Random random(options.seed ^ 0xda3a6e);
+  for (milliseconds at(1500); at < options.duration; at += milliseconds(100 + random.below(1500)))
+    plan.push_back(
+        draw_step(random, options, at, any_of(random, kinds), milliseconds(random.below(1000))));
+  std::ranges::stable_sort(plan, {}, &SimFaultStep::at);
+}
+
 void add_upgrade(SimFaultPlan& plan, const SimulationOptions& options) {
   constexpr std::uint32_t steps = 12;  // in each half
   constexpr milliseconds restart{300};
@@ -248,6 +260,7 @@ SimFaultPlan make_fault_plan(std::uint64_t seed, std::chrono::milliseconds durat
 SimFaultPlan make_fault_plan(const SimulationOptions& options) {
   SimFaultPlan plan = draw_faults(options);
   if (options.previous_release) add_upgrade(plan, options);
+  if (options.damage) add_damage(plan, options);
   return plan;
 }
 

@@ -68,6 +68,10 @@ class Reader {
       return expect(found->front(), scenario_.expected_faults);
     if (const auto found = match(line, "expect term #"))
       return expect(found->front(), scenario_.least_term);
+    if (line == "damage") {
+      scenario_.damage = true;
+      return {};
+    }
     if (line == "restore" || line == "witness") {
       (line == "restore" ? scenario_.back_up_and_restore : scenario_.witness) = true;
       return {};
@@ -198,6 +202,7 @@ void SimScenario::apply_to(SimulationOptions& options) const {
   options.nodes = nodes;
   options.groups = groups;
   options.witness = witness;
+  options.damage = damage;
   options.duration = duration;
   options.faults = faults;
   options.operations_per_second = operations_per_second;
@@ -221,6 +226,7 @@ std::ostream& operator<<(std::ostream& out, const SimScenario& scenario) {
     out << "rate " << *scenario.operations_per_second << " per second\n";
   if (scenario.groups > 0) out << "groups " << scenario.groups << '\n';
   if (scenario.witness) out << "witness\n";
+  if (scenario.damage) out << "damage\n";
   if (scenario.back_up_and_restore) out << "restore\n";
   if (scenario.expected_faults) out << "expect " << *scenario.expected_faults << " faults\n";
   if (scenario.least_term) out << "expect term " << *scenario.least_term << '\n';

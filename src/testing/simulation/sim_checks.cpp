@@ -354,9 +354,13 @@ void SimChecks::applied(NodeId id, const driver::ApplyBatch& batch) {
           "apply: ",
           id,
           " passes a command to its state machine twice or out of order");
+  answered(id, batch);
+  node.applied = std::max(node.applied, batch.last.index);
+}
+
+void SimChecks::answered(NodeId id, const driver::ApplyBatch& batch) {
   for (std::size_t i = 0; i < batch.commands.size(); ++i)
     check_result(id, batch.commands[i], batch.results[i]);
-  node.applied = std::max(node.applied, batch.last.index);
 }
 
 void SimChecks::check_result(NodeId node, const Command& command, const Bytes& result) {

@@ -63,6 +63,8 @@ class SimChecks {
   void leads(NodeId node, Term term);
   /// With the results.
   void applied(NodeId node, const driver::ApplyBatch& batch);
+  /// Checks only the results.
+  void answered(NodeId id, const driver::ApplyBatch& batch);
   void restored(NodeId node, const SnapshotMeta& snapshot);
   /// A forced recovery has committed all that the node's log holds.
   void forced(NodeId node);

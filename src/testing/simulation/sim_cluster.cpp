@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "testing/simulation/sim_damage.hpp"
 #include "testing/simulation/sim_progress.hpp"
 #include "testing/simulation/sim_recovery.hpp"
 
@@ -175,6 +176,7 @@ void SimCluster::finish() {
     check_replay(group);
   }
   if (options_.seed % 4 == 0) recovery.force_new_group();
+  if (options_.damage && options_.seed % 4 == 2) damage_all_copies(world_, world_.group({}));
 }
 
 /// Compares the embedder's reads and states with a replay of the log.

@@ -75,6 +75,8 @@ bool SimFaults::inject(const Target& target) {
       return strike_identity(target);
     case Part::site:
       return strike_sites(target);
+    case Part::state:
+      return strike_state(target);
     case Part::release:
       return change_release(target);
     case Part::members:

@@ -78,6 +78,9 @@ class SimFaults {
   bool strike_members(const Target& target);
   bool strike_replica(const Target& target);
   bool strike_sites(const Target& target);
+  bool strike_state(const Target& target);
+  /// Kills the host soon after its replica has stopped serving.
+  void kill_during_repair(SimReplica& replica, SimTime lasts);
   bool transfer(const Target& target, SimReplica* by);
   bool join_while_away(const Target& target, SimReplica& leader);
   bool grow_stale_log(const Target& target, SimReplica& leader);

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "testing/simulation/sim_damage.hpp"
 #include "testing/simulation/sim_faults.hpp"
 
 namespace raftkit::testing {
@@ -126,6 +127,30 @@ bool SimFaults::strike_replica(const Target& target) {
       after(target.lasts, [set] { set(false); });
       return target.fault == SimFault::bad_batch || replica->lists() != nullptr;
   }
+}
+
+// --- damage
+
+bool SimFaults::strike_state(const Target& target) {
+  SimReplica* replica = target.b % 2 == 0 ? target.in.leader() : target.host.find(target.in.id);
+  if (replica == nullptr || !damage_replica(*replica, target.fault)) return false;
+  victims_ = std::to_string(replica->host().id().value);
+  if (target.fault == SimFault::lose_state && (target.in.is_on_disk || target.b / 4 % 2 == 0))
+    go_down(replica->host(), Farewell::close, target.lasts);
+  if (target.b / 2 % 2 == 0) kill_during_repair(*replica, target.lasts);
+  return true;
+}
+
+void SimFaults::kill_during_repair(SimReplica& replica, SimTime lasts) {
+  if (world_.is_healed || !replica.group().is_damaged) return;
+  const bool is_repairing = replica.is_up() && !replica.driver().is_sound();
+  if (is_repairing && chance(world_.random, replica.driver().wants_state() ? 3 : 30)) {
+    // The last steps, such as the compaction, come after the replica is sound.
+    return after(milliseconds(world_.random.below(20)),
+                 [this, &replica, lasts] { go_down(replica.host(), Farewell::silent, lasts); });
+  }
+  after(milliseconds(is_repairing ? 3 : 50),
+        [this, &replica, lasts] { kill_during_repair(replica, lasts); });
 }
 
 // --- sites

@@ -18,11 +18,6 @@ constexpr std::uint64_t kReserve = std::uint64_t{8} << 20;
 constexpr const char* kLog = "member/log";
 constexpr const char* kGroups = "member/groups";
 
-/// A single Node uses the same place, so that a host finds its snapshots after an upgrade.
-std::string snapshot_directory(GroupId group) {
-  return storage::group_directory(kGroups, group) + "/snapshots";
-}
-
 Survivors draw_survivors(base::Random& random) {
   return static_cast<Survivors>(random.below(static_cast<std::uint32_t>(Survivors::all) + 1));
 }
@@ -34,6 +29,11 @@ SimFiles::SimFiles(SimLogKind kind, const DiskImage& image) : kind_(kind) {
   for (GroupId group; group.value < kMostSimGroups; ++group.value)
     static_cast<void>(disk_.create_directories(snapshot_directory(group)));
   restore(image);
+}
+
+/// A single Node uses the same place, so that a host finds its snapshots after an upgrade.
+std::string SimFiles::snapshot_directory(GroupId group) {
+  return storage::group_directory(kGroups, group) + "/snapshots";
 }
 
 Result<std::unique_ptr<SnapshotStore>> SimFiles::open_snapshots(GroupId group) {

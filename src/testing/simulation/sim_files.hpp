@@ -36,6 +36,7 @@ class SimFiles {
   SimFiles(const SimFiles&) = delete;
   SimFiles& operator=(const SimFiles&) = delete;
 
+  [[nodiscard]] static std::string snapshot_directory(GroupId group);
   [[nodiscard]] SimLogKind kind() const { return kind_; }
   [[nodiscard]] LogStorage& log() { return *log_; }
   [[nodiscard]] Result<std::unique_ptr<SnapshotStore>> open_snapshots(GroupId group);

@@ -38,6 +38,8 @@ class SimLog final : public LogStorage, public SharedLog {
   Result<std::vector<Entry>> read(const LogRange& range) override;
   Result<void> compact(GroupId group, const SnapshotMeta& snapshot, Index keep_from) override;
 
+  Result<bool> scrub(std::size_t bytes) override;
+
   LogCatalog catalog() override { return shared().catalog(); }
   Result<void> begin(std::span<const NewReplica> replicas) override;
   Result<std::vector<GroupId>> write_groups(std::span<const PersistBatch> batches) override;

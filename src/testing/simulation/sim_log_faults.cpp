@@ -102,6 +102,15 @@ std::size_t SimLog::count_survivors(GroupId group, const Model& model) {
 
 // --- damage
 
+Result<bool> SimLog::scrub(std::size_t bytes) {
+  if (is_in_memory() || is_failing_) return false;
+  auto has_more = files_.log().scrub(bytes);
+  if (!has_more)
+    world_.guarded(
+        [&] { fail("damage: the scrubber rejects an intact log: " + has_more.error().message()); });
+  return has_more;
+}
+
 bool SimLog::damage(DiskDamage kind, DamageScope scope, std::uint64_t seed) {
   base::Random random(seed);
   DiskImage image = files_.image();

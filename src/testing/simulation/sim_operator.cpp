@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "testing/simulation/sim_damage.hpp"
+
 namespace raftkit::testing {
 
 void SimOperator::start() {
@@ -77,6 +79,7 @@ void SimOperator::look_after(SimGroup& group) {
   if (serving.empty() || world_.now() < next_order_[group.id]) return;
   next_order_[group.id] = world_.now() + milliseconds(500);
 
+  if (world_.options.damage) tend_damage(group);
   SimReplica& by = *any_of(world_.random, serving);
   const Membership& members = group.membership();
   if (members.is_joint() && !members.auto_leave) return by.change_membership({});

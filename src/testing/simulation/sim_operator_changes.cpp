@@ -28,7 +28,8 @@ std::vector<NodeId> voters_known_to(const SimReplica& replica) {
 
 /// A single Node cannot address members whose IDs differ from those of their hosts.
 bool SimOperator::may_change(const SimGroup& group) const {
-  return !awaits_replacements() && !(world_.has_hosts() && group.has_single_node());
+  return !awaits_replacements() && !group.is_damaged &&
+         !(world_.has_hosts() && group.has_single_node());
 }
 
 /// While one of three has a damaged disk, the other two are needed.

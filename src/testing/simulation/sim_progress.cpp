@@ -72,8 +72,9 @@ class ProgressWatch {
                return &each.second->host() == &host && each.second->faults.blocked > 0;
              });
     };
-    return replica.is_up() && replica.driver().takes_requests() && host.is_responsive() &&
-           has_healthy_disk(host) && std::ranges::none_of(world_.groups, blocks);
+    return replica.is_up() && replica.driver().takes_requests() && replica.driver().is_sound() &&
+           host.is_responsive() && has_healthy_disk(host) &&
+           std::ranges::none_of(world_.groups, blocks);
   }
 
   template <class Holds>

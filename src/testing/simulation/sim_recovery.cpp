@@ -43,6 +43,10 @@ void SimRecovery::serve_again() {
   world_.await(20 * kLongestElection,
                "a member whose disk is lost or damaged is not replaced",
                [this] { return !operator_.awaits_replacements(); });
+  world_.await(seconds(90), "a damaged replica is not repaired", [this] {
+    return std::ranges::none_of(world_.groups,
+                                [](const auto& each) { return each.second.is_damaged; });
+  });
   if (!is_plain()) await_quiescence(world_, operator_);
   if (is_plain() && options_.seed % 2 == 1) forsake_some(first);
   for (auto& [id, group] : world_.groups)
@@ -157,7 +161,7 @@ void SimRecovery::converge() {
   if (world_.is_cut_short()) return;
   if (world_.has_hosts()) return lose_host();
   check_idle();
-  check_limits(world_);
+  if (!options_.damage) check_limits(world_);  // Comparisons take a share of the limits.
 }
 
 void SimRecovery::compare_states(SimGroup& group) {

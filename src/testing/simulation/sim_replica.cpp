@@ -53,8 +53,9 @@ void SimReplica::make_state_machine() {
     if (!host_.is_upgraded) world_.previous_version = machine_->command_versions().newest;
     return;
   }
-  auto lists = std::make_unique<ListMachine>(group_->is_on_disk ? &list_disk_ : nullptr,
-                                             world_.random.next());
+  if (std::exchange(faults.loses_state, false)) list_disk_ = {};
+  auto lists = std::make_unique<ListMachine>(
+      group_->is_on_disk ? &list_disk_ : nullptr, world_.random.next(), world_.options.damage);
   lists_ = lists.get();
   machine_ = std::move(lists);
   if (!group_->has_sessions) return;
@@ -106,7 +107,7 @@ void SimReplica::release() {
   lists_ = nullptr;
   machine_.reset();
   if (files_) files_->end_crash();
-  is_stopping_ = is_ending_ = spoils_batch_ = has_spoiled_batch_ = false;
+  has_skipped_ = is_stopping_ = is_ending_ = spoils_batch_ = has_spoiled_batch_ = false;
   if (group_->clients != nullptr) group_->clients->node_crashed(host_.id());
 }
 
@@ -129,6 +130,8 @@ void SimReplica::read(std::function<void()> look, Done done) {
                                                                         Index index) {
     require(
         code || driver().applied_index() >= index, "reads: index ", index, " is not applied yet");
+    // The state machine may have found the damage since the driver has answered.
+    if (!code && has_skipped_) code = Errc::overloaded;
     if (!code) look();
     done(code);
   };
@@ -212,6 +215,8 @@ std::string SimReplica::describe() const {
           to_string(status.commit) + ", applied " + to_string(driver().applied_index());
   add_if(state() != hub::Replica::State::awake, ", asleep");
   add_if(!driver().is_published(), ", not published");
+  add_if(driver().health() == ReplicaHealth::repairing, ", repairing");
+  add_if(driver().health() == ReplicaHealth::suspended, ", suspended");
   add_if(driver().is_stalled(), ", stalled");
   add_if(driver().is_log_full(), ", full");
   add_if(status.relies_on_witness, ", relies on a witness");

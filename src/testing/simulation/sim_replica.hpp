@@ -26,6 +26,7 @@ class SimReplica final : public runtime::GroupTracer {
   struct Faults {
     std::uint32_t down = 0;
     std::uint32_t blocked = 0;  ///< no call of the state machine returns
+    bool loses_state = false;   ///< before the next start
   };
 
   SimReplica(SimWorld& world, SimHost& host, SimGroup& group, NodeId member);
@@ -57,6 +58,10 @@ class SimReplica final : public runtime::GroupTracer {
   void read(std::function<void()> look, Done done);
   void change_membership(const MembershipChange& change, Done done = {});
   void promote(NodeId learner);
+  void compare() {
+    if (driver().comparisons().is_idle()) runtime_->compare({});
+  }
+  void repair(std::optional<NodeId> source) { runtime_->repair(source); }
   void end_hold() { runtime_->hold_level({}); }
   void transfer_leadership(NodeId target) { runtime_->transfer_leadership(target, {}); }
   /// Holds `source`, and passes it to `use` after `delay`, unless the replica ends first or this
@@ -111,6 +116,9 @@ class SimReplica final : public runtime::GroupTracer {
   void on_write(PersistBatch& batch) override;
   void on_applied(const driver::ApplyBatch& batch) override;
   void on_restored(const SnapshotMeta& snapshot) override;
+  void on_skipped(Index last) override;
+  void on_replayed(const driver::ApplyBatch& batch) override;
+  void on_rebuilt(Index last) override;
   void on_saved(const SnapshotMeta& snapshot, const Result<void>& outcome) override;
   void on_event(const Event& event) override;
   void on_stall(const driver::StallReport& report) override;
@@ -152,6 +160,7 @@ class SimReplica final : public runtime::GroupTracer {
   bool spoils_batch_ = false;
   bool has_spoiled_batch_ = false;
   bool awaits_first_restore_ = false;
+  bool has_skipped_ = false;                // since the last restore
   bool has_replaced_entries_ = false;       // since it learned who the leader is
   std::uint32_t ticks_without_leader_ = 0;  // asleep under a leader that is none
   std::uint32_t ticks_of_silence_ = 0;      // following a leader whose host sends nothing

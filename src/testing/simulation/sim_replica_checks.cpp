@@ -21,7 +21,8 @@ void SimReplica::check_state(Index index) const {
 void SimReplica::on_recovered(runtime::Group& group, const driver::Recovered& recovered) {
   if (std::exchange(is_forced_, false)) checks().forced(id_);
   checks().started(id_, recovered);
-  if (lists_ != nullptr && group_->is_on_disk) check_state(lists_->state().applied);
+  if (lists_ != nullptr && group_->is_on_disk && !recovered.damage)
+    check_state(lists_->state().applied);
   group_->marks.started(id_, world_.now(), recovered);
   group_->history.is_up(host_.id());
   note("start", recovered.initial.applied.value, id_.value);
@@ -49,6 +50,7 @@ void SimReplica::on_write(PersistBatch& batch) {
 // --- the state machine
 
 void SimReplica::on_applied(const driver::ApplyBatch& batch) {
+  require(!has_skipped_, "damage: ", id_, " applies commands to a state that has missed some");
   checks().applied(id_, batch);
   note("applied", batch.last.index.value, batch.last.term.value);
 }
@@ -57,16 +59,38 @@ void SimReplica::on_restored(const SnapshotMeta& snapshot) {
   world_.marks.hit_if(checks().durable_log(id_).base().index > snapshot.last.index,
                       "snapshot: followed by a newer one before it was restored");
   if (files_) files_->made_durable();
-  awaits_first_restore_ = false;
+  awaits_first_restore_ = has_skipped_ = false;
   checks().restored(id_, snapshot);
   check_state(snapshot.last.index);
   note("restored", snapshot.last.index.value);
 }
 
+void SimReplica::on_skipped(Index last) {
+  if (!world_.options.damage) return;  // The node is about to fail.
+  has_skipped_ = true;
+  awaits_first_restore_ = false;
+  checks().restored(id_, checks().oracle().meta_at(last));
+  group_->disturb();
+  note("skipped", last.value);
+}
+
+void SimReplica::on_replayed(const driver::ApplyBatch& batch) {
+  world_.guarded([&] { checks().answered(id_, batch); });
+}
+
+void SimReplica::on_rebuilt(Index last) {
+  has_skipped_ = false;
+  require(
+      lists_->state().applied == last, "damage: the repaired state of ", id_, " is not at ", last);
+  check_state(last);
+  note("repaired", last.value);
+}
+
 void SimReplica::on_saved(const SnapshotMeta& snapshot, const Result<void>& outcome) {
   if (!outcome) {
     const Error& error = outcome.error();
-    return require(files_ || error == Errc::state_machine_failed || host_.log().is_excused(error),
+    return require(files_ || error == Errc::damaged || has_skipped_ ||
+                       error == Errc::state_machine_failed || host_.log().is_excused(error),
                    "storage: a snapshot cannot be saved: ",
                    error.message());
   }

@@ -131,6 +131,10 @@ SimSettings choose_settings(const SimulationOptions& options) {
   settings.host.max_groups = options.groups;
   choose_protocol(random, settings.node);
   choose_limits(random, settings.node, options);
+  // Otherwise a damaged disk must be refused, and the operator replaces it.
+  settings.node.health = {.check_interval = seconds(options.damage ? 3 : 0),
+                          .max_repairs = options.damage ? 1'000U : 0U};
+  settings.host.health = settings.node.health;
   if (options.groups > 0) choose_host(random, settings);
   choose_workload(random, settings, options);
   return settings;

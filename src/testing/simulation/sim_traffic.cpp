@@ -121,6 +121,8 @@ void SimTraffic::sends_snapshot(const Envelope& envelope,
                     envelope.group);
   host_.reach(SimMoment::transfer);
   const SimReplica* sender = host_.find(envelope.group);
+  require(sender == nullptr || sender->driver().is_sound(),
+          "damage: a replica that is not sound sends a snapshot");
   if (sender != nullptr && sender->driver().membership()->is_witness(hub::receiver_of(envelope)))
     sender->witness_checks().sends_snapshot_to_witness(source);
 }

@@ -59,6 +59,7 @@ struct SimGroup {
   MembershipPtr bootstrap;  ///< the founders, as the application names them
   bool is_on_disk = false;  ///< its built-in state machines keep their own store
   bool has_sessions = false;
+  bool is_damaged = false;  ///< until all replicas are whole again; it counts in `faults`
   SimChecks checks;
   SimMarks marks;
   SimHistory history{clock};

@@ -44,6 +44,8 @@ std::optional<std::string> find_mistake(const SimulationOptions& options) {
     return "real_files needs member_state_machine";
   if (options.previous_release && !options.member_state_machine)
     return "previous_release needs member_state_machine";
+  if (options.damage && (options.command || options.back_up_and_restore))
+    return "damage cannot be combined with command or back_up_and_restore";
   if (options.check_read && !options.read) return "check_read needs read";
   if (options.on_restore && !options.back_up_and_restore)
     return "on_restore needs back_up_and_restore";

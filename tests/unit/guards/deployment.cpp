@@ -87,6 +87,7 @@ void Deployment::make_founder(NodeOptions& options, std::size_t member, const Se
   }
   options.bootstrap = founding_membership(founders);
   options.self.is_witness = founders.at(member).is_witness;
+  options.health = setup.health;
   setup.tune(options);
 }
 
@@ -117,7 +118,10 @@ Result<void> Deployment::launch_member(std::size_t member, const Setup& setup) {
   options.member.witness = setup.has_witness && member == 2;
   if (setup.has_witness) options.member.initial_witnesses = {described(2).name};
   options.state_machine = [&](const StateMachineHome&) { return setup.machine(); };
-  options.tune = setup.tune;
+  options.tune = [&](NodeOptions& node) {
+    node.health = setup.health;
+    setup.tune(node);
+  };
   options.seed = setup.seed;
   options.log_sink = setup.log;
   options.metrics = setup.metrics;
@@ -127,17 +131,21 @@ Result<void> Deployment::launch_member(std::size_t member, const Setup& setup) {
 Result<void> Deployment::start_on_host(std::size_t member, const Setup& setup) {
   Place& place = places_.at(member);
   if (path_ == Path::launch_host) {
-    place.launched_host = launch_host(pool_.get_executor(),
-                                      {.member = flags(member, setup),
-                                       .log_sink = setup.log,
-                                       .metrics = setup.metrics,
-                                       .segment_bytes = kSegmentBytes})
-                              .value();
+    HostLaunchOptions launch{.member = flags(member, setup),
+                             .log_sink = setup.log,
+                             .metrics = setup.metrics,
+                             .segment_bytes = kSegmentBytes};
+    launch.tune = [&](HostOptions& host) { host.health = setup.health; };
+    place.launched_host = launch_host(pool_.get_executor(), std::move(launch)).value();
   } else {
     place.host =
         Host::create(
             pool_.get_executor(),
-            {ClusterId{1}, described(member), kHeartbeat, kElectionTimeout},
+            {.cluster = ClusterId{1},
+             .self = described(member),
+             .heartbeat_interval = kHeartbeat,
+             .election_timeout = kElectionTimeout,
+             .health = setup.health},
             {open_log(member),
              storage::open_file_group_stores(*disk_, directory(member) + "/groups").value(),
              transport(member),

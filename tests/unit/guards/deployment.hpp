@@ -67,6 +67,7 @@ struct Setup {
   bool forces = false;                     ///< not for Path::node
   std::shared_ptr<LogSink> log = nullptr;  ///< null: Deployment::events()
   std::shared_ptr<MetricsSink> metrics = nullptr;
+  HealthOptions health = {};
 };
 
 /// Members are numbered from 0.

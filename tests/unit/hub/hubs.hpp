@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -36,6 +37,7 @@ class FakeReplica final : public hub::GroupPorts {
   void observe_stall(const driver::StallReport& /*report*/) override {}
   void status_changed() override {}
   void flushed() override {}
+  driver::HealthPorts& health() override { throw std::logic_error("these ports repair nothing"); }
   void failed(const Error& error) override { failure = error; }
 
   std::unique_ptr<hub::Replica> replica;

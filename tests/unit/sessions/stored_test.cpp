@@ -144,6 +144,26 @@ TEST_CASE("A state machine on disk answers as one in memory, wherever batches en
   CHECK(repeated > 50);  // otherwise this has shown nothing
 }
 
+TEST_CASE("A batch that ends with damage leaves no records for the next one", "[sessions]") {
+  const auto at = [](std::uint64_t index, const SessionRequest& request) {
+    return Command{{Term{1}, Index{index}}, encode_session_request(request, 0).value()};
+  };
+  const std::vector commands{at(2, OpenSession{}), at(3, PlainCommand{text("x")})};
+  std::vector<Bytes> results(2);
+  StoredSessions sessions(nullptr);
+  CHECK_THROWS(
+      sessions.apply(commands, results, [](const Command&) -> Bytes { throw StateDamaged("x"); }));
+
+  REQUIRE(
+      sessions.load(Index{2}, [] { return std::optional<std::pair<std::string, std::string>>(); }));
+
+  CHECK(sessions
+            .apply(std::span(commands).last(1),
+                   std::span(results).last(1),
+                   [](const Command&) { return Bytes(); })
+            .size() == 1);
+}
+
 TEST_CASE("Records that are missing, changed or of a later release are not taken for sessions",
           "[sessions]") {
   StoredMember member;

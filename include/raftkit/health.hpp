@@ -1,0 +1,69 @@
+// Damage to a replica: how it is noticed, and how far its repair has come.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <vector>
+
+#include "raftkit/result.hpp"
+#include "raftkit/snapshot.hpp"
+#include "raftkit/types.hpp"
+
+namespace raftkit {
+
+/// A replica that is not sound still votes and stores the log. It applies no commands, answers its
+/// callers with Errc::damaged, sends no snapshots, and avoids the leadership.
+enum class ReplicaHealth : std::uint8_t {
+  sound,
+  suspended,  ///< its digest differs from the majority's, or it cannot tell which copy is right; it
+              ///< waits for Node::repair()
+  repairing,  ///< it asks the other members for their state, or installs one
+};
+
+/// A state machine throws this, or returns Errc::damaged, when its stored data fail a checksum. The
+/// message should name the file.
+class StateDamaged : public std::runtime_error {
+ public:
+  using std::runtime_error::runtime_error;
+};
+
+/// Computes the digest of one captured state, while later commands are applied. The node uses it on
+/// the thread that saves snapshots, and may destroy it on any thread. Owner: one thread at a time.
+class DigestSource {
+ public:
+  DigestSource() = default;
+  DigestSource(const DigestSource&) = delete;
+  DigestSource(DigestSource&&) = delete;
+  DigestSource& operator=(const DigestSource&) = delete;
+  DigestSource& operator=(DigestSource&&) = delete;
+  virtual ~DigestSource() = default;
+
+  /// Reads about `bytes` more of the state, and returns the digest once it has read all. The errors
+  /// damaged and corrupt_data start a repair. After any other, the replica is only not compared.
+  [[nodiscard]] virtual Result<std::optional<std::uint64_t>> step(std::size_t bytes) = 0;
+};
+
+/// Returns a source for a digest that is known already.
+[[nodiscard]] std::unique_ptr<DigestSource> make_digest_source(std::uint64_t digest);
+/// Returns a source that hashes the bytes of `content`. The hash is the same in all releases.
+[[nodiscard]] std::unique_ptr<DigestSource> make_digest_source(
+    std::unique_ptr<SnapshotSource> content);
+
+/// The result of comparing the digests of a group's replicas. Members that gave no digest, or one
+/// of another version, are in neither list.
+struct DigestComparison {
+  Index index;  ///< of the state that was compared
+  /// More than half of the data voters have the same digest, and the `differing` are suspended.
+  bool has_majority = false;
+  std::vector<NodeId> agreeing = {};
+  /// Without a majority, any difference puts all compared members here.
+  std::vector<NodeId> differing = {};
+
+  [[nodiscard]] bool is_disputed() const { return !has_majority && !differing.empty(); }
+  friend bool operator==(const DigestComparison&, const DigestComparison&) = default;
+};
+
+}  // namespace raftkit

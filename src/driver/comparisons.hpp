@@ -1,0 +1,76 @@
+// The comparisons of digests that this member asks for, and its answers to those of others.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "base/unique_function.hpp"
+#include "driver/digest_notes.hpp"
+#include "driver/proposals.hpp"
+
+namespace raftkit::driver {
+
+class Driver;
+
+/// The member that asks appends a question. Each data member computes its digest at that entry, and
+/// appends an answer. The member that asked then appends the verdict. Owner: driver.
+class Comparisons {
+ public:
+  using Handler = base::UniqueFunction<void(error_code, DigestComparison)>;
+
+  /// `now` is the driver's clock, in ticks.
+  Comparisons(const Driver& driver, Proposals& proposals, const std::uint64_t& now)
+      : driver_(driver), proposals_(proposals), now_(now) {}
+
+  /// As Node::async_compare().
+  void ask(Handler handler);
+  void answer(std::uint64_t round, std::optional<std::uint64_t> digest);
+  void on_other_entry() { has_changed_ = true; }
+  /// The note at `index` is committed.
+  void on_note(const DigestNote& note, Index index);
+  void tick();
+  void fail_all(error_code code);
+
+  [[nodiscard]] bool is_idle() const { return round_ == nullptr && waiting_.empty(); }
+  /// Returns whether a periodic comparison could show something new.
+  [[nodiscard]] bool is_due() const { return is_idle() && has_changed_; }
+  /// A dispute lasts until a comparison has a majority.
+  [[nodiscard]] bool is_disputed() const { return is_disputed_; }
+  [[nodiscard]] const std::shared_ptr<const DigestComparison>& latest() const { return latest_; }
+
+ private:
+  struct Round {
+    std::uint64_t number = 0;
+    std::uint64_t began = 0;
+    std::vector<Handler> callers;
+    Index index = {};                            // of the question, once it is committed
+    std::optional<std::uint64_t> deadline = {};  // set when this member has answered
+    std::set<NodeId> answered = {};
+    std::map<NodeId, std::uint64_t> digests = {};
+    bool is_judged = false;
+  };
+
+  [[nodiscard]] bool is_own(std::uint64_t round) const {
+    return round_ != nullptr && round_->number == round;
+  }
+  void propose(const DigestNote& note);
+  void judge_if_complete();
+  void finish(error_code code, const DigestComparison& result = {});
+
+  const Driver& driver_;
+  Proposals& proposals_;
+  const std::uint64_t& now_;
+  std::unique_ptr<Round> round_;
+  std::vector<Handler>
+      waiting_;  // for the next round, which sees what was committed before their calls
+  std::uint64_t rounds_ = 0;
+  std::shared_ptr<const DigestComparison> latest_;
+  bool has_changed_ = true;
+  bool is_disputed_ = false;
+};
+
+}  // namespace raftkit::driver

@@ -1,0 +1,37 @@
+// The log entries with which a group compares its replicas' digests.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+
+#include "raftkit/entry.hpp"
+#include "raftkit/health.hpp"
+#include "raftkit/membership.hpp"
+
+namespace raftkit::driver {
+
+/// It is stored as the member_update of member 0, which all releases ignore.
+struct DigestNote {
+  /// In the log: never reuse a value.
+  enum class Kind : std::uint8_t { question = 1, answer = 2, verdict = 3 };
+
+  Kind kind = Kind::question;
+  std::uint64_t round = 0;
+  // These are set in an answer.
+  NodeId member = {};
+  std::uint32_t version = 0;  ///< 0: the member has no digest
+  std::uint64_t digest = 0;
+  DigestComparison verdict = {};
+
+  [[nodiscard]] Proposal to_proposal() const;
+  /// Returns nothing if `entry` is no note that this release knows.
+  [[nodiscard]] static std::optional<DigestNote> of(const Entry& entry);
+};
+
+/// Learners are judged, but do not count for the majority.
+[[nodiscard]] DigestComparison judge_digests(const std::map<NodeId, std::uint64_t>& digests,
+                                             const Membership& members,
+                                             Index index);
+
+}  // namespace raftkit::driver

@@ -1,0 +1,125 @@
+#include "testing/simulation/sim_damage.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "driver/recovery.hpp"
+#include "storage/snapshots/snapshot_format.hpp"
+#include "testing/simulation/sim_host.hpp"
+#include "testing/simulation/sim_replica.hpp"
+
+namespace raftkit::testing {
+
+namespace {
+
+/// Returns the file that the next start of a state machine in memory needs, if any.
+std::optional<std::string> needed_snapshot(const SimReplica& replica) {
+  const EntryId last = replica.group().checks.durable_log(replica.id()).snapshot.last;
+  if (replica.group().is_on_disk || last.index <= driver::kBootstrap.index) return std::nullopt;
+  return SimFiles::snapshot_directory(replica.group().id) + "/" + storage::snapshot_file_name(last);
+}
+
+bool is_whole(const SimReplica* replica) {
+  if (replica->is_witness()) return true;
+  if (!replica->is_up() || !replica->driver().is_published() || !replica->driver().is_sound() ||
+      replica->lists()->state().is_spoiled)
+    return false;
+  const auto file = needed_snapshot(*replica);
+  return !file || replica->host().log().files().disk().exists(*file);
+}
+
+}  // namespace
+
+bool damage_replica(SimReplica& replica, SimFault how) {
+  SimGroup& group = replica.group();
+  const auto is_other_copy = [&](const SimReplica* each) {
+    return each != &replica && !each->is_witness() && group.membership().is_voter(each->id());
+  };
+  // A lagging member may have to get its state from the leader, so the victim's could be the only
+  // one.
+  const auto is_current_copy = [&](const SimReplica* each) {
+    return is_other_copy(each) && is_whole(each) &&
+           group.checks.durable_log(each->id()).hard.commit >= replica.driver().status().last;
+  };
+  if (group.is_damaged || replica.is_witness() || !is_whole(&replica) ||
+      !group.is_membership_settled() || !group.membership().contains(replica.id()) ||
+      std::ranges::none_of(group.members(), is_current_copy))
+    return false;
+
+  if (how == SimFault::spoil_state) {
+    replica.lists()->spoil();
+  } else if (how == SimFault::diverge) {
+    replica.lists()->diverge();
+  } else if (group.is_on_disk) {
+    replica.faults.loses_state = true;
+  } else if (const auto file = needed_snapshot(replica);
+             !file || !replica.host().log().files().disk().remove_file(*file)) {
+    return false;
+  }
+  group.is_damaged = true;
+  ++group.faults;
+  group.disturb();
+  return true;
+}
+
+void tend_damage(SimGroup& group) {
+  const std::vector<SimReplica*> serving = group.serving();
+  for (SimReplica* each : serving) {
+    // The periodic checks do not read the memory of an idle group.
+    if (!group.is_on_disk && each->lists()->state().is_spoiled) each->compare();
+    const auto sound = std::ranges::find_if(
+        serving, [](const SimReplica* source) { return source->driver().is_sound(); });
+    if (each->driver().is_sound() || sound == serving.end()) continue;
+    if (each->driver().comparisons().is_disputed()) {
+      each->repair((*sound)->id());
+    } else if (each->driver().health() == ReplicaHealth::suspended) {
+      each->repair({});
+    }
+  }
+  if (!group.is_damaged || serving.empty() || !std::ranges::all_of(group.members(), is_whole))
+    return;
+
+  SimReplica& first = *serving.front();
+  const auto other = std::ranges::find_if(serving, [&](const SimReplica* each) {
+    return each->lists()->state().deviation != first.lists()->state().deviation;
+  });
+  const auto is_disputed = [](const SimReplica* each) {
+    return each->driver().comparisons().is_disputed();
+  };
+  if (other != serving.end() && is_disputed(*other)) return (*other)->repair(first.id());
+  if (other != serving.end() || std::ranges::any_of(serving, is_disputed)) return first.compare();
+  group.is_damaged = false;
+  --group.faults;
+}
+
+void damage_all_copies(SimWorld& world, SimGroup& group) {
+  const std::vector<SimReplica*> copies = group.serving();
+  if (copies.size() < 2) return;
+  ++group.faults;
+  group.disturb();
+  for (SimReplica* each : copies)
+    each->lists()->spoil();
+  const auto is_repairing = [](const SimReplica* each) {
+    return each->is_up() && each->driver().health() == ReplicaHealth::repairing;
+  };
+  copies.front()->compare();
+  world.await(seconds(60), "damage to all copies is not noticed", [&] {
+    return std::ranges::all_of(copies, is_repairing);
+  });
+  world.run_for(seconds(5));
+  for (SimReplica* each : copies) {
+    each->propose(world.spare_command(*each), [](error_code code, const ProposeResult&) {
+      require(code == Errc::damaged, "damage: a group without a sound copy does not say so");
+    });
+    each->read([] {},
+               [](error_code code) {
+                 require(code == Errc::damaged,
+                         "damage: a group without a sound copy serves a read");
+               });
+  }
+  world.run_for(seconds(1));
+}
+
+}  // namespace raftkit::testing
