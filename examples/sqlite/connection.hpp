@@ -7,7 +7,10 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
+
+#include "raftkit/health.hpp"
 
 namespace replicated_sql {
 
@@ -19,8 +22,8 @@ class StatementError : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-/// Throws StatementError, or std::runtime_error for a local failure such as a full disk.
-/// Owner: one thread at a time.
+/// Throws StatementError, raftkit::StateDamaged, or std::runtime_error for a local failure such as
+/// a full disk. Owner: one thread at a time.
 class Connection {
  public:
   Connection(const std::string& path, int flags) {
@@ -37,6 +40,14 @@ class Connection {
   std::vector<Row> execute(std::string_view sql,
                            std::initializer_list<std::string_view> blobs = {}) {
     std::vector<Row> rows;
+    for_each_row(sql, blobs, [&rows](Row row) { rows.push_back(std::move(row)); });
+    return rows;
+  }
+
+  template <class Visit>
+  void for_each_row(std::string_view sql,
+                    std::initializer_list<std::string_view> blobs,
+                    const Visit& visit) {
     while (!sql.empty() && sql.front() != '\0') {
       sqlite3_stmt* prepared = nullptr;
       const char* rest = nullptr;
@@ -49,9 +60,8 @@ class Connection {
       for (const std::string_view blob : blobs)
         check(sqlite3_bind_blob(prepared, ++position, blob.data(), length_of(blob), nullptr));
       while (check(sqlite3_step(prepared)) == SQLITE_ROW)
-        rows.push_back(row_of(prepared));
+        visit(row_of(prepared));
     }
-    return rows;
   }
 
   /// Replaces this database by what `source` sees in its open transaction.
@@ -88,8 +98,10 @@ class Connection {
          {SQLITE_ERROR, SQLITE_CONSTRAINT, SQLITE_MISMATCH, SQLITE_AUTH, SQLITE_TOOBIG}) {
       if (code == of_statement) throw StatementError(message);
     }
-    throw std::runtime_error(std::string(sqlite3_db_filename(handle_.get(), "main")) + ": " +
-                             message);
+    const std::string located =
+        std::string(sqlite3_db_filename(handle_.get(), "main")) + ": " + message;
+    if (code == SQLITE_CORRUPT || code == SQLITE_NOTADB) throw raftkit::StateDamaged(located);
+    throw std::runtime_error(located);
   }
 
   std::unique_ptr<sqlite3, Close> handle_;

@@ -5,6 +5,8 @@
 #include <optional>
 #include <utility>
 
+#include "raftkit/crc32c.hpp"
+
 #include "client_sql.hpp"
 
 namespace replicated_sql {
@@ -47,6 +49,41 @@ void adopt(Connection& database, Index applied) {
       to_string(applied) + ", 0); COMMIT");
 }
 
+void check_structure(Connection& database) {
+  const std::string found = database.execute("PRAGMA integrity_check(1)").at(0).at(0);
+  if (found != "ok") throw raftkit::StateDamaged(found);
+}
+
+/// Sums up the rows, one table per step. SQLite has no checksums, so only this finds a wrong value.
+class TableDigest final : public raftkit::DigestSource {
+ public:
+  explicit TableDigest(const std::string& path)
+      : reader_(path, SQLITE_OPEN_READONLY),
+        queries_(reader_.execute(
+            R"(BEGIN; SELECT printf('SELECT %Q, * FROM "%w"', name, name) FROM sqlite_master )"
+            "WHERE type = 'table' AND name != 'raftkit_state'")) {}
+
+  Result<std::optional<std::uint64_t>> step(std::size_t /*bytes*/) override {
+    if (queries_.empty()) {
+      check_structure(reader_);
+      return std::optional(sum_);
+    }
+    reader_.for_each_row(queries_.back().at(0), {}, [this](const Row& row) {
+      std::string text;
+      for (const std::string& value : row)
+        text += value + '\0';
+      sum_ += raftkit::crc32c(std::as_bytes(std::span(text)));
+    });
+    queries_.pop_back();
+    return std::optional<std::uint64_t>();
+  }
+
+ private:
+  Connection reader_;
+  std::vector<Row> queries_;
+  std::uint64_t sum_ = 0;
+};
+
 void store_index(Connection& database, Index applied) {
   database.execute("UPDATE raftkit_state SET applied = " + to_string(applied));
 }
@@ -68,10 +105,13 @@ SqlStateMachine::SqlStateMachine(raftkit::storage::Disk& disk,
     number_ = std::max<std::uint64_t>(number_, 1);
     Connection database(path_of(number_), kOpenOrCreate);
     if (!stored_index(database)) adopt(database, Index{0});
-  } else if (number_ == 0) {
-    throw std::runtime_error(directory_ + " has no database; remove this member and add it again");
   }
-  open_database();
+  try {
+    if (number_ == 0) throw raftkit::StateDamaged(directory_ + " has no database");
+    open_database();
+  } catch (const raftkit::StateDamaged& damage) {
+    damage_.emplace(raftkit::Errc::damaged, damage.what());
+  }
 }
 
 std::string SqlStateMachine::path_of(std::uint64_t number) const {
@@ -79,6 +119,7 @@ std::string SqlStateMachine::path_of(std::uint64_t number) const {
 }
 
 void SqlStateMachine::open_database() {
+  damage_.reset();
   // The new file's name must be durable before the file is modified or an older one is removed.
   or_throw(disk_.sync_directory(directory_));
   database_ = std::make_unique<Connection>(path_of(number_), SQLITE_OPEN_READWRITE);
@@ -86,6 +127,8 @@ void SqlStateMachine::open_database() {
     if (number_of(name) != 0 && number_of(name) != number_)
       or_throw(disk_.remove_tree(directory_ + "/" + name));
   }
+  if (!stored_index(*database_))
+    throw raftkit::StateDamaged(path_of(number_) + " has no table raftkit_state");
   // Commits are not synced, because raftkit applies its log again after a power loss.
   database_->execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL");
   disable_nondeterministic_functions(*database_);
@@ -101,9 +144,14 @@ void SqlStateMachine::open_database() {
 }
 
 Result<Index> SqlStateMachine::applied_index() {
+  if (damage_) return *damage_;
   if (const auto index = stored_index(*database_)) return *index;
-  return raftkit::Error(raftkit::Errc::corrupt_data,
-                        path_of(number_) + " has no table raftkit_state");
+  return raftkit::Errc::damaged;
+}
+
+Result<std::unique_ptr<raftkit::DigestSource>> SqlStateMachine::capture_digest(
+    const raftkit::SnapshotMeta& /*meta*/) {
+  return std::make_unique<TableDigest>(path_of(number_));
 }
 
 void SqlStateMachine::apply(std::span<const raftkit::Command> commands,
@@ -163,6 +211,7 @@ Result<std::unique_ptr<raftkit::SnapshotSource>> SqlStateMachine::capture(
   const auto reader = std::make_shared<Connection>(path_of(number_), SQLITE_OPEN_READONLY);
   reader->execute("BEGIN; SELECT applied FROM raftkit_state");
   return snapshots_.capture_lazily(meta, [reader](const std::string& path) -> Result<void> {
+    check_structure(*reader);
     Connection copy(path, kOpenOrCreate);
     copy.execute("PRAGMA synchronous = OFF");
     copy.copy_from(*reader);
@@ -176,6 +225,9 @@ Result<std::unique_ptr<raftkit::SnapshotSink>> SqlStateMachine::restore(
     // Only a database from outside of raftkit lacks the snapshot's index.
     if (Connection received(path, SQLITE_OPEN_READWRITE); stored_index(received) != index)
       adopt(received, index);
+    // The write-ahead log of a lost database may still be there.
+    while (disk_.exists(path_of(number_ + 1) + "-wal"))
+      ++number_;
     auto renamed = disk_.rename(path, path_of(++number_));
     if (renamed) open_database();
     return renamed;

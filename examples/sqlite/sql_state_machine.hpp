@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -23,7 +24,8 @@ namespace replicated_sql {
 /// number. So one rename replaces the state, the new file never meets the old file's write-ahead
 /// log, and a snapshot that is being sent can still read the old file.
 ///
-/// Local failures are thrown, which stops the member. Owner: the node's apply worker.
+/// Local failures are thrown, which stops the member. For a corrupt or missing database, the node
+/// fetches that of another member instead. Owner: the node's apply worker.
 class SqlStateMachine final : public raftkit::StateMachine {
  public:
   SqlStateMachine(raftkit::storage::Disk& disk,
@@ -45,6 +47,10 @@ class SqlStateMachine final : public raftkit::StateMachine {
   raftkit::Result<std::unique_ptr<raftkit::SnapshotSink>> restore(
       const raftkit::SnapshotMeta& meta) override;
 
+  [[nodiscard]] std::uint32_t digest_version() const override { return 1; }
+  raftkit::Result<std::unique_ptr<raftkit::DigestSource>> capture_digest(
+      const raftkit::SnapshotMeta& meta) override;
+
   /// Runs SQL that changes nothing. Returns "ok ROWS" or "error REASON".
   [[nodiscard]] std::string query(std::string_view sql);
 
@@ -60,6 +66,7 @@ class SqlStateMachine final : public raftkit::StateMachine {
   raftkit::StoredSessions sessions_;
   std::uint64_t number_ = 0;
   std::unique_ptr<Connection> database_;
+  std::optional<raftkit::Error> damage_;  // why the database could not be opened
 };
 
 }  // namespace replicated_sql

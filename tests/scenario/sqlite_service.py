@@ -144,6 +144,16 @@ def join(service, session):
     service.expect_counter(4)
 
 
+def damage_and_repair(service):
+    """A database that SQLite rejects is replaced by that of another member."""
+    service.kill(1)
+    for path in pathlib.Path(service.data(1), "member/state").glob("*.db*"):
+        os.truncate(path, 100)
+    service.start_member(1)
+    service.expect_counter(2)
+    expect("the log shows the repair", "repaired" in service.log(1), True)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--program", required=True)
@@ -155,6 +165,7 @@ def main():
         start_from_existing_database(service)
         session = write_and_crash(service)
         check_refused_sql(service)
+        damage_and_repair(service)
         back_up_and_restore(service, session)
         join(service, session)
     except RuntimeError as failure:
