@@ -48,6 +48,7 @@ GIVEN_SCENARIOS = ROOT / (os.environ.get("RAFTKIT_SHARED_DIR", "") + "/conforman
 
 # Those with threads and clocks of their own come last: most often another one has noticed by then.
 UNIT = ["unit_core", "unit_driver", "unit_hub", "unit_wire", "unit_base", "unit_sessions", "unit_assembly", "unit_kvstore_rpc",
+        "unit_guards",
         "unit_kvstore_watch", "unit_kvstore_lease", "unit_kvstore_grpc", "unit_kvstore_server", "unit_storage", "unit_kvstore",
         "unit_transport", "unit_testing", "unit_runtime"]
 # For --quick, by the beginning of the path of the patched file.
@@ -265,7 +266,7 @@ def examine_baseline(digest, options):
     if not build(WORK / "build.log", options):
         raise NoExam(f"the sources do not compile; see {WORK / 'build.log'}")
     programs = fingerprints()
-    options.simulations = [HOSTS, SITES, ONE_CLUSTER]
+    options.simulations = [HOSTS, SITES, ONE_CLUSTER, ["--damage"]]
     for lane in LANES:
         result = RUN_LANE[lane](programs, options)
         print(f"without a mutant: {lane}: {result['cpu']:.1f} CPU seconds", flush=True)
@@ -299,6 +300,8 @@ def layouts_for(patch):
     expected = read_header(patch)["Expect"]
     if re.match(r"P\d", expected):
         return [SITES, HOSTS]
+    if expected.startswith("Repair"):
+        return [["--damage"]]
     if expected.startswith("S"):
         return [SITES]
     return [HOSTS] if expected.startswith("H") else [SITES, HOSTS, ONE_CLUSTER]

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Causes each exit status and the CORRUPT alarm, and takes the ways out that troubleshooting.md describes.
 
-full_disks.py does the same for the NOSPACE alarm.
+full_disks.py does the same for the NOSPACE alarm, and repairs.py tests the automatic repair.
 """
 import pathlib
 import random
@@ -32,7 +32,7 @@ def expect_values(member: Member, wanted: dict[bytes, bytes]) -> None:
 
 
 def with_damaged_value(cluster: Cluster, members=(0,)) -> Member:
-    put_all(start(cluster), LARGE)
+    put_all(start(cluster, *(["--max-repairs=0"] if len(members) == 1 else [])), LARGE)
     for member in members:
         expect_values(Member(cluster, member), LARGE)
         flip_bit(cluster, member, "*.val", LARGE[b"key7"][100:132])
@@ -110,7 +110,7 @@ def damage_everywhere_leaves_members_in_service(cluster: Cluster) -> None:
 
 
 def lost_value_file(cluster: Cluster) -> None:
-    member = start(cluster)
+    member = start(cluster, "--max-repairs=0")
     put_all(member, LARGE | SMALL)
     member_id = member.header()["member_id"]
     cluster.terminate(0)

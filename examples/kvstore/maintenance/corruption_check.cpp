@@ -72,12 +72,41 @@ void CorruptionCheck::stop() {
   timer_.cancel();
 }
 
+/// Every member proposes the changes, because the leader may be the one that is suspended.
+void CorruptionCheck::on_status(const raftkit::NodeStatus& status) {
+  if (std::exchange(seen_, status.comparison) == status.comparison || !status.published) return;
+  const mvcc::Alarms raised = context_.state_machine.alarms();
+  // Returns whether that is a change.
+  const auto set = [&](std::uint64_t member, bool is_wanted) {
+    const mvcc::Alarm alarm{member, etcdserverpb::CORRUPT};
+    if (raised.contains(alarm) == is_wanted) return false;
+    propose_alarm(
+        context_, is_wanted ? AlarmRequest::ACTIVATE : AlarmRequest::DEACTIVATE, alarm, [] {});
+    return true;
+  };
+  if (seen_->is_disputed()) set(kNoMemberNamed, true);
+  if (!seen_->has_majority) return;
+  if (seen_->agreeing.size() + seen_->differing.size() >= data_member_count(*status.membership))
+    set(kNoMemberNamed, false);
+  for (const raftkit::NodeId id : seen_->agreeing)
+    set(id.value, false);
+  for (const raftkit::NodeId id : seen_->differing) {
+    const Member* member = status.membership->find(id);
+    if (member != nullptr && set(id.value, true))
+      log_->log(LogLevel::error,
+                "members_differ",
+                name_of(*member) +
+                    " has data that differ from those of the majority, and stops serving clients; "
+                    "send it SIGUSR2 to repair it");
+  }
+}
+
 void CorruptionCheck::wait(std::chrono::nanoseconds delay) {
   timer_.expires_after(delay);
   timer_.async_wait([this](boost::system::error_code cancelled) {
     if (cancelled || period_.count() == 0) return;
     const raftkit::NodeStatus status = context_.replica.status();
-    if (status.leader != status.id) return wait(period_);
+    if (status.leader != status.id || can_all_repair(*status.membership)) return wait(period_);
     compare([this](const Result<mvcc::Agreement>& agreement) {
       if (period_.count() == 0) return;
       const bool is_done = agreement && agreement->undecided.empty() && !has_met_read_error_;
@@ -200,13 +229,14 @@ void CorruptionCheck::update_alarms(const Round& round, const mvcc::Agreement& a
 
 void CorruptionCheck::log_difference(const Round& round, raftkit::NodeId id, bool is_majority) {
   const Member* member = round.status.membership->find(id);
-  log_->log(LogLevel::error,
-            "members_differ",
-            name_of(*member) + (is_majority ? " has data that differ from those of the majority, "
-                                              "and stops serving clients; replace that member"
-                                            : " has data that differ from this member's, and no "
-                                              "majority shows which data are correct"),
-            {{"revision", std::to_string(round.revision)}});
+  log_->log(
+      LogLevel::error,
+      "members_differ",
+      name_of(*member) + (is_majority ? " has data that differ from those of the majority, "
+                                        "and stops serving clients; repair or replace that member"
+                                      : " has data that differ from this member's, and no "
+                                        "majority shows which data are correct"),
+      {{"revision", std::to_string(round.revision)}});
 }
 
 bool may_serve(const Result<mvcc::Agreement>& agreement, std::uint64_t self) {

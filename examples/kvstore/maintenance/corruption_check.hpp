@@ -38,9 +38,12 @@ class CorruptionCheck {
                   std::shared_ptr<raftkit::LogSink> log)
       : io_(io), context_(context), ask_(std::move(ask)), log_(std::move(log)), timer_(io) {}
 
-  /// Compares once per `period` while this member is the leader. 0 disables the periodic check.
+  /// Compares once per `period` while this member is the leader and some member runs an older
+  /// release. Otherwise the node compares. 0 disables the periodic check.
   void start(std::chrono::nanoseconds period);
   void stop();
+  /// Turns the node's comparisons into alarms.
+  void on_status(const raftkit::NodeStatus& status);
 
   /// Compares now, and calls `done` once, on `io`. Errors: corrupt_data if this member cannot read
   /// its own store, unavailable, and those of Node::async_read_index().
@@ -68,6 +71,7 @@ class CorruptionCheck {
   std::chrono::nanoseconds period_{0};
   std::set<raftkit::NodeId> silent_;  // Members whose failure to answer was already logged.
   bool has_met_read_error_ = false;
+  std::shared_ptr<const raftkit::DigestComparison> seen_;
 };
 
 /// Whether member `self` may serve its data after the check at startup. As in etcd, it may if the

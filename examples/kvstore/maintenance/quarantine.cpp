@@ -1,6 +1,7 @@
 #include "maintenance/quarantine.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "maintenance/hash_kv.hpp"
@@ -53,20 +54,41 @@ void Quarantine::tick() {
   end_alarms_of_removed_members();
   name_self();
   verify_store();
+  prove_repair();
   const bool is_named = is_named_corrupt(context_);
   if (std::exchange(is_logged_, is_named) != is_named) {
-    context_.log->log(
-        is_named ? raftkit::LogLevel::error : raftkit::LogLevel::info,
-        is_named ? "quarantined" : "quarantine_ended",
-        is_named ? "the CORRUPT alarm is raised for this member, so it serves no data; remove it "
-                   "from the cluster, and add it again with an empty data directory"
-                 : "the CORRUPT alarm is cleared, and this member serves data again");
+    context_.log->log(is_named ? raftkit::LogLevel::error : raftkit::LogLevel::info,
+                      is_named ? "quarantined" : "quarantine_ended",
+                      is_named
+                          ? "the CORRUPT alarm is raised for this member, so it serves no data "
+                            "until it is repaired; see Data corruption in docs/troubleshooting.md"
+                          : "the CORRUPT alarm is cleared, and this member serves data again");
   }
   if (!is_named) return;
   for (const auto& each : std::exchange(lasting_calls_, {})) {
     if (const auto call = each.lock()) call->finish(to_status(RequestError::corrupt));
   }
   hand_over_leadership();
+  start_repair();
+}
+
+/// An alarm can outlast the repair, after a crash or a change of leader. A comparison clears it.
+void Quarantine::prove_repair() {
+  const KvStateMachine& machine = context_.state_machine;
+  may_be_repaired_ = may_be_repaired_ || machine.is_withdrawn();
+  const bool is_unproven = may_be_repaired_ && !machine.is_withdrawn() && !machine.is_damaged() &&
+                           is_named_corrupt(context_);
+  unproven_ticks_ = is_unproven ? unproven_ticks_ + 1 : 0;
+  if (unproven_ticks_ > 1 && std::has_single_bit(unproven_ticks_)) context_.replica.compare();
+}
+
+void Quarantine::start_repair() const {
+  const raftkit::NodeStatus status = context_.replica.status();
+  if (!context_.repairs_damage || status.health != raftkit::ReplicaHealth::sound ||
+      !can_all_repair(*status.membership) || !is_spared_ || !context_.state_machine.is_damaged())
+    return;
+  context_.replica.report_damage(
+      "the store in " + context_.state_machine.view()->database().directory() + " is damaged");
 }
 
 void Quarantine::end_alarms_of_removed_members() const {
@@ -82,7 +104,7 @@ void Quarantine::end_alarms_of_removed_members() const {
 /// A leader expires leases based on its own data, and sends those data to others in snapshots.
 void Quarantine::hand_over_leadership() {
   const raftkit::NodeStatus status = context_.replica.status();
-  if (status.role != raftkit::Role::leader) return;
+  if (status.role != raftkit::Role::leader || context_.state_machine.is_withdrawn()) return;
   const mvcc::Alarms alarms = context_.state_machine.alarms();
   std::vector<raftkit::NodeId> sound = status.membership->voters;
   std::erase_if(sound, [&](raftkit::NodeId voter) {
@@ -110,6 +132,7 @@ void Quarantine::name_self() {
   const bool is_wanted =
       is_damaged && may_quarantine(static_cast<std::size_t>(others) + 1, *status.membership);
   if (!is_named || is_wanted) has_named_self_ = is_wanted;
+  is_spared_ = is_named && is_wanted;
   if (!has_named_self_ || is_wanted == is_named) return;
   using etcdserverpb::AlarmRequest;
   propose_alarm(
@@ -121,7 +144,9 @@ void Quarantine::verify_store() {
   constexpr std::chrono::seconds pause{5};
   const auto now = std::chrono::steady_clock::now();
   if (!verification_.expired()) next_verification_ = now + pause;
-  if (!context_.state_machine.is_damaged() || now < next_verification_) return;
+  if (!context_.state_machine.is_damaged() || context_.state_machine.is_withdrawn() ||
+      now < next_verification_)
+    return;
   next_verification_ = now + pause;
   const auto running = std::make_shared<char>();
   verification_ = running;
@@ -140,6 +165,13 @@ bool may_quarantine(std::size_t count, const raftkit::Membership& membership) {
   const auto witnesses = static_cast<std::size_t>(
       std::ranges::count_if(membership.members, &raftkit::Member::is_witness));
   return 2 * count < members + witnesses && count < members;
+}
+
+bool can_all_repair(const raftkit::Membership& membership) {
+  return std::ranges::all_of(membership.members, [](const raftkit::Member& member) {
+    return member.is_witness || !has_started(member) ||
+           member.attributes.contains(std::string(raftkit::kMaxLevelAttribute));
+  });
 }
 
 }  // namespace kvstore

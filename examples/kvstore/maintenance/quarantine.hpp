@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "grpc/methods.hpp"
+#include "rpc/alarms.hpp"
 #include "rpc/service_context.hpp"
 
 namespace kvstore {
@@ -21,8 +22,9 @@ class Quarantine {
   /// Wraps those of `methods` that serve data, so that they refuse calls during a quarantine. This
   /// object must outlive their calls.
   void guard(Methods& methods);
-  /// Must be called about once a second. A member that has met damage raises its own alarm. A
-  /// leader also clears the alarms of removed members.
+  /// Must be called about once a second. A member that has met damage raises its own alarm, has its
+  /// node repair the store, and clears the alarm. A leader also clears the alarms of removed
+  /// members.
   void tick();
 
  private:
@@ -30,6 +32,8 @@ class Quarantine {
   [[nodiscard]] bool admit(Call& call) const;
   void hand_over_leadership();
   void name_self();
+  void start_repair() const;
+  void prove_repair();
   void verify_store();
   void end_alarms_of_removed_members() const;
 
@@ -37,8 +41,11 @@ class Quarantine {
   std::vector<std::weak_ptr<Call>> lasting_calls_;
   bool is_logged_ = false;
   bool has_named_self_ = false;
+  bool is_spared_ = false;  // its own alarm is committed, and leaves enough members in service
   std::weak_ptr<void> verification_;  // alive while one runs
   std::chrono::steady_clock::time_point next_verification_;
+  bool may_be_repaired_ = is_named_corrupt(context_);  // in this run, or just before it
+  std::uint64_t unproven_ticks_ = 0;
   std::size_t transfers_tried_ = 0;
 };
 
@@ -48,5 +55,8 @@ class Quarantine {
 /// Whether so many members may be out of service: never half of the cluster or more, and never all
 /// data members. Witnesses count, because they keep the others serving.
 [[nodiscard]] bool may_quarantine(std::size_t count, const raftkit::Membership& membership);
+
+/// Whether no data member runs a release before 0.4.0, which neither repairs nor gives a digest.
+[[nodiscard]] bool can_all_repair(const raftkit::Membership& membership);
 
 }  // namespace kvstore

@@ -1,6 +1,7 @@
 #include "mvcc/store.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <span>
 
 #include <boost/asio/post.hpp>
@@ -43,6 +44,16 @@ Result<auth::PolicyPtr> read_policy(Database& database) {
   return auth::PolicyPtr(std::move(policy));
 }
 
+Result<void> write_first_records(Database& database) {
+  leveldb::WriteBatch first;
+  const View::Position start;
+  first.Put(slice(kFormatKey), encode_number(kFormat));
+  first.Put(slice(kAppliedKey), encode_number(start.applied));
+  first.Put(slice(kRevisionKey), encode_number(static_cast<std::uint64_t>(start.revision)));
+  first.Put(slice(kCompactedKey), encode_number(static_cast<std::uint64_t>(start.compacted)));
+  return database.write(first, Durability::synced);
+}
+
 /// Where an existing database stands.
 Result<View::Position> read_position(Database& database, std::uint32_t newest_level) {
   const auto number = [&](std::string_view key) -> Result<std::uint64_t> {
@@ -56,9 +67,10 @@ Result<View::Position> read_position(Database& database, std::uint32_t newest_le
   const auto format = number(kFormatKey);
   if (!format) return format.error();
   if (*format < kFormat || *format > kFormatWithValueFiles) {
-    return database.corruption("its format is " + std::to_string(*format) +
-                               ", and this version understands only " + std::to_string(kFormat) +
-                               " to " + std::to_string(kFormatWithValueFiles));
+    return Error(Errc::not_supported,
+                 "store in " + database.directory() + ": its format is " + std::to_string(*format) +
+                     ", and this version understands only " + std::to_string(kFormat) + " to " +
+                     std::to_string(kFormatWithValueFiles));
   }
   const auto applied = number(kAppliedKey);
   const auto revision = number(kRevisionKey);
@@ -86,7 +98,7 @@ Result<View::Position> read_position(Database& database, std::uint32_t newest_le
   const auto feature_level = decode_feature_level(level->value_or(encode(FeatureLevel{})));
   if (!feature_level) return database.corruption("the record of the feature level is damaged");
   if (feature_level->level > newest_level) {
-    return Error(Errc::corrupt_data,
+    return Error(Errc::not_supported,
                  database.directory() + " is at feature level " +
                      std::to_string(feature_level->level) +
                      ", but this version supports only up to level " +
@@ -122,6 +134,10 @@ Store::~Store() {
 Result<std::unique_ptr<Store>> Store::open(const StoreOptions& options) {
   std::unique_ptr<Store> store(new Store(options));
   if (auto made = store->disk_.create_directories(options.directory); !made) return made.error();
+  if (options.is_placeholder) {
+    if (auto opened = store->open_placeholder(); !opened) return opened.error();
+    return store;
+  }
   const auto current =
       raftkit::storage::read_file(store->disk_, store->path(kCurrentFile), kMaxNameBytes);
   if (current) {
@@ -162,18 +178,38 @@ Result<void> Store::open_current() {
   auto database = Database::open(disk_, path(name_), options_.database);
   if (!database) return std::move(database).error();
   if (is_new_) {
-    leveldb::WriteBatch first;
-    const View::Position start;
-    first.Put(slice(kFormatKey), encode_number(kFormat));
-    first.Put(slice(kAppliedKey), encode_number(start.applied));
-    first.Put(slice(kRevisionKey), encode_number(static_cast<std::uint64_t>(start.revision)));
-    first.Put(slice(kCompactedKey), encode_number(static_cast<std::uint64_t>(start.compacted)));
-    if (auto written = (*database)->write(first, Durability::synced); !written) return written;
+    if (auto written = write_first_records(**database); !written) return written;
     if (auto named = make_current(name_); !named) return named;
   }
   const auto position = read_position(**database, options_.newest_level);
   if (!position) return position.error();
   return use(*database, *position);
+}
+
+Result<void> Store::open_placeholder() {
+  const auto names = disk_.list(options_.directory);
+  if (!names) return names.error();
+  // The replacement must not take the name of the damaged store, even if that is gone.
+  std::uint64_t newest = 0;
+  const auto note = [&newest](std::string_view name) {
+    std::uint64_t number = 0;
+    if (name.starts_with(kDatabasePrefix))
+      std::from_chars(name.data() + kDatabasePrefix.size(), name.data() + name.size(), number);
+    newest = std::max(newest, number);
+  };
+  std::ranges::for_each(*names, note);
+  if (const auto current = raftkit::storage::read_file(disk_, path(kCurrentFile), kMaxNameBytes))
+    note(*current);
+  name_ = kDatabasePrefix + std::to_string(newest);
+
+  const std::string directory = path(kDatabasePrefix + "placeholder");
+  if (auto removed = disk_.remove_tree(directory); !removed) return removed;
+  auto database = Database::open(disk_, directory, options_.database);
+  if (!database) return std::move(database).error();
+  (*database)->on_close([&disk = disk_, directory] { (void)disk.remove_tree(directory); });
+  if (auto written = write_first_records(**database); !written) return written;
+  const auto position = read_position(**database, options_.newest_level);
+  return position ? use(*database, *position) : position.error();
 }
 
 Result<void> Store::make_current(const std::string& name) {
@@ -498,6 +534,7 @@ Result<void> Store::Replacement::commit(std::uint64_t applied) {
     (void)disk.remove_tree(directory);  // what stays is removed at the next start
   });
   store_.name_ = name_;
+  if (std::exchange(store_.options_.is_placeholder, false)) store_.remove_leftovers(name_);
   return store_.use(std::move(database_), *position);
 }
 

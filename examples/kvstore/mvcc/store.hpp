@@ -42,6 +42,9 @@ struct StoreOptions {
   /// With less free disk space, a large deletion is carried out only after it has been compacted.
   /// Before that, it would copy its values into the history.
   std::uint64_t least_free_bytes = 0;
+  /// Opens an empty, temporary store beside a damaged one. That one stays until a Replacement
+  /// commits.
+  bool is_placeholder = false;
 };
 
 /// The database lives in DIRECTORY/db-N; the file DIRECTORY/current names it, so that another one
@@ -53,7 +56,8 @@ class Store {
     std::uint64_t in_use_bytes = 0;  ///< without what a compaction of the files would free
   };
 
-  /// Opens what is there, or makes an empty store. Errors: io_error · out_of_space · corrupt_data.
+  /// Opens what is there, or makes an empty store. Errors: io_error · out_of_space · corrupt_data ·
+  /// not_supported (written by a newer release).
   [[nodiscard]] static raftkit::Result<std::unique_ptr<Store>> open(const StoreOptions& options);
 
   Store(const Store&) = delete;
@@ -151,6 +155,7 @@ class Store {
   explicit Store(StoreOptions options);
   [[nodiscard]] std::string path(const std::string& name) const;
   [[nodiscard]] raftkit::Result<void> open_current();
+  [[nodiscard]] raftkit::Result<void> open_placeholder();
   [[nodiscard]] raftkit::Result<void> make_current(const std::string& name);
   void remove_leftovers(const std::string& current);
   [[nodiscard]] raftkit::Result<void> use(std::shared_ptr<Database> database,

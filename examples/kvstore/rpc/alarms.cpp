@@ -64,12 +64,13 @@ void change(const ServiceContext& context, const std::shared_ptr<AlarmCall>& cal
 Alarms alarms_of(const ServiceContext& context) {
   Alarms alarms = context.state_machine.alarms();
   alarms.merge(disk_alarms(context));
-  if (context.state_machine.is_damaged())
+  if (context.state_machine.is_damaged() || context.state_machine.is_withdrawn())
     alarms.insert({context.replica.status().id.value, etcdserverpb::CORRUPT});
   return alarms;
 }
 
 bool is_named_corrupt(const ServiceContext& context) {
+  if (context.state_machine.is_withdrawn()) return true;
   const Alarms alarms = context.state_machine.alarms();
   return !alarms.empty() &&
          alarms.contains({context.replica.status().id.value, etcdserverpb::CORRUPT});

@@ -19,7 +19,7 @@ inline constexpr std::uint64_t kNoMemberNamed = 0;
 /// Returns the replicated alarms, plus those that this member derives from the state of the disks
 /// and from its own damage.
 [[nodiscard]] mvcc::Alarms alarms_of(const ServiceContext& context);
-/// Whether the CORRUPT alarm is raised for this member.
+/// Whether the CORRUPT alarm is raised for this member, or its node has withdrawn the state.
 [[nodiscard]] bool is_named_corrupt(const ServiceContext& context);
 
 /// Proposes to raise or clear an alarm. Calls `done`, on any thread, whatever the outcome.

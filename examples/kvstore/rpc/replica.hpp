@@ -45,6 +45,10 @@ class Replica {
   [[nodiscard]] virtual raftkit::NodeStatus status() const = 0;
   /// Node::shrink_log.
   virtual void shrink_log() {}
+  /// Node::async_compare; the status shows the result.
+  virtual void compare() {}
+  /// Node::report_damage.
+  virtual void report_damage(const std::string& /*what*/) {}
   /// The number of read rounds that took more than half a second.
   [[nodiscard]] virtual std::uint64_t slow_read_count() const { return 0; }
 };
@@ -75,6 +79,10 @@ class NodeReplica final : public Replica {
   }
   [[nodiscard]] raftkit::NodeStatus status() const override { return node_.status(); }
   void shrink_log() override { node_.shrink_log(); }
+  void compare() override {
+    node_.async_compare([](raftkit::error_code, const raftkit::DigestComparison&) {});
+  }
+  void report_damage(const std::string& what) override { node_.report_damage(what); }
   [[nodiscard]] std::uint64_t slow_read_count() const override { return *slow_reads_; }
 
  private:

@@ -32,6 +32,7 @@ struct ServiceContext {
   std::size_t max_txn_operations = 128;
   std::size_t max_request_bytes = 1'572'864;  ///< of what goes into the log
   std::chrono::milliseconds election_timeout{1000};
+  bool repairs_damage = false;
   bool strict_reconfig_check = true;  ///< members come and go only while enough of them answer
   std::size_t max_learners = 1;
   /// Between notifications of progress to watchers that ask for them.

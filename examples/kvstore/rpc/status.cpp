@@ -126,6 +126,7 @@ Status to_status(const raftkit::Error& error) {
   if (error == Errc::no_leader) return {StatusCode::unavailable, "etcdserver: no leader"};
   if (error == Errc::stopped) return {StatusCode::unavailable, "etcdserver: server stopped"};
   // With this code, etcd's clients repeat reads and watches on their other endpoints.
+  if (error == Errc::damaged) return {StatusCode::unavailable, "etcdserver: corrupt cluster"};
   if (error == Errc::is_witness) {
     return {StatusCode::unavailable,
             "kvstore: this member is a witness, which stores no data and serves no clients; use a "

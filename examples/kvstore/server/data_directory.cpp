@@ -43,6 +43,7 @@ extern "C" void end_conversion(int signal) {
 
 raftkit::Result<void> prepare_data_directory(const raftkit::config::MemberOptions& options,
                                              const std::shared_ptr<raftkit::LogSink>& log) {
+  (void)std::signal(SIGUSR2, SIG_IGN);  // It must not end a witness, or a member that is starting.
   (void)std::signal(SIGTERM, end_conversion);
   (void)std::signal(SIGINT, end_conversion);
   DescriptorBudget descriptors(raise_descriptor_limit());

@@ -78,7 +78,7 @@ raftkit::Error with_salvage(const raftkit::Error& error) {
 class Server {
  public:
   Server(const ServerOptions& options, std::shared_ptr<raftkit::LogSink> log)
-      : options_(options), log_(std::move(log)), signals_(io_, SIGTERM, SIGINT) {}
+      : options_(options), log_(std::move(log)), signals_(io_, SIGTERM, SIGINT, SIGUSR2) {}
 
   int run(const ReplicaFactory& make_replica) {
     if (auto started = start(make_replica); !started)
@@ -108,10 +108,17 @@ class Server {
     ports_.start(services_->methods(), *readers_, std::move(pages));
     subscription_ = instance_->node().subscribe(
         io_.get_executor(), [this](const raftkit::NodeStatus& status) { on_status(status); });
-    signals_.async_wait([this](boost::system::error_code code, int signal) {
-      if (!code) stop(signal);
-    });
+    await_signal();
     return {};
+  }
+
+  void await_signal() {
+    signals_.async_wait([this](boost::system::error_code code, int signal) {
+      if (code) return;
+      if (signal != SIGUSR2) return stop(signal);
+      instance_->node().repair();
+      await_signal();
+    });
   }
 
   raftkit::LaunchOptions launch_options() {
@@ -121,7 +128,11 @@ class Server {
     launch.admit_program = [this](const raftkit::PeerProgram& peer) {
       return check_peer_version(peer, *state_machine_);
     };
-    launch.tune = [](raftkit::NodeOptions& node) { node.log_window_bytes = kLogWindowBytes; };
+    launch.tune = [this](raftkit::NodeOptions& node) {
+      node.log_window_bytes = kLogWindowBytes;
+      node.health.check_interval =
+          std::chrono::ceil<std::chrono::milliseconds>(options_.corrupt_check_time);
+    };
     launch.disk = disk_.get();
     // Asked on the thread that runs io_, which does not before there are services.
     launch.answer = [this](raftkit::NodeId from, const raftkit::Bytes& request, const auto& reply) {
@@ -145,16 +156,24 @@ class Server {
     options.must_exist = !home.is_first_start;
     options.least_free_bytes = kFreeBytesForHistory;
     options.log = log_;
-    auto opened = KvStateMachine::open(options);
+    auto opened = adopt(KvStateMachine::open(options));
+    if (opened || opened.error() != raftkit::Errc::corrupt_data || home.is_first_start ||
+        options_.member.max_repairs == 0 || options_.member.force_new_cluster)
+      return opened;
+    return adopt(KvStateMachine::open_placeholder(options, opened.error()));
+  } catch (const std::system_error& error) {
+    return raftkit::Error(raftkit::Errc::overloaded,
+                          std::string("cannot start a thread of the store: ") + error.what());
+  }
+
+  Result<std::unique_ptr<raftkit::StateMachine>> adopt(
+      Result<std::unique_ptr<KvStateMachine>> opened) {
     if (!opened) return std::move(opened).error();
     state_machine_ = opened->get();
     auto lessor = lease::Lessor::open(*state_machine_, lessor_options());
     if (!lessor) return std::move(lessor).error();
     lessor_ = *std::move(lessor);
     return std::unique_ptr<raftkit::StateMachine>(*std::move(opened));
-  } catch (const std::system_error& error) {
-    return raftkit::Error(raftkit::Errc::overloaded,
-                          std::string("cannot start a thread of the store: ") + error.what());
   }
 
   [[nodiscard]] DiskReserve disk_reserve() const {
@@ -188,6 +207,7 @@ class Server {
     context.auth_warnings = auth_warnings(options_);
     context.quota = make_quota(options_);
     context.election_timeout = election_timeout();
+    context.repairs_damage = options_.member.max_repairs > 0;
     SnapshotScratch scratch = {instance_->data_directory() + "/member/backup.tmp", disk_.get()};
     services_ = std::make_unique<Services>(io_, std::move(context), lessor_, std::move(scratch));
     services_->methods().set_connection_rules(options_.connections);
@@ -206,6 +226,7 @@ class Server {
 
   void on_status(const raftkit::NodeStatus& status) {
     services_->on_status(status);
+    check_->on_status(status);
     if (status.failure) {
       if (exit_status_ == 0)
         exit_status_ = report_failure(
@@ -214,7 +235,8 @@ class Server {
     }
     // With a full disk the member cannot publish itself, but it can serve what it has.
     const raftkit::Member* self = status.membership->find(status.id);
-    const bool serves_reads = status.log_full && self != nullptr && has_started(*self);
+    const bool serves_reads =
+        status.log_full && !state_machine_->is_withdrawn() && self != nullptr && has_started(*self);
     if (is_stopping_ || !(status.published || serves_reads) || std::exchange(is_ready_, true))
       return;
     if (!options_.initial_corrupt_check) return serve();

@@ -88,6 +88,7 @@ Services::Services(boost::asio::io_context& io,
 }
 
 void Services::on_status(const raftkit::NodeStatus& status) {
+  context_.state_machine.set_withdrawn(status.health != raftkit::ReplicaHealth::sound);
   context_.leader_absence->set(status.leader.has_value(), LeaderAbsence::Clock::now());
   lease_expiry_.on_status(status);
   if (is_stopped_) return;
@@ -120,6 +121,8 @@ void Services::answer(raftkit::NodeId from,
                       const LeaseKeeper::Reply& reply) {
   MemberRequest asked;
   if (!parse(request.span(), asked)) return reply(raftkit::Errc::not_supported);
+  if (context_.state_machine.is_withdrawn() && (asked.has_lease() || asked.has_leases()))
+    return reply(raftkit::Errc::not_leader);
   switch (asked.request_case()) {
     case MemberRequest::kLease:
       return lease_keeper_.answer(asked.lease(), reply);

@@ -2,6 +2,7 @@
 
 #include <stdexcept>
 
+#include "mvcc/hash/history_hash.hpp"
 #include "state_machine/applier.hpp"
 #include "state_machine/features.hpp"
 #include "state_machine/snapshot_stream.hpp"
@@ -13,6 +14,27 @@ using raftkit::EntryId;
 using raftkit::Index;
 using raftkit::Result;
 
+namespace {
+
+class StoreDigest final : public raftkit::DigestSource {
+ public:
+  explicit StoreDigest(const std::shared_ptr<const mvcc::View>& view)
+      : hash_(view, view->revision()), revision_(static_cast<std::uint64_t>(view->revision())) {}
+
+  Result<std::optional<std::uint64_t>> step(std::size_t bytes) override {
+    const auto has_more = hash_.step(bytes);
+    // The store has noted any damage. The Quarantine decides whether this member can be spared.
+    if (!has_more) return raftkit::Error(raftkit::Errc::unavailable, has_more.error().message());
+    return *has_more ? std::nullopt : std::optional(revision_ << 32U | hash_.value());
+  }
+
+ private:
+  mvcc::HistoryHash hash_;
+  std::uint64_t revision_;
+};
+
+}  // namespace
+
 Result<std::unique_ptr<KvStateMachine>> KvStateMachine::open(const mvcc::StoreOptions& options) {
   mvcc::StoreOptions guarded = options;
   guarded.newest_level = number_of(kNewestLevel);
@@ -21,17 +43,38 @@ Result<std::unique_ptr<KvStateMachine>> KvStateMachine::open(const mvcc::StoreOp
   return std::unique_ptr<KvStateMachine>(new KvStateMachine(*std::move(store)));
 }
 
+Result<std::unique_ptr<KvStateMachine>> KvStateMachine::open_placeholder(
+    mvcc::StoreOptions options, const raftkit::Error& damage) {
+  options.is_placeholder = true;
+  auto opened = open(options);
+  if (!opened) return damage;
+  (*opened)->damage_at_open_.emplace(raftkit::Errc::damaged, damage.message());
+  (*opened)->set_withdrawn(true);
+  return opened;
+}
+
+Result<std::unique_ptr<raftkit::DigestSource>> KvStateMachine::capture_digest(
+    const raftkit::SnapshotMeta& /*meta*/) {
+  return std::make_unique<StoreDigest>(view());
+}
+
+void KvStateMachine::give_up(const raftkit::Error& error) const {
+  if (error == raftkit::Errc::corrupt_data && is_damaged())
+    throw raftkit::StateDamaged(error.message());
+  throw std::runtime_error(error.message());
+}
+
 void KvStateMachine::apply(std::span<const raftkit::Command> commands,
                            EntryId last,
                            std::span<Bytes> results) {
   Applier applier(*store_, operation_counts_);
   for (std::size_t i = 0; i < commands.size(); ++i) {
     auto result = applier.apply(commands[i]);
-    if (!result) throw std::runtime_error(result.error().message());
+    if (!result) give_up(result.error());
     results[i] = *std::move(result);
   }
   if (auto written = applier.commit(last.index.value); !written) {
-    throw std::runtime_error(written.error().message());
+    give_up(written.error());
   }
   if (applier.lease_changes().empty()) return;
   if (const auto observer = lease_observer()) observer->on_changes(applier.lease_changes());
@@ -48,11 +91,14 @@ std::shared_ptr<LeaseObserver> KvStateMachine::lease_observer() const {
 }
 
 Result<Index> KvStateMachine::applied_index() {
+  if (damage_at_open_) return *damage_at_open_;
   return Index{store_->view()->position().applied};
 }
 
 void KvStateMachine::async_sync(std::function<void(Result<Index>)> done) {
   store_->async_sync([done = std::move(done)](const Result<std::uint64_t>& applied) {
+    if (!applied && applied.error() == raftkit::Errc::corrupt_data)
+      return done(raftkit::Error(raftkit::Errc::damaged, applied.error().message()));
     if (!applied) return done(applied.error());
     done(Index{*applied});
   });

@@ -1,10 +1,12 @@
 // The store as raftkit replicates it.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 
 #include "raftkit/state_machine.hpp"
 
@@ -26,6 +28,13 @@ class KvStateMachine final : public raftkit::StateMachine {
   [[nodiscard]] static raftkit::Result<std::unique_ptr<KvStateMachine>> open(
       const mvcc::StoreOptions& options);
 
+  /// Stands in for a store that open() has refused, and reports `damage` to the node.
+  [[nodiscard]] static raftkit::Result<std::unique_ptr<KvStateMachine>> open_placeholder(
+      mvcc::StoreOptions options, const raftkit::Error& damage);
+
+  /// Whether NodeStatus::health says that the state must not be served. It is cheaper than that.
+  [[nodiscard]] bool is_withdrawn() const { return is_withdrawn_; }
+  void set_withdrawn(bool is_withdrawn) { is_withdrawn_ = is_withdrawn; }
   /// There was nothing in the directory.
   [[nodiscard]] bool is_new() const { return store_->is_new(); }
   /// What was applied last; later changes do not disturb it.
@@ -75,7 +84,8 @@ class KvStateMachine final : public raftkit::StateMachine {
   }
 
   /// Throws std::runtime_error when the store fails, or at a command or feature level that this
-  /// program does not know: the node stops.
+  /// program does not know: the node stops. Throws raftkit::StateDamaged if a command needs damaged
+  /// data.
   void apply(std::span<const raftkit::Command> commands,
              raftkit::EntryId last,
              std::span<raftkit::Bytes> results) override;
@@ -85,6 +95,9 @@ class KvStateMachine final : public raftkit::StateMachine {
   [[nodiscard]] raftkit::Result<raftkit::Index> applied_index() override;
   /// submit() checks each proposal, because it has the command before it is encoded.
   [[nodiscard]] raftkit::CommandVersions command_versions() const override;
+  [[nodiscard]] std::uint32_t digest_version() const override { return 1; }
+  [[nodiscard]] raftkit::Result<std::unique_ptr<raftkit::DigestSource>> capture_digest(
+      const raftkit::SnapshotMeta& meta) override;
   void async_sync(std::function<void(raftkit::Result<raftkit::Index>)> done) override;
   [[nodiscard]] raftkit::Result<std::unique_ptr<raftkit::SnapshotSource>> capture(
       const raftkit::SnapshotMeta& meta) override;
@@ -95,11 +108,14 @@ class KvStateMachine final : public raftkit::StateMachine {
   explicit KvStateMachine(std::unique_ptr<mvcc::Store> store) : store_(std::move(store)) {}
 
   [[nodiscard]] std::shared_ptr<LeaseObserver> lease_observer() const;
+  [[noreturn]] void give_up(const raftkit::Error& error) const;
   [[nodiscard]] raftkit::Result<void> report_replacement() const;
 
   std::unique_ptr<mvcc::Store> store_;
   mvcc::Hasher hasher_;  // after store_, whose views it reads
   OperationCounts operation_counts_;
+  std::optional<raftkit::Error> damage_at_open_;
+  std::atomic<bool> is_withdrawn_ = false;
   mutable std::mutex mutex_;  // guards lease_observer_
   std::shared_ptr<LeaseObserver> lease_observer_;
 };

@@ -1,0 +1,188 @@
+#!/usr/bin/env python3
+"""Damages a file of one kvstore member under load, and expects it to heal without a command and without a wrong answer.
+
+Only a member with a damaged log may refuse to start instead. The last lines count the outcomes.
+"""
+import argparse
+import base64
+import collections
+import concurrent.futures
+import itertools
+import json
+import os
+import pathlib
+import random
+import signal
+import sys
+import threading
+
+from harness.api_client import expect_equal
+from harness.bad_days import Case, Member, ctl, exit_status, flip_bit, members_of, start
+from harness.cases import Failed, expect, run
+from harness.members import Cluster, wait_until
+from harness.seeds import RANDOM
+
+FLAGS = ["--corrupt-check-time=300ms", "--heartbeat-interval=50", "--election-timeout=500"]
+KEYS = 100
+BLOCK = 4096
+PLACES = {"table": ["*.ldb"], "store": ["*.log", "MANIFEST-*", "CURRENT", "current"], "values": ["*.val"], "log": ["*1.wal"]}
+KINDS = ["flipped", "zeroed", "truncated", "deleted"]
+OUTCOMES: list[tuple[str, str, str]] = []
+
+
+def value_of(key: int, round_number: int) -> bytes:
+    return b"%d " % round_number + random.Random(key * 1_000_003 + round_number).randbytes(5000 if key % 4 == 0 else 200)
+
+
+class Load:
+    """Overwrites half of the keys again and again, and reads all of them from all members."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.members = [Member(cluster, number) for number in members_of(cluster)]
+        self.acknowledged = [0] * KEYS
+        self.is_over = threading.Event()
+        self.members[0].soon("kv/txn", success=[{"request_put": {"key": b"%d" % key, "value": value_of(key, 0)}} for key in range(KEYS)])
+
+    def check(self, key: int, value: bytes) -> None:
+        round_number = int(value.split()[0]) if value else -1
+        if round_number < self.acknowledged[key] or value != value_of(key, round_number):
+            raise Failed(f"the key {key} has a wrong value: {value[:20]!r}")
+
+    def run(self, draw: random.Random) -> None:
+        unknown = set()  # A write that has failed may still take effect, after any later one.
+        for round_number in itertools.takewhile(lambda _: not self.is_over.wait(0.01), itertools.count(1)):
+            key = draw.randrange(KEYS // 2)
+            if draw.choice(self.members).post("kv/put", key=b"%d" % key, value=value_of(key, round_number))[0] != 200:
+                unknown.add(key)
+            elif key not in unknown:
+                self.acknowledged[key] = round_number
+            key = draw.randrange(KEYS)
+            status, text = draw.choice(self.members).post("kv/range", key=b"%d" % key)
+            if status == 200:
+                self.check(key, base64.b64decode(json.loads(text).get("kvs", [{}])[0].get("value", "")))
+
+
+def damage(path: pathlib.Path, kind: str, draw: random.Random) -> None:
+    with open(path, "r+b") as file:
+        content = file.read(4 << 20).rstrip(b"\0") or b"\0"
+        offset = draw.randrange(len(content))
+        if kind == "flipped":
+            os.pwrite(file.fileno(), bytes([content[offset] ^ 1 << draw.randrange(8)]), offset)
+        elif kind == "zeroed":
+            offset -= offset % BLOCK
+            os.pwrite(file.fileno(), bytes(min(BLOCK, len(content) - offset)), offset)
+        elif kind == "truncated":
+            file.truncate(offset)
+        else:
+            path.unlink()
+
+
+def is_whole(member: Member) -> bool:
+    """The hash reads the whole store."""
+    return member.post("maintenance/hashkv")[0] == 200 and member.page("/readyz")[0] == 200
+
+
+def heals(cluster: Cluster, victim: Member, needs: str = "") -> bool:
+    """Returns False if the member exits instead."""
+    process = cluster.processes[victim.number]
+    wait_until("the member heals or exits", lambda: process.poll() is not None or needs in cluster.log(victim.number) and is_whole(victim))
+    return process.poll() is None
+
+
+def strike(cluster: Cluster, victim: Member, circumstances: tuple[str, str, str], draw: random.Random) -> str:
+    place, kind, state = circumstances
+    if state == "stopped":
+        cluster.terminate(victim.number)
+    files = [path for pattern in PLACES[place] for path in pathlib.Path(cluster.data(victim.number)).rglob(pattern)]
+    damage(draw.choice(sorted(files)), kind, draw)
+    # Some files are read only at a start.
+    if state == "running":
+        seen = victim.metric("kvstore_comparisons_total")
+        if place == "log":
+            # Damage at the very end may be overwritten.
+            wait_until("the log is checked", lambda: "log_damaged" in cluster.log(victim.number) or victim.metric("kvstore_comparisons_total") > seen + 5)
+        if not heals(cluster, victim, "log_repaired" if "log_damaged" in cluster.log(victim.number) else ""):
+            raise Failed("a running member has exited")
+        cluster.kill(victim.number)
+    cluster.start_member(victim.number)
+    if heals(cluster, victim):
+        return "repaired" if "repaired" in cluster.log(victim.number) else "no repair needed"
+    expect_equal("the place of damage that stops a member", (place, state, exit_status(cluster, victim.number)), ("log", "stopped", 1))
+    expect(cluster.log(victim.number), ".wal")
+    return "refused"
+
+
+def trial(place: str, kind: str, state: str, role: str, seed: int) -> Case:
+    def case(cluster: Cluster) -> None:
+        start(cluster, *FLAGS)
+        load = Load(cluster)
+        for member in load.members:
+            member.soon("kv/range", key=b"0")
+            member.must("maintenance/defragment")  # It writes a table.
+        victim = load.members[(cluster.leader() + (role == "follower")) % 3]
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            running = pool.submit(load.run, random.Random(seed))
+            try:
+                wait_until("the load runs", lambda: max(load.acknowledged) > 5)
+                outcome = strike(cluster, victim, (place, kind, state), random.Random(seed))
+            finally:
+                load.is_over.set()
+            running.result()
+        for member in load.members:
+            if member is not victim or outcome != "refused":
+                wait_until("no alarm is left", lambda: "CORRUPT" not in member.post("maintenance/alarm", action="GET")[1])
+                values = member.values()
+                for key in range(KEYS):
+                    load.check(key, values.get(b"%d" % key, b""))
+        OUTCOMES.append((place, state, outcome))
+    case.__name__ = f"{kind} {place} of a {state} {role} ({seed})"
+    return case
+
+
+def users_and_leases_survive_a_repair(cluster: Cluster) -> None:
+    """The empty store that stands in for the lost one has no users, and must not let anybody in."""
+    root = start(cluster, *FLAGS).enable_auth()
+    root.must("lease/grant", ID=7, TTL=600)
+    root.must("kv/put", key=b"leased", lease=7)
+    cluster.stop()
+    pathlib.Path(cluster.data(0), "member/state/current").unlink()
+    cluster.start_member(0)
+    root.wait_for_log("repair_started")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        anonymous = pool.submit(Member(cluster).post, "kv/range", key=b"leased", serializable=True)
+        cluster.processes[0].send_signal(signal.SIGUSR2)
+        expect_equal("the damaged store is kept", pathlib.Path(cluster.data(0), "member/state/db-1").exists(), True)
+        cluster.start_member(1)
+        expect_equal("an anonymous read succeeds", anonymous.result()[0] == 200, False)
+    root.wait_for_page("/readyz", 200)
+    expect_equal("the values", root.login().values(), {b"leased": b""})
+    root.login().must("lease/revoke", ID=7)
+    expect_equal("the values", root.login().values(), {})
+
+
+def repeated_damage_names_the_disk(cluster: Cluster) -> None:
+    member = start(cluster, *FLAGS, "--max-repairs=1")
+    member.soon("kv/put", key=b"large", value=value_of(0, 0))
+    flip_bit(cluster, 0, "*.val", value_of(0, 0)[100:132])
+    member.wait_for_log("quarantine_ended")
+    expect_equal("the repairs", member.metric("kvstore_repairs_total"), 1)
+    expect_equal("the alarms", ctl(cluster, 0, "alarm", "list"), "")
+    flip_bit(cluster, 0, "*.val", value_of(0, 0)[100:132])
+    expect_equal("the exit status", exit_status(cluster, 0), 1)
+    expect(cluster.log(0), "the disk that holds these data", "member/state")
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(add_help=False)
+    parser.add_argument("--trials", type=int, default=8)
+    mixes = list(itertools.product(PLACES, KINDS, ["running", "stopped"], ["leader", "follower"]))
+    RANDOM.shuffle(mixes)
+    trials = [trial(*mix, RANDOM.randrange(1 << 30)) for mix in itertools.islice(itertools.cycle(mixes), parser.parse_known_args()[0].trials)]
+    status = run([users_and_leases_survive_a_repair, repeated_damage_names_the_disk, *trials], __doc__, "repairs.data", parents=[parser])
+    for outcome, count in sorted(collections.Counter(OUTCOMES).items()):
+        print(*outcome, count, sep=", ")
+    return status
+
+
+if __name__ == "__main__":
+    sys.exit(main())
