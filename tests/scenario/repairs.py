@@ -101,12 +101,12 @@ def strike(cluster: Cluster, victim: Member, circumstances: tuple[str, str, str]
         if place == "log":
             # Damage at the very end may be overwritten.
             wait_until("the log is checked", lambda: "log_damaged" in cluster.log(victim.number) or victim.metric("kvstore_comparisons_total") > seen + 5)
-        if not heals(cluster, victim, "log_repaired" if "log_damaged" in cluster.log(victim.number) else ""):
+        if not heals(cluster, victim, "log_repaired:" if "log_damaged" in cluster.log(victim.number) else ""):
             raise Failed("a running member has exited")
         cluster.kill(victim.number)
     cluster.start_member(victim.number)
     if heals(cluster, victim):
-        return "repaired" if "repaired" in cluster.log(victim.number) else "no repair needed"
+        return "repaired" if "repaired:" in cluster.log(victim.number) else "no repair needed"
     expect_equal("the place of damage that stops a member", (place, state, exit_status(cluster, victim.number)), ("log", "stopped", 1))
     expect(cluster.log(victim.number), ".wal")
     return "refused"
