@@ -106,6 +106,7 @@ void LeaderHandover::tick(const View& view, const Writes& writes) {
   const bool leads = node_.soft_state().role == Role::leader && view.takes_requests;
   if (leads && view.is_log_full && view.now % options_.election_timeout_ticks == 0)
     leave_full_disk();
+  if (is_unsound_) update_hold_back();
   if (leads && is_unsound_) leave_damage(view.now);
   watch_workers(view, writes);
   if (leads && (log_.is_late() || state_machine_.is_late())) {
@@ -131,7 +132,7 @@ void LeaderHandover::watch_workers(const View& view, const Writes& writes) {
        {log_.tick(StallReport::Part::log, log_has_work),
         state_machine_.tick(StallReport::Part::state_machine, state_machine_has_work)}) {
     if (!report) continue;
-    node_.hold_back(is_stalled() || is_unsound_);
+    update_hold_back();
     ports_.observe_stall(*report);
     ports_.status_changed();
   }
@@ -156,7 +157,13 @@ void LeaderHandover::leave_full_disk() {
 
 void LeaderHandover::set_unsound(bool is_unsound) {
   is_unsound_ = is_unsound;
-  node_.hold_back(is_stalled() || is_unsound_);
+  update_hold_back();
+}
+
+/// A damaged replica may have the only complete log. Without pre-votes, each vain campaign of
+/// another voter would restart its delay, so it lets only the first election pass.
+void LeaderHandover::update_hold_back() {
+  node_.hold_back(is_stalled() || (is_unsound_ && node_.soft_state().leader));
 }
 
 /// The others may be damaged too, and decline, so each gets its turn.

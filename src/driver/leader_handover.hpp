@@ -71,6 +71,7 @@ class LeaderHandover {
   };
 
   void watch_workers(const View& view, const Writes& writes);
+  void update_hold_back();
   void leave_full_disk();
   void leave_damage(std::uint64_t now);
   void leave_stall(const Writes& writes);

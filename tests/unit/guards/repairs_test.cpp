@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
+#include <future>
 #include <memory>
 #include <span>
 #include <string>
@@ -274,6 +275,25 @@ TEST_CASE("A group whose copies are all damaged serves nothing, and says so", "[
   CHECK(group.logs(0, "repair_waits"));
   CHECK_FALSE(group.events(0).has("snapshot_receive"));
   CHECK(group.read_error(1) == Errc::damaged);
+}
+
+TEST_CASE("A source that learns of its own damage does not send what it was about to",
+          "[repairs]") {
+  Tallies group(Path::node, {.has_witness = true});
+  group.node(1).async_snapshot(use_future).get();
+  std::promise<bool> release;
+  group.node(1).async_read_local(
+      [held = release.get_future().share()](const ReadPosition&) { return held.get(); },
+      [](error_code, bool) {});
+  group.node(0).report_damage("a wrong checksum");
+  REQUIRE(group.logs(0, "repair_waits"));
+
+  group.node(1).report_damage("a wrong checksum");
+  REQUIRE(group.becomes(1, ReplicaHealth::repairing));
+  release.set_value(true);
+  group.stop(1);
+
+  CHECK_FALSE(group.events(1).has("snapshot_send"));
 }
 
 TEST_CASE("Damage stops a member that must not repair, or not again, or has no source",
