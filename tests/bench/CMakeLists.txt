@@ -7,7 +7,7 @@ if(RAFTKIT_BUILD_EXAMPLES)
   add_library(kv_load STATIC http2_client.cpp kv_load.cpp kv_login.cpp)
   target_link_libraries(kv_load PUBLIC kvstore_proto raftkit::raftkit PkgConfig::NGHTTP2 Boost::headers raftkit_warnings)
   raftkit_uses_asio(kv_load)
-  add_executable(kv-bench kv_bench.cpp kv_processes.cpp kv_streams.cpp)
+  add_executable(kv-bench cost_meter.cpp kv_bench.cpp kv_processes.cpp kv_streams.cpp)
   add_executable(kv-logins kv_logins.cpp)
   foreach(program IN ITEMS kv-bench kv-logins)
     target_link_libraries(${program} PRIVATE kv_load)
@@ -20,7 +20,7 @@ if(RAFTKIT_BUILD_EXAMPLES)
   endforeach()
 endif()
 
-add_executable(node-bench kv_processes.cpp node/floor.cpp node/libraft_cluster.cpp node/load.cpp node/main.cpp
+add_executable(node-bench cost_meter.cpp kv_processes.cpp node/floor.cpp node/libraft_cluster.cpp node/load.cpp node/main.cpp
                node/raftkit_cluster.cpp)
 target_include_directories(node-bench PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(node-bench PRIVATE raftkit::raftkit raftkit_warnings)

@@ -169,7 +169,8 @@ class Cluster:
         rate, median, p99, _, _, done, failed = map(float, re.findall(r"(?<!\S)[\d.]+(?= )", line)[:7])
         if failed:
             print(f"{self._program}, {arguments}: {line}", end="", file=sys.stderr)
-        return {"/s": rate, "us median": median, "us p99": p99, "failed": failed, "done": done}
+        costs = {unit: float(value) for value, unit in re.findall(r"([\d.]+) ([^,\n]+)", line.partition("\n")[2])}
+        return {"/s": rate, "us median": median, "us p99": p99, **costs, "failed": failed, "done": done}
 
     def cost_since(self, before, operations):
         """Waits for the background work. Returns the CPU time of all members and the bytes of one member, per operation."""
@@ -179,7 +180,7 @@ class Cluster:
     def load(self, arguments):
         """Runs kv-bench. Returns its figures and what an operation costs the members."""
         syncs, before = self.syncs(), self.use()
-        figures = self.send(arguments)
+        figures = self.send(f"{arguments} --pids {','.join(map(str, self.pids()))} --syscalls {os.environ.get('BENCH_SYSCALLS', 0)}")
         done, failed = figures.pop("done"), figures.pop("failed")
         return {**figures, **self.cost_since(before, done), "MiB": self.memory_mib("VmRSS"), "failed": failed,
                 "syncs": self.syncs() - syncs}

@@ -3,7 +3,8 @@
 Each round has new clusters, which take each load in turn; from round to round their order is reversed. Prints the medians of the
 turns, and the ratio of each system to the last: the median of the ratios of neighbouring turns, which the machine's changing speed
 moves least. "us cpu" is the CPU time of all members per operation, and "B written" is what one member writes to disk per
-operation. Both include the background work that follows the load."""
+operation. Both include the background work that follows the load. "us machine", "switches" and "packets" are those of the whole
+machine during the load, and "us thread" is the CPU time of the busiest server thread."""
 import argparse
 import collections
 import contextlib
@@ -31,7 +32,7 @@ EXAMPLES = """examples:
   --steady-state 400,4096 --systems kvstore --members 1
       disk space, CPU time and memory under overwrites of 400 MiB and of 4 GiB
 
-KVSTORE_BIN names the directory of kvstore, kv-bench and kv-pause."""
+KVSTORE_BIN names the directory of kvstore, kv-bench and kv-pause. As root, BENCH_SYSCALLS=1 counts the servers' system calls."""
 
 # Arguments of kv-bench. Values have 256 bytes; 100 clients and 10,000 keys unless they say otherwise.
 LOADS = {
@@ -108,7 +109,7 @@ def show(name, turns_by_system):
     print(name)
     for system, turns in turns_by_system.items():
         figures = {unit: (max if unit == "failed" else statistics.median)(each[unit] for each in turns) for unit in turns[0]}
-        print(f"  {system[-14:]:14}", *(f"{value:7.0f} {unit}" for unit, value in figures.items()))
+        print(f"  {system[-14:]:14}", *(f"{value:7.{2 if 0 < value < 10 else 0}f} {unit}" for unit, value in figures.items()))
     *others, last = turns_by_system.values()
     for number, turns in enumerate(others, 1):
         show_ratios("ratio" if len(others) == 1 else f"ratio of #{number}", turns, last)

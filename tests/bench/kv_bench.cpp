@@ -6,6 +6,7 @@
 #include <stdexcept>
 #include <string>
 
+#include "bench/cost_meter.hpp"
 #include "bench/kv_load.hpp"
 #include "bench/kv_processes.hpp"
 #include "bench/kv_streams.hpp"
@@ -33,8 +34,10 @@ constexpr const char* kUsage =
   --serializable 1   reads that need no quorum
   --user NAME:PASSWORD  log in once, and send the token with every request; all keys begin with key-
   --pids P,...       servers whose processor time and memory are printed
+  --syscalls 1       counts their system calls, which slows them down; needs root
 prints one line: operations/s, median and p99 latency in us, server CPU us per operation, largest resident MiB,
 and the numbers of operations that succeeded and that failed
+With --pids, a second line has the machine's costs and those of the busiest server thread, per operation.
 )";
 
 const std::map<std::string, Operation> kOperations = {{"put", Operation::put},
@@ -48,6 +51,7 @@ const std::map<std::string, Operation> kOperations = {{"put", Operation::put},
 struct Options {
   LoadOptions load;
   std::vector<int> pids;
+  bool counts_calls = false;
 };
 
 std::vector<std::string> split(const std::string& text) {
@@ -93,6 +97,8 @@ Options parse(int argc, char** argv) {
       load.value_bytes = std::stoul(value);
     else if (flag == "--serializable")
       load.serializable = value != "0";
+    else if (flag == "--syscalls")
+      options.counts_calls = value != "0";
     else if (flag == "--user")
       load.user = raftkit::bench::parse_credentials(value);
     else if (flag == "--pids")
@@ -122,6 +128,7 @@ raftkit::bench::LoadResult run(const LoadOptions& load) {
 
 int run(const Options& options) {
   using namespace raftkit::bench;
+  const CostMeter meter(options.pids, options.counts_calls);
   const ProcessUse before = use_of(options.pids);
   const LoadResult result = run(options.load);
   const ProcessUse after = use_of(options.pids);
@@ -143,6 +150,14 @@ int run(const Options& options) {
       static_cast<unsigned long long>(result.failures),
       result.failures > 0 ? ": " : "",
       result.first_failure.c_str());
+  if (options.pids.empty()) return 0;
+  const Costs costs = meter.per(static_cast<double>(result.operations));
+  std::printf("%.2f us machine, %.2f us thread, %.2f switches, %.2f packets, %.2f syscalls\n",
+              costs.machine_cpu_us,
+              costs.busiest_thread_us,
+              costs.context_switches,
+              costs.packets,
+              costs.system_calls);
   return 0;
 }
 

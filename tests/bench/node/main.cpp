@@ -4,6 +4,7 @@
 #include <map>
 #include <sstream>
 
+#include "bench/cost_meter.hpp"
 #include "bench/kv_processes.hpp"
 #include "bench/node/cluster.hpp"
 #include "bench/node/floor.hpp"
@@ -23,6 +24,7 @@ Three durable members in three processes, new for each measurement, commit rando
   --rounds N         medians of so many are printed (default 3)
   --on-strand 1      NodeOptions::apply_on_strand
   --spin US          NodeOptions::worker_spin
+  --syscalls 1       counts system calls, which slows them down; needs root
   --floor 0          leaves out disk and network alone
   --directory D      where the data lie for a while, on a real disk (default .)
   --port N           the first of three (default 24500)
@@ -37,6 +39,7 @@ struct Options {
   int rounds = 3;
   bool has_floor = true;
   bool has_peer = true;
+  bool counts_calls = false;
 };
 
 std::vector<std::size_t> numbers(const std::string& text) {
@@ -71,6 +74,7 @@ Options parse(std::span<char*> words) {
        [&](auto& value) {
          options.cluster.worker_spin = std::chrono::microseconds(std::stoi(value));
        }},
+      {"--syscalls", [&](auto& value) { options.counts_calls = value != "0"; }},
       {"--floor", [&](auto& value) { options.has_floor = value != "0"; }},
       {"--directory", [&](auto& value) { options.cluster.directory = value; }},
       {"--port", [&](auto& value) { options.cluster.port = std::stoi(value); }}};
@@ -98,8 +102,17 @@ class Table {
 
   void print() {
     std::printf("%-32s", "");
-    for (const char* title :
-         {"per second", "median us", "p99 us", "cpu us of 3", "disk B of 1", "leader syncs"})
+    for (const char* title : {"per second",
+                              "median us",
+                              "p99 us",
+                              "cpu us of 3",
+                              "machine us",
+                              "1 thread us",
+                              "switches",
+                              "packets",
+                              "syscalls",
+                              "disk B of 1",
+                              "leader syncs"})
       std::printf("%13s", title);
     std::puts("");
     for (const std::string& name : names_) {
@@ -170,20 +183,31 @@ double disk_bytes_of(const Cluster& cluster) {
   return sum / static_cast<double>(pids.size());
 }
 
-/// Returns one row of the table. CPU time and disk bytes are per command.
-std::vector<double> measure(Cluster& cluster, Commands& commands, const Load& load, Seconds time) {
+/// Returns one row of the table. The costs are per command.
+std::vector<double> measure(Cluster& cluster,
+                            Commands& commands,
+                            const Load& load,
+                            const Options& options) {
   // The slower follower connects during this warm-up.
   (void)run_blocking(cluster, commands, 1, Seconds(0.2));
+  const CostMeter meter(cluster.pids(), options.counts_calls);
   const double cpu_before = use_of(cluster.pids()).cpu_seconds;
   const double bytes_before = disk_bytes_of(cluster);
   const std::uint64_t syncs_before = cluster.syncs_of_leader().value_or(0);
   const auto begin = Clock::now();
-  const Latencies latencies = load.run(cluster, commands, load.width, time);
+  const Latencies latencies = load.run(cluster, commands, load.width, options.time);
   const Seconds elapsed = Clock::now() - begin;
   const double cpu = use_of(cluster.pids()).cpu_seconds - cpu_before;
   const double bytes = disk_bytes_of(cluster) - bytes_before;
+  const Costs costs = meter.per(latencies.count());
   auto figures = figures_of(latencies, elapsed);
   figures.push_back(cpu * 1e6 / latencies.count());
+  figures.insert(figures.end(),
+                 {costs.machine_cpu_us,
+                  costs.busiest_thread_us,
+                  costs.context_switches,
+                  costs.packets,
+                  costs.system_calls});
   figures.push_back(bytes / latencies.count());
   if (const auto syncs = cluster.syncs_of_leader())
     figures.push_back(static_cast<double>(*syncs - syncs_before));
@@ -205,7 +229,7 @@ void run_round(const Options& options, const std::vector<Library>& libraries, Ta
     Commands commands(bytes);
     for (const Load& load : loads_of(options)) {
       for (const Library& library : libraries) {
-        const auto figures = measure(*library.start(cluster), commands, load, options.time);
+        const auto figures = measure(*library.start(cluster), commands, load, options);
         table.add(std::to_string(bytes) + " B, " + load.name + ", " + library.name, figures);
         std::filesystem::remove_all(cluster.directory);
       }

@@ -1,0 +1,40 @@
+// What a load costs, beyond the CPU time of the servers.
+#pragma once
+
+#include <map>
+#include <vector>
+
+namespace raftkit::bench {
+
+struct Costs {
+  // Of the whole machine, so with the clients and the kernel's threads.
+  double machine_cpu_us = 0;
+  double context_switches = 0;
+  double packets = 0;
+  // Of the servers.
+  double busiest_thread_us = 0;  ///< the ceiling on a machine with many cores
+  double system_calls = 0;       ///< 0 unless they are counted
+};
+
+/// Measures from its construction on. Owner: one thread.
+class CostMeter {
+ public:
+  /// Counting system calls slows them down, and needs root and a mounted tracefs. Throws
+  /// std::runtime_error without those.
+  CostMeter(std::vector<int> pids, bool counts_calls);
+  CostMeter(const CostMeter&) = delete;
+  CostMeter(CostMeter&&) = delete;
+  CostMeter& operator=(const CostMeter&) = delete;
+  CostMeter& operator=(CostMeter&&) = delete;
+  ~CostMeter();
+
+  [[nodiscard]] Costs per(double operations) const;
+
+ private:
+  std::vector<int> pids_;
+  std::map<int, double> threads_before_;
+  std::vector<int> counters_;  // file descriptors
+  Costs before_;
+};
+
+}  // namespace raftkit::bench
