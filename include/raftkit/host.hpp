@@ -176,6 +176,7 @@ class Host {
   Host(Host&&) = delete;
   Host& operator=(const Host&) = delete;
   Host& operator=(Host&&) = delete;
+  // NOLINTNEXTLINE(bugprone-exception-escape): Asio throws only for an empty executor
   ~Host();
 
   /// Returns the groups that have data here, running or not, in ascending order. After a restart
@@ -205,7 +206,8 @@ class Host {
   auto async_start_replica(GroupId group, ReplicaOptions options, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(Result<void>)>(
         [this, group](auto handler, ReplicaOptions given) {
-          start_replica(group, std::move(given), {std::move(handler), executor()});
+          detail::Completion<Result<void>> done(std::move(handler), executor());
+          start_replica(group, std::move(given), std::move(done));
         },
         token,
         std::move(options));

@@ -9,6 +9,19 @@ namespace raftkit::hub {
 
 namespace {
 
+void set_notice_field(Notice& notice, std::uint32_t field, std::uint64_t number) {
+  if (field == 2) notice.group = GroupId{number};
+  if (field == 3) notice.from = NodeId{number};
+  if (field == 4) notice.to = NodeId{number};
+  if (field == 5) notice.term = Term{number};
+  if (field == 6) notice.index = Index{number};
+  if (field == 7) notice.error = static_cast<Errc>(number & 0xffffU);
+  if (field == 8) notice.founding_digest = number;
+  if (field == 9) notice.wants_welcome = number != 0;
+  if (field == 10) notice.is_witness = number != 0;
+  if (field == 11) notice.is_newcomer = number != 0;
+}
+
 /// Returns nothing for a kind of a newer version.
 Result<std::optional<Notice>> notice_from(std::string_view bytes) {
   Notice notice;
@@ -17,16 +30,7 @@ Result<std::optional<Notice>> notice_from(std::string_view bytes) {
   while (const auto field = reader.next()) {
     const std::uint64_t number = reader.number();
     if (*field == 1) kind = number;
-    if (*field == 2) notice.group = GroupId{number};
-    if (*field == 3) notice.from = NodeId{number};
-    if (*field == 4) notice.to = NodeId{number};
-    if (*field == 5) notice.term = Term{number};
-    if (*field == 6) notice.index = Index{number};
-    if (*field == 7) notice.error = static_cast<Errc>(number & 0xffffU);
-    if (*field == 8) notice.founding_digest = number;
-    if (*field == 9) notice.wants_welcome = number != 0;
-    if (*field == 10) notice.is_witness = number != 0;
-    if (*field == 11) notice.is_newcomer = number != 0;
+    set_notice_field(notice, *field, number);
   }
   if (reader.failed()) return Error(Errc::malformed, "malformed notice");
   if (kind == 0 || kind > static_cast<std::uint64_t>(NoticeKind::dismiss))

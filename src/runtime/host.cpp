@@ -30,6 +30,7 @@ std::array<std::uint64_t, kHostGaugeMetrics.size()> gauges_of(const HostStatus& 
 
 Host::Host(std::shared_ptr<runtime::GroupManager> impl) : impl_(std::move(impl)) {}
 
+// NOLINTNEXTLINE(bugprone-exception-escape): Asio throws only for an empty executor
 Host::~Host() {
   impl_->close();
 }

@@ -161,7 +161,7 @@ void ReplicaOwner::launch(GroupId group, Preparation& start) {
 void ReplicaOwner::end_start(GroupId group, Result<std::shared_ptr<Group>> started) {
   Slot& slot = slots_.at(group);
   if (!started) {
-    const Error error = started.error();
+    const Error& error = started.error();
     if (error == Errc::removed && !manager_.is_stored(group)) {
       // The factory may have made files for a replica that was erased.
       slot.orders.emplace(std::next(slot.orders.begin()));

@@ -229,14 +229,13 @@ void CorruptionCheck::update_alarms(const Round& round, const mvcc::Agreement& a
 
 void CorruptionCheck::log_difference(const Round& round, raftkit::NodeId id, bool is_majority) {
   const Member* member = round.status.membership->find(id);
-  log_->log(
-      LogLevel::error,
-      "members_differ",
-      name_of(*member) + (is_majority ? " has data that differ from those of the majority, "
-                                        "and stops serving clients; repair or replace that member"
-                                      : " has data that differ from this member's, and no "
-                                        "majority shows which data are correct"),
-      {{"revision", std::to_string(round.revision)}});
+  log_->log(LogLevel::error,
+            "members_differ",
+            name_of(*member) + (is_majority ? " has data that differ from those of the majority, "
+                                              "and stops serving clients; replace that member"
+                                            : " has data that differ from this member's, and no "
+                                              "majority shows which data are correct"),
+            {{"revision", std::to_string(round.revision)}});
 }
 
 bool may_serve(const Result<mvcc::Agreement>& agreement, std::uint64_t self) {

@@ -19,6 +19,21 @@ void write_down(const SimulationOptions& options, SimCluster& cluster) {
   if (options.page != nullptr) write_page(*options.page, history, check_history(history));
 }
 
+std::optional<std::string> find_missing_option(const SimulationOptions& options) {
+  if (!options.command && (options.sessions || options.check_answer || options.read))
+    return "sessions, check_answer and read need a state machine and command";
+  if (options.real_files && !options.member_state_machine)
+    return "real_files needs member_state_machine";
+  if (options.previous_release && !options.member_state_machine)
+    return "previous_release needs member_state_machine";
+  if (options.damage && (options.command || options.back_up_and_restore))
+    return "damage cannot be combined with command or back_up_and_restore";
+  if (options.check_read && !options.read) return "check_read needs read";
+  if (options.on_restore && !options.back_up_and_restore)
+    return "on_restore needs back_up_and_restore";
+  return std::nullopt;
+}
+
 /// What is wrong with the options, if anything.
 std::optional<std::string> find_mistake(const SimulationOptions& options) {
   if (options.nodes < 1 || options.nodes > 9)
@@ -38,18 +53,7 @@ std::optional<std::string> find_mistake(const SimulationOptions& options) {
   const std::uint64_t rate = options.operations_per_second.value_or(1);
   if (rate < 1 || rate > 1'000'000)
     return "operations_per_second must be from 1 to 1,000,000, not " + std::to_string(rate);
-  if (!options.command && (options.sessions || options.check_answer || options.read))
-    return "sessions, check_answer and read need a state machine and command";
-  if (options.real_files && !options.member_state_machine)
-    return "real_files needs member_state_machine";
-  if (options.previous_release && !options.member_state_machine)
-    return "previous_release needs member_state_machine";
-  if (options.damage && (options.command || options.back_up_and_restore))
-    return "damage cannot be combined with command or back_up_and_restore";
-  if (options.check_read && !options.read) return "check_read needs read";
-  if (options.on_restore && !options.back_up_and_restore)
-    return "on_restore needs back_up_and_restore";
-  return std::nullopt;
+  return find_missing_option(options);
 }
 
 }  // namespace

@@ -77,7 +77,8 @@ TEST_CASE("The table has every option of a member, and marks those of the first 
   }
   CHECK(names ==
         "config-file name data-dir wal-dir log-storage snapshot-count snapshot-catchup-entries "
-        "snapshot-bytes-per-second max-snapshots max-wals heartbeat-interval election-timeout "
+        "snapshot-bytes-per-second max-snapshots max-wals max-repairs heartbeat-interval "
+        "election-timeout "
         "initial-election-tick-advance listen-peer-urls "
         "initial-advertise-peer-urls "
         "initial-cluster initial-cluster-state "

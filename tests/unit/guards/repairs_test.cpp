@@ -132,6 +132,16 @@ struct Tallies : Deployment {
   DigestComparison compared;
 };
 
+void check_refusals(Tallies& group, std::size_t victim) {
+  Node& node = group.node(victim);
+  CHECK(group.propose(victim, "x") == Errc::damaged);
+  CHECK(group.read_error(victim) == Errc::damaged);
+  CHECK(outcome_of([&](auto done) {
+          node.async_read_local([](const ReadPosition&) { return 0; }, done);
+        }) == Errc::damaged);
+  CHECK(outcome_of([&](auto done) { node.async_capture(done); }) == Errc::damaged);
+}
+
 }  // namespace
 
 TEST_CASE("A leader whose state is damaged gets that of another member", "[repairs]") {
@@ -206,13 +216,7 @@ TEST_CASE("A replica that the majority contradicts serves nothing until it is to
   REQUIRE(group.becomes(victim, ReplicaHealth::suspended));
   CHECK(eventually([&] { return group.leader() != victim; }));
   REQUIRE(group.commits(other, "more"));
-  Node& node = group.node(victim);
-  CHECK(group.propose(victim, "x") == Errc::damaged);
-  CHECK(group.read_error(victim) == Errc::damaged);
-  CHECK(outcome_of([&](auto done) {
-          node.async_read_local([](const ReadPosition&) { return 0; }, done);
-        }) == Errc::damaged);
-  CHECK(outcome_of([&](auto done) { node.async_capture(done); }) == Errc::damaged);
+  check_refusals(group, victim);
   CHECK(group.tally(victim).count == 1000);
 
   REQUIRE(group.start(victim, group.setup));

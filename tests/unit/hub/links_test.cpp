@@ -48,7 +48,7 @@ TEST_CASE("The largest message of notices fits a transport and is decoded unchan
 
 TEST_CASE("Unknown kinds and fields of notices are skipped", "[hub][notices]") {
   Notice unknown = kSleep;
-  unknown.kind = static_cast<NoticeKind>(GENERATE(0, 8, 255));
+  unknown.kind = static_cast<NoticeKind>(GENERATE(0, 100, 255));
   base::ProtoWriter more;
   more.always_text(15, "a field of a newer version");
   const std::string bytes(hub::encode(Notices{1, 2, {unknown, kSleep}}).view());
