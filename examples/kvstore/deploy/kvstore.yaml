@@ -34,6 +34,10 @@
 # creating new files. 0 means no limit.
 #max-wals: 5
 
+# How often within 24 hours this member repairs damaged data by itself. After that it exits, because
+# its disk is failing. 0 forbids automatic repairs.
+#max-repairs: 3
+
 # Interval at which the leader sends heartbeats. Unit: ms. Must be at least 1.
 #heartbeat-interval: 100
 
