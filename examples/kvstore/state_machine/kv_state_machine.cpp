@@ -2,6 +2,7 @@
 
 #include <stdexcept>
 
+#include "mvcc/db/block_cache.hpp"
 #include "mvcc/hash/history_hash.hpp"
 #include "state_machine/applier.hpp"
 #include "state_machine/features.hpp"
@@ -22,6 +23,7 @@ class StoreDigest final : public raftkit::DigestSource {
       : hash_(view, view->revision()), revision_(static_cast<std::uint64_t>(view->revision())) {}
 
   Result<std::optional<std::uint64_t>> step(std::size_t bytes) override {
+    mvcc::bypass_block_caches_on_this_thread();
     const auto has_more = hash_.step(bytes);
     // The store has noted any damage. The Quarantine decides whether this member can be spared.
     if (!has_more) return raftkit::Error(raftkit::Errc::unavailable, has_more.error().message());
