@@ -77,7 +77,7 @@ if(TARGET replicated_sql)
   raftkit_test_ports(port)
   raftkit_test(cluster/sqlite_service TIMEOUT 180
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/sqlite_service.py --program $<TARGET_FILE:replicated_sql>
-            --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/sqlite_service.data)
+            --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/sqlite_service.data --repairs)
 endif()
 if(TARGET grpc_member)
   scenario(grpc_members 120 NEEDS grpc_member)

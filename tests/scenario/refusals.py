@@ -365,7 +365,7 @@ CASES = [
     lost("member/state"), lost_while_nobody_can_be_asked, emptied,
     *(damaged("wal", "*.wal", change) for change in (flipped_bit, cut_to_nothing)),
     damaged("log", "*.log", flipped_bit, LEVELDB),
-    *(damaged(place, pattern, change, flags) for place, flags in (("log", LEVELDB), ("state/db-*", ()))
+    *(damaged(place, pattern, change, flags) for place, flags in (("log", LEVELDB), ("state/db-*", ["--max-repairs=0"]))
       for pattern, change in (("MANIFEST-*", flipped_bit), ("CURRENT", cut_to_nothing))),
     other_log_than_before, only_stopped_members_are_inspected,
     unsynced_state_is_made_again, old_copy, full_disk,

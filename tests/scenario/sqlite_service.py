@@ -150,7 +150,7 @@ def damage_and_repair(service):
     for path in pathlib.Path(service.data(1), "member/state").glob("*.db*"):
         os.truncate(path, 100)
     service.start_member(1)
-    service.expect_counter(2)
+    service.expect_counter(4)
     expect("the log shows the repair", "repaired" in service.log(1), True)
 
 
@@ -159,15 +159,17 @@ def main():
     parser.add_argument("--program", required=True)
     parser.add_argument("--port", type=int, required=True, help="the first of 8 ports")
     parser.add_argument("--directory", required=True, help="for data and logs; it is removed first")
+    parser.add_argument("--repairs", action="store_true", help="the program repairs damage, which that of 0.3.0 does not")
     arguments = parser.parse_args()
     service = Service(arguments.program, arguments.directory, arguments.port)
     try:
         start_from_existing_database(service)
         session = write_and_crash(service)
         check_refused_sql(service)
-        damage_and_repair(service)
         back_up_and_restore(service, session)
         join(service, session)
+        if arguments.repairs:
+            damage_and_repair(service)
     except RuntimeError as failure:
         service.show_logs()
         print(f"FAILED: {failure}")

@@ -17,6 +17,7 @@ from harness.members import START_SECONDS, Cluster, etcdctl, wait_until
 
 from harness.namespaces import MOUNT_NAMESPACE, run_again_inside
 MIB = 1 << 20
+VALUE_FILES_LEVEL = 4
 EVERYTHING = {"key": b"\0", "range_end": b"\0"}
 PRIVATE_MOUNTS = "RAFTKIT_PRIVATE_MOUNTS"
 Case = Callable[[Cluster], None]
@@ -149,7 +150,7 @@ def start(cluster: Cluster, *flags: str) -> Member:
         cluster.start_member(number)
     for member in map(functools.partial(Member, cluster), members_of(cluster)):
         member.wait_for_page("/readyz/linearizable_read", 200)
-        wait_until("the feature level is raised", lambda: member.metric("kvstore_feature_level") > 0)
+        wait_until("the feature level is raised", lambda: member.metric("kvstore_feature_level") >= VALUE_FILES_LEVEL)
     return Member(cluster)
 
 
