@@ -16,7 +16,7 @@ namespace {
 
 /// Returns the file that the next start of a state machine in memory needs, if any.
 std::optional<std::string> needed_snapshot(const SimReplica& replica) {
-  const EntryId last = replica.group().checks.durable_log(replica.id()).snapshot.last;
+  const EntryId last = replica.driver().offered_snapshot().last;
   if (replica.group().is_on_disk || last.index <= driver::kBootstrap.index) return std::nullopt;
   return SimFiles::snapshot_directory(replica.group().id) + "/" + storage::snapshot_file_name(last);
 }
