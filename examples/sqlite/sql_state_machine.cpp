@@ -134,13 +134,7 @@ void SqlStateMachine::open_database() {
   disable_nondeterministic_functions(*database_);
 
   const auto records = database_->execute("SELECT key, value FROM raftkit_sessions ORDER BY key");
-  std::size_t next = 0;
-  or_throw(sessions_.load(or_throw(applied_index()), [&] {
-    std::optional<std::pair<std::string, std::string>> record;
-    if (next < records.size()) record.emplace(records[next][0], records[next][1]);
-    ++next;
-    return record;
-  }));
+  or_throw(sessions_.load(or_throw(applied_index()), records));
 }
 
 Result<Index> SqlStateMachine::applied_index() {

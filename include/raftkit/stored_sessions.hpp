@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <ranges>
 #include <span>
 #include <string>
 #include <utility>
@@ -60,6 +61,18 @@ class StoredSessions {
   /// - corrupt_data: a record is missing, is damaged or contradicts another one.
   /// - not_supported: a newer version wrote the records.
   [[nodiscard]] Result<void> load(Index applied, const Next& next);
+
+  /// The same for the rows of a query, in ascending key order. `row[0]` is a key, and `row[1]` its
+  /// value.
+  template <std::ranges::forward_range Rows>
+  [[nodiscard]] Result<void> load(Index applied, const Rows& rows) {
+    auto next = std::ranges::begin(rows);
+    return load(applied, [&]() -> Next::result_type {
+      if (next == std::ranges::end(rows)) return std::nullopt;
+      const auto& row = *next++;
+      return std::pair<std::string, std::string>(row[0], row[1]);
+    });
+  }
 
   /// Calls `carry_out`, in order, for each command that must be applied, and fills in `results`.
   /// Returns the records to write. Passes on exceptions from `carry_out`, and throws
