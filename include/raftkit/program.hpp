@@ -17,6 +17,7 @@
 //   }
 #pragma once
 
+#include <cstddef>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -69,16 +70,22 @@ struct ProgramStart {
     std::string_view option = "listen-client-urls");
 
 /// Runs `io` on this thread until SIGINT or SIGTERM arrives or the member fails. Then stops the
-/// member and `io`. Other threads may run `io` too. Returns the exit status: 0 after a signal,
-/// kRemovedExitStatus if the member was removed, or 1 after any other failure, which is logged.
+/// member and `io`. Other threads may run `io` too: the call itself starts and joins `threads` - 1
+/// of them, on which an exception from a handler ends the process. Returns the exit status: 0 after
+/// a signal, kRemovedExitStatus if the member was removed, or 1 after any other failure, which is
+/// logged.
 ///
 /// If --backup-file is set, SIGUSR1 starts a backup to that file, and its result is logged. SIGUSR2
 /// calls Node::repair(), unless the program has a handler for it already.
-[[nodiscard]] int run_until_signal(boost::asio::io_context& io, Instance& member);
+[[nodiscard]] int run_until_signal(boost::asio::io_context& io,
+                                   Instance& member,
+                                   std::size_t threads = 1);
 
 /// The same for the result of launch_host(). Returns 0 after a signal, or 1 if the host as a whole
 /// has failed. A group that fails or is removed does not end the call: see HostStatus::failed.
 /// SIGUSR2 repairs the suspended replicas that the host owns.
-[[nodiscard]] int run_until_signal(boost::asio::io_context& io, HostInstance& host);
+[[nodiscard]] int run_until_signal(boost::asio::io_context& io,
+                                   HostInstance& host,
+                                   std::size_t threads = 1);
 
 }  // namespace raftkit

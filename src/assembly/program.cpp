@@ -5,6 +5,9 @@
 #include <csignal>
 #include <cstdio>
 #include <optional>
+#include <stop_token>
+#include <thread>
+#include <vector>
 
 #include <boost/asio/post.hpp>
 #include <boost/asio/signal_set.hpp>
@@ -50,6 +53,18 @@ void repair_on_signal(Host& host) {
   }
 }
 
+void run_on_threads(boost::asio::io_context& io, std::size_t count) {
+  std::vector<std::jthread> others;
+  while (others.size() + 1 < count) {
+    others.emplace_back([&io](const std::stop_token& joined) {
+      // An exception on the calling thread must not wait for this one for ever.
+      const std::stop_callback stop(joined, [&io] { io.stop(); });
+      io.run();
+    });
+  }
+  io.run();
+}
+
 /// Stops a Node or a Host, and then `io`. It is not on the stack: another thread that runs `io` may
 /// be about to call a handler when run_until_signal() returns. Thread-safe.
 template <class Running>
@@ -72,11 +87,11 @@ struct Shutdown : std::enable_shared_from_this<Shutdown<Running>> {
     });
   }
 
-  void run_until_signal() {
+  void run_until_signal(std::size_t threads) {
     const auto signals = std::make_shared<boost::asio::signal_set>(strand, SIGINT, SIGTERM);
     if (!has_handler(SIGUSR2)) signals->add(SIGUSR2);
     await_signal(signals);
-    io.run();
+    run_on_threads(io, threads);
     has_begun = true;  // The application may have stopped `io`, and may destroy `running` now.
   }
 
@@ -120,7 +135,7 @@ int report(LogSink& log, const Error& error) {
   return 1;
 }
 
-int run_until_signal(boost::asio::io_context& io, Instance& member) {
+int run_until_signal(boost::asio::io_context& io, Instance& member, std::size_t threads) {
   const auto shutdown = std::make_shared<Shutdown<Node>>(io, member.node());
   const auto exit_status = std::make_shared<std::atomic<int>>(0);
   const Subscription subscription =
@@ -131,14 +146,14 @@ int run_until_signal(boost::asio::io_context& io, Instance& member) {
       });
   std::optional<assembly::SignalBackups> backups;
   if (!member.backup_file().empty()) backups.emplace(io.get_executor(), member);
-  shutdown->run_until_signal();
+  shutdown->run_until_signal(threads);
   return *exit_status;
 }
 
-int run_until_signal(boost::asio::io_context& io, HostInstance& host) {
+int run_until_signal(boost::asio::io_context& io, HostInstance& host, std::size_t threads) {
   const auto shutdown = std::make_shared<Shutdown<Host>>(io, host.host());
   poll_for_failure(shutdown);
-  shutdown->run_until_signal();
+  shutdown->run_until_signal(threads);
   return host.host().status().failure ? 1 : 0;
 }
 

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <csignal>
 #include <future>
+#include <latch>
 
 #include "testing/disk/faulty_disk.hpp"
 #include "unit/launch_host/hosts.hpp"
@@ -74,6 +75,19 @@ TEST_CASE("A signal stops a host with its groups, and then the program") {
   program.io.restart();
   program.io.poll();
   CHECK(last == Errc::stopped);
+}
+
+TEST_CASE("A program runs its handlers on as many threads as it asks for") {
+  HostProgram program;
+  std::latch together(3);
+  for (int handler = 0; handler < 2; ++handler)
+    boost::asio::post(program.io, [&] { together.arrive_and_wait(); });
+  boost::asio::post(program.io, [&] {
+    together.arrive_and_wait();
+    static_cast<void>(std::raise(SIGTERM));
+  });
+
+  CHECK(run_until_signal(program.io, *program.instance, 3) == 0);
 }
 
 TEST_CASE("A group that fails is no failure of its host's program") {
