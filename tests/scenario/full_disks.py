@@ -75,10 +75,41 @@ def keys_fill_the_disk(cluster: Cluster, **options) -> None:
         member.must("kv/put", key=b"kept", value=b"yes")
         fill_with_keys(member, **options)
         expect_equal("the status of a put", member.post("kv/put", key=b"more")[0], 429)
-        cluster.stop()
-        start(cluster).must("kv/range", key=b"kept")
-        free_space(member)
-        all_take_puts(cluster)
+        restart_and_free_space(cluster)
+
+
+def restart_and_free_space(cluster: Cluster) -> None:
+    """A follower that has fallen behind has no room for a snapshot, so only the others can shrink the store."""
+    def serving() -> list[Member]:
+        return [each for each in members if "ready to serve" in cluster.log(each.number)[starts[each.number]:]]
+
+    cluster.stop()
+    members = [Member(cluster, number) for number in members_of(cluster)]
+    starts = [len(cluster.log(number)) for number in members_of(cluster)]
+    for number in members_of(cluster):
+        cluster.start_member(number)
+    wait_until("a quorum serves", lambda: 2 * len(serving()) > len(members))
+    first = serving()
+    first[0].soon("kv/deleterange", **prefix(b"bulk/"))
+    first[0].compact()
+    for member in sorted(members, key=lambda each: each not in first):
+        member.soon("kv/range", key=b"kept")
+        ctl(cluster, member.number, "defrag")
+    all_take_puts(cluster)
+
+
+def follower_falls_behind_while_the_disks_fill(cluster: Cluster) -> None:
+    with small_disks(cluster, 200):
+        member = start(cluster)
+        member.must("kv/put", key=b"kept", value=b"yes")
+        for number in range(60):
+            member.soon("kv/put", key=b"bulk/early/%d" % number, value=LARGE)
+        cluster.terminate(2)
+        member.soon("kv/put", key=b"bulk/late")
+        fill_with_keys(member)
+        cluster.start_member(2)
+        Member(cluster, 2).wait_for_log("snapshot_no_space")
+        restart_and_free_space(cluster)
 
 
 def small_keys_fill_the_disk(cluster: Cluster) -> None:
@@ -229,7 +260,7 @@ CASES = [
     *with_members(1, 3)(quota_alarm, keys_fill_the_disk, another_program_fills_the_disk),
     *with_members(1)(small_keys_fill_the_disk, log_on_another_disk, applied_log_makes_room),
     two_full_members_stop_the_puts_of_the_third, snapshot_waits_for_space, new_member_counts_the_same_size,
-    full_follower_serves_its_users_and_gives_no_backup,
+    full_follower_serves_its_users_and_gives_no_backup, follower_falls_behind_while_the_disks_fill,
 ]
 
 if __name__ == "__main__":
