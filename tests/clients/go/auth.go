@@ -110,9 +110,9 @@ func (p place) refusesStrangers() {
 // Calls, watchers, sessions and a contender for a lock go on when the tokens with which they began have expired.
 func authExpiry(p place) {
 	writer, watching := p.connect(), p.connect()
-	holder := concurrency.NewMutex(p.session(p.connect()), p.prefix+"lock")
+	holder := concurrency.NewMutex(p.sessionWithTTL(p.connect(), shortTTL), p.prefix+"lock")
 	must("lock", holder.Lock(p.ctx))
-	waiter := concurrency.NewMutex(p.session(p.connect()), p.prefix+"lock")
+	waiter := concurrency.NewMutex(p.sessionWithTTL(p.connect(), shortTTL), p.prefix+"lock")
 	locked := make(chan error, 1)
 	go func() { locked <- waiter.Lock(p.ctx) }()
 	for len(p.list(writer, 0).keys) < 2 {

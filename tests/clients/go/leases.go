@@ -112,7 +112,7 @@ func refusedGrants(p place, client *clientv3.Client, known clientv3.LeaseID) {
 
 // A lease ends once, with all its keys, and never early; one that is kept alive does not end.
 func leaseExpiry(p place) {
-	const seconds = 3
+	const seconds = expiringTTL
 	client := p.connect()
 	kept := p.grant(client, seconds)
 	alive, err := client.KeepAlive(p.ctx, kept)

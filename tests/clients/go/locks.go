@@ -14,8 +14,15 @@ import (
 
 const shortTTL = 2 // the least that a server with default options grants
 
+// For leases whose end a judge waits for. It outlasts an election with a split vote.
+const expiringTTL = 6
+
 func (p place) session(client *clientv3.Client) *concurrency.Session {
-	session, err := concurrency.NewSession(client, concurrency.WithTTL(shortTTL))
+	return p.sessionWithTTL(client, lastingTTL)
+}
+
+func (p place) sessionWithTTL(client *clientv3.Client, seconds int) *concurrency.Session {
+	session, err := concurrency.NewSession(client, concurrency.WithTTL(seconds))
 	must("begin a session", err)
 	return session
 }
@@ -23,13 +30,13 @@ func (p place) session(client *clientv3.Client) *concurrency.Session {
 // A session keeps its keys beyond the TTL, and takes them with it.
 func session(p place) {
 	client := p.connect()
-	kept, orphan := p.session(client), p.session(client)
+	kept, orphan := p.sessionWithTTL(client, expiringTTL), p.sessionWithTTL(client, expiringTTL)
 	for _, each := range []*concurrency.Session{kept, orphan} {
 		_, err := client.Put(p.ctx, fmt.Sprint(p.prefix, each.Lease()), "", clientv3.WithLease(each.Lease()))
 		must("put a key of a session", err)
 	}
 	orphan.Orphan() // its keep-alive stops
-	time.Sleep(2 * shortTTL * time.Second)
+	time.Sleep(2 * expiringTTL * time.Second)
 	for deadline := time.Now().Add(10 * time.Second); len(p.list(client, 0).keys) != 1; {
 		if time.Now().After(deadline) {
 			fail("keys of a session and of an orphaned one: expected 1 in the end, found %d", len(p.list(client, 0).keys))

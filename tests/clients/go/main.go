@@ -84,7 +84,7 @@ func main() {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	defer func() {
-		if found, failed := recover().(failure); failed {
+		if found := recover(); found != nil {
 			fmt.Println("FAILED:", found)
 			os.Exit(1)
 		}

@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/etcd/clientv3"
 )
 
-const registryTTL = 3
+const registryTTL = expiringTTL
 
 // registry does what go-micro's does: a key per node of a service, with a lease that it keeps alive.
 type registry struct {
