@@ -376,6 +376,7 @@ class Driver {
   /// Begins or continues a repair, as far as R6 allows.
   void ask_again();
   [[nodiscard]] std::vector<NodeId> other_copies() const;
+  [[nodiscard]] bool can_spare_state(std::optional<NodeId> source) const;
   void ask_for_state();
   /// Returns false if the message is not about a repair.
   [[nodiscard]] bool receive_for_repair(const Envelope& envelope);

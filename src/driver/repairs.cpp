@@ -99,7 +99,10 @@ void Driver::on_verdict(const DigestComparison& verdict, Index index) {
   report_missing_digests(verdict);
   if (verdict.is_disputed()) report_health({HealthReport::Kind::disputed, where});
   if (!is_sound()) return review_repair(verdict, index);
-  const NodeId origin = replaced_at_ >= verdict.index ? replaced_by_ : options_.self.id;
+  const bool is_replaced = replaced_at_ >= verdict.index;
+  // A restart forgets the replacement, so it must begin after this verdict.
+  if (is_replaced && !verdict.differing.empty()) snapshotter_.await();
+  const NodeId origin = is_replaced ? replaced_by_ : options_.self.id;
   if (!verdict.has_majority || std::ranges::count(verdict.differing, origin) == 0) return;  // R5
   stop_serving({Errc::damaged,
                 "its digest " + where +
@@ -109,13 +112,12 @@ void Driver::on_verdict(const DigestComparison& verdict, Index index) {
   report_health({HealthReport::Kind::suspended, repair_->cause.message()});
 }
 
-/// A state that was captured before a verdict may be that of a member which it names.
+/// A state that was captured before a verdict may be that of a member which it names. If it names
+/// this member, a restart from that state would meet the verdict again.
 void Driver::review_repair(const DigestComparison& verdict, Index index) {
   using Stage = Repair::Stage;
   const bool is_chosen = verdict.is_disputed() && !repair_->is_automatic;
-  const bool names_another = std::ranges::any_of(
-      verdict.differing, [this](NodeId member) { return member != options_.self.id; });
-  if (names_another && !is_chosen) repair_->least = std::max(repair_->least, index);
+  if (!verdict.differing.empty() && !is_chosen) repair_->least = std::max(repair_->least, index);
   if (repair_->stage == Stage::installing) return;
   const bool is_outdated =
       repair_->stage == Stage::received && repair_->state.last.index < repair_->least;
@@ -146,11 +148,25 @@ void Driver::repair(std::optional<NodeId> source) {
   if (!source && comparisons_.is_disputed() && other_copies().size() > 1)
     return report_health(
         {HealthReport::Kind::refused, "the digests are disputed, so the source must be named"});
+  if (is_sound() && !can_spare_state(source))
+    return report_health({HealthReport::Kind::refused,
+                          "the source may need this replica's state to catch up; repeat the "
+                          "request when the group has a leader and the source is up to date"});
   if (is_sound()) stop_serving({Errc::damaged, "its digest is disputed"});
   if (repair_->stage > Repair::Stage::asking) return;
   repair_->is_automatic = false;
   repair_->only_source = source;
   ask_again();
+}
+
+/// A leader without a state sends no snapshot, so a source that needs one would never be ready.
+bool Driver::can_spare_state(std::optional<NodeId> source) const {
+  if (soft_state().role != Role::leader) return soft_state().leader.has_value();
+  const Index compacted = (snapshot_files_.is_busy() ? dispatched_ : offered_).last.index;
+  const std::vector<NodeId> sources = source ? std::vector{*source} : other_copies();
+  return std::ranges::any_of(status().progress, [&](const ProgressStatus& follower) {
+    return std::ranges::count(sources, follower.node) > 0 && follower.match >= compacted;
+  });
 }
 
 std::vector<NodeId> Driver::other_copies() const {

@@ -259,6 +259,20 @@ TEST_CASE("A witness does not decide between two data members", "[repairs]") {
   CHECK(group.read(0) == group.read(1));
 }
 
+TEST_CASE("A leader keeps its disputed state while the source needs its snapshot", "[repairs]") {
+  Tallies group(GENERATE(node_and_host()), {.has_witness = true});
+  group.tally(0).count = 1000;
+  REQUIRE(group.compare(0, 2).is_disputed());
+  group.stop(1);
+  REQUIRE(group.commits(0, "more"));
+  group.node(0).async_snapshot(use_future).get();
+
+  group.node(0).repair();
+
+  CHECK(group.logs(0, "repair_refused"));
+  CHECK(group.read(0) > 1000);
+}
+
 TEST_CASE("Digests of different versions are not compared", "[repairs]") {
   Tallies group(Path::node);
   const std::uint32_t version = GENERATE(0U, 2U);
