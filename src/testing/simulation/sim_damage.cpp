@@ -43,6 +43,7 @@ bool damage_replica(SimReplica& replica, SimFault how) {
     return is_other_copy(each) && is_whole(each) &&
            group.checks.durable_log(each->id()).hard.commit >= replica.driver().status().last;
   };
+  if (group.open_orders.use_count() > 1) return false;  // It may remove the last sound copy.
   if (group.is_damaged || replica.is_witness() || !is_whole(&replica) ||
       !group.is_membership_settled() || !group.membership().contains(replica.id()) ||
       std::ranges::none_of(group.members(), is_current_copy))

@@ -156,7 +156,9 @@ void SimReplica::ask_driver(std::function<void(driver::Driver&, driver::ProposeH
 void SimReplica::change_membership(const MembershipChange& change, Done done) {
   ask_driver([change](driver::Driver& own,
                       auto handler) { own.request_change(change, std::move(handler)); },
-             std::move(done));
+             [order = group_->open_orders, done = std::move(done)](error_code code) mutable {
+               if (done) done(code);
+             });
 }
 
 void SimReplica::promote(NodeId learner) {

@@ -59,6 +59,8 @@ struct SimGroup {
   MembershipPtr bootstrap;  ///< the founders, as the application names them
   bool is_on_disk = false;  ///< its built-in state machines keep their own store
   bool has_sessions = false;
+  /// Each request for a membership change holds a copy until it is answered.
+  std::shared_ptr<char> open_orders = std::make_shared<char>();
   bool is_damaged = false;  ///< until all replicas are whole again; it counts in `faults`
   SimChecks checks;
   SimMarks marks;
