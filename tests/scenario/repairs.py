@@ -15,6 +15,7 @@ import random
 import signal
 import sys
 import threading
+import time
 
 from harness.api_client import expect_equal
 from harness.bad_days import Case, Member, ctl, exit_status, flip_bit, members_of, start
@@ -23,9 +24,11 @@ from harness.members import Cluster, wait_until
 from harness.seeds import RANDOM
 
 FLAGS = ["--corrupt-check-time=300ms", "--heartbeat-interval=50", "--election-timeout=500"]
+SHORT_LOG = ["--snapshot-count=10", "--snapshot-catchup-entries=10"]
 KEYS = 100
 BLOCK = 4096
-PLACES = {"table": ["*.ldb"], "store": ["*.log", "MANIFEST-*", "CURRENT", "current"], "values": ["*.val"], "log": ["*1.wal"]}
+PLACES = {"table": ["*.ldb"], "store": ["*.log", "MANIFEST-*", "CURRENT", "current"], "values": ["*.val"], "log": ["*1.wal"],
+          "snapshot": ["*.tmp", "*.snap"]}
 KINDS = ["flipped", "zeroed", "truncated", "deleted"]
 OUTCOMES: list[tuple[str, str, str]] = []
 
@@ -112,9 +115,40 @@ def strike(cluster: Cluster, victim: Member, circumstances: tuple[str, str, str]
     return "refused"
 
 
+def freeze_with_snapshot(cluster: Cluster, victim: Member, pattern: str) -> pathlib.Path:
+    """kvstore has a snapshot file only from the start of a transfer to the end of the restore."""
+    other = Member(cluster, (victim.number + 1) % 3)
+    directory = pathlib.Path(cluster.data(victim.number), "member/snapshots")
+    for _ in range(5):
+        cluster.terminate(victim.number)
+        for number in range(80):  # more than the log retains
+            other.soon("kv/put", key=b"ballast/%d" % number, value=os.urandom(1 << 20))
+        process = cluster.start_member(victim.number)
+        deadline = time.monotonic() + 10
+        while time.monotonic() < deadline:
+            time.sleep(0.002)
+            process.send_signal(signal.SIGSTOP)
+            os.waitpid(process.pid, os.WUNTRACED)
+            if files := [path for path in directory.glob(pattern) if path.stat().st_size > BLOCK]:
+                return files[0]
+            process.send_signal(signal.SIGCONT)
+    raise Failed("the member gets no snapshot")
+
+
+def strike_snapshot(cluster: Cluster, victim: Member, circumstances: tuple[str, str, str], draw: random.Random) -> str:
+    place, kind, state = circumstances
+    damage(freeze_with_snapshot(cluster, victim, draw.choice(PLACES[place])), kind, draw)
+    if state == "stopped":
+        cluster.kill(victim.number)
+        cluster.start_member(victim.number)
+    cluster.processes[victim.number].send_signal(signal.SIGCONT)
+    expect_equal("the member heals", heals(cluster, victim), True)
+    return "repaired" if "repaired:" in cluster.log(victim.number) else "no repair needed"
+
+
 def trial(place: str, kind: str, state: str, role: str, seed: int) -> Case:
     def case(cluster: Cluster) -> None:
-        start(cluster, *FLAGS)
+        start(cluster, *FLAGS, *(SHORT_LOG if place == "snapshot" else []))
         load = Load(cluster)
         for member in load.members:
             member.soon("kv/range", key=b"0")
@@ -124,7 +158,7 @@ def trial(place: str, kind: str, state: str, role: str, seed: int) -> Case:
             running = pool.submit(load.run, random.Random(seed))
             try:
                 wait_until("the load runs", lambda: max(load.acknowledged) > 5)
-                outcome = strike(cluster, victim, (place, kind, state), random.Random(seed))
+                outcome = (strike_snapshot if place == "snapshot" else strike)(cluster, victim, (place, kind, state), random.Random(seed))
             finally:
                 load.is_over.set()
             running.result()
@@ -177,6 +211,7 @@ def main() -> int:
     parser.add_argument("--trials", type=int, default=8)
     mixes = list(itertools.product(PLACES, KINDS, ["running", "stopped"], ["leader", "follower"]))
     RANDOM.shuffle(mixes)
+    mixes.sort(key=lambda mix: mix[0] == "snapshot")  # These are slow, so a short run leaves them out.
     trials = [trial(*mix, RANDOM.randrange(1 << 30)) for mix in itertools.islice(itertools.cycle(mixes), parser.parse_known_args()[0].trials)]
     status = run([users_and_leases_survive_a_repair, repeated_damage_names_the_disk, *trials], __doc__, "repairs.data", parents=[parser])
     for outcome, count in sorted(collections.Counter(OUTCOMES).items()):
