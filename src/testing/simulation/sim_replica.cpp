@@ -220,6 +220,8 @@ std::string SimReplica::describe() const {
   add_if(driver().health() == ReplicaHealth::repairing, ", repairing");
   add_if(driver().health() == ReplicaHealth::suspended, ", suspended");
   add_if(driver().is_stalled(), ", stalled");
+  if (!world_.settings.has_ample_memory())
+    text += ", holds " + std::to_string(driver().held_bytes()) + " bytes";
   add_if(driver().is_log_full(), ", full");
   add_if(status.relies_on_witness, ", relies on a witness");
   for (const ProgressStatus& progress : status.progress)

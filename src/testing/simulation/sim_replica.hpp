@@ -103,6 +103,8 @@ class SimReplica final : public runtime::GroupTracer {
   /// Returns null unless the state machine is the built-in one.
   [[nodiscard]] ListMachine* lists() const { return lists_; }
   [[nodiscard]] const WitnessChecks& witness_checks() const { return witness_checks_; }
+  /// Returns when it last applied an entry that may have changed the members.
+  [[nodiscard]] SimTime members_changed_at() const { return members_changed_at_; }
   /// Returns what to propose here, so that the state machine sees `command` or `request`.
   [[nodiscard]] Bytes as_proposed(Bytes command) const;
   [[nodiscard]] Bytes encode(const SessionRequest& request) const;
@@ -144,6 +146,7 @@ class SimReplica final : public runtime::GroupTracer {
   SimGroup* group_;
   NodeId id_;
   WitnessChecks witness_checks_;
+  SimTime members_changed_at_{};
   ListMachine::Disk list_disk_;
   std::optional<SimMemberFiles> files_;  // of an embedder's state machine
   bool is_dismissed_ = false;

@@ -52,6 +52,7 @@ void SimReplica::on_write(PersistBatch& batch) {
 void SimReplica::on_applied(const driver::ApplyBatch& batch) {
   require(!has_skipped_, "damage: ", id_, " applies commands to a state that has missed some");
   checks().applied(id_, batch);
+  if (!batch.own.empty()) members_changed_at_ = world_.now();
   note("applied", batch.last.index.value, batch.last.term.value);
 }
 

@@ -56,9 +56,14 @@ void SimTraffic::sends(Envelope& envelope) {
     const SimReplica* replica = host_.find(group.id);
     if (replica == nullptr) return;
     group.marks.sent(envelope, replica->driver());
-    // The driver may have learned of a witness since it composed the message.
-    replica->witness_checks().sends(
-        envelope, *group.checks.oracle().members_at(replica->driver().applied_index()));
+    // The driver may have learned of a witness since it composed the message, which then waited in
+    // Outgoing.
+    const bool may_be_older =
+        world_.now() <= replica->members_changed_at() +
+                            milliseconds(2 * driver::Outgoing::kLongestWaitMilliseconds);
+    if (!may_be_older || replica->is_witness())
+      replica->witness_checks().sends(
+          envelope, *group.checks.oracle().members_at(replica->driver().applied_index()));
     check_repetition(envelope, host);
   });
 }
