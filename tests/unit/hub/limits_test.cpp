@@ -237,6 +237,9 @@ TEST_CASE("Memory drops caches first, then refuses large groups, and then all", 
   CHECK(memory.refuses(held));
   CHECK_FALSE(memory.refuses(100));
   memory.update(held, 3'200);
+  CHECK_FALSE(memory.refuses(0));
+  std::size_t other = 0;
+  memory.update(other, 1'600);
   CHECK(memory.refuses(0));
 }
 
