@@ -4,7 +4,11 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <typeinfo>
 #include <utility>
+#include <variant>
+
+#include <boost/asio/io_context.hpp>
 
 #include "base/scheduler.hpp"
 #include "runtime/asio.hpp"
@@ -33,7 +37,7 @@ class EventLoop {
   class Timer {
    public:
     explicit Timer(const EventLoop& loop) : system_(loop.system_) {
-      if (system_ == nullptr) real_.emplace(loop.strand_);
+      if (system_ == nullptr) real_.emplace(loop.strand());
     }
 
     /// Replaces the previous wait, whose handler may still run if it was due already.
@@ -63,15 +67,18 @@ class EventLoop {
 
   /// `system` is null outside a simulation.
   EventLoop(const boost::asio::any_io_executor& executor, SimulatedSystem* system)
-      : strand_(boost::asio::make_strand(executor)), system_(system) {}
+      : strand_(strand_on(executor)), system_(system) {}
 
   template <class Handler>
   void post(Handler handler) const {
     if (system_ != nullptr) return system_->post(std::move(handler));
-    boost::asio::post(strand_, std::move(handler));
+    std::visit([&](const auto& strand) { boost::asio::post(strand, std::move(handler)); }, strand_);
   }
 
-  [[nodiscard]] boost::asio::any_io_executor strand() const { return strand_; }
+  [[nodiscard]] boost::asio::any_io_executor strand() const {
+    return std::visit([](const auto& strand) { return boost::asio::any_io_executor(strand); },
+                      strand_);
+  }
   [[nodiscard]] Time now() const {
     return system_ != nullptr ? Time(system_->now()) : Time::clock::now();
   }
@@ -84,7 +91,18 @@ class EventLoop {
   }
 
  private:
-  boost::asio::strand<boost::asio::any_io_executor> strand_;
+  using Plain = boost::asio::io_context::executor_type;
+  using Strand =
+      std::variant<boost::asio::strand<Plain>, boost::asio::strand<boost::asio::any_io_executor>>;
+
+  /// A strand on an any_io_executor allocates several times for each handler.
+  static Strand strand_on(const boost::asio::any_io_executor& executor) {
+    if (executor.target_type() == typeid(Plain))
+      return Strand(std::in_place_index<0>, *executor.target<Plain>());
+    return Strand(std::in_place_index<1>, executor);
+  }
+
+  Strand strand_;
   SimulatedSystem* system_;
 };
 

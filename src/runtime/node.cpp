@@ -421,17 +421,18 @@ void Group::publish_status() {
              "the group now uses a newer version of the application's commands",
              {{"level", std::to_string(now.membership->level)}});
   }
+  now.followers.reserve(raft.progress.size());
   for (const ProgressStatus& each : raft.progress) {
     if (now.role == Role::leader && each.node != raft.id)
       now.followers.push_back({each.node, each.match, each.state, driver.is_connected(each.node)});
   }
   {
     const std::lock_guard lock(status_mutex_);
-    status_ = now;
+    std::swap(status_, now);
   }
   if (!std::exchange(notify_due_, false)) return;
-  observers_.notify(now);
-  if (EngineListener* host = engine_->listener()) host->on_status(now);
+  observers_.notify(status_);
+  if (EngineListener* host = engine_->listener()) host->on_status(status_);
 }
 
 }  // namespace runtime
