@@ -202,6 +202,11 @@ class Driver {
   /// ticks only for heartbeats and elections.
   [[nodiscard]] bool is_idle() const;
   [[nodiscard]] bool has_callers() const;
+  /// Returns whether committed entries may wait a few milliseconds for more to be applied with.
+  [[nodiscard]] bool may_delay_apply() const {
+    return outgoing_.are_writes_frequent() && !has_callers() &&
+           soft_state().role == Role::follower && takes_requests();
+  }
   /// Returns whether the node had taken part in no term when it started.
   [[nodiscard]] bool is_new() const { return is_new_; }
   /// Returns the memory of the pending proposals and of the entries.

@@ -44,6 +44,7 @@ class Outgoing {
   void on_disconnected(NodeId peer) { queues_.erase(peer); }
 
   [[nodiscard]] bool is_empty() const;
+  [[nodiscard]] bool are_writes_frequent() const { return are_writes_frequent_; }
   /// Forgets the peers for which nothing is queued.
   void release_memory();
 

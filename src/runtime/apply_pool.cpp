@@ -10,10 +10,14 @@ namespace {
 
 using TaskKind = base::Scheduler::Task::Kind;
 
-bool is_restore(const ApplyPool::Job& job) {
+template <class Kind>
+bool is_job_of(const ApplyPool::Job& job) {
   const auto* of_the_state = std::get_if<driver::ApplyQueue::Job>(&job);
-  return of_the_state != nullptr &&
-         std::holds_alternative<driver::ApplyQueue::Restore>(*of_the_state);
+  return of_the_state != nullptr && std::holds_alternative<Kind>(*of_the_state);
+}
+
+bool is_restore(const ApplyPool::Job& job) {
+  return is_job_of<driver::ApplyQueue::Restore>(job);
 }
 
 /// Takes one restore, or the jobs before the next one. A blocked apply() must not count as a
@@ -79,6 +83,7 @@ Result<void> ApplyPool::started() const {
 void ApplyPool::add(Lane& lane, Job job) {
   const std::lock_guard lock(mutex_);
   if (lane.is_closed_) return;
+  has_other_jobs_ = has_other_jobs_ || !is_job_of<driver::ApplyBatch>(job);
   lane.jobs_.push_back(std::move(job));
   if (lane.state_ != Lane::State::idle) return;
   lane.state_ = Lane::State::ready;
@@ -91,6 +96,7 @@ bool ApplyPool::wake() {
   bool could_use_more = false;
   {
     const std::lock_guard lock(mutex_);
+    has_other_jobs_ = false;
     if (ready_.empty() || idle_threads_.empty() || !may_run_more()) return false;
     if (is_waking_) return true;
     is_waking_ = true;
@@ -100,6 +106,14 @@ bool ApplyPool::wake() {
   }
   thread->add({});
   return could_use_more;
+}
+
+bool ApplyPool::wake_unless_only_commands() {
+  {
+    const std::lock_guard lock(mutex_);
+    if (!has_other_jobs_) return !ready_.empty();
+  }
+  return wake();
 }
 
 void ApplyPool::run_here(Lane& lane, Job job) {

@@ -70,6 +70,9 @@ class ApplyPool {
   /// Wakes one thread if a lane is waiting for one. Returns true if further lanes and threads are
   /// waiting: call it again soon, in case that thread blocks.
   bool wake();
+  /// Like wake(), but if only commands have been queued since, it leaves them waiting and returns
+  /// whether there are any.
+  bool wake_unless_only_commands();
   /// Lanes become overdue after `overdue_ticks` calls. wake() must follow.
   void tick(std::uint32_t overdue_ticks);
   /// Runs `job` on the caller's thread if the lane has nothing else to do, and otherwise queues it.
@@ -127,7 +130,8 @@ class ApplyPool {
   std::size_t overdue_ = 0;
   std::size_t restores_ = 0;
   std::vector<std::size_t> idle_threads_;
-  bool is_waking_ = false;  // a thread has been woken, and has not looked for a lane yet
+  bool is_waking_ = false;       // a thread has been woken, and has not looked for a lane yet
+  bool has_other_jobs_ = false;  // than commands, since the last wake()
   std::deque<Write> waiting_writes_;
   std::vector<Lane*> writing_;
   std::vector<std::size_t> idle_writers_;

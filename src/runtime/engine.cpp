@@ -219,6 +219,7 @@ void Engine::turn_soon() {
     const auto self = weak.lock();
     if (self == nullptr) return;
     self->is_turn_timed_ = false;
+    self->hurry_apply();
     self->turn();
   });
 }
@@ -228,7 +229,8 @@ void Engine::turn() {
   const std::size_t awake = hub_.awake_groups();
   if (hub_.turn()) schedule_turn();
   if (tracer_ != nullptr) tracer_->after_turn(awake);
-  if (apply_pool_.wake()) turn_soon();
+  const bool is_due = std::exchange(is_apply_due_, false) || has_ticked_ || life_ != Life::running;
+  if (is_due ? apply_pool_.wake() : apply_pool_.wake_unless_only_commands()) turn_soon();
   if (!std::exchange(has_ticked_, false) || life_ != Life::running) return;
   if (listener_ != nullptr) listener_->on_tick();
   arm_tick();

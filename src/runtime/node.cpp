@@ -382,6 +382,7 @@ void Group::status_changed() {
 
 void Group::flushed() {
   if (tracer_ != nullptr) tracer_->on_flushed();
+  if (!replica_->driver().may_delay_apply()) engine_->hurry_apply();
   publish_status();
 }
 

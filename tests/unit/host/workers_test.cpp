@@ -81,6 +81,20 @@ TEST_CASE_METHOD(Pool, "A blocked lane keeps its order and holds one thread", "[
   CHECK(order == std::vector{1, 2, 3});
 }
 
+TEST_CASE_METHOD(Pool,
+                 "Commands can wait for more, but a read behind them cannot",
+                 "[host][pool]") {
+  CHECK_FALSE(pool.wake_unless_only_commands());
+  pool.add(lanes[0], driver::ApplyBatch{});
+  CHECK(pool.wake_unless_only_commands());
+  CHECK(lanes[0].barrier.waiting() == 0);
+
+  pool.add(lanes[0], [] {});
+
+  CHECK_FALSE(pool.wake_unless_only_commands());
+  lanes[0].barrier.await_waiting(1);
+}
+
 TEST_CASE_METHOD(Pool, "Restores leave one thread to the other lanes", "[host][pool]") {
   restore(0);
   lanes[0].barrier.await_waiting(1);
