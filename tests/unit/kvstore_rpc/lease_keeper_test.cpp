@@ -129,6 +129,24 @@ TEST_CASE("A follower has the leader answer", "[kvstore][lease]") {
   CHECK(members.follower.replica.asked == std::vector{kLeader, kLeader});
 }
 
+TEST_CASE("Questions that wait for others share one request, and keep their order",
+          "[kvstore][lease]") {
+  Pair members("4");
+  LeaseQuestion question;
+  question.set_id(7);
+  std::vector<int> order;
+  for (const int number : {1, 2})
+    members.follower.keeper.ask_with_others(
+        question, [&order, number](const auto&) { order.push_back(number); });
+  const auto last = GENERATE(&LeaseKeeper::ask, &LeaseKeeper::ask_with_others);
+  (members.follower.keeper.*last)(question, [&order](const auto&) { order.push_back(3); });
+
+  members.io.run();
+
+  CHECK(order == std::vector{1, 2, 3});
+  CHECK(members.follower.replica.asked.size() == 1);
+}
+
 TEST_CASE("A leader that cannot be reached at first is asked again", "[kvstore][lease]") {
   Pair members(GENERATE("3", "4"));
   const auto answer = members.follower.replica.answer;

@@ -22,6 +22,7 @@ using raftkit::Result;
 namespace {
 
 constexpr std::chrono::milliseconds kRetryAfter{50};
+constexpr std::chrono::milliseconds kGatherFor{25};
 constexpr std::size_t kQuestionsPerBatch = 1'000;
 constexpr std::size_t kMaxBatchesInFlight = 16;
 // For a leader of kvstore 0.2.0, which takes one question in a request.
@@ -87,10 +88,30 @@ LeaseKeeper::LeaseKeeper(boost::asio::io_context& io,
       pause_(io),
       late_(options_.timeout) {}
 
-void LeaseKeeper::ask(const LeaseQuestion& question, Done done) {
+void LeaseKeeper::enqueue(const LeaseQuestion& question, Done done) {
   unsent_.push_back(
       {question, std::move(done), std::chrono::steady_clock::now() + options_.timeout});
   unsent_.back().question.set_ticket(++last_ticket_);
+}
+
+void LeaseKeeper::ask(const LeaseQuestion& question, Done done) {
+  ask_gathered();  // They must not be overtaken.
+  enqueue(question, std::move(done));
+  send_soon();
+}
+
+void LeaseKeeper::ask_with_others(const LeaseQuestion& question, Done done) {
+  gathered_.emplace_back(question, std::move(done));
+  if (gathered_.size() > 1) return;
+  gathering_.expires_after(kGatherFor);
+  gathering_.async_wait([this](error_code cancelled) {
+    if (!cancelled) ask_gathered();
+  });
+}
+
+void LeaseKeeper::ask_gathered() {
+  for (auto& [question, done] : std::exchange(gathered_, {}))
+    enqueue(question, std::move(done));
   send_soon();
 }
 

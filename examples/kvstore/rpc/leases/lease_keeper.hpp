@@ -48,6 +48,9 @@ class LeaseKeeper {
   /// passed. The caller bounds the number of waiting questions. Errors: no_leader, timed_out,
   /// overloaded, stopped, not_supported.
   void ask(const LeaseQuestion& question, Done done);
+  /// Like ask(), but waits up to 25 ms for other questions to share the messages and the read
+  /// round.
+  void ask_with_others(const LeaseQuestion& question, Done done);
   /// Answers the questions that another member has forwarded to this one.
   void answer(const LeaseQuestion& question, const Reply& reply);
   void answer(const LeaseQuestions& questions, const Reply& reply);
@@ -67,6 +70,8 @@ class LeaseKeeper {
 
   struct BatchReply;
 
+  void enqueue(const LeaseQuestion& question, Done done);
+  void ask_gathered();
   void send_soon();
   void send();
   void forward_batch(raftkit::NodeId leader);
@@ -89,7 +94,9 @@ class LeaseKeeper {
   std::deque<Inquiry> unsent_;
   std::size_t requests_in_flight_ = 0;
   bool is_send_posted_ = false;
-  std::vector<Inquiry> paused_;  // until pause_ expires
+  boost::asio::steady_timer gathering_{io_};
+  std::vector<std::pair<LeaseQuestion, Done>> gathered_;  // until gathering_ expires
+  std::vector<Inquiry> paused_;                           // until pause_ expires
   boost::asio::steady_timer pause_;
   std::vector<Confirmation> unconfirmed_;  // until their read round begins
   LateAnswers late_;

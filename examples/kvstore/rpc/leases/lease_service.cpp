@@ -1,7 +1,9 @@
 #include "rpc/leases/lease_service.hpp"
 
+#include <chrono>
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -183,17 +185,25 @@ class KeepAlive final : public std::enable_shared_from_this<KeepAlive> {
     LeaseQuestion question;
     question.set_id(id);
     question.set_renews(true);
-    keeper_.ask(
-        question, [self = shared_from_this(), response](const Result<LeaseAnswer>& answer) mutable {
-          if (answer && answer->ttl() > 0) response.set_ttl(answer->ttl());
-          const Status status = answer ? Status{} : to_status(answer.error());
-          boost::asio::post(self->io_,
-                            [self, response, status]() mutable { self->answer(response, status); });
-        });
+    auto done = [self = shared_from_this(), response](const Result<LeaseAnswer>& answer) mutable {
+      if (answer && answer->ttl() > 0) response.set_ttl(answer->ttl());
+      const Status status = answer ? Status{} : to_status(answer.error());
+      boost::asio::post(self->io_,
+                        [self, response, status]() mutable { self->answer(response, status); });
+    };
+    is_periodic() ? keeper_.ask_with_others(question, std::move(done))
+                  : keeper_.ask(question, std::move(done));
+  }
+
+  /// A client that has paused since its last answer renews by a timer, and is in no hurry.
+  [[nodiscard]] bool is_periodic() const {
+    constexpr std::chrono::milliseconds pause{250};
+    return answered_at_ && std::chrono::steady_clock::now() - *answered_at_ >= pause;
   }
 
   void answer(LeaseKeepAliveResponse& response, const Status& status) {
     --waiting_;
+    answered_at_ = std::chrono::steady_clock::now();
     const auto call = call_.lock();
     if (call == nullptr) return;
     if (!status.is_ok()) return call->finish(status);
@@ -207,6 +217,7 @@ class KeepAlive final : public std::enable_shared_from_this<KeepAlive> {
   const std::weak_ptr<Call> call_;
   const Call::Executor io_;
   std::size_t waiting_ = 0;
+  std::optional<std::chrono::steady_clock::time_point> answered_at_;
   bool has_ended_ = false;  // the client sends no more
 };
 
