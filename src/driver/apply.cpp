@@ -48,11 +48,20 @@ bool Driver::dispatch_batch(std::span<Entry> entries) {
   if (membership() != before) note_departure(*before);
   if (!batch.own.empty()) check_published_level();
   announce(membership());
+  newly_dispatched_bytes_ += bytes;
   snapshotter_.on_dispatched(dispatched_.last.index, bytes);
   metrics_.add(CounterMetric::proposals_committed, entries.size());
   metrics_.set(GaugeMetric::commit_index, dispatched_.last.index.value);
   ports_.apply(std::move(batch));
   return true;
+}
+
+bool Driver::may_delay_apply() const {
+  // A follower drops appends while it holds too much that is not applied.
+  const std::size_t most_bytes =
+      std::min(std::size_t{64} << 10, options_.raft.max_uncommitted_bytes / 4);
+  return outgoing_.are_writes_frequent() && soft_state().role == Role::follower && !has_callers() &&
+         !refusal() && newly_dispatched_bytes_ < most_bytes;
 }
 
 void Driver::maybe_save_snapshot() {
@@ -85,6 +94,7 @@ bool Driver::survives(const Result<void>& outcome) {
 }
 
 void Driver::applied(ApplyBatch batch, const Result<void>& outcome) {
+  newly_dispatched_bytes_ = 0;
   if (batch.suspends) --pending_suspensions_;
   if (!survives(outcome)) return;
   handover_.on_applied();

@@ -203,10 +203,7 @@ class Driver {
   [[nodiscard]] bool is_idle() const;
   [[nodiscard]] bool has_callers() const;
   /// Returns whether committed entries may wait a few milliseconds for more to be applied with.
-  [[nodiscard]] bool may_delay_apply() const {
-    return outgoing_.are_writes_frequent() && !has_callers() &&
-           soft_state().role == Role::follower && takes_requests();
-  }
+  [[nodiscard]] bool may_delay_apply() const;
   /// Returns whether the node had taken part in no term when it started.
   [[nodiscard]] bool is_new() const { return is_new_; }
   /// Returns the memory of the pending proposals and of the entries.
@@ -424,6 +421,7 @@ class Driver {
   SnapshotMeta dispatched_;  // the state after the last entry handed to the state machine
   Index applied_;            // what the state machine has reported
   Index heard_commit_;
+  std::size_t newly_dispatched_bytes_ = 0;  // since the state machine last reported
 
   Contacts contacts_;
   Strangers strangers_;
