@@ -157,6 +157,7 @@ class Cluster:
         """Runs kv-bench and returns its figures. Calls `meanwhile` four times a second."""
         user = ["--user", f"{bench_auth.USER}:{bench_auth.PASSWORD}"] if self.has_auth else []
         with subprocess.Popen([BIN / "kv-bench", "--endpoints", ",".join(self.endpoints()), "--clients", "100", *user,
+                               "--pids", ",".join(map(str, self.pids())), "--syscalls", os.environ.get("BENCH_SYSCALLS", "0"),
                                *arguments.split()], stdout=subprocess.PIPE, text=True) as bench:
             while not select.select([bench.stdout], [], [], 0.25)[0]:
                 if shutil.disk_usage(self._directory).free < RESERVE_BYTES:
@@ -166,11 +167,11 @@ class Cluster:
             line = bench.stdout.read()
         if bench.returncode != 0:
             sys.exit(f"kv-bench {arguments} failed against {self._program}")
-        rate, median, p99, _, _, done, failed = map(float, re.findall(r"(?<!\S)[\d.]+(?= )", line)[:7])
+        rate, median, p99, cpu, _, done, failed = map(float, re.findall(r"(?<!\S)[\d.]+(?= )", line)[:7])
         if failed:
             print(f"{self._program}, {arguments}: {line}", end="", file=sys.stderr)
         costs = {unit: float(value) for value, unit in re.findall(r"([\d.]+) ([^,\n]+)", line.partition("\n")[2])}
-        return {"/s": rate, "us median": median, "us p99": p99, **costs, "failed": failed, "done": done}
+        return {"/s": rate, "us median": median, "us p99": p99, **costs, "us cpu": cpu, "failed": failed, "done": done}
 
     def cost_since(self, before, operations):
         """Waits for the background work. Returns the CPU time of all members and the bytes of one member, per operation."""
@@ -180,7 +181,7 @@ class Cluster:
     def load(self, arguments):
         """Runs kv-bench. Returns its figures and what an operation costs the members."""
         syncs, before = self.syncs(), self.use()
-        figures = self.send(f"{arguments} --pids {','.join(map(str, self.pids()))} --syscalls {os.environ.get('BENCH_SYSCALLS', 0)}")
+        figures = self.send(arguments)
         done, failed = figures.pop("done"), figures.pop("failed")
         return {**figures, **self.cost_since(before, done), "MiB": self.memory_mib("VmRSS"), "failed": failed,
                 "syncs": self.syncs() - syncs}

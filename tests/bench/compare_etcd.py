@@ -11,13 +11,14 @@ import contextlib
 import itertools
 import os
 import re
+import resource
 import statistics
 import sys
 
 import value_loads
 from bench_auth import TOKEN_KINDS
 from bench_cluster import BIN, fresh_cluster, parse_system
-from steady_state import report_steady_state
+from steady_state import report_soak, report_steady_state
 
 FIRST_PORT = 24379
 EXAMPLES = """examples:
@@ -29,10 +30,13 @@ EXAMPLES = """examples:
       every load with small values, compared with another version
   --systems kvstore+simple,kvstore+jwt,kvstore --only '100 clients'
       puts and gets with auth on, compared with auth off
+  --loads registry,small-registry --systems kvstore+tls+simple,etcd+tls+simple
+      leases, watchers and instances that come and go; kv_registry.hpp describes the load
   --steady-state 400,4096 --systems kvstore --members 1
       disk space, CPU time and memory under overwrites of 400 MiB and of 4 GiB
 
-KVSTORE_BIN names the directory of kvstore, kv-bench and kv-pause. As root, BENCH_SYSCALLS=1 counts the servers' system calls."""
+KVSTORE_BIN names the directory of kvstore, kv-bench and kv-pause. As root, BENCH_SYSCALLS=1 counts the servers' system calls and
+calls of malloc, which etcd does not use."""
 
 # Arguments of kv-bench. Values have 256 bytes; 100 clients and 10,000 keys unless they say otherwise.
 LOADS = {
@@ -48,7 +52,15 @@ LOADS = {
     "lease grant": "--op lease-grant",
     "lease keep-alive": "--op keep-alive",
 }
+REGISTRIES = {"registry": 10_000, "small-registry": 1000}
 LARGE_LOADS = {"large: linearizable get": "--op get", "large: range of 100 keys": "--op range", "large: put": "--op put"}
+
+
+def registry_measurements(cluster, group, options):
+    figures = cluster.send(f"--op registry --watchers {REGISTRIES[group]} --seconds {options.seconds}")
+    figures["MiB"] = cluster.memory_mib("VmRSS")
+    cluster.kill()  # Its leases would expire during the next system's turn.
+    yield f"event in a registry of {REGISTRIES[group]} instances", figures
 
 
 def basic_measurements(cluster, options):
@@ -79,7 +91,8 @@ def run_round(systems, group, options, table):
     """Runs one group of loads on new clusters."""
     def steps(system, port):
         with fresh_cluster(system, port, options) as cluster:
-            results = basic_measurements(cluster, options) if group == "basic" else value_loads.measurements(cluster, group, options)
+            measure = registry_measurements if group in REGISTRIES else value_loads.measurements
+            results = basic_measurements(cluster, options) if group == "basic" else measure(cluster, group, options)
             for name, figures in results:
                 table[name][system].append(figures)
                 os.sync()
@@ -131,21 +144,22 @@ def parse():
                              "auth with that kind of token, and the clients log in as a user who may use one prefix")
     parser.add_argument("--only", default="", help="a regular expression for the names of figures")
     parser.add_argument("--quick", action="store_true", help="one short round")
-    groups = ["basic", *value_loads.SIZES]
+    groups = ["basic", *REGISTRIES, *value_loads.SIZES]
     parser.add_argument("--loads", default="basic", type=lambda text: text.split(","),
                         help=f"groups of loads, each on new clusters: {','.join(groups)} (default basic)")
     parser.add_argument("--scale", type=float, default=1, help="multiplies the puts that --loads SIZE and --steady-state measure")
     parser.add_argument("--members", type=int, default=3, choices=[1, 3, 5], help="of each cluster (default 3)")
     parser.add_argument("--steady-state", metavar="MIB,...", type=lambda text: [int(mib) for mib in text.split(",")],
                         help="instead of --loads: stores this many MiB of 4 KiB values and overwrites them with compaction")
+    parser.add_argument("--soak", metavar="MINUTES", type=int, help="instead of --loads: overwrites small values, and reports each minute")
     options = parser.parse_args()
     if not set(options.loads) <= set(groups):
         parser.error(f"--loads {','.join(options.loads)}: choose among {','.join(groups)}")
     if options.scale <= 0 or min(options.steady_state or [1]) <= 0:
         parser.error("--scale and --steady-state need positive numbers")
     has_auth = any(parse_system(system)[1] & set(TOKEN_KINDS) for system in options.systems.split(","))
-    if has_auth and (options.steady_state or options.loads != ["basic"]):
-        parser.error("+simple and +jwt need --loads basic: the other loads compact, which only root may do")
+    if has_auth and (options.steady_state or options.soak or value_loads.SIZES.keys() & options.loads):
+        parser.error("+simple and +jwt need --loads basic or a registry: the other loads compact, which only root may do")
     if options.quick:
         options.seconds, options.rounds, options.large = 2, 1, 20_000
     return options
@@ -155,13 +169,14 @@ def main():
     options = parse()
     if not (BIN / "kv-bench").exists():
         sys.exit(f"no {BIN}/kv-bench: cmake --build --preset release --target benchmarks")
+    resource.setrlimit(resource.RLIMIT_NOFILE, resource.getrlimit(resource.RLIMIT_NOFILE)[1:] * 2)
     os.makedirs(options.dir, exist_ok=True)
     systems = options.systems.split(",")
-    if options.steady_state:
+    if options.steady_state or options.soak:
         for system in systems:
-            report_steady_state(system, FIRST_PORT, options)
+            (report_soak if options.soak else report_steady_state)(system, FIRST_PORT, options)
         return
-    groups = [group for group in options.loads if group == "basic" or value_loads.wanted(group, options)]
+    groups = [group for group in options.loads if group not in value_loads.SIZES or value_loads.wanted(group, options)]
     if not groups:
         sys.exit(f"--only {options.only} matches no load of --loads {','.join(options.loads)}")
     table = collections.defaultdict(lambda: collections.defaultdict(list))

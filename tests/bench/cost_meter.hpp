@@ -14,13 +14,16 @@ struct Costs {
   // Of the servers.
   double busiest_thread_us = 0;  ///< the ceiling on a machine with many cores
   double system_calls = 0;       ///< 0 unless they are counted
+  double allocations = 0;        ///< calls of malloc, likewise
+
+  [[nodiscard]] Costs per(double operations) const;
 };
 
 /// Measures from its construction on. Owner: one thread.
 class CostMeter {
  public:
-  /// Counting system calls slows them down, and needs root and a mounted tracefs. Throws
-  /// std::runtime_error without those.
+  /// Counting system calls and allocations slows them down, and needs root and a mounted tracefs.
+  /// Throws std::runtime_error without those.
   CostMeter(std::vector<int> pids, bool counts_calls);
   CostMeter(const CostMeter&) = delete;
   CostMeter(CostMeter&&) = delete;
@@ -28,12 +31,13 @@ class CostMeter {
   CostMeter& operator=(CostMeter&&) = delete;
   ~CostMeter();
 
-  [[nodiscard]] Costs per(double operations) const;
+  [[nodiscard]] Costs total() const;
 
  private:
   std::vector<int> pids_;
   std::map<int, double> threads_before_;
-  std::vector<int> counters_;  // file descriptors
+  std::vector<int> call_counters_;    // file descriptors
+  std::vector<int> malloc_counters_;  // as above
   Costs before_;
 };
 

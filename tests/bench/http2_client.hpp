@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -21,6 +22,14 @@ namespace raftkit::bench {
 
 /// A message as gRPC sends it.
 [[nodiscard]] std::string framed(const google::protobuf::MessageLite& message);
+
+template <class Message>
+[[nodiscard]] Message parsed(std::string_view bytes) {
+  Message message;
+  if (!message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
+    throw std::runtime_error("an answer that is no " + message.GetTypeName());
+  return message;
+}
 
 /// A call on a Connection, and what becomes of it. Owner: the thread that runs the connection.
 class Call {

@@ -2,6 +2,7 @@
 #include <cstdio>
 #include <exception>
 #include <map>
+#include <optional>
 #include <sstream>
 #include <stdexcept>
 #include <string>
@@ -9,6 +10,7 @@
 #include "bench/cost_meter.hpp"
 #include "bench/kv_load.hpp"
 #include "bench/kv_processes.hpp"
+#include "bench/kv_registry.hpp"
 #include "bench/kv_streams.hpp"
 
 namespace {
@@ -18,7 +20,7 @@ using raftkit::bench::Operation;
 
 constexpr const char* kUsage =
     R"(usage: kv-bench --endpoints [https://]HOST:PORT,... --op OPERATION [OPTION VALUE]...
-  OPERATION          put, get, range, txn, lease-grant, keep-alive or watch
+  OPERATION          put, get, range, txn, lease-grant, keep-alive, watch or registry
   --clients N        requests at a time (default 1)
   --connections N    TCP connections (default: one per client, at most 16)
   --seconds N        how long (default 5)
@@ -31,10 +33,11 @@ constexpr const char* kUsage =
   --range-keys N     keys per range (default 100)
   --value-bytes N    each put has new random bytes (default 256)
   --watchers N       for watch: each is told of all that the clients put (default 100)
+                     for registry: the number of watchers, and that of instances
   --serializable 1   reads that need no quorum
   --user NAME:PASSWORD  log in once, and send the token with every request; all keys begin with key-
   --pids P,...       servers whose processor time and memory are printed
-  --syscalls 1       counts their system calls, which slows them down; needs root
+  --syscalls 1       counts their system calls and calls of malloc, which slows them down; needs root
 prints one line: operations/s, median and p99 latency in us, server CPU us per operation, largest resident MiB,
 and the numbers of operations that succeeded and that failed
 With --pids, a second line has the machine's costs and those of the busiest server thread, per operation.
@@ -46,7 +49,8 @@ const std::map<std::string, Operation> kOperations = {{"put", Operation::put},
                                                       {"txn", Operation::transact},
                                                       {"lease-grant", Operation::grant},
                                                       {"keep-alive", Operation::keep_alive},
-                                                      {"watch", Operation::watch}};
+                                                      {"watch", Operation::watch},
+                                                      {"registry", Operation::registry}};
 
 struct Options {
   LoadOptions load;
@@ -121,6 +125,8 @@ raftkit::bench::LoadResult run(const LoadOptions& load) {
       return raftkit::bench::renew_leases(load);
     case Operation::watch:
       return raftkit::bench::watch_puts(load);
+    case Operation::registry:
+      return raftkit::bench::serve_registry(load);
     default:
       return raftkit::bench::run_load(load);
   }
@@ -128,10 +134,22 @@ raftkit::bench::LoadResult run(const LoadOptions& load) {
 
 int run(const Options& options) {
   using namespace raftkit::bench;
-  const CostMeter meter(options.pids, options.counts_calls);
-  const ProcessUse before = use_of(options.pids);
-  const LoadResult result = run(options.load);
-  const ProcessUse after = use_of(options.pids);
+  std::optional<CostMeter> meter;
+  ProcessUse before;
+  ProcessUse after;
+  std::optional<Costs> total;
+  LoadOptions load = options.load;
+  load.on_begin = [&] {
+    meter.emplace(options.pids, options.counts_calls);
+    before = use_of(options.pids);
+  };
+  load.on_end = [&] {
+    after = use_of(options.pids);
+    total = meter->total();
+  };
+  load.on_begin();
+  const LoadResult result = run(load);
+  if (!total) load.on_end();
   if (result.operations == 0) {
     std::fprintf(stderr, "nothing succeeded: %s\n", result.first_failure.c_str());
     return 1;
@@ -151,13 +169,17 @@ int run(const Options& options) {
       result.failures > 0 ? ": " : "",
       result.first_failure.c_str());
   if (options.pids.empty()) return 0;
-  const Costs costs = meter.per(static_cast<double>(result.operations));
-  std::printf("%.2f us machine, %.2f us thread, %.2f switches, %.2f packets, %.2f syscalls\n",
-              costs.machine_cpu_us,
-              costs.busiest_thread_us,
-              costs.context_switches,
-              costs.packets,
-              costs.system_calls);
+  const Costs costs = total->per(static_cast<double>(result.operations));
+  std::printf(
+      "%.2f us machine, %.2f us thread, %.2f switches, %.2f packets, %.2f syscalls, %.2f mallocs, "
+      "%u us p99.9\n",
+      costs.machine_cpu_us,
+      costs.busiest_thread_us,
+      costs.context_switches,
+      costs.packets,
+      costs.system_calls,
+      costs.allocations,
+      result.quantile(0.999));
   return 0;
 }
 

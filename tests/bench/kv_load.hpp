@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,6 +25,7 @@ enum class Operation : std::uint8_t {
   grant,       ///< a lease for ten minutes
   keep_alive,  ///< renews one lease for each client, on a stream of its own
   watch,       ///< clients put while others watch all keys: each event counts
+  registry,    ///< see kv_registry.hpp
 };
 
 struct LoadOptions {
@@ -47,6 +49,9 @@ struct LoadOptions {
   std::int64_t compact_every = 0;
   /// If set, the load logs in once, and all its clients use the token.
   std::optional<Credentials> user;
+  /// A load whose preparation must not be measured calls these around the part that counts.
+  std::function<void()> on_begin = [] {};
+  std::function<void()> on_end = [] {};
 };
 
 struct LoadResult {
@@ -73,6 +78,7 @@ class Connections {
   /// should.
   void run();
   void stop() { io_.stop(); }
+  [[nodiscard]] boost::asio::io_context& io() { return io_; }
 
  private:
   void log_in(const Credentials& user);

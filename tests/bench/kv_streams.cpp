@@ -16,14 +16,6 @@ using std::chrono::steady_clock;
 // The last one that is put.
 const std::string kLastKey = "key-last";
 
-template <class Message>
-Message parsed(std::string_view bytes) {
-  Message message;
-  if (!message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
-    throw std::runtime_error("an answer that is no " + message.GetTypeName());
-  return message;
-}
-
 /// The beginning of a value: when it was put.
 std::string stamp(RandomValues& values, std::size_t value_bytes) {
   const auto now = steady_clock::now();

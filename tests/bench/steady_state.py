@@ -1,4 +1,5 @@
 """A report of a store's disk space, CPU time and memory while all its values are overwritten with compaction."""
+import os
 import shutil
 import sys
 import time
@@ -82,3 +83,20 @@ def report_steady_state(system, port, options):
         if len(cpu_times) > 1:
             print(f"  an overwrite takes {cpu_times[-1] / cpu_times[0]:.2f} times the CPU time that it takes "
                   f"with {options.steady_state[0]} MiB")
+
+
+def report_soak(system: str, port: int, options) -> None:
+    """Prints for each minute the most that any member has used."""
+    print(f"{system}: 100 clients overwrite 10000 values of 256 bytes, with a compaction every {COMPACT_EVERY} revisions")
+    print(*(f"{title:>12}" for title in ("minute", "/s", "us p99.9", "us cpu", "failed", "heap MiB", "resident MiB", "disk MiB", "descriptors")))
+    samples: list[tuple[float, ...]] = []
+    with fresh_cluster(system, port, options) as cluster:
+        def sample() -> None:
+            samples.append((cluster.memory_mib("RssAnon"), cluster.memory_mib("VmRSS"), cluster.data_bytes() / MIB,
+                            max(len(os.listdir(f"/proc/{pid}/fd")) for pid in cluster.pids())))
+
+        for minute in range(1, options.soak + 1):
+            figures = cluster.send(f"--op put --seconds 60 --compact-every {COMPACT_EVERY} --seed {minute}", sample)
+            row = minute, *(figures[unit] for unit in ("/s", "us p99.9", "us cpu", "failed")), *map(max, zip(*samples))
+            print(*(f"{value:12.0f}" for value in row), flush=True)
+            samples.clear()

@@ -11,15 +11,6 @@ namespace raftkit::bench {
 
 namespace {
 
-void propose_and_wait(Cluster& cluster, std::span<const std::byte> command) {
-  // The handler shares the promise, because the caller may return before set_value() does.
-  const auto done = std::make_shared<std::promise<std::string>>();
-  auto result = done->get_future();
-  cluster.propose(
-      command, [done](const char* failure) { done->set_value(failure != nullptr ? failure : ""); });
-  if (const std::string failure = result.get(); !failure.empty()) throw std::runtime_error(failure);
-}
-
 /// Owner: the leader's thread, but any thread may call propose().
 struct Pipeline {
   Cluster& cluster;
@@ -55,6 +46,15 @@ Commands::Commands(std::size_t command_bytes)
 std::span<const std::byte> Commands::next() {
   const std::size_t slot = taken_++ % (random_.size() / command_bytes_);
   return std::span(random_).subspan(slot * command_bytes_, command_bytes_);
+}
+
+void propose_and_wait(Cluster& cluster, std::span<const std::byte> command) {
+  // The handler shares the promise, because the caller may return before set_value() does.
+  const auto done = std::make_shared<std::promise<std::string>>();
+  auto result = done->get_future();
+  cluster.propose(
+      command, [done](const char* failure) { done->set_value(failure != nullptr ? failure : ""); });
+  if (const std::string failure = result.get(); !failure.empty()) throw std::runtime_error(failure);
 }
 
 Latencies run_blocking(Cluster& cluster, Commands& commands, std::size_t clients, Seconds time) {

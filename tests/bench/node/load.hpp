@@ -27,6 +27,9 @@ class Commands {
   std::atomic<std::size_t> taken_ = 0;
 };
 
+/// Throws if the proposal fails.
+void propose_and_wait(Cluster& cluster, std::span<const std::byte> command);
+
 /// Runs threads that each wait for the result before they propose again. Throws if a proposal
 /// fails.
 [[nodiscard]] Latencies run_blocking(Cluster& cluster,

@@ -24,7 +24,8 @@ Three durable members in three processes, new for each measurement, commit rando
   --rounds N         medians of so many are printed (default 3)
   --on-strand 1      NodeOptions::apply_on_strand
   --spin US          NodeOptions::worker_spin
-  --syscalls 1       counts system calls, which slows them down; needs root
+  --syscalls 1       counts system calls and calls of malloc, which slows them down; needs root
+  --commits N        only commits N commands with raftkit, one at a time, for a profiler
   --floor 0          leaves out disk and network alone
   --directory D      where the data lie for a while, on a real disk (default .)
   --port N           the first of three (default 24500)
@@ -37,6 +38,7 @@ struct Options {
   std::vector<std::size_t> in_flight = {1, 1024};
   Seconds time{2};
   int rounds = 3;
+  std::size_t commits = 0;
   bool has_floor = true;
   bool has_peer = true;
   bool counts_calls = false;
@@ -68,6 +70,7 @@ Options parse(std::span<char*> words) {
       {"--clients", [&](auto& value) { options.clients = numbers(value); }},
       {"--in-flight", [&](auto& value) { options.in_flight = numbers(value); }},
       {"--seconds", [&](auto& value) { options.time = Seconds(std::stod(value)); }},
+      {"--commits", [&](auto& value) { options.commits = std::stoul(value); }},
       {"--rounds", [&](auto& value) { options.rounds = std::stoi(value); }},
       {"--on-strand", [&](auto& value) { options.cluster.apply_on_strand = value != "0"; }},
       {"--spin",
@@ -111,6 +114,7 @@ class Table {
                               "switches",
                               "packets",
                               "syscalls",
+                              "mallocs",
                               "disk B of 1",
                               "leader syncs"})
       std::printf("%13s", title);
@@ -199,7 +203,7 @@ std::vector<double> measure(Cluster& cluster,
   const Seconds elapsed = Clock::now() - begin;
   const double cpu = use_of(cluster.pids()).cpu_seconds - cpu_before;
   const double bytes = disk_bytes_of(cluster) - bytes_before;
-  const Costs costs = meter.per(latencies.count());
+  const Costs costs = meter.total().per(latencies.count());
   auto figures = figures_of(latencies, elapsed);
   figures.push_back(cpu * 1e6 / latencies.count());
   figures.insert(figures.end(),
@@ -207,7 +211,8 @@ std::vector<double> measure(Cluster& cluster,
                   costs.busiest_thread_us,
                   costs.context_switches,
                   costs.packets,
-                  costs.system_calls});
+                  costs.system_calls,
+                  costs.allocations});
   figures.push_back(bytes / latencies.count());
   if (const auto syncs = cluster.syncs_of_leader())
     figures.push_back(static_cast<double>(*syncs - syncs_before));
@@ -237,7 +242,17 @@ void run_round(const Options& options, const std::vector<Library>& libraries, Ta
   }
 }
 
+void commit_only(const Options& options) {
+  Commands commands(options.command_bytes.at(0));
+  auto cluster = start_raftkit(options.cluster);
+  for (std::size_t done = 0; done < options.commits; ++done)
+    propose_and_wait(*cluster, commands.next());
+  cluster.reset();
+  std::filesystem::remove_all(options.cluster.directory);
+}
+
 void run(const Options& options) {
+  if (options.commits > 0) return commit_only(options);
   Table table;
   std::vector<Library> libraries = libraries_of(options);
   for (int round = 1; round <= options.rounds; ++round) {

@@ -69,8 +69,8 @@ class Child {
   Child& operator=(const Child&) = delete;
   Child(Child&&) = delete;
   Child& operator=(Child&&) = delete;
-  ~Child() {  // ends it
-    ::kill(pid_, SIGKILL);
+  ~Child() {                // ends it
+    ::kill(pid_, SIGTERM);  // which lets a profiler write its results
     ::waitpid(pid_, nullptr, 0);
   }
 
