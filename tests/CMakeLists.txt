@@ -189,7 +189,7 @@ target_link_libraries(consumer_node PRIVATE raftkit::runtime raftkit::transport 
 if(NOT RAFTKIT_SANITIZE)  # who uses the package would have to sanitize, too
   get_property(installed GLOBAL PROPERTY RAFTKIT_LAYERS)
   list(TRANSFORM installed PREPEND raftkit_)
-  list(APPEND installed raftkit-inspect $<TARGET_NAME_IF_EXISTS:kvstore>)
+  list(APPEND installed raftkit-inspect $<TARGET_NAME_IF_EXISTS:kvstore> $<TARGET_NAME_IF_EXISTS:api_reference>)
   # package_test(<name> <script> <argument>...): the script also gets the build directory, a scratch directory and a port.
   function(package_test name script)
     raftkit_test_ports(port)

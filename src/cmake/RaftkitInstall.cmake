@@ -141,3 +141,15 @@ install(FILES ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/CHANGELOG.md
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT raftkit_library)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/examples DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT raftkit_library
         REGEX "/examples/(kvstore|CMakeLists.txt)$" EXCLUDE)
+
+find_program(RAFTKIT_DOXYGEN doxygen DOC "Doxygen, for the API reference; OFF: no reference")
+if(RAFTKIT_DOXYGEN AND PROJECT_IS_TOP_LEVEL)
+  set(reference ${PROJECT_BINARY_DIR}/reference)
+  file(GLOB_RECURSE public_headers ${PROJECT_SOURCE_DIR}/include/*.hpp)
+  add_custom_command(OUTPUT ${reference}/api/index.html VERBATIM
+    COMMAND ${CMAKE_COMMAND} -DDOXYGEN=${RAFTKIT_DOXYGEN} -DVERSION=${PROJECT_VERSION} -DOUTPUT=${reference}
+            -P ${CMAKE_CURRENT_LIST_DIR}/RaftkitReference.cmake
+    DEPENDS ${public_headers} ${PROJECT_SOURCE_DIR}/docs/embedding.md ${CMAKE_CURRENT_LIST_DIR}/RaftkitReference.cmake)
+  add_custom_target(api_reference ALL DEPENDS ${reference}/api/index.html)
+  install(DIRECTORY ${reference}/api DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT raftkit_library OPTIONAL)
+endif()

@@ -16,7 +16,7 @@ quick_test_packages=(catch2 librapidcheck-dev libgrpc++-dev protobuf-compiler-gr
 test_packages=(
   "${quick_test_packages[@]}" golang-go golang-etcd-server-dev
   clang-format clang-tidy systemd systemd-container jq shellcheck e2fsprogs iproute2
-  faketime nftables strace make file dpkg-dev mount openssl
+  faketime nftables strace make file dpkg-dev mount openssl doxygen
   spin # for tests/model
   libisal-dev # for the releases that tests/scenario/released.sh builds
 )

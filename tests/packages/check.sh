@@ -37,8 +37,11 @@ END
 dpkg-deb --info "${server[0]}" conffiles >"$scratch/found"
 compare "files that an operator edits" <<</etc/default/kvstore
 
+files_of "${library[0]}" | sed -n '/api.\(index\|classraftkit_1_1Node\).html/p' >"$scratch/found"
+printf './usr/share/doc/libraftkit-dev/api/%s.html\n' classraftkit_1_1Node index | compare "pages of the API reference, which needs doxygen"
+
 # Headers and manual as in the sources, and an archive for each layer.
-files_of "${library[0]}" | grep -v /cmake/ >"$scratch/found"
+files_of "${library[0]}" | grep -v '/cmake/\|/api/' >"$scratch/found"
 {
   cd "$root"
   find include/raftkit -type f -printf './usr/%p\n'
