@@ -34,7 +34,7 @@ constexpr const char* kUsage =
     "  --operations N    how many, however long it takes\n"
     "  --without KIND    leave out leases or watches; may be repeated\n"
     "  --auth PAGE       enable authentication, and generate users, roles and callers too;\n"
-    "                    PAGE (docs/auth.md) must state each difference that is tolerated\n"
+    "                    PAGE (docs/etcd-differences.md) must state each tolerated difference\n"
     "  --directory PATH  for data and logs; removed first (default differential.data)\n"
     "  --port N          the first of four on 127.0.0.1 (default 24300)\n"
     "RC_PARAMS=\"seed=N\" in the environment replays a run that printed that seed.\n"
