@@ -64,8 +64,9 @@ Result<std::unique_ptr<SnapshotSink>> Engine::accept_snapshot(const Envelope& en
                  "member " + to_string(hub::receiver_of(envelope)) + " of group " +
                      std::to_string(envelope.group.value) + " does not run on this host");
   }
+  // A witness gets no content, and must not wait until the transfer from a lost site has timed out.
   std::shared_ptr<void> slot;
-  {
+  if (!node->is_witness()) {
     const std::lock_guard lock(mutex_);
     const auto receiving = static_cast<std::size_t>(receiving_slots_.use_count() - 1);
     if (receiving >= options_.hub.max_snapshots) {

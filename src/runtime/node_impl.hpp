@@ -111,6 +111,7 @@ class Group final : private hub::GroupPorts,
   void request(NodeId to, Bytes request, detail::Completion<error_code, Bytes> done);
   void stop(detail::Completion<error_code> done);
   [[nodiscard]] NodeStatus status() const;
+  [[nodiscard]] bool is_witness() const { return is_witness_; }
   Subscription subscribe(boost::asio::any_io_executor on,
                          std::function<void(const NodeStatus&)> observer);
   [[nodiscard]] const boost::asio::any_io_executor& executor() const { return engine_->executor(); }
