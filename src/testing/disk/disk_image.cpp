@@ -43,6 +43,16 @@ std::string flipped(std::string bytes, base::Random& random) {
   return bytes;
 }
 
+/// A snapshot file does not name its group, so a whole one of another group passes all checks.
+bool equals_namesake(const DiskImage& image, const std::string& path) {
+  const DiskImage::File& file = image.files.at(path);
+  const std::string name = path.substr(path.rfind('/') + 1);
+  return file.sector(1).empty() && std::ranges::any_of(image.files, [&](const auto& other) {
+           return other.first != path && other.first.ends_with(name) &&
+                  other.second.sector(0) == file.sector(0);
+         });
+}
+
 /// Any sector of the disk.
 std::string other_sector(const DiskImage& image, base::Random& random) {
   const auto donors = choices(image, DiskDamage::misdirected, DamageScope::anywhere);
@@ -83,6 +93,8 @@ std::optional<std::string> damage(DiskImage& image,
       break;
     case DiskDamage::misdirected:
       file.put_sector(sector, other_sector(image, random));
+      if (scope == DamageScope::noticeable && equals_namesake(image, chosen->first))
+        file.put_sector(sector, before);
       break;
     case DiskDamage::truncated:
       if (random.below(2) == 0) {
