@@ -12,10 +12,12 @@ string(REPLACE "\n### " "\n# " tasks "${tasks}")
 
 file(REMOVE_RECURSE ${OUTPUT}/api)
 file(WRITE ${OUTPUT}/tasks.md "# API reference\n${tasks}")
+# Doxygen warns of specializations whose namespaces it has not seen.
+file(WRITE ${OUTPUT}/namespaces.dox "namespace std {} namespace boost { namespace asio {} namespace system {} }\n")
 file(WRITE ${OUTPUT}/Doxyfile "
 PROJECT_NAME = raftkit
 PROJECT_NUMBER = ${VERSION}
-INPUT = tasks.md \"${root}/include\"
+INPUT = tasks.md namespaces.dox \"${root}/include\"
 USE_MDFILE_AS_MAINPAGE = tasks.md
 RECURSIVE = YES
 EXCLUDE = \"${root}/include/raftkit/detail\"
