@@ -184,6 +184,7 @@ class Audience:
     """A Watch and an Observe stream by each protocol at the leader and at a follower. All follow one election."""
 
     def __init__(self, auth, token):
+        auth.settle()  # A follower that lags would report earlier writes as events.
         requests = (("Watch", {"create_request": prefix(b"own/election/")}), ("Observe", {"name": b"own/election"}))
         self.streams = [(client, method, client.open(method, **request))
                         for client in auth.clients(token) for method, request in requests]
