@@ -208,6 +208,7 @@ if(NOT RAFTKIT_SANITIZE)  # who uses the package would have to sanitize, too
     package_test(debian packages/check.sh)
     raftkit_test(package/on_bare_debian TIMEOUT 3600 NEEDS ${installed}
       COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/packages/try.py ${PROJECT_BINARY_DIR})
+    add_subdirectory(containers)
   endif()
 endif()
 if(RAFTKIT_BUILD_BENCHMARKS)

@@ -1,0 +1,186 @@
+# Three members in any namespace, with a nightly backup. See docs/containers.md.
+
+# Clients connect to this Service.
+apiVersion: v1
+kind: Service
+metadata: {name: kvstore}
+spec:
+  selector: {app.kubernetes.io/name: kvstore}
+  ports:
+    - {name: client, port: 2379, targetPort: client}
+---
+# This Service gives each member a DNS name. Members must find each other before they can be ready.
+apiVersion: v1
+kind: Service
+metadata: {name: kvstore-peers}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app.kubernetes.io/name: kvstore}
+  ports:
+    - {name: peer, port: 2380, targetPort: peer}
+    - {name: metrics, port: 2381, targetPort: metrics}
+---
+# Whoever reaches the peer port can change the data, so only members may.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: kvstore}
+spec:
+  podSelector:
+    matchLabels: {app.kubernetes.io/name: kvstore}
+  ingress:
+    - ports: [{port: 2379}, {port: 2381}]
+    - ports: [{port: 2380}]
+      from:
+        - podSelector:
+            matchLabels: {app.kubernetes.io/name: kvstore}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: kvstore}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: kvstore}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: kvstore}
+spec:
+  replicas: 3  # Scaling does not change the cluster's membership.
+  serviceName: kvstore-peers
+  podManagementPolicy: Parallel  # The first member cannot become ready alone.
+  selector:
+    matchLabels: {app.kubernetes.io/name: kvstore}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: kvstore}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: kvstore}
+      containers:
+        - name: kvstore
+          image: kvstore:0.4.0
+          envFrom:
+            - configMapRef: {name: kvstore, optional: true}
+          env:
+            - name: ETCD_NAME
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef: {fieldPath: metadata.namespace}
+            - name: DOMAIN
+              value: kvstore-peers.$(NAMESPACE).svc
+            - name: ETCD_INITIAL_CLUSTER
+              value: "kvstore-0=http://kvstore-0.$(DOMAIN):2380,\
+                      kvstore-1=http://kvstore-1.$(DOMAIN):2380,\
+                      kvstore-2=http://kvstore-2.$(DOMAIN):2380"
+            - name: ETCD_INITIAL_ADVERTISE_PEER_URLS
+              value: http://$(ETCD_NAME).$(DOMAIN):2380
+            - name: ETCD_ADVERTISE_CLIENT_URLS
+              value: http://$(ETCD_NAME).$(DOMAIN):2379
+            - name: ETCD_LISTEN_CLIENT_URLS
+              value: http://0.0.0.0:2379
+            - name: ETCD_LISTEN_PEER_URLS
+              value: http://0.0.0.0:2380
+            - name: ETCD_LISTEN_METRICS_URLS  # The probes use this port, so they need no certificate with TLS.
+              value: http://0.0.0.0:2381
+            - name: ETCD_AUTO_COMPACTION_RETENTION
+              value: 1h
+          ports:
+            - {name: client, containerPort: 2379}
+            - {name: peer, containerPort: 2380}
+            - {name: metrics, containerPort: 2381}
+          startupProbe:
+            httpGet: {path: /livez, port: metrics}
+            periodSeconds: 2
+            timeoutSeconds: 8
+            failureThreshold: 300
+          livenessProbe:
+            httpGet: {path: /livez, port: metrics}
+            timeoutSeconds: 8
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: metrics}
+            periodSeconds: 2
+            timeoutSeconds: 8
+          resources:
+            requests: {cpu: 250m, memory: 512Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/kvstore}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 16Gi}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: kvstore-backups}
+spec:
+  accessModes: [ReadWriteOnce]
+  resources:
+    requests: {storage: 32Gi}
+---
+# It saves a snapshot, verifies its checksum, and then keeps the newest seven.
+apiVersion: batch/v1
+kind: CronJob
+metadata: {name: kvstore-backup}
+spec:
+  schedule: "17 3 * * *"
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      activeDeadlineSeconds: 3600
+      template:
+        spec:
+          restartPolicy: Never
+          automountServiceAccountToken: false
+          enableServiceLinks: false
+          securityContext:
+            runAsNonRoot: true
+            fsGroup: 65532
+            fsGroupChangePolicy: OnRootMismatch
+            seccompProfile: {type: RuntimeDefault}
+          containers:
+            - name: backup
+              image: kvstore:0.4.0
+              env:
+                - name: ETCDCTL_ENDPOINTS
+                  value: http://kvstore:2379
+              command:
+                - sh
+                - -ec
+                - |
+                  cd /backups
+                  etcdctl snapshot save new
+                  test "$(head -c -32 new | sha256sum | cut -c1-64)" = "$(tail -c 32 new | xxd -p -c 32)"
+                  mv new "kvstore-$(date +%Y%m%d-%H%M%S).db"
+                  ls kvstore-*.db | head -n -7 | xargs rm -f
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities: {drop: [ALL]}
+              volumeMounts:
+                - {name: backups, mountPath: /backups}
+          volumes:
+            - name: backups
+              persistentVolumeClaim: {claimName: kvstore-backups}
