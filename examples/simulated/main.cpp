@@ -5,7 +5,9 @@
 //   simulated --bug chance    one that answers by chance
 //   simulated --bug snapshot  one whose snapshot leaves something out
 //   simulated --bug ... --seed S --trace    one run, event by event
+//   simulated --bug ... --page FILE         the failed run as an HTML page
 #include <cstring>
+#include <fstream>
 #include <iostream>
 #include <map>
 #include <random>
@@ -69,7 +71,16 @@ class TicketShop final : public StateMachine {
   std::map<std::string, int> sold_;
 };
 
-testing::SimulationReport run(Bug bug, std::uint64_t seed, std::ostream* trace) {
+std::string command_line(Bug bug, std::uint64_t seed) {
+  std::string line = "simulated";
+  if (bug != Bug::none) line += bug == Bug::chance ? " --bug chance" : " --bug snapshot";
+  return line + " --seed " + std::to_string(seed) + " --trace";
+}
+
+testing::SimulationReport run(Bug bug,
+                              std::uint64_t seed,
+                              std::ostream* trace,
+                              std::ostream* page) {
   testing::SimulationOptions options;
   options.seed = seed;
   options.duration = std::chrono::seconds(30);
@@ -78,6 +89,8 @@ testing::SimulationReport run(Bug bug, std::uint64_t seed, std::ostream* trace) 
     return Bytes::copy_of("customer" + std::to_string(number % 40));
   };
   options.trace = trace;
+  options.page = page;
+  options.reproduce = command_line(bug, seed);
   return testing::simulate(options);
 }
 
@@ -88,11 +101,15 @@ int main(int argc, char** argv) {
   std::uint64_t first = 1;
   std::uint64_t seeds = 100;
   std::ostream* trace = nullptr;
+  std::string page_path;
   for (int i = 1; i < argc; ++i) {
     const std::string option = argv[i];
     const std::string value = i + 1 < argc ? argv[i + 1] : "";
     if (option == "--trace") {
       trace = &std::cout;
+    } else if (option == "--page" && !value.empty()) {
+      page_path = value;
+      ++i;
     } else if (option == "--bug" && (value == "chance" || value == "snapshot")) {
       bug = value == "chance" ? Bug::chance : Bug::snapshot;
       ++i;
@@ -102,22 +119,23 @@ int main(int argc, char** argv) {
       seeds = 1;
       ++i;
     } else {
-      std::cerr << "usage: simulated [--bug chance|snapshot] [--seed S] [--trace]\n";
+      std::cerr << "usage: simulated [--bug chance|snapshot] [--seed S] [--trace] [--page FILE]\n";
       return 2;
     }
   }
 
   std::uint64_t operations = 0;
   for (std::uint64_t seed = first; seed < first + seeds; ++seed) {
-    const auto report = run(bug, seed, trace);
+    const auto report = run(bug, seed, trace, nullptr);
     operations += report.appended;
     if (!report.failure) continue;
     std::cout << "seed " << seed << ", event " << report.events << ": " << *report.failure << '\n'
-              << "to reproduce: simulated"
-              << (bug == Bug::none     ? ""
-                  : bug == Bug::chance ? " --bug chance"
-                                       : " --bug snapshot")
-              << " --seed " << seed << " --trace\n";
+              << "to reproduce: " << command_line(bug, seed) << '\n';
+    if (!page_path.empty()) {
+      std::ofstream page(page_path);
+      run(bug, seed, nullptr, &page);
+      if (!page.flush()) std::cerr << "cannot write " << page_path << '\n';
+    }
     return 1;
   }
   std::cout << seeds << " simulated clusters recovered from their faults; " << operations
