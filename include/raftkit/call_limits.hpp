@@ -1,6 +1,7 @@
 // A timeout and cancellation for one asynchronous call.
 //
-//   co_await node.async_propose(command, with_limits({.timeout = 200ms}, asio::use_awaitable));
+//   const CallLimits limits{.timeout = 200ms};
+//   co_await node.async_propose(command, with_limits(limits, asio::use_awaitable));
 #pragma once
 
 #include <chrono>
