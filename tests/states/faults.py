@@ -100,3 +100,6 @@ def fill_disk(bed: Testbed, member: int, through: int) -> None:
         return bed.processes[member].poll() is not None or is_full_for_good()
 
     wait_until(f"the disk of {bed.names[member]} is full", is_full, 240)
+    if bed.processes[member].poll() is None:  # Otherwise, the little space that a Defragment frees would end the state.
+        with open(f"{bed.data(member)}/more filler", "wb") as filler:
+            os.posix_fallocate(filler.fileno(), 0, 8 * MIB)
