@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Measures raftkit's core and etcd's with the same load, in turn in the same run, and prints the table of
-# docs/performance.md: medians over the rounds, nanoseconds per proposal that all three nodes have applied.
+# Measures raftkit's core and etcd's with the same load, in turn in the same run, and prints a table of
+# the medians over the rounds, nanoseconds per proposal that all three nodes have applied.
 #
 # usage: tests/bench/compare_core.sh
 #   BENCH_SECONDS, BENCH_ROUNDS   how long each measurement takes, how often each is made (default: 1, 5)

@@ -6,7 +6,7 @@
 //   --rounds     how often each is made, all in turn; the median counts (default: 3)
 //   --entries    of the logs that are opened again (default: 1000000)
 //
-// Prints the tables of docs/performance.md. A writer has one entry under way: with W writers a
+// Prints tables in Markdown. A writer has one entry under way: with W writers a
 // group of W batches, each of one entry, is made durable together, as by a node whose disk was busy
 // meanwhile. What is timed is the calls into the store, the compactions that keep the log at 64 MiB
 // among them. "new" is a log from its first entry on, the others have had some compactions. "raw"

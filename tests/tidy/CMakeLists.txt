@@ -4,6 +4,7 @@ raftkit_test(tidy/layers
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_layers.py ${PROJECT_SOURCE_DIR})
 raftkit_test(tidy/functions
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_functions.py ${PROJECT_SOURCE_DIR})
+raftkit_test(tidy/chart COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/bench/draw_chart.py --check)
 raftkit_test(tidy/format COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_format.sh ${PROJECT_SOURCE_DIR})
 raftkit_test(tidy/shell COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_shell.sh ${PROJECT_SOURCE_DIR})
 if(NOT RAFTKIT_SANITIZE)  # sanitizers bring symbols of their own
