@@ -66,16 +66,21 @@ def try_server(host):
     host.expect("! systemctl show --property=MainPID kvstore | diff --brief /tmp/before -")
     host.expect(f"{member} get greeting", "\nhello")
 
-    # One file makes it a member with a name and an address of its own.
-    host.expect("sed -i -E '/INITIAL_CLUSTER=/ s/,.*//; s/^#(ETCD_)/\\1/; s/10\\.0\\.0\\.1/127.0.0.7/g; s/,http.*//' "
-                "/etc/default/kvstore && systemctl restart kvstore")
-    host.expect("etcdctl --endpoints=http://127.0.0.7:2379 member list", "started, etcd0, http://127.0.0.7:2380")
+    # One file makes it a member of three. The other two run on the same host, with copies of that file.
+    host.expect("sed -i -E 's/^#(ETCD_)/\\1/; s/,http:..127.*//; s/10\\.0\\.0\\./127.0.7./g' /etc/default/kvstore")
+    for number in (1, 2):
+        host.expect(f"sed '/INITIAL_CLUSTER/! {{ s/etcd0/etcd{number}/; s/7.1:/7.{number + 1}:/ }}' /etc/default/kvstore >/run/etcd{number} && "
+                    f"systemd-run --unit=etcd{number} --working-directory=/var/tmp --property=EnvironmentFile=/run/etcd{number} kvstore")
+    host.expect("systemctl restart kvstore")
+    host.expect("until etcdctl --endpoints=127.0.7.1:2379,127.0.7.2:2379,127.0.7.3:2379 endpoint health; do sleep 1; done")
+    host.expect("etcdctl --endpoints=http://127.0.7.1:2379 member list", "started, etcd0, http://127.0.7.1:2380")
     host.expect(f"{APT} --reinstall ./packages/kvstore_*.deb --allow-downgrades && grep ^ETCD_NAME /etc/default/kvstore")
-    host.expect("etcdctl --endpoints=http://127.0.0.7:2379 member list", "started, etcd0")
+    host.expect("etcdctl --endpoints=http://127.0.7.1:2379 member list", "started, etcd0")
 
     host.expect("systemctl stop kvstore && raftkit-inspect --verify /var/lib/kvstore/etcd0.etcd", "no damage found")
     host.expect("apt-get remove --yes kvstore && ls /var/lib/kvstore", "default.etcd\netcd0.etcd")
     host.expect(f"{APT} ./packages/kvstore_*.deb && systemctl is-active kvstore", "\nactive")
+    host.expect("systemctl stop etcd1 etcd2")
     host.expect("apt-get purge --yes kvstore </dev/null", r"data in /var/lib/kvstore and the user kvstore were kept")
     host.expect("test ! -e /etc/default/kvstore && test -d /var/lib/kvstore/etcd0.etcd && ! systemctl status kvstore")
 
