@@ -2,6 +2,7 @@
 """Counts the instructions and allocations that one caller's commit costs three members, with Callgrind.
 
 The counts leave out the kernel. They are the difference between a long and a short run, so they leave out the start too.
+Timers add up to a third on a slow machine, which the budget allows for. To see a smaller change, run this before and after it.
 Exit status: 0 both are within the budget, 1 not. A change that is worth its cost raises the budget and says why.
 """
 import pathlib
