@@ -7,6 +7,7 @@
 #   three-libraries       a program with Node, TCP and the write-ahead log, on a Debian 13 that has only their libraries
 #   conda-forge           today's g++ and libraries: all is built; the unit tests, the package and the guide are run
 #   libc++                today's clang with libc++: library and kvstore are compiled, and the core is run
+#   musl                  the same against musl, with zig as the compiler
 #   aarch64               kvstore and the tests of core and storage, cross-compiled and run under qemu-user
 #   together              what the steps before have built forms one cluster, and simulates alike
 #
@@ -20,7 +21,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 root=$PWD
 home=${RAFTKIT_TOOLCHAINS:-${XDG_CACHE_HOME:-$HOME/.cache}/raftkit/toolchains}
-all_steps=(debian-12 debian-13 three-libraries conda-forge libc++ aarch64 together)
+all_steps=(debian-12 debian-13 three-libraries conda-forge libc++ musl aarch64 together)
 simulated_seeds=20
 
 # clone STEP: sets $checkout.
@@ -95,6 +96,12 @@ try_libcxx() {
   build/debug/bin/raw_node | diff examples/raw_node/expected.txt -
 }
 
+try_musl() {
+  clone musl
+  use_conda_forge "$home/musl/conda" zig
+  "$checkout/tests/toolchains/musl.sh"
+}
+
 try_aarch64() {
   local library packages=g++-aarch64-linux-gnu,qemu-user-static,cmake,ninja-build,ccache,patch,python3,protobuf-compiler,catch2
   for library in pkgconf libboost-dev libprotobuf-dev libssl-dev libleveldb-dev libspdlog-dev libyaml-cpp-dev \
@@ -127,6 +134,7 @@ try() {
     three-libraries) try_three_libraries ;;
     conda-forge) try_conda_forge ;;
     libc++) try_libcxx ;;
+    musl) try_musl ;;
     aarch64) try_aarch64 ;;
     together) try_together ;;
   esac
@@ -141,8 +149,8 @@ for step in "$@"; do
   fi
 done
 [ "$(id -u)" -eq 0 ] || fail "making and entering Debian systems needs root"
-[[ " $* " != *" conda-forge "* && " $* " != *" libc++ "* ]] || command -v micromamba >/dev/null ||
-  fail "micromamba is not on the PATH; the steps conda-forge and libc++ need it"
+[[ ! $* =~ conda-forge|libc|musl ]] || command -v micromamba >/dev/null ||
+  fail "micromamba is not on the PATH; the steps conda-forge, libc++ and musl need it"
 ensure_packages mmdebstrap git python3 etcd-client curl ccache make
 
 failed=()

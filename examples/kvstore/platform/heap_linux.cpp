@@ -5,7 +5,9 @@
 namespace kvstore::platform {
 
 void trim_heap() {
-  ::malloc_trim(0);  // glibc's
+#ifdef __GLIBC__  // musl has no such call, and releases free memory by itself.
+  ::malloc_trim(0);
+#endif
 }
 
 }  // namespace kvstore::platform
