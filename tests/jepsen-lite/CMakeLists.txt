@@ -10,7 +10,7 @@ add_executable(jepsen-lite
   certificate_faults.cpp certificates.cpp client.cpp cluster.cpp fault.cpp lease_holders.cpp lists.cpp machine_faults.cpp
   machines.cpp main.cpp nemesis.cpp network.cpp network_faults.cpp options.cpp power_disk.cpp process_faults.cpp program.cpp
   coordination.cpp lock_holders.cpp service_check.cpp rights.cpp rights_check.cpp rights_root.cpp rights_user.cpp
-  registers.cpp replacement.cpp storm.cpp switch.cpp transfers.cpp watchers.cpp workload.cpp
+  register_check.cpp registers.cpp replacement.cpp storm.cpp switch.cpp transfers.cpp watchers.cpp workload.cpp
   metrics.cpp reliance.cpp setups.cpp site_faults.cpp survivor_client.cpp)
 target_include_directories(jepsen-lite PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(jepsen-lite PRIVATE raftkit::testing kvstore_client OpenSSL::Crypto raftkit_warnings)
@@ -23,6 +23,7 @@ if(NOT RAFTKIT_SANITIZE)  # a sanitizer wants to be loaded first
   target_compile_definitions(jepsen-lite PRIVATE JEPSEN_SLOW_DISK="$<TARGET_FILE_NAME:slow_disk>")
 endif()
 
+raftkit_unit_test(register_check SOURCES register_check.cpp register_check_test.cpp LIBRARIES raftkit::testing)
 raftkit_unit_test(rights_check SOURCES rights_check.cpp rights_check_test.cpp)
 
 add_executable(kill-leaders EXCLUDE_FROM_ALL cluster.cpp kill_leaders.cpp metrics.cpp program.cpp)

@@ -4,8 +4,6 @@
 #include <array>
 #include <cstdio>
 #include <fstream>
-#include <iterator>
-#include <set>
 #include <stdexcept>
 
 namespace raftkit::jepsen {
@@ -72,29 +70,6 @@ void explain(const std::string& key,
   }
 }
 
-/// Without puts of unknown outcome whose value no client has seen. The search would try them at
-/// every place, and there can be hundreds.
-std::vector<Op> without_unseen_puts(const std::vector<Op>& history) {
-  std::set<std::int64_t> seen;
-  for (const Op& op : history) {
-    if (op.input.action == Action::get) seen.insert(op.output.value);
-    if (op.input.action == Action::compare_and_set) seen.insert(op.input.expected);
-  }
-  std::vector<Op> others;
-  std::copy_if(history.begin(), history.end(), std::back_inserter(others), [&](const Op& op) {
-    return op.returned || op.input.action != Action::put || seen.contains(op.input.value);
-  });
-  return others;
-}
-
-testing::LinearizabilityResult check(const std::vector<Op>& history) {
-  // What fits without them fits with them, too: they may come last.
-  auto quick = testing::check_linearizable<KeyModel>(without_unseen_puts(history));
-  if (quick.verdict == testing::Verdict::linearizable) return quick;
-  // One of them may be the reason why a comparison failed.
-  return testing::check_linearizable<KeyModel>(history);
-}
-
 }  // namespace
 
 Registers::Registers(WorkloadOptions options, std::string directory)
@@ -109,9 +84,9 @@ std::vector<std::string> Registers::finish() {
   std::size_t undecided = 0;
   for (const auto& [key, history] : histories) {
     operations_ += history.size();
-    const auto result = check(history);
+    const auto [searched, result] = check_register(history);
     if (result.verdict == testing::Verdict::not_linearizable) {
-      explain(key, history, result, directory_);
+      explain(key, searched, result, directory_);
       return {key + " is not linearizable"};
     }
     const bool is_decided = result.verdict == testing::Verdict::linearizable;

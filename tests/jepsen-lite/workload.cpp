@@ -18,22 +18,6 @@ std::uint64_t now() {
 
 }  // namespace
 
-std::optional<KeyModel::State> KeyModel::step(const State& state, const Op& op) {
-  switch (op.input.action) {
-    case Action::get:
-      return op.output.value == state ? std::optional(state) : std::nullopt;
-    case Action::put:
-      return op.input.value;
-    case Action::compare_and_set: {
-      const bool matches = state == op.input.expected;
-      const bool is_known = op.returned.has_value();
-      if (is_known && matches != op.output.succeeded) return std::nullopt;
-      return matches ? op.input.value : state;
-    }
-  }
-  return std::nullopt;
-}
-
 /// One client thread.
 class Workload::Client {
  public:

@@ -5,40 +5,16 @@
 #include <cstdint>
 #include <map>
 #include <mutex>
-#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
 
-#include "testing/history/linearizability.hpp"
+#include "jepsen-lite/register_check.hpp"
 
 namespace raftkit::jepsen {
 
 /// Keys with this prefix hold what value_of() returns.
 constexpr const char* kRegisterPrefix = "jepsen/";
-
-enum class Action : std::uint8_t { get, put, compare_and_set };
-
-struct Input {
-  Action action = Action::get;
-  std::int64_t expected = 0;  ///< compare_and_set
-  std::int64_t value = 0;     ///< written; unique in the whole run
-};
-
-struct Output {
-  std::int64_t value = 0;  ///< get; 0: no such key; kDamagedValue: wrong bytes
-  bool succeeded = false;  ///< compare_and_set
-};
-
-using Op = testing::Operation<Input, Output>;
-
-/// One key: its value, 0 while it does not exist.
-struct KeyModel {
-  using State = std::int64_t;
-  static State initial() { return 0; }
-  static std::optional<State> step(const State& state, const Op& op);
-  static std::size_t hash(const State& state) { return static_cast<std::size_t>(state); }
-};
 
 struct WorkloadOptions {
   std::vector<std::string> endpoints;
