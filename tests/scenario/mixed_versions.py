@@ -37,6 +37,12 @@ FAILED_PRECONDITION = 9
 ROOT = "root:password"
 
 
+class ClusterOfAnyRelease(Cluster):
+    def is_healthy(self, endpoints):
+        """The health check of etcdctl 3.5 also lists the alarms, which 0.1.0 does not have."""
+        return all(etcdctl(["get", "health"], endpoint).returncode == 0 for endpoint in endpoints.split(","))
+
+
 class Upgrade(MixedCluster):
     """A cluster whose members each run the older or the newer program."""
 
@@ -176,6 +182,8 @@ class Upgrade(MixedCluster):
         self.start(0)
         for member in range(len(NAMES)):
             self.ask(member, "get", "none")
+        if self.is_first_release:  # It cannot join any running cluster.
+            return
 
         joiner = len(NAMES)
         cluster.names.append("delta")
@@ -293,7 +301,7 @@ def main():
 
     newer = os.path.abspath(options.kvstore)
     older = released_program(options.older)
-    cluster = Cluster(newer, os.path.abspath(options.directory), options.port)
+    cluster = ClusterOfAnyRelease(newer, os.path.abspath(options.directory), options.port)
     try:
         run(Upgrade(cluster, older, newer))
     except (Failed, RuntimeError, subprocess.SubprocessError) as failure:
