@@ -66,7 +66,8 @@ def validated(server: ApiServer) -> dict[tuple[str, str], Object]:
     server.request("POST", "/api/v1/namespaces",
                    {"metadata": {"name": NAMESPACE, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}})
     create({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "default"}})
-    objects = {(item["kind"], item["metadata"]["name"]): create(item) for item in documents((FILES / "kubernetes.yaml").read_text())}
+    objects = {(item["kind"], item["metadata"]["name"]): create(item)
+               for name in ("kubernetes.yaml", "backups.yaml", "backup-shell.yaml") for item in documents((FILES / name).read_text())}
     member = objects["StatefulSet", "kvstore"]["spec"]["template"]["spec"] | {"volumes": [{"name": "data", "emptyDir": {}}]}
     backup = objects["CronJob", "kvstore-backup"]["spec"]["jobTemplate"]["spec"]["template"]["spec"]
     for pod in (member, backup):
@@ -121,6 +122,27 @@ def lost_volume_is_replaced(pods: Pods) -> None:
     pods.start("kvstore-2")
 
 
+def restore(pods: Pods, backup: pathlib.Path, word: str) -> None:
+    for name, member in pods.running.items():
+        containers.must("cp", "--archive", backup, pods.volume(f"data-{name}") / "backup.db")
+        shell(member, RUNBOOKS["restore a backup"].replace("restored", word))
+    pods.config_maps["kvstore"] = {"ETCD_DATA_DIR": f"/var/lib/kvstore/{word}", "ETCD_INITIAL_CLUSTER_STATE": "existing"}
+    all_members_get_new_addresses(pods)
+
+
+def one_surviving_volume_restores_the_cluster(pods: Pods) -> None:
+    for name in pods.names:
+        pods.stop(name)
+    for name in pods.names[1:]:
+        shutil.rmtree(pods.volume(f"data-{name}"))
+    pods.config_maps["kvstore"] = {"ETCD_DATA_DIR": "/var/lib/kvstore/empty", "ETCD_INITIAL_CLUSTER_STATE": "new"}
+    for name in pods.names:
+        pods.start(name)
+    pods.wait_for("readiness", *pods.names)
+    shell(pods.running["kvstore-0"], RUNBOOKS["save the survivor"])
+    restore(pods, (pods.volume("data-kvstore-0") / "backup.db").rename(pods.runtime.directory / "survivor.db"), "restored")
+
+
 def backup_of_the_job_is_restored(pods: Pods) -> None:
     backups = pods.volume("kvstore-backups")
     backups.mkdir()
@@ -132,15 +154,11 @@ def backup_of_the_job_is_restored(pods: Pods) -> None:
     *kept, newest = sorted(backups.glob("*.db"))
     expect_equal("the older backups", kept, older[1:])
     shell(pods.running["kvstore-0"], "etcdctl del --prefix step/")
-    for name, member in pods.running.items():
-        containers.must("cp", "--archive", newest, pods.volume(f"data-{name}") / "backup.db")
-        shell(member, RUNBOOKS["restore a backup"])
-    pods.config_maps["kvstore"]["ETCD_DATA_DIR"] = "/var/lib/kvstore/restored"
-    all_members_get_new_addresses(pods)
+    restore(pods, newest, "again")
 
 
 STEPS = (members_wait_for_late_names, member_of_a_failed_machine_gets_a_new_address, rolling_restart_keeps_the_quorum,
-         all_members_get_new_addresses, lost_volume_is_replaced, backup_of_the_job_is_restored)
+         all_members_get_new_addresses, lost_volume_is_replaced, one_surviving_volume_restores_the_cluster, backup_of_the_job_is_restored)
 
 
 def try_deployments(directory: pathlib.Path) -> None:

@@ -1,4 +1,4 @@
-# Three members in any namespace, with a nightly backup. See docs/containers.md.
+# Three members in any namespace. See docs/containers.md.
 
 # Clients connect to this Service.
 apiVersion: v1
@@ -63,13 +63,12 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
-      topologySpreadConstraints:
-        - topologyKey: kubernetes.io/hostname
-          maxSkew: 1
-          whenUnsatisfiable: DoNotSchedule
-          nodeTaintsPolicy: Honor
-          labelSelector:
-            matchLabels: {app.kubernetes.io/name: kvstore}
+      affinity:  # Each member needs its own node. Remove this for a trial on one node.
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app.kubernetes.io/name: kvstore}
       containers:
         - name: kvstore
           image: kvstore:0.4.0
@@ -112,9 +111,10 @@ spec:
           livenessProbe:
             httpGet: {path: /livez, port: metrics}
             timeoutSeconds: 8
-            failureThreshold: 6
+            failureThreshold: 60  # A damaged member can fail this probe while it repairs itself.
           readinessProbe:
             httpGet: {path: /readyz, port: metrics}
+            initialDelaySeconds: 35  # DNS caches keep a pod's old address for 30 s. No other member may stop in that time.
             periodSeconds: 2
             timeoutSeconds: 8
           resources:
@@ -131,56 +131,3 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: 16Gi}
----
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata: {name: kvstore-backups}
-spec:
-  accessModes: [ReadWriteOnce]
-  resources:
-    requests: {storage: 32Gi}
----
-# It saves a snapshot, verifies its checksum, and then keeps the newest seven.
-apiVersion: batch/v1
-kind: CronJob
-metadata: {name: kvstore-backup}
-spec:
-  schedule: "17 3 * * *"
-  concurrencyPolicy: Forbid
-  jobTemplate:
-    spec:
-      activeDeadlineSeconds: 3600
-      template:
-        spec:
-          restartPolicy: Never
-          automountServiceAccountToken: false
-          enableServiceLinks: false
-          securityContext:
-            runAsNonRoot: true
-            fsGroup: 65532
-            fsGroupChangePolicy: OnRootMismatch
-            seccompProfile: {type: RuntimeDefault}
-          containers:
-            - name: backup
-              image: kvstore:0.4.0
-              env:
-                - name: ETCDCTL_ENDPOINTS
-                  value: http://kvstore:2379
-              command:
-                - sh
-                - -ec
-                - |
-                  cd /backups
-                  etcdctl snapshot save new
-                  test "$(head -c -32 new | sha256sum | cut -c1-64)" = "$(tail -c 32 new | xxd -p -c 32)"
-                  mv new "kvstore-$(date +%Y%m%d-%H%M%S).db"
-                  ls kvstore-*.db | head -n -7 | xargs rm -f
-              securityContext:
-                allowPrivilegeEscalation: false
-                readOnlyRootFilesystem: true
-                capabilities: {drop: [ALL]}
-              volumeMounts:
-                - {name: backups, mountPath: /backups}
-          volumes:
-            - name: backups
-              persistentVolumeClaim: {claimName: kvstore-backups}
