@@ -59,9 +59,9 @@ Result<void> Raft::on_append(const Envelope& envelope, AppendRequest& request) {
   }
   if (previous.index == log_.commit() && !log_.matches(previous))
     return lost_elsewhere(from, previous);
-  // While the state machine is far behind, this node takes no entries. It does not report the gap
-  // either, or the leader would send them again for each heartbeat and each read.
-  const bool needs_entries = !request.entries.empty() || previous.index > log_.last();
+  // While the state machine is far behind, this node takes no entries. It reports no gap or
+  // conflict either, or the leader would send them again for each heartbeat and each read.
+  const bool needs_entries = !request.entries.empty() || !log_.matches(previous);
   if (needs_entries && log_.unapplied_bytes() >= options_.max_uncommitted_bytes) {
     return {};  // as if lost: the leader tries again after its next heartbeat
   }

@@ -184,6 +184,26 @@ TEST_CASE("Committed entries are applied in order, each once", "[core][append]")
   CHECK(bench.status().applied == Index{5});
 }
 
+TEST_CASE("A follower with too much to apply reports a conflict only once it has room",
+          "[core][append]") {
+  CoreBench bench({.term = 2, .tune = [](RaftOptions& options) {
+                     options.max_uncommitted_bytes = 2 * (Entry::kOverheadBytes + 3);
+                   }});
+  bench.applies = false;
+  REQUIRE(bench.receive(2, 2, append_of(at(1, 1), {2, 2, 2}, 3)));
+  bench.run();
+  bench.take_sent();
+
+  REQUIRE(bench.receive(3, 3, append_of(at(3, 4), {}, 3)));
+  bench.run();
+  CHECK(CoreBench::only<AppendResponse>(bench.take_sent()).empty());
+
+  bench.node().applied(Index{3});
+  REQUIRE(bench.receive(3, 3, append_of(at(3, 4), {}, 3)));
+  bench.run();
+  CHECK(CoreBench::only<AppendResponse>(bench.take_sent()).size() == 1);
+}
+
 TEST_CASE("A follower with too much to apply takes no appends but answers heartbeats",
           "[core][append]") {
   CoreBench bench({.term = 2, .tune = [](RaftOptions& options) {
