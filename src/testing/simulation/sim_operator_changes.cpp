@@ -44,7 +44,9 @@ bool SimOperator::may_reduce(std::size_t voters) const {
 /// there has a new ID, because an earlier one may still take effect.
 SimReplica* SimOperator::new_replica(SimGroup& group, Site site) {
   for (const auto& [id, host] : world_.hosts) {
-    const bool is_free = !host->faults.is_lost && !host->log().member_of(group.id) &&
+    // A damaged disk will be lost, and only the groups that it had then are sure to survive that.
+    const bool is_free = !host->faults.is_lost && !host->log().is_damaged() &&
+                         !host->log().member_of(group.id) &&
                          hub::member_on(group.membership(), id) == nullptr;
     if (!is_free || (world_.options.witness && host->site() != site)) continue;
     if (!host->is_node()) return &host->add_replica(group, NodeId{next_member_++});
