@@ -9,6 +9,7 @@ usage: run_test.py BUILD-DIRECTORY NAME COMMAND...
 * A report of a sanitizer from any process fails the test. Reports go to files, because tests kill servers and ignore their output.
 
 Exit status: 0 passed, 1 failed, 77 skipped. Reports and the reasons for a skip stay in BUILD-DIRECTORY/results/NAME.
+The file `output` there grows while the test runs, whereas ctest shows nothing until the test ends.
 """
 import os
 import pathlib
@@ -52,8 +53,10 @@ def run(command: list[str], seed: str, results: pathlib.Path) -> tuple[int, list
             return SKIPPED, [reason]
     words = [word.replace("{seed}", seed).replace("{shared}", shared) for word in command]
     skips = []
-    with subprocess.Popen(words, env=environment(seed, results), stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
+    with (open(results / "output", "wb", buffering=0) as output,
+          subprocess.Popen(words, env=environment(seed, results), stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process):
         for line in process.stdout:
+            output.write(line)
             sys.stdout.buffer.write(line)
             sys.stdout.buffer.flush()
             if b"SKIPPED" in line:

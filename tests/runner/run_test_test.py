@@ -5,6 +5,7 @@ usage: run_test_test.py                      tests seeds, skips and failures
        run_test_test.py PROGRAM BUG REPORT   tests that a bug in a child process fails a test that succeeds otherwise
 """
 import os
+import pathlib
 import subprocess
 import sys
 import tempfile
@@ -16,6 +17,8 @@ def expect(command: list[str], status: int, text: str, **variables: str) -> None
     with tempfile.TemporaryDirectory() as build:
         done = subprocess.run([sys.executable, HERE / "run_test.py", f"{build}/dev", "unit/x", *command], text=True, check=False,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env={"PATH": os.environ["PATH"], **variables})
+        if status == 0 and pathlib.Path(build, "dev/results/unit/x/output").read_text() != done.stdout:
+            sys.exit(f"{command}: the file `output` differs from what the test printed:\n{done.stdout}")
     if done.returncode != status or text not in done.stdout:
         sys.exit(f"{command}: expected status {status} and '{text}', but got {done.returncode} and:\n{done.stdout}")
 
