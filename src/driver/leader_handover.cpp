@@ -73,11 +73,24 @@ bool can_elect_with_witness(const RaftStatus& leader, const std::set<NodeId>& co
 
 }  // namespace
 
+void LeaderHandover::transfer_to(NodeId target) {
+  ++transfers_[target];
+  node_.transfer_leadership(target);
+}
+
+/// Node 1 has a full disk, and its messages do not reach node 2, which has the whole log. Node 2
+/// would look best at every attempt: its host's beats arrive, and the quorum check that ends a
+/// failed transfer forgets which voters have answered.
+std::pair<std::int64_t, Index> LeaderHandover::rank(const ProgressStatus& voter) const {
+  const auto failed = transfers_.find(voter.node);
+  return {failed == transfers_.end() ? 0 : -failed->second, voter.match};
+}
+
 std::optional<NodeId> LeaderHandover::best_successor(const Membership* after) const {
   const RaftStatus status = node_.status();
-  const auto is_better = [](const ProgressStatus& left, const ProgressStatus& right) {
-    return std::pair(left.recently_active, left.match) >
-           std::pair(right.recently_active, right.match);
+  const auto is_better = [this](const ProgressStatus& left, const ProgressStatus& right) {
+    return std::pair(left.recently_active, rank(left)) >
+           std::pair(right.recently_active, rank(right));
   };
   const ProgressStatus* best = nullptr;
   for (const ProgressStatus& progress : status.progress) {
@@ -98,12 +111,14 @@ std::optional<NodeId> LeaderHandover::successor_among(const std::set<NodeId>& wr
   std::erase_if(status.progress, [&](const ProgressStatus& each) {
     return !status.membership->is_voter(each.node) || each.witness || !can_write(each.node);
   });
-  const auto best = std::ranges::max_element(status.progress, {}, &ProgressStatus::match);
+  const auto best = std::ranges::max_element(
+      status.progress, {}, [this](const ProgressStatus& each) { return rank(each); });
   return best == status.progress.end() ? std::nullopt : std::optional(best->node);
 }
 
 void LeaderHandover::tick(const View& view, const Writes& writes) {
   const bool leads = node_.soft_state().role == Role::leader && view.takes_requests;
+  if (!leads) transfers_.clear();
   if (leads && view.is_log_full && view.now % options_.election_timeout_ticks == 0)
     leave_full_disk();
   if (is_unsound_) update_hold_back();
@@ -152,7 +167,7 @@ void LeaderHandover::leave_full_disk() {
     return;
   }
   if (status.commit < status.last && !can_elect_with_witness(status, connected_)) return;
-  node_.transfer_leadership(*target);
+  transfer_to(*target);
 }
 
 void LeaderHandover::set_unsound(bool is_unsound) {

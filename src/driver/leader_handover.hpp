@@ -2,8 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
+#include <utility>
 
 #include "raftkit/raw_node.hpp"
 
@@ -42,8 +44,11 @@ class LeaderHandover {
   void on_applied() { state_machine_.on_progress(); }
   void set_unsound(bool is_unsound);
   void tick(const View& view, const Writes& writes);
+  /// Starts a transfer. If this node remains the leader, it prefers other voters from then on.
+  void transfer_to(NodeId target);
 
-  /// Returns the voter that is furthest. With `after`, it must be a voter there, too.
+  /// Returns the voter that is furthest among those that have been asked least often. With `after`,
+  /// it must be a voter there, too.
   [[nodiscard]] std::optional<NodeId> best_successor(const Membership* after = nullptr) const;
   /// Returns the voter that should replace a leader whose host has a full or hung disk, if any.
   /// `writable` are the other members that are available, and whose hosts can write.
@@ -70,6 +75,7 @@ class LeaderHandover {
     bool was_slow = false;  // in the previous wait
   };
 
+  [[nodiscard]] std::pair<std::int64_t, Index> rank(const ProgressStatus& voter) const;
   void watch_workers(const View& view, const Writes& writes);
   void update_hold_back();
   void leave_full_disk();
@@ -85,6 +91,7 @@ class LeaderHandover {
 
   StallWatch log_{options_.stall_timeout_ticks};
   StallWatch state_machine_{options_.stall_timeout_ticks};
+  std::map<NodeId, std::int64_t> transfers_;  // by target, since this node became the leader
   Attempts attempts_;
   Lag lag_;
   std::uint64_t slow_until_ = 0;  // in ticks

@@ -19,7 +19,7 @@ void Driver::transfer_leadership(std::optional<NodeId> target, TransferHandler h
   if (!target) target = handover_.best_successor();
   if (!target) return handler(Errc::transfer_aborted);
   if (!membership()->is_voter(*target)) return handler(Errc::peer_not_found);
-  node_.transfer_leadership(*target);
+  handover_.transfer_to(*target);
   transfers_.push_back({options_.raft.id,
                         target,
                         now_ + options_.raft.election_timeout_ticks + 1,

@@ -146,6 +146,18 @@ TEST_CASE("A leader without room hands over to those that can do without it", "[
   CHECK(group.applied(1) == std::vector<std::string>{"held", "more"});
 }
 
+TEST_CASE("A leader without room asks another voter when a transfer fails", "[driver]") {
+  const auto lost = GENERATE(as<std::uint64_t>(), 2, 3, 4, 5);
+  DriverGroup group({.voters = 5});
+  hold_an_entry(group, {1});
+  fill(group, {1});
+  group.hold(lost, Port::network);
+
+  group.tick(1, 4 * kElectionTimeout);
+
+  CHECK(group.node(1).soft_state().role == Role::follower);
+}
+
 TEST_CASE("A leader that has no room for a commit index hands over, too", "[driver]") {
   DriverGroup group({});
   fill_with_commit_index(group);

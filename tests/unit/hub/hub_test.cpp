@@ -279,6 +279,19 @@ TEST_CASE("A host with a full disk hands over the groups that wrote nothing, too
   CHECK(hubs.succeeds(hubs.propose(2, 5, "b")));
 }
 
+TEST_CASE("A host with a full disk asks another host when a transfer fails", "[hub][log]") {
+  const NodeId deaf{GENERATE(as<std::uint64_t>(), 2, 3)};
+  Hubs hubs({.groups = 2});
+  hubs.loses_message = [&](const Envelope& lost) {
+    return lost.to == deaf && std::holds_alternative<TimeoutNow>(lost.message);
+  };
+  hubs.host(1).write_outcome = Errc::out_of_space;
+
+  hubs.propose(1, 1, "a");
+
+  CHECK(hubs.within(6 * kTimeoutTicks, [&] { return hubs.status(1).leaders == 0; }));
+}
+
 TEST_CASE("A host with a full disk stays the leader if the others could not elect one",
           "[hub][log]") {
   Hubs hubs({.groups = 2});

@@ -168,6 +168,8 @@ class Hubs {
 
   /// If this returns true for a notice, the whole message with it is lost.
   std::function<bool(const hub::Notice&)> loses = [](const hub::Notice&) { return false; };
+  /// The same for Raft's messages.
+  std::function<bool(const Envelope&)> loses_message = [](const Envelope&) { return false; };
   std::vector<hub::Notice> notices;  ///< all that were sent
   std::vector<Envelope> messages;    ///< the same
 
