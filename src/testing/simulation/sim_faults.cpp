@@ -187,7 +187,8 @@ void SimFaults::disturb_by_loss(const SimHost& host, SimTime lasts) {
     const SimReplica* replica = host.find(id);
     const bool is_needed =
         replica != nullptr && (replica->leads() || group.membership().voters.size() < 3);
-    if (is_alone && group.keeps_term && !is_needed) spared.push_back(&group);
+    // A follower that has restarted may still be out of touch, and the loss then costs the quorum.
+    if (is_alone && group.keeps_quiet && !is_needed) spared.push_back(&group);
   }
   disturb_all(lasts);
   for (SimGroup* group : spared)
