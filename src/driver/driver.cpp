@@ -118,7 +118,7 @@ void Driver::begin_stop(base::UniqueFunction<void()> done, HandOver hand_over) {
     return;
   }
   life_.hand_over(std::move(done), now_ + options_.raft.election_timeout_ticks);
-  node_.transfer_leadership(*target);
+  handover_.transfer_to(*target);
 }
 
 void Driver::end_stop() {
@@ -154,6 +154,7 @@ void Driver::tick() {
   handover_.tick({.now = now_,
                   .takes_requests = takes_requests(),
                   .takes_proposals = !refusal(),
+                  .is_stopping = life_.is_stopping(),
                   .is_log_full = is_log_full(),
                   .is_applying = applied_ < dispatched_.last.index,
                   .has_witness = membership()->has_witness()},
@@ -230,7 +231,8 @@ void Driver::receive(Envelope envelope, StoreId store) {
   if (needs_room && is_log_full()) return;
   // Uncommitted entries are no reason: it may take a further entry to commit them.
   if (needs_room && is_short_of_memory_ && applied_ < dispatched_.last.index) return;
-  if (std::holds_alternative<TimeoutNow>(envelope.message) && handover_.declines_to_lead()) return;
+  const bool declines = life_.is_stopping() || handover_.declines_to_lead();
+  if (std::holds_alternative<TimeoutNow>(envelope.message) && declines) return;
   if (!membership_requests_.is_empty()) membership_requests_.note_progress(envelope);
   if (auto* request = std::get_if<ProposeRequest>(&envelope.message)) {
     on_forwarded(envelope, *request);

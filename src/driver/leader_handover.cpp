@@ -117,8 +117,10 @@ std::optional<NodeId> LeaderHandover::successor_among(const std::set<NodeId>& wr
 }
 
 void LeaderHandover::tick(const View& view, const Writes& writes) {
-  const bool leads = node_.soft_state().role == Role::leader && view.takes_requests;
-  if (!leads) transfers_.clear();
+  const bool is_leader = node_.soft_state().role == Role::leader;
+  if (!is_leader) transfers_.clear();
+  if (is_leader && view.is_stopping) leave_before_stop();
+  const bool leads = is_leader && view.takes_requests;
   if (leads && view.is_log_full && view.now % options_.election_timeout_ticks == 0)
     leave_full_disk();
   if (is_unsound_) update_hold_back();
@@ -151,6 +153,13 @@ void LeaderHandover::watch_workers(const View& view, const Writes& writes) {
     ports_.observe_stall(*report);
     ports_.status_changed();
   }
+}
+
+/// A stop waits for the disk and the state machine, which may hang. Meanwhile the leader refuses
+/// all proposals, and its heartbeats keep the others from electing another one.
+void LeaderHandover::leave_before_stop() {
+  if (node_.status().transfer_target) return;
+  if (const auto target = best_successor()) transfer_to(*target);
 }
 
 /// When the others have committed all there is, and so what this node could not write, they can do

@@ -15,9 +15,9 @@
 
 namespace raftkit::driver {
 
-/// Moves the leadership away from a disk that is full, hung or slow, and from a stalled or damaged
-/// state machine. A leader never steps down without a successor: if no other voter can be elected,
-/// the group is no better off without a leader.
+/// Moves the leadership away from a disk that is full, hung or slow, from a stalled or damaged
+/// state machine, and from a node that is stopping. A leader never steps down without a successor:
+/// if no other voter can be elected, the group is no better off without a leader.
 ///
 /// Owner: driver.
 class LeaderHandover {
@@ -32,6 +32,7 @@ class LeaderHandover {
     std::uint64_t now = 0;  ///< in ticks
     bool takes_requests = false;
     bool takes_proposals = false;
+    bool is_stopping = false;
     bool is_log_full = false;
     bool is_applying = false;
     bool has_witness = false;
@@ -78,6 +79,7 @@ class LeaderHandover {
   [[nodiscard]] std::pair<std::int64_t, Index> rank(const ProgressStatus& voter) const;
   void watch_workers(const View& view, const Writes& writes);
   void update_hold_back();
+  void leave_before_stop();
   void leave_full_disk();
   void leave_damage(std::uint64_t now);
   void leave_stall(const Writes& writes);

@@ -53,6 +53,7 @@ class Life {
   [[nodiscard]] bool is_started() const { return is_started_; }
   /// Returns true if the driver is neither stopping nor failed.
   [[nodiscard]] bool takes_requests() const { return phase_ == Phase::running && !failure_; }
+  [[nodiscard]] bool is_stopping() const { return phase_ == Phase::stopping && !failure_; }
   [[nodiscard]] bool has_ended() const { return phase_ == Phase::over; }
   /// Returns true if the driver has failed or stopped, so that late completions must be ignored.
   [[nodiscard]] bool is_over() const { return failure_.has_value() || has_ended(); }

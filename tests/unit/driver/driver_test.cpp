@@ -644,6 +644,29 @@ TEST_CASE("An entry that this version does not know stops the node before it is 
   CHECK(group.node(3).membership() != nullptr);
 }
 
+TEST_CASE("A leader whose stop takes long asks each voter to take over", "[driver]") {
+  const auto lost = GENERATE(as<std::uint64_t>(), 2, 3);
+  DriverGroup group({});
+  group.elect(1);
+  group.hold(lost, Port::network);
+
+  group.node(1).begin_stop([] {});
+  group.tick(1, 25);
+
+  CHECK(group.node(lost == 2 ? 3 : 2).soft_state().role == Role::leader);
+}
+
+TEST_CASE("A stopping voter declines the leadership", "[driver]") {
+  DriverGroup group({});
+  group.elect(1);
+  group.node(2).begin_stop([] {});
+
+  group.transfer(1, NodeId{2});
+  group.settle();
+
+  CHECK(group.node(1).soft_state().role == Role::leader);
+}
+
 TEST_CASE("A stopping leader that nobody can replace waits one election timeout", "[driver]") {
   DriverGroup group(
       {.tune = [](driver::DriverOptions& options) { options.raft.check_quorum = false; }});
