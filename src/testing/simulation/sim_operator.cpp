@@ -62,8 +62,10 @@ bool SimOperator::should_run(const SimReplica& replica) {
   if (replica.is_dismissed() || retired_.contains(&replica)) return false;
   if (replica.is_witness() && !replica.host().log().member_of(group.id)) return false;
 
+  // A member on the same host cannot start before this replica is erased.
   const auto has_forgotten = [&](const SimReplica* other) {
-    return other->is_up() && *other->driver().membership() == group.membership();
+    return &other->host() == &replica.host() ||
+           (other->is_up() && *other->driver().membership() == group.membership());
   };
   const SimTime since = outside_since_.emplace(&replica, world_.now()).first->second;
   if (world_.now() >= since + seconds(6) && std::ranges::all_of(group.members(), has_forgotten))
