@@ -36,6 +36,7 @@ Record make_record(std::uint64_t position, std::span<const std::byte> body) {
 struct SimTransport::Transfer {
   /// What the other end of a snapshot's connection does; `position` is where the record belongs.
   Result<void> take(std::span<const std::byte> record, std::uint64_t position) const {
+    if (sink == nullptr) return Error(Errc::peer_unreachable, "the connection broke");
     const auto header = wire::decode_record_header(record.first(wire::kRecordHeaderBytes), kSeed);
     if (!header) return header.error();
     const auto body = record.subspan(wire::kRecordHeaderBytes);
@@ -52,7 +53,8 @@ struct SimTransport::Transfer {
   std::unique_ptr<SnapshotSink> sink;
   std::optional<SimProcess::Door> receiver;  // once it has let the sender in
   StoreId receiver_store;
-  std::uint64_t sent = 0;  // bytes of the content
+  std::uint64_t sent = 0;   // bytes of the content
+  std::uint64_t steps = 0;  // that the receiver has taken
   bool carries_groups = false;
   bool is_over = false;
 };
@@ -106,6 +108,7 @@ void SimTransport::ask_receiver(const TransferPtr& transfer,
                                then] {
           if (transfer->is_over) return;
           auto outcome = at_receiver(receiver);
+          receiver.await_more(transfer);
           home.post(back, [this, transfer, is_answered, outcome = std::move(outcome), then] {
             if (network_.is_cut(transfer->to, identity_.node)) return;
             *is_answered = true;
@@ -114,6 +117,13 @@ void SimTransport::ask_receiver(const TransferPtr& transfer,
           });
         });
       });
+}
+
+/// A frozen sender does not end its transfer, so the receiver has a timeout of its own.
+void SimTransport::await_more(const TransferPtr& transfer) {
+  process_.post(kTransferTimeout, [weak = std::weak_ptr(transfer), step = ++transfer->steps] {
+    if (const auto idle = weak.lock(); idle != nullptr && idle->steps == step) idle->sink.reset();
+  });
 }
 
 void SimTransport::begin_transfer(const TransferPtr& transfer) {

@@ -146,6 +146,7 @@ class SimTransport final : public Transport, public GroupTransport {
   void drop_caller(NodeId from);
 
   // snapshots
+  void await_more(const TransferPtr& transfer);
   void begin_transfer(const TransferPtr& transfer);
   void announce_transfer(const TransferPtr& transfer);
   void send_chunk(const TransferPtr& transfer);
