@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Lets libFuzzer look for inputs that break a decoder: builds all with clang, AddressSanitizer and
-# UndefinedBehaviorSanitizer, and runs one target after the other. What it learns stays in build/fuzz/corpus.
+# UndefinedBehaviorSanitizer, and runs one target on each core. What it learns stays in build/fuzz/corpus.
+# Installs what is missing (Debian 12 or 13, as root).
 #
 # usage: tests/fuzz/run.sh [SECONDS [TARGET...]]
 #   SECONDS  for each target (default: 600)
@@ -18,7 +19,7 @@ wrong_usage() {
   exit 2
 }
 
-mapfile -t all < <(sed -n 's/^ *raftkit_fuzz_target(\([a-z_]*\) .*/\1/p' tests/fuzz/CMakeLists.txt)
+mapfile -t all < <(sed -n 's/^ *raftkit_fuzz_target(\([^ ]*\) .*/\1/p' tests/fuzz/CMakeLists.txt)
 case ${1:-} in
   -h | --help)
     usage
@@ -33,6 +34,8 @@ for target in "${targets[@]}"; do
   [[ " ${all[*]} " == *" $target "* ]] || wrong_usage "unknown target '$target'; one of: ${all[*]}"
 done
 
+ensure_packages "${build_packages[@]}" "${kvstore_packages[@]}" "${quick_test_packages[@]}"
+[ -n "${CLANGXX:-}" ] || ensure_packages clang libclang-rt-dev
 compiler=${CLANGXX:-clang++}
 command -v "$compiler" >/dev/null || fail "there is no $compiler; install the Debian package clang"
 check=$(mktemp -d)
@@ -45,39 +48,40 @@ echo 'extern "C" int LLVMFuzzerTestOneInput(const unsigned char*, unsigned long)
 programs=()
 for target in "${targets[@]}"; do programs+=("fuzz_$target" "libfuzzer_$target"); done
 lock_build fuzz
-log=build/configure-fuzz.log
-cmake -S . -B build/fuzz -G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_CXX_COMPILER="$compiler" \
-  -DRAFTKIT_FUZZ=ON -DRAFTKIT_BUILD_EXAMPLES=ON >"$log" 2>&1 || {
-  tail -n 30 "$log" >&2
-  fail "configuring failed, see above; everything it said is in $log"
-}
-cmake --build build/fuzz --target "${programs[@]}" || fail "building failed; see the messages above"
+configure_build fuzz -DCMAKE_CXX_COMPILER="$compiler"
+cmake --build build/fuzz --parallel "$(nproc)" --target "${programs[@]}" || fail "building failed; see the messages above"
 unlock_build
 
 # AddressSanitizer keeps what was freed for a while; more than this would count as the target's memory.
 export ASAN_OPTIONS=quarantine_size_mb=64
 bin=$PWD/build/fuzz/bin
-results=()
-status=0
-for target in "${targets[@]}"; do
-  corpus=build/fuzz/corpus/$target
-  found=$PWD/build/fuzz/found/$target
-  log=build/fuzz/$target.log
+
+# fuzz TARGET: writes one line about the run to build/fuzz/TARGET.result.
+# shellcheck disable=SC2317 # xargs calls it
+fuzz() {
+  local corpus=build/fuzz/corpus/$1 found=$PWD/build/fuzz/found/$1 log=build/fuzz/$1.log outcome=ok input executions coverage
   mkdir -p "$found"
-  "$bin/fuzz_$target" --write-examples "$corpus"
-  echo "running $target for $seconds s; what it says is in $log"
-  outcome=ok
-  "$bin/libfuzzer_$target" -max_total_time="$seconds" -rss_limit_mb=512 -malloc_limit_mb=64 -max_len=4096 -timeout=10 \
+  "$bin/fuzz_$1" --write-examples "$corpus"
+  echo "running $1 for $seconds s; the log is $log"
+  "$bin/libfuzzer_$1" -max_total_time="$seconds" -rss_limit_mb=512 -malloc_limit_mb=64 -max_len=4096 -timeout=10 \
     -print_final_stats=1 -artifact_prefix="$found/" "$corpus" >"$log" 2>&1 || {
-    status=1
     input=$(sed -n 's/.*Test unit written to //p' "$log" | tail -n 1)
-    outcome="FAILED, see $log; to repeat it: $bin/libfuzzer_$target ${input:-[there is no input]}"
+    outcome="FAILED, see $log; to repeat it: $bin/libfuzzer_$1 ${input:-[there is no input]}"
   }
   executions=$(sed -n 's/^stat::number_of_executed_units: *//p' "$log" | tail -n 1)
   coverage=$(sed -n 's/.* cov: \([0-9]*\) .*/\1/p' "$log" | tail -n 1)
-  inputs=$(find "$corpus" -type f | wc -l)
-  results+=("$(printf '%-16s %10s executions, coverage %5s, %5s inputs: %s' \
-    "$target" "${executions:-?}" "${coverage:-?}" "$inputs" "$outcome")")
+  printf '%-16s %10s executions, coverage %5s, %5s inputs: %s\n' \
+    "$1" "${executions:-?}" "${coverage:-?}" "$(find "$corpus" -type f | wc -l)" "$outcome" >"build/fuzz/$1.result"
+}
+
+for target in "${targets[@]}"; do echo "$target: FAILED before libFuzzer ended" >"build/fuzz/$target.result"; done
+export bin seconds
+export -f fuzz
+# shellcheck disable=SC2016 # the inner shell expands it
+printf '%s\n' "${targets[@]}" | xargs --max-procs="$(nproc)" --max-args=1 bash -ec 'fuzz "$0"' || true
+status=0
+for target in "${targets[@]}"; do
+  cat "build/fuzz/$target.result"
+  grep -q ': ok$' "build/fuzz/$target.result" || status=1
 done
-printf '%s\n' "${results[@]}"
 exit $status
