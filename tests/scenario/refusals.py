@@ -308,8 +308,8 @@ def full_disk(cluster):
         cluster.wait_until_healthy(2)
         if process.poll() is not None:
             raise Failed("it ended instead of waiting for room")
-        if http_status(cluster.client(2) + "/health") != 200:
-            raise Failed("a member that has room again says that it is not healthy")
+        # It refills its reserve file first. The health check of etcdctl 3.4 does not wait for that.
+        wait_until("the member that has room again is healthy", lambda: http_status(cluster.client(2) + "/health") == 200, END_SECONDS)
         count = etcdctl(["get", "big", "--prefix", "--keys-only"], cluster.client(2)).stdout.split()
         if len(count) < acknowledged:
             raise Failed(f"{acknowledged} writes were acknowledged, and {len(count)} are there")
