@@ -95,6 +95,7 @@ TEST_CASE("An abandoned call never frees the lock of its retry", "[kvstore][lock
     server.run_until([&] { return third->status || server.watch_count() > 0; });
     CHECK(keys_in(server) == Keys{"name/2", "name/3"});
     CHECK_FALSE(third->status);
+    third->go_away();  // A waiting call keeps itself alive until its client leaves.
   };
   SECTION("it created the key, and its member hears late that it is cancelled") {
     (void)server.wait_for(lock(server, 1));
