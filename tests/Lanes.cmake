@@ -13,18 +13,24 @@ set(RAFTKIT_LANE_long
 # These simulate whole clusters for a long time, so they are in the lane `ci`, which is optimized.
 set(RAFTKIT_NOT_QUICK "unit/(simulator|simulated_example|jobs_example|sqlite_example)")
 
-# What .ci/run runs once more under sanitizers. .ci/long runs all default tests under both.
+# What .ci/run runs once more under sanitizers. .ci/long runs the other default tests too.
 set(RAFTKIT_LANE_tsan
   "sanitizer/.*" "cluster/(linearizable_brief|rights|site_loss|round_trips|jobs_backup|shards_faults|encryption)")
 set(RAFTKIT_LANE_asan ${RAFTKIT_LANE_tsan} "fuzz/(messages|requests|snapshot_stream|wal_records|jwt|simple_token)")
+# .ci/long leaves these out under ThreadSanitizer, because each core or simulated cluster runs on one thread. Two simulations
+# remain: simulation_brief, which may use LevelDB, and simulated_witness, which runs two seeds at once.
+set(RAFTKIT_LANE_sequential
+  "unit/(core|driver|hub|simulator|.*_example)" "conformance/.*"
+  "property/(cores.*|plans.*|hooks|pinned_plans|quiet_hour|witness_model|simulation|simulation_files)"
+  "property/simulated_(hosts|restores|.*_brief)")
 
 # raftkit_test(<kind>/<name> [TIMEOUT <seconds>] [NEEDS <target>...] COMMAND <word>...)
 # run_test.py runs the command, and replaces {seed} and {shared} in it. tests/run.sh builds the targets that NEEDS lists, and
-# each $<TARGET_FILE:...> of the command. The test's labels are its kind, its lane, and the sanitizers under which CI runs it.
+# each $<TARGET_FILE:...> of the command. The test's labels are its kind, its lane, and the names of the other lists that have it.
 function(raftkit_test name)
   cmake_parse_arguments(PARSE_ARGV 1 ARG "" "TIMEOUT" "NEEDS;COMMAND")
   set(labels)
-  foreach(lane IN ITEMS quick long asan tsan)
+  foreach(lane IN ITEMS quick long asan tsan sequential)
     foreach(pattern IN LISTS RAFTKIT_LANE_${lane})
       if(name MATCHES "^${pattern}$")
         list(APPEND labels ${lane})
