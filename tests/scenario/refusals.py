@@ -286,7 +286,12 @@ def full_disk(cluster):
     with FileSystem(cluster.data(2) + "/member/wal", "size=176m") as place, Stopping(cluster):
         cluster.start()
         value = RANDOM.randbytes(512 * 1024).hex().encode()
-        acknowledged = 0
+        wait_until("the first value is stored", lambda: etcdctl(["put", "big0"], cluster.client(2), value).returncode == 0, END_SECONDS)
+        acknowledged = 1
+        # If the log itself filled the disk, the member would shrink it, and have room again within a second.
+        with open(place.path + "/ballast", "wb") as ballast:
+            while shutil.disk_usage(place.path).free > 8 << 20:
+                ballast.write(value)
         while "log_full" not in cluster.log(2):
             if acknowledged > 192:
                 raise Failed("192 MiB of values did not fill 176 MiB")
