@@ -49,6 +49,9 @@ if(RAFTKIT_SANITIZE)
   if(RAFTKIT_SANITIZE MATCHES "thread")
     # Boost 1.74 fences in a way that -Wtsan rejects; fences are invisible to ThreadSanitizer anyway.
     add_compile_definitions(BOOST_ASIO_DISABLE_FENCED_BLOCK)
+    if(PROJECT_IS_TOP_LEVEL)  # A project that embeds raftkit may have an instrumented libprotobuf.
+      include_directories(SYSTEM ${CMAKE_CURRENT_LIST_DIR}/tsan)
+    endif()
   endif()
 endif()
 
