@@ -146,31 +146,34 @@ void ClientListener::await_first_byte(const TimedStreamPtr& stream) {
 }
 
 void ClientListener::encrypt(tcp::socket socket) {
+  // After a reset or a timeout, the socket no longer knows its peer.
+  const std::string client = name_of_client(socket);
   const auto stream =
       std::make_shared<TimedStream>(raftkit::Stream(tls_->accepted(std::move(socket))));
   if (handlers_.grpc) stream->stream().prefer_http2();
   stream->expires_after(kHandshakeTimeout);
-  stream->stream().async_handshake([self = shared_from_this(), stream](const Result<void>& done) {
-    if (!done) {
-      self->report_refusal(
-          *stream, stream->has_expired() ? "the handshake timed out" : done.error().message());
-      return stream->close();
-    }
-    // The bytes decide, not ALPN: some clients and proxies speak another protocol than they agreed.
-    stream->expires_after(kGreetingTimeout);
-    self->read_greeting(std::make_shared<Greeting>(Greeting{stream}));
-  });
+  stream->stream().async_handshake(
+      [self = shared_from_this(), stream, client](const Result<void>& done) {
+        if (!done) {
+          self->gate_.log_failed_handshake(
+              client,
+              stream->has_expired() ? "the handshake timed out" : done.error().message(),
+              std::chrono::steady_clock::now());
+          return stream->close();
+        }
+        // The bytes decide, not ALPN: some clients and proxies speak another protocol than they
+        // agreed.
+        stream->expires_after(kGreetingTimeout);
+        self->read_greeting(std::make_shared<Greeting>(Greeting{stream}));
+      });
 }
 
-void ClientListener::report_refusal(TimedStream& stream, const std::string& why) {
-  std::ostringstream client;
+std::string ClientListener::name_of_client(const tcp::socket& socket) const {
+  if (url_->is_unix()) return url_->text();
   error_code gone;
-  if (url_->is_unix()) {
-    client << url_->text();
-  } else {
-    client << stream.stream().lowest_layer().remote_endpoint(gone);
-  }
-  gate_.log_failed_handshake(client.str(), why, std::chrono::steady_clock::now());
+  std::ostringstream name;
+  name << socket.remote_endpoint(gone);
+  return gone ? "unknown" : name.str();
 }
 
 void ClientListener::read_greeting(const std::shared_ptr<Greeting>& greeting) {

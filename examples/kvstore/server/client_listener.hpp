@@ -55,7 +55,7 @@ class ClientListener : public std::enable_shared_from_this<ClientListener> {
   void greet(tcp::socket socket);
   void await_first_byte(const TimedStreamPtr& stream);
   void encrypt(tcp::socket socket);
-  void report_refusal(TimedStream& stream, const std::string& why);
+  [[nodiscard]] std::string name_of_client(const boost::asio::ip::tcp::socket& socket) const;
   void read_greeting(const std::shared_ptr<Greeting>& greeting);
   void dispatch(const std::shared_ptr<Greeting>& greeting);
 
