@@ -107,7 +107,7 @@ void CorruptionCheck::wait(std::chrono::nanoseconds delay) {
     if (cancelled || period_.count() == 0) return;
     const raftkit::NodeStatus status = context_.replica.status();
     if (status.leader != status.id || can_all_repair(*status.membership)) return wait(period_);
-    compare([this](const Result<mvcc::Agreement>& agreement) {
+    compare(mvcc::Hasher::Pace::gentle, [this](const Result<mvcc::Agreement>& agreement) {
       if (period_.count() == 0) return;
       const bool is_done = agreement && agreement->undecided.empty() && !has_met_read_error_;
       wait(is_done ? period_ : std::min<std::chrono::nanoseconds>(period_, kSoon));
@@ -115,7 +115,7 @@ void CorruptionCheck::wait(std::chrono::nanoseconds delay) {
   });
 }
 
-void CorruptionCheck::compare(Done done) {
+void CorruptionCheck::compare(mvcc::Hasher::Pace pace, Done done) {
   const auto round = std::make_shared<Round>();
   round->status = context_.replica.status();
   round->revision = context_.state_machine.view()->revision();
@@ -133,10 +133,10 @@ void CorruptionCheck::compare(Done done) {
   // then at least as new.
   const raftkit::Membership& membership = *round->status.membership;
   if (const Member* self = membership.find(round->status.id))
-    async_hash_kv(context_, round->revision, mvcc::Hasher::Pace::gentle, answer_of(*self));
+    async_hash_kv(context_, round->revision, pace, answer_of(*self));
   for (const Member& member : membership.members) {
     if (member.id != round->status.id && !member.is_witness)
-      ask_(member, round->revision, answer_of(member));
+      ask_(member, round->revision, pace, answer_of(member));
   }
 }
 

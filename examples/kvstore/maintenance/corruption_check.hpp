@@ -15,6 +15,7 @@
 #include "raftkit/log_sink.hpp"
 
 #include "mvcc/hash/agreement.hpp"
+#include "mvcc/hash/hasher.hpp"
 #include "rpc/service_context.hpp"
 
 namespace kvstore {
@@ -25,6 +26,7 @@ namespace kvstore {
 using AskMember =
     std::function<void(const raftkit::Member& member,
                        std::int64_t revision,
+                       mvcc::Hasher::Pace pace,
                        std::function<void(const raftkit::Result<etcdserverpb::HashKVResponse>&)>)>;
 
 /// Logs the members whose data differ from the others' and raises the CORRUPT alarm for them.
@@ -48,7 +50,7 @@ class CorruptionCheck {
   /// Compares now, and calls `done` once, on `io`. Errors: corrupt_data if this member cannot read
   /// its own store, unavailable, and those of Node::async_read_index().
   using Done = std::function<void(const raftkit::Result<mvcc::Agreement>&)>;
-  void compare(Done done);
+  void compare(mvcc::Hasher::Pace pace, Done done);
 
  private:
   struct Round;

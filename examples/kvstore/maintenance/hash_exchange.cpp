@@ -25,8 +25,9 @@ class HashPoll : public std::enable_shared_from_this<HashPoll> {
   HashPoll(boost::asio::io_context& io, Replica& replica, raftkit::NodeId member, HashKvDone done)
       : replica_(replica), member_(member), done_(std::move(done)), timer_(io) {}
 
-  void start(std::int64_t revision) {
+  void start(std::int64_t revision, mvcc::Hasher::Pace pace) {
     request_.mutable_hash()->set_revision(revision);
+    request_.mutable_hash()->set_is_urgent(pace == mvcc::Hasher::Pace::full);
     request_.mutable_hash()->set_ticket(
         static_cast<std::uint64_t>(began_.time_since_epoch().count()));
     ask();
@@ -90,8 +91,9 @@ void async_ask_hash(boost::asio::io_context& io,
                     Replica& replica,
                     raftkit::NodeId member,
                     std::int64_t revision,
+                    mvcc::Hasher::Pace pace,
                     HashKvDone done) {
-  std::make_shared<HashPoll>(io, replica, member, std::move(done))->start(revision);
+  std::make_shared<HashPoll>(io, replica, member, std::move(done))->start(revision, pace);
 }
 
 HashAnswer HashResponder::answer(raftkit::NodeId from, const HashQuestion& question) {
@@ -102,6 +104,7 @@ HashAnswer HashResponder::answer(raftkit::NodeId from, const HashQuestion& quest
   async_hash_committed(
       context_,
       question.revision(),
+      question.is_urgent() ? mvcc::Hasher::Pace::full : mvcc::Hasher::Pace::gentle,
       // The hasher's thread may call this after the responder has gone; `io` then runs no more.
       [this, &io = io_, from, ticket = question.ticket()](const Result<HashKVResponse>& hash) {
         boost::asio::post(io, [this, from, ticket, answer = to_hash_answer(hash)] {

@@ -19,6 +19,7 @@ void async_ask_hash(boost::asio::io_context& io,
                     Replica& replica,
                     raftkit::NodeId member,
                     std::int64_t revision,
+                    mvcc::Hasher::Pace pace,
                     HashKvDone done);
 
 /// Answers the hash requests of other members. It remembers the last request of each member. Owner:

@@ -20,9 +20,12 @@ void async_hash_kv(const ServiceContext& context,
                    std::int64_t revision,
                    mvcc::Hasher::Pace pace,
                    HashKvDone done);
-/// Like async_hash_kv(), for the corruption check. It hashes at a low rate, after this member has
-/// applied all committed entries. Further errors: those of Replica::read_index().
-void async_hash_committed(const ServiceContext& context, std::int64_t revision, HashKvDone done);
+/// Like async_hash_kv(), for the corruption check. It hashes after this member has applied all
+/// committed entries. Further errors: those of Replica::read_index().
+void async_hash_committed(const ServiceContext& context,
+                          std::int64_t revision,
+                          mvcc::Hasher::Pace pace,
+                          HashKvDone done);
 
 /// Whether an error of the functions above means that the member cannot read its store.
 [[nodiscard]] inline bool is_damage(const raftkit::Error& error) {

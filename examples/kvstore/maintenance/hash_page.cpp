@@ -63,7 +63,9 @@ HttpPage make_hash_page(const ServiceContext& context) {
       return done(
           sentence(http::status::bad_request, "the query string must contain revision=NUMBER"));
     async_hash_committed(
-        context, *revision, [done](const Result<HashKVResponse>& hash) { done(page_of(hash)); });
+        context, *revision, mvcc::Hasher::Pace::gentle, [done](const Result<HashKVResponse>& hash) {
+          done(page_of(hash));
+        });
   };
 }
 

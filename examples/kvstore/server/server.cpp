@@ -217,8 +217,11 @@ class Server {
     add_disk_metrics(metrics_, *disk_, options_.member);
     monitoring_ = std::make_unique<Monitoring>(io_, metrics_, *services_);
     log_slow_calls(services_->methods(), options_.warning_request_duration, log_);
-    const auto ask = [this](const raftkit::Member& member, std::int64_t revision, HashKvDone done) {
-      async_ask_hash(io_, *replica_, member.id, revision, std::move(done));
+    const auto ask = [this](const raftkit::Member& member,
+                            std::int64_t revision,
+                            mvcc::Hasher::Pace pace,
+                            HashKvDone done) {
+      async_ask_hash(io_, *replica_, member.id, revision, pace, std::move(done));
     };
     check_ = std::make_unique<CorruptionCheck>(io_, services_->context(), ask, log_);
     compaction_ = std::make_unique<AutoCompaction>(io_, services_->context(), log_);
@@ -240,7 +243,10 @@ class Server {
     if (is_stopping_ || !(status.published || serves_reads) || std::exchange(is_ready_, true))
       return;
     if (!options_.initial_corrupt_check) return serve();
-    check_->compare([this](const Result<mvcc::Agreement>& agreement) {
+    log_->log(LogLevel::info,
+              "initial_check",
+              "comparing this member's data with the others' before it serves clients");
+    check_->compare(mvcc::Hasher::Pace::full, [this](const Result<mvcc::Agreement>& agreement) {
       if (is_stopping_) return;
       if (may_serve(agreement, instance_->node().status().id.value)) return serve();
       log_->log(LogLevel::error,

@@ -3,6 +3,7 @@
 
 #include <deque>
 #include <map>
+#include <set>
 
 #include <catch2/catch.hpp>
 
@@ -81,10 +82,10 @@ class Cluster {
   }
   void heal() { broken_.clear(); }
 
-  Result<mvcc::Agreement> compare() {
+  Result<mvcc::Agreement> compare(mvcc::Hasher::Pace pace = mvcc::Hasher::Pace::gentle) {
     Result<mvcc::Agreement> outcome = Errc::unavailable;
     auto work = boost::asio::make_work_guard(io_);
-    check_.compare([&](const Result<mvcc::Agreement>& agreement) {
+    check_.compare(pace, [&](const Result<mvcc::Agreement>& agreement) {
       outcome = agreement;
       work.reset();
     });
@@ -93,6 +94,7 @@ class Cluster {
     return outcome;
   }
   [[nodiscard]] const raftkit::test::Lines& log() const { return *log_; }
+  [[nodiscard]] const std::set<NodeId>& urgently_asked() const { return urgently_asked_; }
   /// The members that CORRUPT names, as a follower has them from the log.
   [[nodiscard]] std::vector<std::uint64_t> alarms() {
     std::vector<std::uint64_t> named;
@@ -139,6 +141,7 @@ class Cluster {
     const auto broken = broken_.find(to.value);
     MemberRequest asked;
     REQUIRE(parse(request.span(), asked));
+    if (asked.hash().is_urgent()) urgently_asked_.insert(to);
     if (broken == broken_.end())
       return done({}, encode(members_[to.value - 1].responder.answer(NodeId{1}, asked.hash())));
     if (broken->second != Errc::corrupt_data) return done(broken->second.code(), {});
@@ -150,12 +153,16 @@ class Cluster {
   boost::asio::io_context io_;
   std::deque<Member> members_;
   std::map<std::uint64_t, raftkit::Error> broken_;
+  std::set<NodeId> urgently_asked_;
   std::shared_ptr<raftkit::test::Lines> log_ = std::make_shared<raftkit::test::Lines>();
   CorruptionCheck check_{
       io_,
       context(1),
-      [this](const raftkit::Member& member, std::int64_t revision, HashKvDone done) {
-        async_ask_hash(io_, members_[0].replica, member.id, revision, std::move(done));
+      [this](const raftkit::Member& member,
+             std::int64_t revision,
+             mvcc::Hasher::Pace pace,
+             HashKvDone done) {
+        async_ask_hash(io_, members_[0].replica, member.id, revision, pace, std::move(done));
       },
       log_};
 };
@@ -194,6 +201,18 @@ TEST_CASE("Members that hold the same raise no alarm", "[kvstore][corruption_che
   CHECK(may_serve(agreement, 1));
   CHECK(cluster.alarms().empty());
   CHECK(cluster.log().size() == 0);
+}
+
+TEST_CASE("Only a comparison at full pace asks the others to hash without pauses",
+          "[kvstore][corruption_check]") {
+  Cluster cluster;
+  cluster.put_everywhere("a", "1");
+
+  REQUIRE(cluster.compare(mvcc::Hasher::Pace::gentle));
+  CHECK(cluster.urgently_asked().empty());
+
+  REQUIRE(cluster.compare(mvcc::Hasher::Pace::full));
+  CHECK(cluster.urgently_asked() == std::set{NodeId{2}, NodeId{3}});
 }
 
 TEST_CASE("A member that holds something else is named in the log and in an alarm",
