@@ -3,11 +3,13 @@
 
 Exit status: 0 all cases hold, 1 not, 77 etcdctl is not installed.
 """
+import contextlib
 import json
 import os
 import shutil
 import socket
 import ssl
+import struct
 import sys
 import tempfile
 import threading
@@ -79,11 +81,13 @@ def members_and_clients(cluster):
     puts = "".join(f"put key{i} {'x' * 20000}\n" for i in range(60)).encode()
     for _ in range(8):
         must(["txn"], cluster.client(0), b"\n" + puts + b"\n\n")
+    # The leader keeps 64 MiB of its log in any case, so only a member that has lost its store needs a snapshot.
+    os.unlink(f"{cluster.data(2)}/member/state/current")
     before = len(cluster.log(2))
     cluster.start_member(2, experimental_initial_corrupt_check="true")
     cluster.wait_until_healthy(2)
     said = cluster.log(2)[before:]
-    expect(said, "snapshot")
+    expect(said, "snapshot_receive", "repaired", "initial_check")
     if "member_not_compared" in said:
         raise Failed(f"a member could not compare what it holds with the others:\n{said}")
     if len(must(["get", "key", "--prefix", "--keys-only"], cluster.client(2)).split()) != 60:
@@ -115,6 +119,24 @@ def certificates_that_are_refused(cluster):
                             (context("revoked"), "revoked")):
             expect(refusal(url, own), reason)
     expect(cluster.log(0), "client_refused", "bad_peer_request", "peer did not return a certificate")
+
+
+def client_that_resets_its_handshake_is_named(cluster: members.Cluster) -> None:
+    encrypt(cluster)
+    start_alone(cluster)
+    hello = ssl.MemoryBIO()
+    with contextlib.suppress(ssl.SSLWantReadError):
+        context().wrap_bio(ssl.MemoryBIO(), hello, server_hostname="127.0.0.1").do_handshake()
+    first_message = hello.read()
+
+    def is_named() -> bool:
+        """The member limits the rate of these lines, so one attempt may not be enough."""
+        with socket.create_connection(place_of(cluster.client_url(0)), TIMEOUT, source_address=("127.0.0.7", 0)) as plain:
+            plain.sendall(first_message)
+            plain.recv(1)
+            plain.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        return "client=127.0.0.7:" in cluster.log(0)
+    wait_until("the log has the client's address", is_named, TIMEOUT)
 
 
 def outdated_encryption(cluster):
@@ -317,7 +339,7 @@ def certificates_that_cannot_be_used(cluster):
 
 CASES = [silent_connections, members_and_clients, certificate_that_changes, certificates_that_are_refused,
          outdated_encryption, recorded_connection, member_with_the_certificate_of_another, certificates_of_their_own,
-         certificates_that_cannot_be_used, expiry_and_both_schemes]
+         certificates_that_cannot_be_used, expiry_and_both_schemes, client_that_resets_its_handshake_is_named]
 
 
 def main():
