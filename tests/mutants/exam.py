@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
 """The mutation exam: builds raftkit with one mistake at a time, and looks which tests notice.
 
-usage: tests/mutants/run.sh [--only M07[,M08...]] [--lane LANE] [--again] [--keep] [--seeds N] [--jobs N]
-       tests/mutants/run.sh --quick [--only M07[,M08...]] [--jobs N]
+usage: tests/mutants/run.sh [--only M07[,M08...]] [--lane LANE | --all-lanes] [--again] [--keep] [--seeds N] [--jobs N]
        tests/mutants/run.sh --list | --page | --help
 
   --only IDS    these mutants
-  --lane LANE   only unit, conformance, property or simulator; for looking, nothing is kept of it
-  --quick       asks only whether unit tests notice: builds and runs one program at a time, the nearest first
+  --lane LANE   runs only unit, conformance, property or simulator, and keeps no results
+  --quick       the same as --lane unit
+  --all-lanes   continues after a lane has noticed, which shows what the simulator misses; this takes hours
   --again       also what was examined already
   --keep        does not examine again what was examined with other sources
   --seeds N     seeds of the simulator, from 1 on (default: 600)
@@ -15,14 +15,14 @@ usage: tests/mutants/run.sh [--only M07[,M08...]] [--lane LANE] [--again] [--kee
   --list        the mutants, and what became of them
   --page        writes build/mutants/score.md again, from what is known
 
-Each mutant is a patch in tests/mutants. All lanes run, also when an earlier one has noticed: a mutant that only unit
-tests notice is one that the simulator ought to learn from. Programs that come out as without the mutant are not run.
+Each mutant is a patch in tests/mutants. The lanes run in the order above until one notices. Each program is built when
+its turn comes, and runs only if the mutant has changed it.
 Sources are copied to build/mutants, results are kept there: after Ctrl-C the exam goes on where it was. Without a
 mutant all lanes must be green, and each mutant must compile: else the exam is void.
 
 Results of other sources, or of fewer seeds than asked for, count, but they are called stale, and meet no goal.
 
-Exit status: 0 the goals are met (with --quick: no mutant survives), 1 they are not or a result is stale, 2 no exam took place.
+Exit status: 0 the goals are met (with --lane: no mutant survives), 1 they are not or a result is stale, 2 no exam took place.
 """
 import argparse
 import fcntl
@@ -31,38 +31,54 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import sys
 
 from running import ROOT, NoExam, Run, kill_group, sources
-from score_page import LANES, is_met, read_header, summary, write_page
+from score_page import LANES, is_killed, is_met, read_header, summary, write_page
 
 HERE = ROOT / "tests/mutants"
 WORK = ROOT / "build/mutants"
 TREE = WORK / "tree"
-BIN = TREE / "build/release/bin"
+UNCHANGED_SIMULATOR = WORK / "raftkit-sim"
 RESULTS = WORK / "results"
 PAGE = WORK / "score.md"
 GIVEN_SCENARIOS = ROOT / (os.environ.get("RAFTKIT_SHARED_DIR", "") + "/conformance/data")
 
-# Those with threads and clocks of their own come last: most often another one has noticed by then.
-UNIT = ["unit_core", "unit_driver", "unit_hub", "unit_wire", "unit_base", "unit_sessions", "unit_assembly", "unit_kvstore_rpc",
-        "unit_guards",
-        "unit_kvstore_watch", "unit_kvstore_lease", "unit_kvstore_grpc", "unit_kvstore_server", "unit_storage", "unit_kvstore",
-        "unit_transport", "unit_testing", "unit_runtime"]
-# For --quick, by the beginning of the path of the patched file.
-NEAREST = {"examples/kvstore/rpc": "unit_kvstore_rpc", "examples/kvstore/watch": "unit_kvstore_watch",
-           "examples/kvstore": "unit_kvstore", **{"src/" + program.removeprefix("unit_"): program for program in UNIT}}
-PROGRAMS = UNIT + ["raftkit-conformance", "property_cores", "raftkit-sim"]
+# The unit tests that must notice a mutant, by the first of these paths that contains the patched file.
+UNIT = {
+    "src/core/": ["unit_core", "unit_driver"],
+    "src/driver/": ["unit_driver", "unit_hub", "unit_runtime"],
+    "src/hub/": ["unit_hub", "unit_host"],
+    "src/runtime/": ["unit_runtime", "unit_host"],
+    "src/storage/": ["unit_storage", "unit_shared_log"],
+    "src/assembly/": ["unit_assembly", "unit_guards"],
+    "src/sessions/": ["unit_sessions"],
+    "src/transport/": ["unit_transport"],
+    "src/wire/": ["unit_wire"],
+    "examples/kvstore/rpc/": ["unit_kvstore_rpc", "unit_kvstore_lease", "unit_kvstore_server"],
+    "examples/kvstore/watch/": ["unit_kvstore_watch"],
+    "examples/kvstore/": ["unit_kvstore", "unit_kvstore_rpc", "unit_kvstore_server"],
+}
+ALL_UNIT = sorted({program for programs in UNIT.values() for program in programs})
+PROGRAMS = ALL_UNIT + ["raftkit-conformance", "property_cores", "raftkit-sim"]
 # CPU seconds that a program may take, and seconds by the clock: several times what it takes without a mutant.
 UNIT_LIMIT, CONFORMANCE_LIMIT, PROPERTY_LIMIT = (180, 360), (20, 60), (120, 300)
 PROPERTY_CASES = 500
 SIMULATOR_CPU_SECONDS = 300
 # The flags of the simulator's layouts.
 ONE_CLUSTER, HOSTS, SITES = [], ["--groups"], ["--witness"]
-# The core is one translation unit, and compiled again for most mutants: like this in a third of the time.
-ADDED = {"src/core/CMakeLists.txt": b"target_compile_options(raftkit_core PRIVATE -O1 -g0)\n"}
+
+
+def preset_of(program: str) -> str:
+    """Only the simulator runs for longer than a mutant takes to compile."""
+    return "release" if program == "raftkit-sim" else "dev"
+
+
+def path_of(program: str) -> pathlib.Path:
+    return TREE / "build" / preset_of(program) / "bin" / program
 
 
 def invariant_in(text):
@@ -79,9 +95,9 @@ def tests_lane(programs, limit, changed, environment):
     """Catch2 programs, each up to its first failure, until one fails."""
     result = {"killed": False, "cpu": 0.0, "by": None}
     for program in programs:
-        if program not in changed:
+        if not changed(program):
             continue
-        run = Run([BIN / program, "--abort"], limit, environment)
+        run = Run([path_of(program), "--abort"], limit, environment)
         result["cpu"] += run.cpu
         if run.status != 0:
             words = [program + ":", first_failed_case(run.output) or run.ending()]
@@ -93,8 +109,8 @@ def tests_lane(programs, limit, changed, environment):
     return result
 
 
-def unit_lane(changed, _):
-    return tests_lane(UNIT, UNIT_LIMIT, changed, {"RC_PARAMS": "seed=1"})
+def unit_lane(changed, options):
+    return tests_lane(options.unit_programs, UNIT_LIMIT, changed, {"RC_PARAMS": "seed=1"})
 
 
 def property_lane(changed, _):
@@ -105,11 +121,11 @@ def property_lane(changed, _):
 def conformance_lane(changed, _):
     result = {"killed": False, "cpu": 0.0, "by": None}
     folders = [TREE / "tests/conformance/scenarios", GIVEN_SCENARIOS]
-    for folder in folders if "raftkit-conformance" in changed else []:
+    for folder in folders if changed("raftkit-conformance") else []:
         if not folder.is_dir():
             print("SKIPPED: needs conformance/data in RAFTKIT_SHARED_DIR")
             continue
-        run = Run([BIN / "raftkit-conformance", folder], CONFORMANCE_LIMIT)
+        run = Run([path_of("raftkit-conformance"), folder], CONFORMANCE_LIMIT)
         result["cpu"] += run.cpu
         if run.status != 0:
             failed = re.findall(r"^FAIL \S*?([^/\s:]+):\d+", run.output, re.MULTILINE)
@@ -133,7 +149,7 @@ def property_of(failure):
 def simulator_lane(changed, options):
     """Runs each of options.simulations until one fails."""
     result = {"killed": False, "cpu": 0.0, "by": None, "seeds": 0}
-    for flags in options.simulations if "raftkit-sim" in changed else []:
+    for flags in options.simulations if changed("raftkit-sim") else []:
         result = simulate(flags, result["cpu"], options)
         if result["killed"]:
             break
@@ -146,9 +162,12 @@ def simulate(flags, cpu, options):
     while result["seeds"] < options.seeds and result["cpu"] < SIMULATOR_CPU_SECONDS:
         first = result["seeds"] + 1
         count = min(portion, options.seeds - result["seeds"])
-        run = Run([BIN / "raftkit-sim", *flags, "--first", first, "--seeds", count, "--jobs", options.jobs],
-                  (60 + 2 * count, 120 + 4 * count))
+        arguments = [*flags, "--first", first, "--seeds", count, "--jobs", options.jobs]
+        limit = (60 + 2 * count, 120 + 4 * count)
+        run = Run([path_of("raftkit-sim"), *arguments], limit)
         result["cpu"] += run.cpu
+        if run.status != 0 and Run([UNCHANGED_SIMULATOR, *arguments], limit).status != 0:
+            raise NoExam(f"raftkit-sim {' '.join(map(str, arguments))} fails without a mutant, too")
         failures = re.findall(r"FAILED: (.*?)\n  raftkit-sim --seed (\d+)", run.output, re.DOTALL)
         if failures:
             failure, seed = min(failures, key=lambda each: int(each[1]))
@@ -166,14 +185,10 @@ RUN_LANE = {"unit": unit_lane, "conformance": conformance_lane, "property": prop
 
 # --- sources and programs
 
-def content_of(name):
-    return (ROOT / name).read_bytes() + ADDED.get(name, b"")
-
-
 def digest_of_sources():
     digest = hashlib.sha256()
     for name in sorted(sources()):
-        digest.update(name.encode() + b"\0" + content_of(name))
+        digest.update(name.encode() + b"\0" + (ROOT / name).read_bytes())
     return digest.hexdigest()[:16]
 
 
@@ -182,7 +197,7 @@ def copy_sources():
     digest = hashlib.sha256()
     wanted = sources()
     for name in sorted(wanted):
-        content = content_of(name)
+        content = (ROOT / name).read_bytes()
         digest.update(name.encode() + b"\0" + content)
         copy = TREE / name
         if not copy.is_file() or copy.read_bytes() != content:
@@ -219,10 +234,10 @@ def end_session(process):
     process.wait()
 
 
-def run_step(step, output, environment):
+def run_step(step, output):
     """Whether it succeeded. Nothing of it outlives an interruption."""
     process = subprocess.Popen(step, cwd=TREE, stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT,
-                               env=environment, start_new_session=True)
+                               start_new_session=True)
     try:
         return process.wait() == 0
     except BaseException:
@@ -230,20 +245,18 @@ def run_step(step, output, environment):
         raise
 
 
-def build(log, options, programs=PROGRAMS):
-    environment = {**os.environ, "CCACHE_BASEDIR": str(TREE), "CCACHE_NOHASHDIR": "1"}
-    steps = [["cmake", "--build", "--preset", "release", "-j", str(options.jobs), "--target", *programs]]
-    if not (TREE / "build/release/build.ninja").exists():
-        steps.insert(0, ["cmake", "--preset", "release"])
+def build(program: str, options: argparse.Namespace) -> str:
+    """Returns a digest of the program."""
+    preset, log = preset_of(program), WORK / "build.log"
+    steps = [["cmake", "--build", "--preset", preset, "-j", str(options.jobs), "--target", program]]
+    if not (TREE / "build" / preset / "build.ninja").exists():
+        steps.insert(0, ["cmake", "--preset", preset])
     with log.open("w") as output:
-        return all(run_step(step, output, environment) for step in steps)
-
-
-def fingerprints(programs=PROGRAMS):
-    def of(path):
-        with path.open("rb") as program:
-            return hashlib.file_digest(program, "sha256").hexdigest()
-    return {program: of(BIN / program) for program in programs}
+        is_built = all(run_step(step, output) for step in steps)
+    if not is_built:
+        errors = [line for line in log.read_text().splitlines() if "error:" in line]
+        raise NoExam(f"{program} does not compile: {errors[0] if errors else f'see {log}'}")
+    return hashlib.sha256(path_of(program).read_bytes()).hexdigest()
 
 
 def apply(patch):
@@ -256,43 +269,38 @@ def apply(patch):
 
 # --- the exam
 
-def examine_baseline(digest, options):
+def examine_baseline(options: argparse.Namespace) -> dict[str, str]:
+    """Returns the digests of the programs without a mutant. The simulator runs later, on the seeds that fail with one."""
     kept = WORK / "baseline.json"
-    known = json.loads(kept.read_text()) if kept.exists() else {}
-    if known.get("digest") == digest and known.get("seeds", 0) >= options.seeds and not options.again:
-        if build(WORK / "build.log", options) and fingerprints() == known["programs"]:
-            return known["programs"]
+    passed = json.loads(kept.read_text()) if kept.exists() and not options.again else {}
     print("without a mutant: building", flush=True)
-    if not build(WORK / "build.log", options):
-        raise NoExam(f"the sources do not compile; see {WORK / 'build.log'}")
-    programs = fingerprints()
-    options.simulations = [HOSTS, SITES, ONE_CLUSTER, ["--damage"]]
-    for lane in LANES:
-        result = RUN_LANE[lane](programs, options)
+    programs = {program: build(program, options) for program in PROGRAMS}
+    shutil.copy(path_of("raftkit-sim"), UNCHANGED_SIMULATOR)
+    options.unit_programs = ALL_UNIT
+    passed.pop("raftkit-conformance", None)  # Its scenarios may have changed.
+    for lane in ["unit", "conformance", "property"]:
+        result = RUN_LANE[lane](lambda program: programs[program] != passed.get(program), options)
         print(f"without a mutant: {lane}: {result['cpu']:.1f} CPU seconds", flush=True)
         if result["killed"]:
-            raise NoExam(f"without a mutant the lane {lane} fails: {result['by']} {result.get('failure', '')}")
-    kept.write_text(json.dumps({"digest": digest, "seeds": options.seeds, "programs": programs}))
+            raise NoExam(f"without a mutant the lane {lane} fails: {result['by']}")
+    kept.write_text(json.dumps(programs))
     return programs
 
 
 def examine(patch, digest, baseline, options):
     apply(patch)
-    if not build(WORK / "build.log", options):
-        raise NoExam(f"{patch.name} does not compile; see {WORK / 'build.log'}")
-    changed = {program for program, value in fingerprints().items() if value != baseline[program]}
-    if not changed:
-        raise NoExam(f"{patch.name} changes none of the programs")
     options.simulations = layouts_for(patch)
-    result = {"digest": digest, "patch": mistake(patch), "seeds": options.seeds,
-              "lanes": {}}
+    options.unit_programs = next((UNIT[path] for path in UNIT if patched_file(patch).startswith(path)), ALL_UNIT)
+    result = {"digest": digest, "patch": mistake(patch), "seeds": options.seeds, "lanes": {}}
     for lane in [options.lane] if options.lane else LANES:
-        outcome = result["lanes"][lane] = RUN_LANE[lane](changed, options)
+        outcome = result["lanes"][lane] = RUN_LANE[lane](lambda program: build(program, options) != baseline[program], options)
         killed = f"killed by {outcome['by']}" if outcome["killed"] else "survives"
         seeds = f", seed {outcome['seeds']}" if outcome.get("seeds") else ""
         print(f"  {lane}: {killed}{seeds}, {outcome['cpu']:.1f} CPU seconds", flush=True)
         if "failure" in outcome:
             print(f"    {outcome['failure']}", flush=True)
+        if outcome["killed"] and not options.all_lanes:
+            break
     return result
 
 
@@ -309,18 +317,6 @@ def layouts_for(patch):
 
 def patched_file(patch):
     return re.search(r"^\+\+\+ b/(.*)", patch.read_text(), re.MULTILINE).group(1)
-
-
-def first_to_notice(patch, baseline, options):
-    """The first unit test that fails with the mutant, or None."""
-    apply(patch)
-    nearest = [program for path, program in NEAREST.items() if patched_file(patch).startswith(path)]
-    for program in dict.fromkeys(nearest + UNIT):
-        if not build(WORK / "build.log", options, [program]):
-            raise NoExam(f"{patch.name} does not compile; see {WORK / 'build.log'}")
-        if fingerprints([program])[program] != baseline[program] and (by := unit_lane([program], options)["by"]):
-            return by
-    return None
 
 
 def mistake(patch):
@@ -348,10 +344,11 @@ def known_results(patches, digest, seeds):
 
 def parse(words):
     parser = argparse.ArgumentParser(add_help=False)
-    for flag in ["--again", "--keep", "--list", "--page", "--quick", "-h", "--help"]:
+    for flag in ["--again", "--all-lanes", "--keep", "--list", "--page", "-h", "--help"]:
         parser.add_argument(flag, action="store_true")
     parser.add_argument("--only", default="")
     parser.add_argument("--lane", choices=LANES)
+    parser.add_argument("--quick", action="store_const", dest="lane", const="unit")
     parser.add_argument("--seeds", type=int, default=600)
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     return parser.parse_args(words)
@@ -369,29 +366,15 @@ def lock_work():
     return lock
 
 
-def hold_quick_exam(wanted, options):
-    """Returns the names of the mutants that survive."""
-    options.seeds = 0
-    digest = copy_sources()
-    baseline = examine_baseline(digest, options)
-    survivors = []
-    for number, patch in enumerate(sorted(wanted, key=patched_file), 1):
-        by = first_to_notice(patch, baseline, options)
-        print(f"[{number}/{len(wanted)}] {patch.stem}: {f'killed by {by}' if by else 'SURVIVES'}", flush=True)
-        if not by:
-            survivors.append(patch.stem)
-        if copy_sources() != digest:
-            raise NoExam("the sources have changed meanwhile")
-    print(f"unit tests notice {len(wanted) - len(survivors)} of {len(wanted)}", *survivors, sep="\n  survives: ")
-    return survivors
-
-
 def hold_exam(patches, wanted, options):
+    """Returns the digest of the sources, and the mutants that have survived this run."""
     digest = copy_sources()
-    baseline = examine_baseline(digest, options)
+    baseline = examine_baseline(options)
     known = {} if options.again or options.lane else known_results(patches, digest, options.seeds)
-    void = []
-    for number, patch in enumerate(wanted, 1):
+    if options.all_lanes:
+        known = {name: result for name, result in known.items() if len(result["lanes"]) == len(LANES)}
+    void, survivors = [], []
+    for number, patch in enumerate(sorted(wanted, key=patched_file), 1):
         name = patch.name.split("-")[0]
         result = known.get(name)
         if result and not result["has_fewer_seeds"] and (options.keep or not result["has_other_sources"]):
@@ -405,12 +388,14 @@ def hold_exam(patches, wanted, options):
             print(f"  void: {why}", flush=True)
             void.append(patch.name)
             continue
+        if not is_killed(result):
+            survivors.append(patch.stem)
         if not options.lane:
             (RESULTS / f"{name}.json").write_text(json.dumps(result, indent=1))
     copy_sources()
     if void:
         raise NoExam("void: " + ", ".join(void))
-    return digest
+    return digest, survivors
 
 
 def main():
@@ -423,14 +408,12 @@ def main():
     wanted = [patch for patch in patches if not only or patch.name.split("-")[0] in only]
     if only - {patch.name.split("-")[0] for patch in wanted}:
         raise NoExam("no such mutant: see --list")
-    if options.quick:
-        with lock_work():
-            return 1 if hold_quick_exam(wanted, options) else 0
     if not (options.list or options.page):
         with lock_work():
-            digest = hold_exam(patches, wanted, options)
+            digest, survivors = hold_exam(patches, wanted, options)
         if options.lane:
-            return 0
+            print(f"the lane {options.lane} notices {len(wanted) - len(survivors)} of {len(wanted)}", *survivors, sep="\n  survives: ")
+            return 1 if survivors else 0
     else:
         TREE.mkdir(parents=True, exist_ok=True)
         digest = digest_of_sources()

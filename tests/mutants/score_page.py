@@ -35,13 +35,18 @@ def seconds_to_kill(result):
     return seconds
 
 
+def simulator_kills(results: list[dict]) -> list[int]:
+    """For each mutant that the simulator has run on and killed, the first seed that failed."""
+    lanes = [result["lanes"].get("simulator") for result in results]
+    return sorted(lane["seeds"] for lane in lanes if lane and lane["killed"])
+
+
 def scores(mutants):
-    """Per class: how many were examined, killed, and killed by the simulator alone."""
+    """Per class: how many were examined, killed, and killed by the simulator."""
     table = {}
     for kind in CLASSES:
         results = [result for _, header, result in mutants if header["Class"] == kind and result]
-        table[kind] = (len(results), sum(map(is_killed, results)),
-                       sum(result["lanes"]["simulator"]["killed"] for result in results))
+        table[kind] = (len(results), sum(map(is_killed, results)), len(simulator_kills(results)))
     return table
 
 
@@ -52,8 +57,7 @@ def median_seconds(mutants):
 
 def simulator_words(mutants):
     """How far the simulator had to go."""
-    kills = [result["lanes"]["simulator"] for _, _, result in mutants if result]
-    seeds = sorted(lane["seeds"] for lane in kills if lane["killed"])
+    seeds = simulator_kills([result for _, _, result in mutants if result])
     if not seeds:
         return "the simulator killed none"
     return f"the simulator killed {len(seeds)}, half of them by seed {seeds[len(seeds) // 2]}, the last by seed {seeds[-1]}"
@@ -104,6 +108,8 @@ def summary(mutants, details):
 
 
 def cell(lane):
+    if lane is None:
+        return "not run"
     if not lane["killed"]:
         return "–"
     by = lane["by"].replace("|", "\\|")
@@ -115,7 +121,7 @@ def row(patch, header, result):
     begin = f"| {name} | {header['Title']} | {header['Class']} | {header['Expect']} |"
     if not result:
         return begin + " not examined | | | | |"
-    cells = " | ".join(cell(result["lanes"][lane]) for lane in LANES)
+    cells = " | ".join(cell(result["lanes"].get(lane)) for lane in LANES)
     time = f"{seconds_to_kill(result):.1f}" if is_killed(result) else "survives"
     return f"{begin} {cells} | {time} |"
 
@@ -144,7 +150,7 @@ Median CPU seconds to the first kill: {median_seconds(mutants):.1f}. Of at most 
 
 Per lane the table has what noticed first: the test (and the invariant that it names), the scenario, or the seed (after so
 many CPU seconds) and what it violates. A dash: nothing did, or the mutant is in no program of this lane. The last column has the CPU seconds
-of the lanes up to the first that noticed, all of which ran to their own first failure.
+of the lanes up to the first that noticed, all of which ran to their own first failure. Later lanes run only with `--all-lanes`.
 
 | mutant | mistake | class | should notice | unit | conformance | property | simulator | seconds |
 |---|---|---|---|---|---|---|---|---|
