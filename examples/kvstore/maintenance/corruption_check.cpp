@@ -136,7 +136,7 @@ void CorruptionCheck::compare(mvcc::Hasher::Pace pace, Done done) {
     async_hash_kv(context_, round->revision, pace, answer_of(*self));
   for (const Member& member : membership.members) {
     if (member.id != round->status.id && !member.is_witness)
-      ask_(member, round->revision, pace, answer_of(member));
+      ask_(member, {round->revision, pace}, answer_of(member));
   }
 }
 

@@ -14,19 +14,18 @@
 
 #include "raftkit/log_sink.hpp"
 
+#include "maintenance/hash_kv.hpp"
 #include "mvcc/hash/agreement.hpp"
-#include "mvcc/hash/hasher.hpp"
 #include "rpc/service_context.hpp"
 
 namespace kvstore {
 
-/// Asks a member for the hash of its data up to `revision`, and calls `done` once, on any thread.
+/// Asks a member for the hash of its data, and calls `done` once, on any thread.
 /// Errors: corrupt_data and io_error mean that the member cannot read its store. Other errors mean
 /// that it gave no answer.
 using AskMember =
     std::function<void(const raftkit::Member& member,
-                       std::int64_t revision,
-                       mvcc::Hasher::Pace pace,
+                       HashTask task,
                        std::function<void(const raftkit::Result<etcdserverpb::HashKVResponse>&)>)>;
 
 /// Logs the members whose data differ from the others' and raises the CORRUPT alarm for them.

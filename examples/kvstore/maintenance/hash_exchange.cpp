@@ -25,9 +25,9 @@ class HashPoll : public std::enable_shared_from_this<HashPoll> {
   HashPoll(boost::asio::io_context& io, Replica& replica, raftkit::NodeId member, HashKvDone done)
       : replica_(replica), member_(member), done_(std::move(done)), timer_(io) {}
 
-  void start(std::int64_t revision, mvcc::Hasher::Pace pace) {
-    request_.mutable_hash()->set_revision(revision);
-    request_.mutable_hash()->set_is_urgent(pace == mvcc::Hasher::Pace::full);
+  void start(HashTask task) {
+    request_.mutable_hash()->set_revision(task.revision);
+    request_.mutable_hash()->set_is_urgent(task.pace == mvcc::Hasher::Pace::full);
     request_.mutable_hash()->set_ticket(
         static_cast<std::uint64_t>(began_.time_since_epoch().count()));
     ask();
@@ -90,10 +90,9 @@ HashAnswer to_hash_answer(const Result<HashKVResponse>& hash) {
 void async_ask_hash(boost::asio::io_context& io,
                     Replica& replica,
                     raftkit::NodeId member,
-                    std::int64_t revision,
-                    mvcc::Hasher::Pace pace,
+                    HashTask task,
                     HashKvDone done) {
-  std::make_shared<HashPoll>(io, replica, member, std::move(done))->start(revision, pace);
+  std::make_shared<HashPoll>(io, replica, member, std::move(done))->start(task);
 }
 
 HashAnswer HashResponder::answer(raftkit::NodeId from, const HashQuestion& question) {

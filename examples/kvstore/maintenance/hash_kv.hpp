@@ -13,6 +13,12 @@ namespace kvstore {
 
 using HashKvDone = std::function<void(const raftkit::Result<etcdserverpb::HashKVResponse>&)>;
 
+/// What one member asks another to hash, and how fast.
+struct HashTask {
+  std::int64_t revision = 0;
+  mvcc::Hasher::Pace pace = mvcc::Hasher::Pace::gentle;
+};
+
 /// Hashes the data up to `revision`, or up to the current revision if that is 0. A response without
 /// a `hash_revision` has no hash, because the revision is compacted or not reached yet. Calls
 /// `done` once, on any thread. Errors: those of mvcc::Hasher::start().

@@ -217,11 +217,8 @@ class Server {
     add_disk_metrics(metrics_, *disk_, options_.member);
     monitoring_ = std::make_unique<Monitoring>(io_, metrics_, *services_);
     log_slow_calls(services_->methods(), options_.warning_request_duration, log_);
-    const auto ask = [this](const raftkit::Member& member,
-                            std::int64_t revision,
-                            mvcc::Hasher::Pace pace,
-                            HashKvDone done) {
-      async_ask_hash(io_, *replica_, member.id, revision, pace, std::move(done));
+    const auto ask = [this](const raftkit::Member& member, HashTask task, HashKvDone done) {
+      async_ask_hash(io_, *replica_, member.id, task, std::move(done));
     };
     check_ = std::make_unique<CorruptionCheck>(io_, services_->context(), ask, log_);
     compaction_ = std::make_unique<AutoCompaction>(io_, services_->context(), log_);

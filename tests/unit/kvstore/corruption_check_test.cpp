@@ -155,16 +155,13 @@ class Cluster {
   std::map<std::uint64_t, raftkit::Error> broken_;
   std::set<NodeId> urgently_asked_;
   std::shared_ptr<raftkit::test::Lines> log_ = std::make_shared<raftkit::test::Lines>();
-  CorruptionCheck check_{
-      io_,
-      context(1),
-      [this](const raftkit::Member& member,
-             std::int64_t revision,
-             mvcc::Hasher::Pace pace,
-             HashKvDone done) {
-        async_ask_hash(io_, members_[0].replica, member.id, revision, pace, std::move(done));
-      },
-      log_};
+  CorruptionCheck check_{io_,
+                         context(1),
+                         [this](const raftkit::Member& member, HashTask task, HashKvDone done) {
+                           async_ask_hash(
+                               io_, members_[0].replica, member.id, task, std::move(done));
+                         },
+                         log_};
 };
 
 const std::string kDiffers =
