@@ -66,6 +66,15 @@ void check_refused(const Deployment& group,
     CHECK_THAT(message, Catch::Contains("group 7") && !Catch::Contains("empty data directory"));
 }
 
+void check_rival_is_reported(Deployment& group) {
+  const std::string refusal = group.is_hosted() ? "founders_differ" : "peer_rejected";
+  const auto reports = [&](std::size_t member) { return group.events(member).has(refusal); };
+  CHECK(eventually([&] { return reports(2); }));
+  // On a host, one refusal can leave the replica without a quorum. It then sleeps, and does not
+  // introduce itself to a host that connects later.
+  CHECK(eventually([&] { return reports(0) || (group.is_hosted() && reports(1)); }));
+}
+
 // --- the rows
 
 void founders_differ(Deployment& group, Setup& setup) {
@@ -84,8 +93,7 @@ void founders_differ(Deployment& group, Setup& setup) {
   if (const auto started = group.start(2, other); !started)
     return check_refused(group, started, Errc::cluster_mismatch, "--initial-witnesses");
 
-  const std::string refusal = group.is_hosted() ? "founders_differ" : "peer_rejected";
-  CHECK(eventually([&] { return group.events(0).has(refusal) && group.events(2).has(refusal); }));
+  check_rival_is_reported(group);
   CHECK(group.commits(0, "b"));
   CHECK(group.node(2).status().last == Index{1});
 }
