@@ -87,6 +87,15 @@ class LoneServer : private Replica {
     quarantine.guard(methods_);
     access_guard.guard(methods_);
   }
+  LoneServer(const LoneServer&) = delete;
+  LoneServer& operator=(const LoneServer&) = delete;
+  LoneServer(LoneServer&&) = delete;
+  LoneServer& operator=(LoneServer&&) = delete;
+  /// A read that the test has not waited for still uses the members.
+  ~LoneServer() override {
+    readers_->stop();
+    readers_->join();
+  }
 
   /// Makes the member the leader of the next term.
   void elect_again() {
