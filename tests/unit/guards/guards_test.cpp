@@ -67,12 +67,10 @@ void check_refused(const Deployment& group,
 }
 
 void check_rival_is_reported(Deployment& group) {
+  // On a host, a replica that reaches no quorum calls nobody until it gets a request.
+  group.node(2).async_read_index([](error_code, Index) {});
   const std::string refusal = group.is_hosted() ? "founders_differ" : "peer_rejected";
-  const auto reports = [&](std::size_t member) { return group.events(member).has(refusal); };
-  CHECK(eventually([&] { return reports(2); }));
-  // On a host, one refusal can leave the replica without a quorum. It then sleeps, and does not
-  // introduce itself to a host that connects later.
-  CHECK(eventually([&] { return reports(0) || (group.is_hosted() && reports(1)); }));
+  CHECK(eventually([&] { return group.events(0).has(refusal) && group.events(2).has(refusal); }));
 }
 
 // --- the rows
@@ -89,11 +87,14 @@ void founders_differ(Deployment& group, Setup& setup) {
   REQUIRE(group.commits(0, "a"));
   REQUIRE_FALSE(outcome_of([&](auto done) { group.node(0).async_snapshot(done); }));
   REQUIRE(group.start(0, setup));
+  // Only the member that has restarted from its snapshot is left to refuse the rival.
+  group.stop(1);
 
   if (const auto started = group.start(2, other); !started)
     return check_refused(group, started, Errc::cluster_mismatch, "--initial-witnesses");
 
   check_rival_is_reported(group);
+  REQUIRE(group.start(1, setup));
   CHECK(group.commits(0, "b"));
   CHECK(group.node(2).status().last == Index{1});
 }
