@@ -292,8 +292,14 @@ def examine(patch, digest, baseline, options):
     options.simulations = layouts_for(patch)
     options.unit_programs = next((UNIT[path] for path in UNIT if patched_file(patch).startswith(path)), ALL_UNIT)
     result = {"digest": digest, "patch": mistake(patch), "seeds": options.seeds, "lanes": {}}
+    differs = {}
+
+    def changed(program: str) -> bool:
+        differs[program] = build(program, options) != baseline[program]
+        return differs[program]
+
     for lane in [options.lane] if options.lane else LANES:
-        outcome = result["lanes"][lane] = RUN_LANE[lane](lambda program: build(program, options) != baseline[program], options)
+        outcome = result["lanes"][lane] = RUN_LANE[lane](changed, options)
         killed = f"killed by {outcome['by']}" if outcome["killed"] else "survives"
         seeds = f", seed {outcome['seeds']}" if outcome.get("seeds") else ""
         print(f"  {lane}: {killed}{seeds}, {outcome['cpu']:.1f} CPU seconds", flush=True)
@@ -301,6 +307,8 @@ def examine(patch, digest, baseline, options):
             print(f"    {outcome['failure']}", flush=True)
         if outcome["killed"] and not options.all_lanes:
             break
+    if not options.lane and not any(differs.values()):
+        raise NoExam(f"{patch.name} changes none of the programs {', '.join(differs)}; add the right one to UNIT in exam.py")
     return result
 
 
