@@ -21,7 +21,7 @@ from harness.cases import Failed
 from harness.releases import released_program
 
 FLAGS = ["--heartbeat-interval=20", "--election-timeout=200", "--snapshot-count=10", "--snapshot-catchup-entries=2"]
-MISSED_WRITES = 30
+MISSED_WRITES = 100  # A log of small entries keeps 20 times --snapshot-catchup-entries.
 GROUPS = range(1, 9)
 MEMBERS = range(3)
 
@@ -123,7 +123,11 @@ def upgrade(cluster, member, host_program):
     cluster.bring_back(member)
     for each in MEMBERS if member != MEMBERS[-1] else []:
         cluster.crash(each)
+        snapshots = cluster.log(each).count("snapshot_receive")
         cluster.bring_back(each)
+        # A host does not log the snapshots of its groups at this level.
+        if cluster.programs[each] == older and cluster.log(each).count("snapshot_receive") == snapshots:
+            raise Failed(f"{cluster.names[each]} has caught up without a snapshot, so no transfer was tested")
     cluster.shut_down(member)
     refused = subprocess.run([older, *cluster.arguments(member)], stdin=subprocess.DEVNULL, capture_output=True, text=True,
                              timeout=members.STEP_SECONDS, env=members.environment(), check=False)
