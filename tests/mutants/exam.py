@@ -54,7 +54,7 @@ UNIT = {
     "src/hub/": ["unit_hub", "unit_host"],
     "src/runtime/": ["unit_runtime", "unit_host"],
     "src/storage/": ["unit_storage", "unit_shared_log"],
-    "src/assembly/": ["unit_assembly", "unit_guards"],
+    "src/assembly/": ["unit_assembly", "unit_runtime", "unit_backup", "unit_guards"],
     "src/sessions/": ["unit_sessions"],
     "src/transport/": ["unit_transport"],
     "src/wire/": ["unit_wire"],
