@@ -62,7 +62,9 @@ UNIT = {
     "examples/kvstore/watch/": ["unit_kvstore_watch"],
     "examples/kvstore/": ["unit_kvstore", "unit_kvstore_rpc", "unit_kvstore_server"],
 }
-ALL_UNIT = sorted({program for programs in UNIT.values() for program in programs})
+# Repairs and witnesses span layers. Their tests run first if the mutant's Expect line begins with one of these patterns.
+UNIT_OF_FEATURE = {"Repair": ["unit_guards"], r"[SP]\d": ["unit_witness"]}
+ALL_UNIT = sorted({program for programs in [*UNIT.values(), *UNIT_OF_FEATURE.values()] for program in programs})
 PROGRAMS = ALL_UNIT + ["raftkit-conformance", "property_cores", "raftkit-sim"]
 # CPU seconds that a program may take, and seconds by the clock: several times what it takes without a mutant.
 UNIT_LIMIT, CONFORMANCE_LIMIT, PROPERTY_LIMIT = (180, 360), (20, 60), (120, 300)
@@ -290,7 +292,7 @@ def examine_baseline(options: argparse.Namespace) -> dict[str, str]:
 def examine(patch, digest, baseline, options):
     apply(patch)
     options.simulations = layouts_for(patch)
-    options.unit_programs = next((UNIT[path] for path in UNIT if patched_file(patch).startswith(path)), ALL_UNIT)
+    options.unit_programs = unit_programs_for(patch)
     result = {"digest": digest, "patch": mistake(patch), "seeds": options.seeds, "lanes": {}}
     differs = {}
 
@@ -310,6 +312,12 @@ def examine(patch, digest, baseline, options):
     if not options.lane and not any(differs.values()):
         raise NoExam(f"{patch.name} changes none of the programs {', '.join(differs)}; add the right one to UNIT in exam.py")
     return result
+
+
+def unit_programs_for(patch: pathlib.Path) -> list[str]:
+    expected = read_header(patch)["Expect"]
+    of_feature = next((programs for pattern, programs in UNIT_OF_FEATURE.items() if re.match(pattern, expected)), [])
+    return of_feature + next((UNIT[path] for path in UNIT if patched_file(patch).startswith(path)), ALL_UNIT)
 
 
 def layouts_for(patch):
