@@ -54,6 +54,8 @@ def page(path: str, body: str) -> str:
         return " ".join(line for line in sorted(body.splitlines()) if line.partition(" ")[0] in GAUGES)
     if path == "/health":
         return json.loads(body)["health"]
+    if path == "/readyz":  # etcd lists its checks in a random order.
+        body = " ".join(sorted(body.splitlines(), key=lambda check: check.lstrip("[+-]")))
     return " ".join(body.split())
 
 

@@ -51,7 +51,7 @@ class Entry:
 
 
 def read_entries(path: pathlib.Path, release: str) -> list[Entry]:
-    """The entries that hold for a release of etcd, such as 3.4.
+    """The entries that hold for a release of etcd, such as 3.4.23.
 
     Raises ValueError for a line that is neither a comment, a definition, a reason nor an entry.
     """
@@ -61,8 +61,8 @@ def read_entries(path: pathlib.Path, release: str) -> list[Entry]:
     for number, line in enumerate(path.read_text(encoding="utf-8").splitlines(), 1):
         if line.startswith("#") or not line.strip():
             continue
-        if marked := re.fullmatch(r" +\[(\d+\.\d+)\]( .*)", line):
-            if marked[1] != release:
+        if marked := re.fullmatch(r" +\[([\d.]+)\]( .*)", line):
+            if not f"{release}.".startswith(f"{marked[1]}."):
                 continue
             line = marked[2]
         line = re.sub(r"(?<=.)\$\w+", lambda name: names.get(name[0], name[0]), line)

@@ -85,10 +85,11 @@ class Table:
     """The answers of both servers, of each try of each state."""
 
     def __init__(self, options: argparse.Namespace, release: str) -> None:
-        """`release` is etcd's, such as 3.4."""
+        """`release` is etcd's, such as 3.4.23."""
         self.options = options
         self.entries = read_entries(HERE / "differences.txt", release)
-        self.programs = {"etcd": Programs(options.etcd, options.etcd, options.calls, ETCD_STATUSES.get(release, {})),
+        statuses = ETCD_STATUSES.get(release.rpartition(".")[0], {})
+        self.programs = {"etcd": Programs(options.etcd, options.etcd, options.calls, statuses),
                          "kvstore": Programs(options.kvstore, options.older, options.calls)}
         self.setups: dict[State, tuple[str, ...]] = {}
         if options.setups is not None:
@@ -199,7 +200,7 @@ def main() -> int:
         print(f"SKIPPED: {obstacle}")
         return NOT_INSTALLED
     shutil.rmtree(options.directory, ignore_errors=True)
-    table = Table(options, etcd_version(options.etcd).rpartition(".")[0])
+    table = Table(options, etcd_version(options.etcd))
     states = choose_states(options)
     for number in range(options.tries):
         table.fill([state for state in states if not table.is_settled(state)], number)
