@@ -53,7 +53,7 @@ UNIT = {
     "src/driver/": ["unit_driver", "unit_hub", "unit_runtime"],
     "src/hub/": ["unit_hub", "unit_host"],
     "src/runtime/": ["unit_runtime", "unit_host"],
-    "src/storage/": ["unit_storage", "unit_shared_log"],
+    "src/storage/": ["unit_storage", "unit_shared_log", "unit_testing"],  # The last one runs the conformance suites.
     "src/assembly/": ["unit_assembly", "unit_runtime", "unit_backup", "unit_guards"],
     "src/sessions/": ["unit_sessions"],
     "src/transport/": ["unit_transport"],
