@@ -46,6 +46,13 @@ def new_files(root):
     return sorted({root / name for name in names if (root / name).is_file()})
 
 
+def generate_headers(build: pathlib.Path) -> None:
+    """A build that has made only some targets lacks the headers that protoc writes for the others."""
+    targets = subprocess.run(["ninja", "-C", build, "-t", "targets", "all"], stdout=subprocess.PIPE, text=True, check=True).stdout
+    if headers := re.findall(r"^(.+\.pb\.h): CUSTOM_COMMAND$", targets, re.MULTILINE):
+        subprocess.run(["ninja", "-C", build, "--quiet", *headers], check=True)
+
+
 class Compilation:
     """What the build tells the compiler about includes and macros, and which files it compiles in one go."""
 
@@ -117,6 +124,7 @@ def main():
     if files is None:
         print(f"SKIPPED: there is no commit {FIRST_RELEASE} here to tell new files by; git fetch --unshallow brings it")
         return 0
+    generate_headers(build)
     compilation = Compilation(root, build)
     version = subprocess.run(["clang-tidy", "--version"], capture_output=True, check=True).stdout
     settings = version + read(root / ".clang-tidy") + NOT_IN_BATCHES.encode()
@@ -163,7 +171,7 @@ def main():
                     unchecked[file].touch()
             if result.returncode != 0:
                 failed += 1
-                print(result.stdout + result.stderr)
+                print(result.stdout + result.stderr, flush=True)
     print(f"{len(files)} files are new, {len(unchecked) - left} of them were looked at now, {left} wait for the next run, "
           f"{failed} batches have findings")
     return 1 if failed or mistakes else 0
