@@ -6,7 +6,7 @@ import subprocess
 
 # All files of this commit have passed check_lint.py and tests/toolchains/newest.sh. Move it forward after both have run and
 # left no file waiting: that keeps a run with empty caches short.
-CHECKED = "da4404a"
+CHECKED = "06a8f21e"
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"', re.MULTILINE)
 
 
