@@ -67,7 +67,7 @@ void check_refused(const Deployment& group,
 }
 
 void check_rival_is_reported(Deployment& group) {
-  // On a host, a replica that reaches no quorum calls nobody until it gets a request.
+  // A hosted replica without a quorum does not contact its peers until it gets a request.
   group.node(2).async_read_index([](error_code, Index) {});
   const std::string refusal = group.is_hosted() ? "founders_differ" : "peer_rejected";
   CHECK(eventually([&] { return group.events(0).has(refusal) && group.events(2).has(refusal); }));
