@@ -40,9 +40,11 @@ raftkit::Result<void> send_state(std::string_view address, std::string_view stat
   // A path ends with a zero byte. An abstract name begins with one, and its length counts.
   const std::size_t end_bytes = is_abstract ? 0 : 1;
   const std::size_t max_bytes = sizeof target.sun_path - end_bytes;
-  if (address.size() > max_bytes)
+  if (address.size() > max_bytes) {
+    const std::string limit = std::to_string(max_bytes);  // g++ 14 wrongly warns of a temporary.
     return raftkit::Error(raftkit::Errc::invalid_option,
-                          "the address can have at most " + std::to_string(max_bytes) + " bytes");
+                          "the address can have at most " + limit + " bytes");
+  }
   target.sun_family = AF_UNIX;
   address.copy(target.sun_path, address.size());
   if (is_abstract) target.sun_path[0] = '\0';
