@@ -13,7 +13,8 @@ option(RAFTKIT_BUILD_BENCHMARKS "Offer the target benchmarks: tests/bench" ${PRO
 if(NOT PROJECT_IS_TOP_LEVEL)
   option(RAFTKIT_CORE_ONLY "Offer raftkit::core alone, which needs Boost's headers and nothing else" OFF)
 endif()
-option(RAFTKIT_WARNINGS_AS_ERRORS "Treat warnings as errors" ${PROJECT_IS_TOP_LEVEL})
+# Each new compiler brings false warnings, which must not stop somebody who only wants to run or package raftkit.
+option(RAFTKIT_WARNINGS_AS_ERRORS "Treat warnings as errors" ${RAFTKIT_BUILD_TESTS})
 option(RAFTKIT_PRECOMPILE "Precompile the headers of other libraries; g++" OFF)
 option(RAFTKIT_FUZZ "Build tests/fuzz for libFuzzer, and all else with its instrumentation; clang" OFF)
 set(RAFTKIT_SANITIZE "" CACHE STRING "Value for -fsanitize=, e.g. address,undefined or thread")
