@@ -78,7 +78,7 @@ try_conda_forge() {
   use_conda_forge "$home/conda" catch2 rapidcheck libgrpc clangxx libcxx-devel
   cd "$checkout"
   cmake --preset release "-DRAFTKIT_SHARED_DIR=${RAFTKIT_SHARED_DIR:-}"
-  cmake --build --preset release
+  cmake --build --preset release -- -k 0
   ctest --preset release --parallel 2 --label-regex '^(unit|conformance)$'
   ctest --preset release --tests-regex '^package/consumer$'
   tests/toolchains/fetch_guide.sh
