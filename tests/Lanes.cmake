@@ -58,8 +58,13 @@ function(raftkit_test name)
   string(REGEX MATCHALL "<TARGET_FILE:[^>]+" targets "${ARG_COMMAND}")
   list(TRANSFORM targets REPLACE "<TARGET_FILE:" "")
   string(JOIN " " targets ${targets} ${ARG_NEEDS})
+  set(emulator)  # ctest would supply it only to a program that it starts itself.
+  if(CMAKE_CROSSCOMPILING AND ARG_COMMAND MATCHES "^[$]<TARGET_FILE:")
+    set(emulator ${CMAKE_CROSSCOMPILING_EMULATOR})
+  endif()
   add_test(NAME ${name} ${configurations}
-           COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/runner/run_test.py ${PROJECT_BINARY_DIR} ${name} ${ARG_COMMAND})
+           COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/runner/run_test.py ${PROJECT_BINARY_DIR} ${name}
+                   ${emulator} ${ARG_COMMAND})
   set_tests_properties(${name} PROPERTIES
     LABELS "${kind};${labels}" TIMEOUT ${ARG_TIMEOUT} SKIP_RETURN_CODE 77
     ENVIRONMENT_MODIFICATION "RAFTKIT_SHARED_DIR=set:${RAFTKIT_SHARED_DIR};RAFTKIT_TARGETS=set:${targets}")
