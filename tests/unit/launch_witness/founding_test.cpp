@@ -89,12 +89,14 @@ TEST_CASE("Only the identity file of a witness has a new format") {
   REQUIRE(initialise(sites.options(0)));
   REQUIRE(initialise(sites.options(2)));
 
-  CHECK_THAT(identity_text(sites.disk(0)),
-             Catch::Matches("raftkit member identity, format 1\ncluster=\\w+\nmember=\\w+\n"
-                            "store=\\w+\nstate_machine=in_memory\nchecksum=\\w+\n"));
-  CHECK_THAT(identity_text(sites.disk(2)),
-             Catch::Matches("raftkit witness identity, format 3\ncluster=\\w+\nmember=\\w+\n"
-                            "store=\\w+\nchecksum=\\w+\n"));
+  CHECK_THAT(
+      identity_text(sites.disk(0)),
+      Catch::Matchers::Matches("raftkit member identity, format 1\ncluster=\\w+\nmember=\\w+\n"
+                               "store=\\w+\nstate_machine=in_memory\nchecksum=\\w+\n"));
+  CHECK_THAT(
+      identity_text(sites.disk(2)),
+      Catch::Matchers::Matches("raftkit witness identity, format 3\ncluster=\\w+\nmember=\\w+\n"
+                               "store=\\w+\nchecksum=\\w+\n"));
 }
 
 TEST_CASE("A restart in the other role is refused") {

@@ -4,7 +4,7 @@
 #include <string>
 
 #include <catch2/catch.hpp>
-#include <rapidcheck/catch.h>
+#include <rapidcheck.h>
 
 #include "raftkit/codec.hpp"
 
@@ -30,7 +30,7 @@ PersistBatch batch_with_everything() {
 }  // namespace
 
 TEST_CASE("The public codec keeps every message, and refuses a truncated one", "[wire]") {
-  rc::prop("any envelope", [](Envelope envelope, std::uint64_t number) {
+  const bool holds = rc::check("any envelope", [](Envelope envelope, std::uint64_t number) {
     envelope.group = GroupId{number};
     envelope.to_member = NodeId{number};
     const Bytes bytes = encode(envelope).value();
@@ -38,6 +38,7 @@ TEST_CASE("The public codec keeps every message, and refuses a truncated one", "
     RC_ASSERT(
         !decode_envelope(Bytes::copy_of(bytes.view().substr(0, bytes.size() - 1))).has_value());
   });
+  CHECK(holds);
 }
 
 TEST_CASE("The public codec keeps every field that a log stores", "[wire]") {
