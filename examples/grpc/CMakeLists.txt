@@ -22,6 +22,7 @@ target_link_libraries(grpc_tunnel_proto PUBLIC gRPC::grpc++ protobuf::libprotobu
 
 add_library(grpc_tunnel STATIC grpc_tunnel.cpp)
 target_link_libraries(grpc_tunnel PUBLIC grpc_tunnel_proto raftkit::transport PRIVATE raftkit_warnings)
+raftkit_uses_asio(grpc_tunnel)
 
 add_executable(grpc_member main.cpp)
 target_link_libraries(grpc_member PRIVATE grpc_tunnel raftkit::raftkit raftkit_warnings)

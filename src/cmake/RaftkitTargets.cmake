@@ -65,7 +65,7 @@ if(RAFTKIT_FUZZ)
 endif()
 
 # raftkit_uses_asio(<target>...)
-# g++ 12 sees null pointers in Asio's scheduler where it inlines it, although it knows it for a system header.
+# g++ warns of null pointers in the code that it inlines from Asio and gRPC, although they are system headers.
 function(raftkit_uses_asio)
   set_target_properties(${ARGN} PROPERTIES RAFTKIT_USES_ASIO ON)
 endfunction()

@@ -27,6 +27,7 @@ raftkit_layer(testing
   PUBLIC raftkit::runtime raftkit::transport Threads::Threads
   PRIVATE raftkit::storage raftkit::wire)
 target_include_directories(raftkit_testing PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
+raftkit_uses_asio(raftkit_testing)
 raftkit_private_names(history/history_page.cpp or_null)
 raftkit_private_names(simulation/scenario.cpp kMost)
 raftkit_private_names(simulation/sim_checks.cpp is_pre_vote)
