@@ -12,6 +12,7 @@
 #include "../kvstore/busy_compactor.hpp"
 #include "../kvstore/large_values.hpp"
 #include "../kvstore_rpc/guarded_server.hpp"
+#include "../kvstore_rpc/one_line.hpp"
 #include "mvcc/db/mix_bits.hpp"
 #include "mvcc/records.hpp"
 #include "read_back.hpp"
@@ -235,8 +236,8 @@ TEST_CASE("An export has the leases without their checkpoints, negative IDs last
 
   REQUIRE(leases.size() == 2);
   CHECK(leases[0].first == mvcc::encode_number(7));
-  CHECK(parsed_record<EtcdLease>(leases[0].second).ShortDebugString() == "ID: 7 TTL: 900");
-  CHECK(parsed_record<EtcdLease>(leases[1].second).ShortDebugString() == "ID: -5 TTL: 100");
+  CHECK(one_line(parsed_record<EtcdLease>(leases[0].second)) == "ID: 7 TTL: 900");
+  CHECK(one_line(parsed_record<EtcdLease>(leases[1].second)) == "ID: -5 TTL: 100");
 }
 
 TEST_CASE("An export has the users and roles, but not the secret that signs tokens",
@@ -252,9 +253,8 @@ TEST_CASE("An export has the users and roles, but not the secret that signs toke
   const auto ann = parsed_record<authpb::User>(read_bucket(file, "authUsers").at(0).second);
   CHECK(ann.password() == policy->find_user("ann")->password_hash());
   CHECK(ann.name() + " in " + ann.roles().at(0) == "ann in team");
-  CHECK(
-      parsed_record<authpb::Role>(read_bucket(file, "authRoles").at(0).second).ShortDebugString() ==
-      R"(name: "team" keyPermission { permType: READWRITE key: "a/" range_end: "a0" })");
+  CHECK(one_line(parsed_record<authpb::Role>(read_bucket(file, "authRoles").at(0).second)) ==
+        R"(name: "team" keyPermission { permType: READWRITE key: "a/" range_end: "a0" })");
   CHECK(file.find(policy->settings.secret()) == std::string::npos);
 }
 
