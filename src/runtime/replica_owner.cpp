@@ -251,7 +251,7 @@ std::uint64_t ReplicaOwner::patience_ticks() const {
 
 void ReplicaOwner::doubt(const ReplicaId& replica, const driver::StoredMember& known) {
   const HardState& state = known.hard_state;
-  doubts_.try_emplace(replica.group, Doubt{{}, now_ + patience_ticks()}).first->second.inquiry = {
+  doubts_.try_emplace(replica.group, Doubt{{}, now_}).first->second.inquiry = {
       hub::NoticeKind::inquire,
       replica.group,
       replica.member,
@@ -314,10 +314,14 @@ void ReplicaOwner::tick() {
                            "keeps the result of Host::find()",
                            {{"group", std::to_string(group.value)}});
   }
-  if (now_ % engine_.options().hub.election_timeout_ticks != 0) return;
+  const std::uint64_t election_ticks = engine_.options().hub.election_timeout_ticks;
+  if (now_ % election_ticks != 0) return;
   for (auto& [group, doubt] : doubts_) {
-    if (doubt.due > now_) continue;
-    doubt.due = now_ + patience_ticks();
+    // A replica that does not run has no vote to give, and keeps no connection open. It must ask
+    // within the ten election timeouts for which the other hosts stay connected after its removal.
+    const std::uint64_t pause = find(group) == nullptr ? 3 * election_ticks : patience_ticks();
+    if (now_ < doubt.since + pause) continue;
+    doubt.since = now_;
     engine_.hub().inquire(doubt.inquiry);
   }
 }

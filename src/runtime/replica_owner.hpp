@@ -67,7 +67,7 @@ class ReplicaOwner {
   /// A stored replica that does not take part in its group, and may have missed its removal.
   struct Doubt {
     hub::Notice inquiry;
-    std::uint64_t due = 0;  // in ticks
+    std::uint64_t since = 0;  // the tick of the last inquiry, or at which the doubt began
   };
   /// What a worker finds out and makes for a start.
   struct Preparation {

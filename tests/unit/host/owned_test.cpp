@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <future>
 #include <memory>
 #include <stdexcept>
 #include <utility>
@@ -108,6 +109,22 @@ TEST_CASE("A replica that cannot start is listed, and can be started or replaced
     CHECK((hosts.moves(1, 3, Hosts::member(4)) && hosts.is_erased(3)));
   }
   CHECK(hosts.until([&] { return hosts.host(3)->status().failed.empty(); }));
+}
+
+TEST_CASE("A replica whose start fails just after its removal is erased", "[host][owned]") {
+  Owners hosts;
+  std::promise<void> moved;
+  hosts.factory = [after = moved.get_future().share()](GroupId, bool) {
+    after.wait();
+    return Errc::io_error;
+  };
+  hosts.restart_host(3);
+
+  REQUIRE(hosts.moves(1, 3, Hosts::member(4)));
+  hosts.pass_ticks(10);
+  moved.set_value();
+
+  CHECK(hosts.is_erased(3));
 }
 
 TEST_CASE("One call moves a leader, a follower or a witness, and back again", "[host][owned]") {
