@@ -41,6 +41,7 @@ bare_debian() {
   fi
   rm -rf --one-file-system "$tree"
   mmdebstrap --quiet --variant=apt "${@:3}" "$2" "$tree"
+  echo '127.0.0.1 localhost' >"$tree/etc/hosts" # An installer or a container engine would write it.
   mkdir -p "$tree/root/.cache" "$home/$1/ccache"
   mv "$home/$1/ccache" "$tree/root/.cache/ccache"
 }
