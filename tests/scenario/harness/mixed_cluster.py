@@ -93,7 +93,7 @@ class MixedCluster:
         """All members have applied `revision`, and no compaction is under way."""
         answers = [json.loads(self.ask(member, "endpoint", "hashkv", f"--rev={revision}", "-w", "json"))[0]["HashKV"]
                    for member in range(len(NAMES))]
-        found = [(answer["compact_revision"], answer["hash"]) for answer in answers]
+        found = [(answer["compact_revision"], answer.get("hash", 0)) for answer in answers]  # JSON omits the 0 of an empty store.
         if len(set(found)) != 1:
             raise Failed(f"{what}: the members' compacted revisions and hashes at revision {revision} differ: {found}")
 
