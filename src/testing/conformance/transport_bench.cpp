@@ -135,14 +135,14 @@ void TestNode::send(std::vector<Envelope> envelopes) {
   run([&](Transport& transport) { transport.send(envelopes); });
 }
 
-std::shared_ptr<std::optional<Result<void>>> TestNode::send_snapshot(
-    const TestNode& to, std::unique_ptr<SnapshotSource> source) {
+TestNode::Transfer TestNode::send_snapshot(const TestNode& to,
+                                           std::unique_ptr<SnapshotSource> source) {
   Envelope announcement = envelope(*this, to, SnapshotRequest{source->meta()});
   return send_snapshot(std::move(announcement), std::move(source));
 }
 
-std::shared_ptr<std::optional<Result<void>>> TestNode::send_snapshot(
-    Envelope announcement, std::unique_ptr<SnapshotSource> source) {
+TestNode::Transfer TestNode::send_snapshot(Envelope announcement,
+                                           std::unique_ptr<SnapshotSource> source) {
   auto result = std::make_shared<std::optional<Result<void>>>();
   run([&](Transport& transport) {
     transport.send_snapshot(
@@ -227,6 +227,11 @@ std::vector<GroupEvent> TestNode::group_events() const {
   return group_events_;
 }
 
+bool TestNode::has_ended(const Transfer& transfer) const {
+  const std::lock_guard lock(mutex_);
+  return transfer->has_value();
+}
+
 void TestNode::await(const std::string& what, const std::function<bool()>& condition) const {
   const auto deadline = std::chrono::steady_clock::now() + options_.patience;
   while (!condition()) {
@@ -247,6 +252,12 @@ void TestNode::await_messages(std::size_t count) const {
     const std::lock_guard lock(mutex_);
     return messages_.size() >= count;
   });
+}
+
+Result<void> TestNode::await_end(const Transfer& transfer) const {
+  await("the end of a snapshot transfer", [&] { return has_ended(transfer); });
+  const std::lock_guard lock(mutex_);
+  return **transfer;
 }
 
 void TestNode::await_group_events(const std::vector<GroupEvent>& expected) const {

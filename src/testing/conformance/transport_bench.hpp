@@ -109,11 +109,11 @@ class TestNode final : public TransportHandler, public GroupHandler {
 
   void set_peers(const std::vector<const TestNode*>& peers);
   void send(std::vector<Envelope> envelopes);
-  /// Calls Transport::send_snapshot; the result once there is one.
-  std::shared_ptr<std::optional<Result<void>>> send_snapshot(
-      const TestNode& to, std::unique_ptr<SnapshotSource> source);
-  std::shared_ptr<std::optional<Result<void>>> send_snapshot(
-      Envelope announcement, std::unique_ptr<SnapshotSource> source);
+  /// The executor writes the result, so read it only with has_ended() and await_end().
+  using Transfer = std::shared_ptr<std::optional<Result<void>>>;
+  /// Calls Transport::send_snapshot.
+  Transfer send_snapshot(const TestNode& to, std::unique_ptr<SnapshotSource> source);
+  Transfer send_snapshot(Envelope announcement, std::unique_ptr<SnapshotSource> source);
   /// Runs `action` on the executor and waits for it. What it throws is thrown here.
   void run(const std::function<void(Transport&)>& action);
   void run_groups(const std::function<void(GroupTransport&)>& action);
@@ -133,11 +133,13 @@ class TestNode final : public TransportHandler, public GroupHandler {
                                   PeerReport::By by = PeerReport::By::us) const;
   [[nodiscard]] std::vector<std::shared_ptr<ReceivedSnapshot>> snapshots() const;
   [[nodiscard]] std::vector<GroupEvent> group_events() const;
+  [[nodiscard]] bool has_ended(const Transfer& transfer) const;
 
   /// Ends the case if `condition` does not become true in time.
   void await(const std::string& what, const std::function<bool()>& condition) const;
   void await_connected(const TestNode& peer) const;
   void await_messages(std::size_t count) const;
+  [[nodiscard]] Result<void> await_end(const Transfer& transfer) const;
   /// Waits for as many events as are `expected`, and ends the case unless they are exactly those.
   void await_group_events(const std::vector<GroupEvent>& expected) const;
   /// Ends the case if the handler was called where or when it must not be.

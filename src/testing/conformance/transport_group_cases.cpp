@@ -65,12 +65,7 @@ Result<void> transfer_snapshot(TestNode& from,
   const SnapshotMeta& meta = std::get<SnapshotRequest>(announcement.message).snapshot;
   const auto outcome = from.send_snapshot(
       announcement, std::make_unique<TestSource>(meta, std::move(text), source_failure));
-  bool has_ended = false;
-  from.await("the end of a snapshot transfer", [&] {
-    from.run([&](Transport&) { has_ended = outcome->has_value(); });
-    return has_ended;
-  });
-  return **outcome;
+  return from.await_end(outcome);
 }
 
 void expect_known_as_hosts(const TestNode& node, const TestNode& peer, bool expected) {

@@ -21,20 +21,8 @@ std::unique_ptr<SnapshotSource> source(std::string content,
   return std::make_unique<TestSource>(meta(), std::move(content), failure);
 }
 
-using Outcome = std::shared_ptr<std::optional<Result<void>>>;
-
-/// Waits for the end of a transfer.
-Result<void> ended(const TestNode& node, const Outcome& outcome) {
-  // The outcome is written under the lock that reports() takes.
-  node.await("the end of a snapshot transfer", [&] {
-    (void)node.reports();
-    return outcome->has_value();
-  });
-  return **outcome;
-}
-
-void expect_failure(const TestNode& node, const Outcome& outcome, Errc expected) {
-  const auto result = ended(node, outcome);
+void expect_failure(const TestNode& node, const TestNode::Transfer& outcome, Errc expected) {
+  const auto result = node.await_end(outcome);
   expect(!result, "a transfer succeeds that should have failed");
   expect(result.error() == expected, "a transfer fails with: " + result.error().message());
 }
@@ -52,7 +40,7 @@ void a_snapshot_arrives(Bench& bench) {
   for (const std::size_t size : {std::size_t{0}, std::size_t{1}, std::size_t{5'000'000}}) {
     const std::size_t before = nodes[1]->messages().size();
     const auto outcome = nodes[0]->send_snapshot(*nodes[1], source(text(size)));
-    const auto result = ended(*nodes[0], outcome);
+    const auto result = nodes[0]->await_end(outcome);
     expect(result.has_value(), "a snapshot fails: " + (result ? "" : result.error().message()));
     const auto received = nodes[1]->snapshots().back();
     {
@@ -75,10 +63,11 @@ void messages_go_on_meanwhile(Bench& bench) {
   nodes[0]->send({heartbeat(*nodes[0], *nodes[1], 1)});
   nodes[1]->await_messages(1);
   const auto back = nodes[1]->send_snapshot(*nodes[0], source(text(100'000)));
-  expect(ended(*nodes[1], back).has_value(), "snapshots cannot be sent in both directions at once");
+  expect(nodes[1]->await_end(back).has_value(),
+         "snapshots cannot be sent in both directions at once");
 
   expect_failure(*nodes[0], nodes[0]->send_snapshot(*nodes[1], source("x")), Errc::already_exists);
-  expect(!endless->has_value(), "a second transfer aborts the first");
+  expect(!nodes[0]->has_ended(endless), "a second transfer aborts the first");
   nodes[0]->stop();
   expect_failure(*nodes[0], endless, Errc::stopped);
   expect(*alive == 0, "a snapshot source is not destroyed after stop");
@@ -94,7 +83,7 @@ void a_refused_snapshot(Bench& bench) {
   expect(snapshot_requests(*nodes[1]) == 0, "a refused snapshot is delivered");
 
   nodes[1]->set_snapshot_policy({});
-  expect(ended(*nodes[0], nodes[0]->send_snapshot(*nodes[1], source("x"))).has_value(),
+  expect(nodes[0]->await_end(nodes[0]->send_snapshot(*nodes[1], source("x"))).has_value(),
          "the next transfer fails after a refused snapshot");
 }
 

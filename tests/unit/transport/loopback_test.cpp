@@ -89,9 +89,5 @@ TEST_CASE("A cut ends a snapshot on its way", "[transport][loopback]") {
   const auto outcome = one.send_snapshot(two, std::make_unique<testing::TestSource>(meta, alive));
   two.await("a snapshot", [&] { return !two.snapshots().empty(); });
   fixture.network->cut(one.id(), two.id());
-  one.await("the end", [&] {
-    (void)one.reports();
-    return outcome->has_value();
-  });
-  CHECK((*outcome)->error() == Errc::peer_unreachable);
+  CHECK(one.await_end(outcome).error() == Errc::peer_unreachable);
 }
