@@ -48,6 +48,7 @@ endforeach()
 raftkit_waiting_tests(cluster/etcdctl_transcript cluster/reconfigurations cluster/refusals)
 if(RAFTKIT_SANITIZE)  # sanitizers need memory of their own
   scenario(catch_up 300 --memory-mib 0)
+  set_tests_properties(cluster/full_disks PROPERTIES RUN_SERIAL ON)  # Its three clusters miss their deadlines beside other tests.
 else()
   scenario(catch_up 300)
   scenario(memory_caps 600 --jobs 2)
@@ -82,6 +83,9 @@ endif()
 if(TARGET grpc_member)
   scenario(grpc_members 120 NEEDS grpc_member)
   raftkit_test(cluster/grpc_conformance TIMEOUT 300 COMMAND $<TARGET_FILE:grpc_conformance>)
+  # gRPC is not instrumented, so its calls of memcpy and free look like races. Suppressing each report takes so long that the cases
+  # time out. ThreadSanitizer still checks the reads and writes of compiled code.
+  set_tests_properties(cluster/grpc_members cluster/grpc_conformance PROPERTIES ENVIRONMENT TSAN_OPTIONS=ignore_interceptors_accesses=1)
 endif()
 
 # Hosts with many groups. The tests under faults need root, and have a network of their own.
