@@ -44,7 +44,7 @@ DiskImage filled_image() {
   if (!wait_for_compaction(*machine, 8)) throw std::runtime_error("no compaction");
   for (const char first : {'y', 'z'})
     machine.apply(command_of(put_of(first + raftkit::test::noise(kLongKeyBytes))));
-  (*machine).view()->database().db().CompactRange(nullptr, nullptr);
+  machine.merge_tables();
   return machine.image();
 }
 

@@ -222,6 +222,7 @@ bool end_lease_while_one_fails(std::uint64_t nth) {
   machine.apply(command_of(grant_of(1)));
   for (int i = 0; i < count; ++i)
     machine.apply(command_of(put_of(std::to_string(i) + raftkit::test::noise(key_bytes), "", 1)));
+  machine.merge_tables();
   REQUIRE(machine.open());
   machine.disk().set({.operation = DiskOperation::read, .nth = nth});
   const bool is_applied = try_apply(machine, command_of(revoke_of(1)));
@@ -254,6 +255,7 @@ bool compact_while_one_fails(std::uint64_t nth) {
   REQUIRE(machine.open());
   for (int i = 0; i < changes; ++i)
     machine.apply(command_of(put_of(std::to_string(i) + raftkit::test::noise(key_bytes), "")));
+  machine.merge_tables();
   REQUIRE(machine.open());
   machine.disk().set({.operation = DiskOperation::read, .nth = nth});
   const std::int64_t newest = changes + 1;

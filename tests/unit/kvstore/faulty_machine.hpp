@@ -33,6 +33,9 @@ class FaultyMachine {
     machine_ = *std::move(opened);
     return {};
   }
+  /// Opening caches a block of each table. Without a merge, the progress of LevelDB's thread would
+  /// decide how much is left to read from the disk.
+  void merge_tables() { machine_->view()->database().db().CompactRange(nullptr, nullptr); }
   void lose_power(raftkit::testing::Survivors survivors = raftkit::testing::Survivors::none) {
     disk_.set({.operation = raftkit::testing::DiskOperation::change, .lasts = true});
     machine_.reset();
