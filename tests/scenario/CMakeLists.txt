@@ -48,7 +48,6 @@ endforeach()
 raftkit_waiting_tests(cluster/etcdctl_transcript cluster/reconfigurations cluster/refusals)
 if(RAFTKIT_SANITIZE)  # sanitizers need memory of their own
   scenario(catch_up 300 --memory-mib 0)
-  set_tests_properties(cluster/full_disks PROPERTIES RUN_SERIAL ON)  # Its three clusters miss their deadlines beside other tests.
 else()
   scenario(catch_up 300)
   scenario(memory_caps 600 --jobs 2)

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator
 
 from harness.calls import Message
 from harness.cases import Failed, Skipped
-from harness.members import START_SECONDS, Cluster, etcdctl, wait_until
+from harness.members import START_SECONDS, STEP_SECONDS, Cluster, etcdctl, wait_until
 
 from harness.namespaces import MOUNT_NAMESPACE, run_again_inside
 MIB = 1 << 20
@@ -155,7 +155,7 @@ def start(cluster: Cluster, *flags: str) -> Member:
 
 
 def ctl(cluster: Cluster, member: int, *words: str) -> str:
-    done = etcdctl(["--command-timeout=25s", *words], cluster.client(member))
+    done = etcdctl([f"--command-timeout={STEP_SECONDS - 5}s", *words], cluster.client(member))
     if done.returncode != 0:
         raise Failed(f"etcdctl {' '.join(words)}: {done.stderr.decode()}")
     return done.stdout.decode()

@@ -7,9 +7,10 @@ import subprocess
 import time
 
 NAMES = ["alpha", "beta", "gamma"]
-START_SECONDS = 30
+SLOWDOWN = int(os.environ.get("RAFTKIT_SLOWDOWN", "1"))  # ctest raises it under a sanitizer.
+START_SECONDS = 30 * SLOWDOWN
 STOP_SECONDS = 15
-STEP_SECONDS = 30
+STEP_SECONDS = 30 * SLOWDOWN
 SHOWN_LINES = 25
 CERTIFICATES = {}  # variables with which etcdctl makes encrypted connections
 
