@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds and tests raftkit on each supported toolchain. Every step starts from a clean clone of HEAD, and those on Debian
-# from a bare system. Needs root, a network and micromamba. On two cores all steps take about two hours the first time.
+# from a bare system. Needs root, a network and micromamba. On two cores all steps take about five hours the first time.
 #
 # usage: tests/toolchains/run.sh [STEP...]     (default: all, in this order)
 #   debian-12, debian-13  the README's two commands, the other default tests, and the guide by FetchContent
