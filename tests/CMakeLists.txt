@@ -145,6 +145,7 @@ endfunction()
 set(RAFTKIT_RELEASE_0.1.0 249cfec)
 set(RAFTKIT_RELEASE_0.2.0 a66942f)
 set(RAFTKIT_RELEASE_0.3.0 3c76560)
+set(RAFTKIT_RELEASE_0.4.0 59c7d43)
 # raftkit_released_programs(<version> <program>...): the target released_<version>. A test that NEEDS it has the programs built
 # beforehand, so that no compiler starves the servers of other tests.
 function(raftkit_released_programs version)
@@ -200,7 +201,7 @@ if(NOT RAFTKIT_SANITIZE)  # who uses the package would have to sanitize, too
     raftkit_busy_tests(package/${name})
   endfunction()
   package_test(consumer consumer/run.sh)
-  foreach(version IN ITEMS 0.1.0 0.2.0 0.3.0)
+  foreach(version IN ITEMS 0.1.0 0.2.0 0.3.0 0.4.0)
     package_test(examples_of_${version} consumer/released.sh examples ${RAFTKIT_RELEASE_${version}})
   endforeach()
   package_test(outside_queue consumer/released.sh queue {shared}/findings/embedding/src)

@@ -9,7 +9,7 @@ set(RAFTKIT_LANE_long
   "cluster/(site_loss_[35]|witness_under_faults_[35]|shards_faults_1000|auth_guards_stalls|kill_leaders|.*_long)"
   "cluster/(witnesses_after_upgrade|upgrade_release_to_hosts|mixed_versions_0.[12].0)"
   "cluster/(states|kubernetes.*|rights_under_faults|witness_bytes|npm_clients)"
-  "package/(containers|on_bare_debian|examples_of_0.[12].0|outside_queue|outside_sqlite)")
+  "package/(containers|on_bare_debian|examples_of_0.[124].0|outside_queue|outside_sqlite)")
 # These simulate whole clusters for a long time, so they are in the lane `ci`, which is optimized.
 set(RAFTKIT_NOT_QUICK "unit/(simulator|simulated_example|jobs_example|sqlite_example)")
 
