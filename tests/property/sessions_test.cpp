@@ -13,6 +13,8 @@
 #include <catch2/catch.hpp>
 #include <rapidcheck.h>
 
+#include "support/machines.hpp"
+
 namespace raftkit::test::sessions_test {
 
 namespace {
@@ -20,25 +22,13 @@ namespace {
 using std::chrono::milliseconds;
 
 /// Counts: its answer tells how many commands were applied before.
-class Counter final : public StateMachine {
+class Counter final : public raftkit::test::CounterMachine {
  public:
   void apply(std::span<const Command> commands, EntryId, std::span<Bytes> results) override {
     for (std::size_t i = 0; i < commands.size(); ++i)
       results[i] = Bytes::copy_of(
-          std::string(commands[i].payload.size(), 'x').append(std::to_string(++count_)));
+          std::string(commands[i].payload.size(), 'x').append(std::to_string(++count)));
   }
-  Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override {
-    return make_snapshot_source(meta, Bytes::copy_of(std::to_string(count_)));
-  }
-  Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta&) override {
-    return make_snapshot_sink([this](const std::string& content) -> Result<void> {
-      count_ = std::stoull(content);
-      return {};
-    });
-  }
-
- private:
-  std::uint64_t count_ = 0;
 };
 
 /// Says what each request must be answered, from the whole history, in the simplest way there is.

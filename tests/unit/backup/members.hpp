@@ -7,11 +7,10 @@
 
 #include "raftkit/backup.hpp"
 #include "raftkit/launch.hpp"
+#include "raftkit/session_client.hpp"
 #include "raftkit/stored_sessions.hpp"
 
-#include "support/reserved_urls.hpp"
-#include "testing/disk/memory_disk.hpp"
-#include "unit/runtime/cluster.hpp"
+#include "support/launched_members.hpp"
 
 namespace raftkit::backup_test {
 
@@ -99,81 +98,28 @@ class StoredMachine final : public StateMachine {
   Index applied_;
 };
 
-/// Keeps the level of each event. Thread-safe.
-class Events final : public LogSink {
- public:
-  [[nodiscard]] bool enabled(LogLevel /*level*/) const override { return true; }
-  void write(const LogRecord& record) override {
-    const std::lock_guard lock(mutex_);
-    levels_[std::string(record.event)] = record.level;
-  }
-  [[nodiscard]] std::optional<LogLevel> level_of(const std::string& event) const {
-    const std::lock_guard lock(mutex_);
-    const auto found = levels_.find(event);
-    return found == levels_.end() ? std::nullopt : std::optional(found->second);
-  }
-
- private:
-  mutable std::mutex mutex_;  // guards levels_
-  std::map<std::string, LogLevel> levels_;
-};
-
 /// Some founders, and room for one more member. All run on one thread.
-class Members {
+class Members : public test::LaunchedMembers {
  public:
   Members(std::size_t founders, StateMachineKind kind)
-      : reserved(founders + 1), kind_(kind), members_(founders + 1) {}
-  Members(const Members&) = delete;
-  Members(Members&&) = delete;
-  Members& operator=(const Members&) = delete;
-  Members& operator=(Members&&) = delete;
-  ~Members() {
-    context_.stop();
-    thread_.join();
-  }
+      : LaunchedMembers({.members = founders + 1}), kind_(kind) {}
 
   /// Returns the options of member `self`, without a seed.
   LaunchOptions options(std::size_t self) {
-    LaunchOptions options;
-    options.disk = &disk(self);
-    options.log_sink = members_[self].events;
-    config::MemberOptions& member = options.member;
-    member.name = "m" + std::to_string(self);
-    member.data_dir = "/data";
-    member.listen_peer_urls = config::parse_url_list(urls[self]).value();
-    member.initial_advertise_peer_urls = member.listen_peer_urls;
-    member.initial_cluster.clear();
-    for (std::size_t i = 0; i + 1 < urls.size(); ++i)
-      member.initial_cluster += "m" + std::to_string(i) + "=" + urls[i] + ",";
-    member.heartbeat_interval = config::Milliseconds(20);
-    member.election_timeout = config::Milliseconds(300);
+    LaunchOptions options = options_in_memory(self);
     options.state_machine = [this, self](const StateMachineHome& home) { return make(self, home); };
     return options;
   }
 
-  Result<void> start(std::size_t self, LaunchOptions options) {
-    auto instance = launch(context_.get_executor(), std::move(options));
-    if (!instance) return instance.error();
-    members_[self].instance = *std::move(instance);
-    return {};
-  }
-
-  void stop(std::size_t self) {
-    const auto stopped = std::make_shared<std::promise<void>>();
-    node(self).async_stop([stopped](error_code) { stopped->set_value(); });
-    test::get(stopped->get_future());
-    members_[self].instance.reset();
-  }
-
   /// Waits for a leader, and returns the commands that a linearizable read on `self` sees.
   Commands read(std::size_t self) {
-    until_done<Index>([&](auto handler) { node(self).async_read_index(handler); });
-    return members_[self].commands->applied();
+    test::until_done<Index>([&](auto handler) { node(self).async_read_index(handler); });
+    return place(self).wrapped->applied();
   }
 
   /// Proposes a request that may be repeated.
   SessionAnswer propose(std::size_t self, const SessionRequest& request) {
-    const auto proposed = until_done<ProposeResult>([&](auto handler) {
+    const auto proposed = test::until_done<ProposeResult>([&](auto handler) {
       node(self).async_propose(encode_session_request(request, 0).value(), handler);
     });
     return decode_session_answer(proposed.result).value();
@@ -183,7 +129,7 @@ class Members {
   void add_learner() {
     MembershipChange change;
     change.steps.push_back({MemberOperation::make_learner, {NodeId{99}, "", {urls.back()}}});
-    until_done<MembershipPtr>(
+    test::until_done<MembershipPtr>(
         [&](auto handler) { node(0).async_change_membership(change, handler); });
   }
 
@@ -195,23 +141,9 @@ class Members {
     return test::get(done.get_future());
   }
 
-  Node& node(std::size_t self) { return members_[self].instance->node(); }
-  testing::MemoryDisk& disk(std::size_t self) { return members_[self].disk; }
-  const Events& events(std::size_t self) { return *members_[self].events; }
-
-  const test::ReservedUrls reserved;
-  const std::vector<std::string> urls = reserved.urls();
-
  private:
-  struct Member {
-    testing::MemoryDisk disk;
-    std::shared_ptr<Events> events = std::make_shared<Events>();
-    std::unique_ptr<test::Machine> commands;
-    std::unique_ptr<Instance> instance;
-  };
-
   Result<std::unique_ptr<StateMachine>> make(std::size_t self, const StateMachineHome& home) {
-    auto& commands = members_[self].commands;
+    auto& commands = place(self).wrapped;
     commands = std::make_unique<test::Machine>();
     if (kind_ == StateMachineKind::in_memory)
       return SessionStateMachine::create(*commands, nullptr);
@@ -221,26 +153,7 @@ class Members {
     return stored;
   }
 
-  template <class Value, class Start>
-  static Value until_done(const Start& start) {
-    const auto end = std::chrono::steady_clock::now() + test::kPatience;
-    while (true) {
-      const auto promise = std::make_shared<std::promise<test::Reply<Value>>>();
-      start([promise](error_code code, Value value) {
-        promise->set_value({code, std::move(value)});
-      });
-      const auto reply = test::get(promise->get_future());
-      if (!reply.code) return reply.value;
-      if (std::chrono::steady_clock::now() > end) FAIL(reply.code.message());
-    }
-  }
-
   StateMachineKind kind_;
-  boost::asio::io_context context_;
-  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> guard_{
-      context_.get_executor()};
-  std::vector<Member> members_;
-  std::thread thread_{[this] { context_.run(); }};
 };
 
 }  // namespace raftkit::backup_test

@@ -100,8 +100,8 @@ TEST_CASE("A restored member restarts from its own data, and ignores the seed", 
   REQUIRE(outcome(members.start(0, options)) == "ok");
 
   CHECK(members.read(0) == Commands{"old", "new"});
-  CHECK(members.events(0).level_of("seed_ignored") == LogLevel::warn);
-  CHECK_FALSE(members.events(0).level_of("other_cluster"));
+  CHECK(members.log(0).level_of("seed_ignored") == LogLevel::warn);
+  CHECK_FALSE(members.log(0).level_of("other_cluster"));
 }
 
 TEST_CASE("A restored member is not started under another founder's name", "[backup]") {
@@ -191,7 +191,7 @@ TEST_CASE("A learner that joins by one URL right after a restore receives the da
   REQUIRE(outcome(members.start(1, learner)) == "ok");
 
   CHECK(members.read(1) == Commands{"old"});
-  CHECK(members.events(1).level_of("seed_ignored") == LogLevel::info);
+  CHECK(members.log(1).level_of("seed_ignored") == LogLevel::info);
 }
 
 TEST_CASE("A joining member asks the next member if the first one is down", "[backup]") {
@@ -211,7 +211,7 @@ TEST_CASE("A joining member waits for its addition to be applied", "[backup]") {
   LaunchOptions learner = members.options(1);
   learner.member.initial_join = config::parse_url_list(members.urls[0]).value();
   auto started = std::async(std::launch::async, [&] { return outcome(members.start(1, learner)); });
-  while (!members.events(1).level_of("join_waits"))
+  while (!members.log(1).level_of("join_waits"))
     REQUIRE(started.wait_for(std::chrono::milliseconds(20)) == std::future_status::timeout);
 
   members.add_learner();

@@ -6,6 +6,7 @@
 
 #include "raftkit/config_parse.hpp"
 
+#include "support/log_lines.hpp"
 #include "unit/config/server_options.hpp"
 
 using raftkit::Errc;
@@ -38,23 +39,6 @@ Stop stop(const ServerOptions& server, const Arguments& arguments, const Environ
   REQUIRE(std::holds_alternative<Stop>(outcome));
   return std::get<Stop>(std::move(outcome));
 }
-
-// Writes down what it is given, one line each.
-class Recorder final : public raftkit::LogSink {
- public:
-  [[nodiscard]] bool enabled(LogLevel level) const override { return level >= LogLevel::info; }
-  void write(const raftkit::LogRecord& record) override {
-    lines_ += std::string(record.event) + ": " + std::string(record.text);
-    for (const auto& field : record.fields)
-      lines_ += " " + std::string(field.key) + "=" + field.value;
-    lines_ += "\n";
-  }
-
-  [[nodiscard]] const std::string& lines() const { return lines_; }
-
- private:
-  std::string lines_;
-};
 
 bool has_warning(const Run& result, const std::string& text) {
   for (const auto& notice : result.notices)
@@ -272,12 +256,15 @@ TEST_CASE("Notices and chosen options are logged once there is a log", "[config]
   table.add({"other", "Member", "Not set."}, bind(left_alone));
   Run result = std::get<Run>(parse(table, {}, {{"ETCD_NAME", "a"}}));
   result.notices.push_back({LogLevel::debug, "hidden", "below the level"});
-  Recorder recorder;
+  raftkit::test::Lines recorder(LogLevel::info);
 
   log_notices(recorder, result.notices);
   log_options(recorder, table, result);
 
-  CHECK(recorder.lines() ==
+  std::string lines;
+  for (const auto& line : recorder.all())
+    lines += line.head() + line.tail() + "\n";
+  CHECK(lines ==
         "environment_variable_used: recognized and used environment variable variable=ETCD_NAME "
         "value=a\n"
         "option: option in effect name=name value=a source=environment\n");

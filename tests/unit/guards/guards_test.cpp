@@ -14,21 +14,15 @@ namespace raftkit::test::guards {
 namespace {
 
 /// Applies nothing, and says what it is told to.
-class Claiming final : public StateMachine {
+class Claiming final : public InertMachine {
  public:
-  Claiming(StateMachineKind kind, std::optional<Index> index) : applied(index), kind_(kind) {}
-  void apply(std::span<const Command> /*commands*/,
-             EntryId /*last*/,
-             std::span<Bytes> /*results*/) override {}
-  [[nodiscard]] StateMachineKind kind() const override { return kind_; }
+  Claiming(StateMachineKind kind, std::optional<Index> index)
+      : InertMachine(kind), applied(index) {}
   Result<Index> applied_index() override {
     return applied ? *applied : StateMachine::applied_index();
   }
 
   std::optional<Index> applied;
-
- private:
-  StateMachineKind kind_;
 };
 
 class Throwing final : public LogSink, public MetricsSink, public PeerMetricsSink {
@@ -70,7 +64,7 @@ void check_rival_is_reported(Deployment& group) {
   // A hosted replica without a quorum does not contact its peers until it gets a request.
   group.node(2).async_read_index([](error_code, Index) {});
   const std::string refusal = group.is_hosted() ? "founders_differ" : "peer_rejected";
-  CHECK(eventually([&] { return group.events(0).has(refusal) && group.events(2).has(refusal); }));
+  CHECK(eventually([&] { return group.log(0).has(refusal) && group.log(2).has(refusal); }));
 }
 
 // --- the rows
@@ -199,12 +193,9 @@ void old_members_return(Deployment& group, Setup& setup) {
 }
 
 /// Its snapshots claim more space than any disk has.
-class HugeMachine final : public StateMachine {
+class HugeMachine final : public InertMachine {
  public:
-  void apply(std::span<const Command> /*commands*/,
-             EntryId /*last*/,
-             std::span<Bytes> /*results*/) override {}
-  [[nodiscard]] StateMachineKind kind() const override { return StateMachineKind::on_disk; }
+  HugeMachine() : InertMachine(StateMachineKind::on_disk) {}
   Result<Index> applied_index() override { return Index{0}; }
   void async_sync(std::function<void(Result<Index>)> done) override { done(Index{1'000'000}); }
   Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override {
@@ -236,7 +227,7 @@ void snapshot_is_too_large(Deployment& group, Setup& setup) {
 
   REQUIRE(group.start(2, setup));
 
-  CHECK(eventually([&] { return group.events(2).has("snapshot_no_space"); }));
+  CHECK(eventually([&] { return group.log(2).has("snapshot_no_space"); }));
   CHECK_FALSE(group.node(2).status().failure);
 }
 
@@ -280,11 +271,11 @@ void seed_is_corrected(Deployment& group, Setup& setup) {
   check_refused(group, group.start(0, setup), Errc::state_machine_failed, "must store the index");
   stores_index = true;
   group.found(setup);
-  CHECK_FALSE(group.events(0).has("founding_ignored"));
+  CHECK_FALSE(group.log(0).has("founding_ignored"));
 
   // The state is lost now, and the seed does not bring it back.
   check_refused(group, group.start(0, setup), Errc::corrupt_data, "cannot continue");
-  if (group.is_hosted()) CHECK(group.events(0).has("founding_ignored"));
+  if (group.is_hosted()) CHECK(group.log(0).has("founding_ignored"));
 }
 
 void reads_pile_up(Deployment& group, Setup& setup) {
@@ -324,7 +315,7 @@ void command_exceeds_transport(Deployment& group, Setup& setup) {
   };
   group.found(setup);
 
-  CHECK(group.events(0).has("limit_lowered"));
+  CHECK(group.log(0).has("limit_lowered"));
   CHECK(group.propose(0, std::string(TcpTransportOptions().max_message_bytes, 'x')) ==
         Errc::command_too_large);
 }

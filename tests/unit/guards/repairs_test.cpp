@@ -87,7 +87,7 @@ struct Tallies : Deployment {
     return eventually([&] { return node(member).status().health == health; });
   }
   bool logs(std::size_t member, const char* event) {
-    return eventually([&] { return events(member).has(event); });
+    return eventually([&] { return log(member).has(event); });
   }
   /// An election may end an attempt.
   DigestComparison compare(std::size_t member, std::size_t answers) {
@@ -172,7 +172,7 @@ TEST_CASE("A damaged snapshot is replaced, whether the member runs or not", "[re
   if (is_running) REQUIRE(group.logs(0, "snapshot_damaged"));
   REQUIRE(group.start(0, group.setup));
   CHECK(group.read(0) == group.read(1));
-  CHECK(group.events(0).has("repaired") == !is_running);
+  CHECK(group.log(0).has("repaired") == !is_running);
 }
 
 TEST_CASE("A running member leaves damage in its log behind", "[repairs]") {
@@ -199,7 +199,7 @@ TEST_CASE("A leader that meets damage when it reads for a follower goes on", "[r
 
   CHECK(group.read(2) == count);
   CHECK(eventually(
-      [&] { return group.events(0).has("log_repaired") || group.events(1).has("log_repaired"); }));
+      [&] { return group.log(0).has("log_repaired") || group.log(1).has("log_repaired"); }));
 }
 
 TEST_CASE("A replica that the majority contradicts serves nothing until it is told to repair",
@@ -291,7 +291,7 @@ TEST_CASE("A group whose copies are all damaged serves nothing, and says so", "[
   CHECK(eventually([&] { return group.propose(0, "more") == Errc::damaged; }));
 
   CHECK(group.logs(0, "repair_waits"));
-  CHECK_FALSE(group.events(0).has("snapshot_receive"));
+  CHECK_FALSE(group.log(0).has("snapshot_receive"));
   CHECK(group.read_error(1) == Errc::damaged);
 }
 
@@ -311,7 +311,7 @@ TEST_CASE("A source that learns of its own damage does not send what it was abou
   release.set_value(true);
   group.stop(1);
 
-  CHECK_FALSE(group.events(1).has("snapshot_send"));
+  CHECK_FALSE(group.log(1).has("snapshot_send"));
 }
 
 TEST_CASE("Damage stops a member that must not repair, or not again, or has no source",

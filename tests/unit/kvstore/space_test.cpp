@@ -10,6 +10,7 @@
 #include "mvcc/reclaimer.hpp"
 #include "mvcc/records.hpp"
 #include "storage/disk/disk_wrapper.hpp"
+#include "support/log_lines.hpp"
 #include "testing/conformance/snapshots.hpp"
 
 namespace kvstore::test {
@@ -18,17 +19,6 @@ namespace {
 
 using mvcc::middle_of;
 using raftkit::test::noise;
-
-class Lines final : public raftkit::LogSink {
- public:
-  [[nodiscard]] bool enabled(raftkit::LogLevel level) const override {
-    return level >= raftkit::LogLevel::warn;
-  }
-  void write(const raftkit::LogRecord& record) override {
-    if (record.event == "compaction_failed") ++failures;
-  }
-  std::atomic<int> failures = 0;
-};
 
 /// Tables are made by the thread that opens a store. LevelDB's own has to wait, and then fails.
 class BusyDisk final : public raftkit::storage::DiskWrapper {
@@ -193,7 +183,7 @@ TEST_CASE("The space of old versions is free again though nothing is written any
 TEST_CASE("A compaction that fails is logged, tried again, and succeeds when it can",
           "[kvstore][compaction]") {
   raftkit::testing::MemoryDisk disk;
-  const auto log = std::make_shared<Lines>();
+  const auto log = std::make_shared<raftkit::test::Lines>(raftkit::LogLevel::warn);
   mvcc::StoreOptions options;
   options.directory = "store";
   options.disk = &disk;
@@ -219,7 +209,7 @@ TEST_CASE("A compaction that fails is logged, tried again, and succeeds when it 
   REQUIRE(store->commit(writer, 1));
   CHECK_FALSE(wait());
   CHECK_FALSE(wait());
-  CHECK(log->failures >= 2);
+  CHECK(log->of("compaction_failed").size() >= 2);
   std::promise<bool> defragmented;
   store->async_defragment(
       [&](const raftkit::Result<void>& outcome) { defragmented.set_value(outcome.has_value()); });

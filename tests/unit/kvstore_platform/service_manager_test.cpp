@@ -10,6 +10,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "support/log_lines.hpp"
 #include "support/temporary_directory.hpp"
 
 namespace kvstore::platform::service_manager_test {
@@ -46,23 +47,14 @@ class Receiver {
   int socket_;
 };
 
-/// Keeps the event and the fields of each line.
-struct FieldLog final : raftkit::LogSink {
-  [[nodiscard]] bool enabled(raftkit::LogLevel /*level*/) const override { return true; }
-  void write(const raftkit::LogRecord& record) override {
-    text += record.event;
-    for (const auto& [key, value] : record.fields)
-      text.append(" ").append(key).append("=").append(value);
-  }
-
-  std::string text;
-};
-
 /// Notifies, and returns what that logged.
 std::string notify(const char* address, std::string_view state = "READY=1") {
-  FieldLog log;
+  raftkit::test::Lines log;
   notify_service_manager(address, state, log);
-  return log.text;
+  std::string text;
+  for (const auto& line : log.all())
+    text += line.event + line.tail();
+  return text;
 }
 
 std::string padded(std::string address, std::size_t size) {

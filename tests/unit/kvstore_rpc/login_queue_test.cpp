@@ -10,6 +10,7 @@
 
 #include "rpc/auth/password_worker.hpp"
 #include "rpc/refusal_log.hpp"
+#include "support/log_lines.hpp"
 
 namespace kvstore::test::login_queue_test {
 
@@ -56,16 +57,6 @@ struct Attempts {
                              pauses.push_back(pause);
                              after_pause = std::move(then);
                            }});
-};
-
-class CountedLines final : public raftkit::LogSink {
- public:
-  [[nodiscard]] bool enabled(raftkit::LogLevel /*level*/) const override { return true; }
-  void write(const raftkit::LogRecord& record) override {
-    first_fields.push_back(record.fields.front().value);
-  }
-
-  std::vector<std::string> first_fields;
 };
 
 }  // namespace
@@ -187,7 +178,7 @@ TEST_CASE("Addresses take turns at hashing, and cancelled jobs are skipped", "[k
 
 TEST_CASE("Refusals are all counted, and logged at a bounded rate", "[kvstore][auth]") {
   RefusalLog refusals;
-  CountedLines log;
+  raftkit::test::Lines log;
   const auto now = Clock::time_point() + 1h;
   const std::string long_name(100'000, 'n');
   const RefusalLog::Refusal refusal = {RefusalLog::Kind::login_failed, long_name, "", "", ""};
@@ -198,9 +189,10 @@ TEST_CASE("Refusals are all counted, and logged at a bounded rate", "[kvstore][a
   refusals.add(log, refusal, now + 1s);
 
   CHECK(refusals.refusals(RefusalLog::Kind::login_failed) == 1001);
-  REQUIRE(log.first_fields.size() == RefusalLog::kLinesPerSecond + 2);
-  CHECK(log.first_fields.front().size() == 128);
-  CHECK(log.first_fields.at(RefusalLog::kLinesPerSecond) == "990");
+  const auto lines = log.all();
+  REQUIRE(lines.size() == RefusalLog::kLinesPerSecond + 2);
+  CHECK(lines.front().fields.front().second.size() == 128);
+  CHECK(lines.at(RefusalLog::kLinesPerSecond).fields.front().second == "990");
 }
 
 TEST_CASE("A full lane does not reveal which passwords wait in it", "[kvstore][auth]") {

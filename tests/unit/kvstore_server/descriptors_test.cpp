@@ -3,6 +3,7 @@
 
 #include "process/descriptor_limited_disk.hpp"
 #include "server/connection_limiter.hpp"
+#include "support/log_lines.hpp"
 #include "support/watched_disk.hpp"
 #include "testing/disk/memory_disk.hpp"
 
@@ -94,22 +95,17 @@ TEST_CASE("Only tables are looked for by name again: other files may get another
 }
 
 TEST_CASE("A spell of clients that have to wait is one line in the log", "[kvstore][server]") {
-  struct Counter final : raftkit::LogSink {
-    [[nodiscard]] bool enabled(raftkit::LogLevel) const override { return true; }
-    void write(const raftkit::LogRecord&) override { ++lines; }
-    int lines = 0;
-  };
-  const auto log = std::make_shared<Counter>();
+  const auto log = std::make_shared<raftkit::test::Lines>();
   const DescriptorBudget budget(100);
   ConnectionLimiter gate(budget, log);
   const ConnectionLimiter::Time start;
 
   CHECK(gate.admits(10, start));
-  CHECK(log->lines == 0);
+  CHECK(log->all().empty());
   const ConnectionLimiter::Time now = make_clients_wait(gate, 100, start);
-  CHECK(log->lines == 1);
+  CHECK(log->all().size() == 1);
   CHECK_FALSE(gate.admits(99, now + std::chrono::hours(1)));
-  CHECK(log->lines == 2);
+  CHECK(log->all().size() == 2);
 }
 
 }  // namespace kvstore::test

@@ -7,14 +7,15 @@
 #include "raftkit/file_snapshot.hpp"
 #include "raftkit/launch_host.hpp"
 
-#include "support/reserved_urls.hpp"
-#include "support/temporary_directory.hpp"
-#include "unit/backup/members.hpp"
+#include "support/launched_members.hpp"
 
 namespace raftkit::launch_host_test {
 
-using backup_test::Commands;
 using test::Machine;
+using test::outcome_of;
+using test::require_done;
+using test::until_done;
+using Commands = std::vector<std::string>;
 
 /// Keeps its applied index and its commands in one file, which is also its snapshot.
 class FileMachine final : public Machine {
@@ -77,30 +78,6 @@ inline std::unique_ptr<Machine> make_machine(StateMachineKind kind, const StateM
   return std::make_unique<Machine>();
 }
 
-/// Calls `start` with a handler, and returns what the handler was given.
-template <class... Values, class Start>
-std::tuple<Values...> wait_for(const Start& start) {
-  const auto promise = std::make_shared<std::promise<std::tuple<Values...>>>();
-  start([promise](Values... values) { promise->set_value({std::move(values)...}); });
-  return test::get(promise->get_future());
-}
-
-/// Repeats an operation until it succeeds.
-template <class Value, class Start>
-Value until_done(const Start& start) {
-  const auto end = std::chrono::steady_clock::now() + test::kPatience;
-  while (true) {
-    auto [code, value] = wait_for<error_code, Value>(start);
-    if (!code) return std::move(value);
-    if (std::chrono::steady_clock::now() > end) FAIL(code.message());
-  }
-}
-
-template <class Value>
-void require_done(const Result<Value>& result) {
-  if (!result) FAIL(result.error().message());
-}
-
 template <class Value>
 void check_refused(const Result<Value>& result, Errc code, const std::string& words) {
   REQUIRE_FALSE(result);
@@ -109,44 +86,17 @@ void check_refused(const Result<Value>& result, Errc code, const std::string& wo
 }
 
 /// Some founders, and room for one more host. Each can also run as a single member.
-class Hosts {
+class Hosts : public test::LaunchedMembers {
  public:
-  explicit Hosts(std::size_t founders) : reserved(founders + 1), places_(founders + 1) {}
-  Hosts(const Hosts&) = delete;
-  Hosts(Hosts&&) = delete;
-  Hosts& operator=(const Hosts&) = delete;
-  Hosts& operator=(Hosts&&) = delete;
-  ~Hosts() {
-    context_.stop();
-    thread_.join();
-  }
-
-  [[nodiscard]] std::string directory(std::size_t self) const {
-    return root / ("h" + std::to_string(self));
-  }
+  explicit Hosts(std::size_t founders)
+      : LaunchedMembers({.members = founders + 1, .prefix = "h"}) {}
 
   [[nodiscard]] HostLaunchOptions options(std::size_t self) const {
-    HostLaunchOptions options;
-    options.segment_bytes = 256 << 10;
-    config::MemberOptions& member = options.member;
-    member.name = "h" + std::to_string(self);
-    member.data_dir = directory(self);
-    member.unsafe_no_fsync = true;
-    member.listen_peer_urls = config::parse_url_list(urls[self]).value();
-    member.initial_advertise_peer_urls = member.listen_peer_urls;
-    member.initial_cluster.clear();
-    for (std::size_t i = 0; i + 1 < urls.size(); ++i)
-      member.initial_cluster += "h" + std::to_string(i) + "=" + urls[i] + ",";
-    member.heartbeat_interval = config::Milliseconds(20);
-    member.election_timeout = config::Milliseconds(300);
-    return options;
+    return {.member = flags(self, urls.size() - 1), .segment_bytes = 256 << 10};
   }
 
   Result<void> try_start(std::size_t self, HostLaunchOptions given) {
-    auto instance = launch_host(context_.get_executor(), std::move(given));
-    if (!instance) return instance.error();
-    places_[self].host = *std::move(instance);
-    return {};
+    return LaunchedMembers::start(self, std::move(given));
   }
   void start(std::size_t self) { require_done(try_start(self, options(self))); }
 
@@ -156,22 +106,10 @@ class Hosts {
     given.state_machine = [this](const StateMachineHome& home) {
       return Result<std::unique_ptr<StateMachine>>(make_machine(kind, home));
     };
-    auto instance = launch(context_.get_executor(), std::move(given));
-    if (!instance) return instance.error();
-    places_[self].single = *std::move(instance);
-    return {};
+    return LaunchedMembers::start(self, std::move(given));
   }
   void start_single(std::size_t self) {
     require_done(try_start_single(self, options(self).member));
-  }
-
-  void stop(std::size_t self) {
-    Place& place = places_[self];
-    if (place.single) wait_for<error_code>([&](auto done) { node(self, 0).async_stop(done); });
-    if (place.host) wait_for<error_code>([&](auto done) { place.host->host().async_stop(done); });
-    place.groups.clear();
-    place.host.reset();
-    place.single.reset();
   }
 
   /// Returns the options for a new group on all founders.
@@ -182,14 +120,8 @@ class Hosts {
   }
 
   Result<void> try_start_group(std::size_t self, std::uint64_t group, const GroupOptions& given) {
-    Replica replica{make_machine(kind, instance(self).home(GroupId{group})), nullptr};
-    auto [started] = wait_for<Result<std::unique_ptr<Node>>>([&](auto done) {
-      instance(self).host().async_start_group(GroupId{group}, given, *replica.machine, done);
-    });
-    if (!started) return started.error();
-    replica.node = *std::move(started);
-    places_[self].groups.emplace(group, std::move(replica));
-    return {};
+    const GroupId id{group};
+    return start_group(self, id, given, make_machine(kind, instance(self).home(id)));
   }
   void found(std::size_t self, std::uint64_t group) {
     require_done(try_start_group(self, group, founding(self)));
@@ -199,23 +131,20 @@ class Hosts {
   }
 
   void stop_group(std::size_t self, std::uint64_t group) {
-    wait_for<error_code>([&](auto done) { node(self, group).async_stop(done); });
-    places_[self].groups.erase(group);
+    outcome_of([&](auto done) { node(self, group).async_stop(done); });
+    place(self).replicas.erase(GroupId{group});
   }
   void erase(std::size_t self, std::uint64_t group) {
     stop_group(self, group);
-    require_done(std::get<0>(wait_for<Result<void>>(
-        [&](auto done) { instance(self).host().async_erase_group(GroupId{group}, done); })));
+    require_done(outcome_of<Result<void>>(
+        [&](auto done) { host(self).async_erase_group(GroupId{group}, done); }));
   }
 
   /// Returns the commands that a linearizable read sees. A retry may have repeated a command, so
   /// adjacent equal commands count once.
   Commands read(std::size_t self, std::uint64_t group) {
     until_done<Index>([&](auto done) { node(self, group).async_read_index(done); });
-    Place& place = places_[self];
-    Commands commands = place.single
-                            ? dynamic_cast<Machine&>(place.single->state_machine()).applied()
-                            : place.groups.at(group).machine->applied();
+    Commands commands = machine(self, group).applied();
     commands.erase(std::unique(commands.begin(), commands.end()), commands.end());
     return commands;
   }
@@ -227,36 +156,15 @@ class Hosts {
     until_done<Index>([&](auto done) { node(self, group).async_snapshot(done); });
   }
 
-  HostInstance& instance(std::size_t self) { return *places_[self].host; }
+  HostInstance& instance(std::size_t self) { return *place(self).launched_host; }
   Machine& machine(std::size_t self, std::uint64_t group) {
-    return *places_[self].groups.at(group).machine;
+    return dynamic_cast<Machine&>(state_machine(self, GroupId{group}));
   }
   Node& node(std::size_t self, std::uint64_t group) {
-    Place& place = places_[self];
-    return place.single ? place.single->node() : *place.groups.at(group).node;
+    return LaunchedMembers::node(self, GroupId{group});
   }
 
-  const test::TemporaryDirectory root;
-  const test::ReservedUrls reserved;
-  const std::vector<std::string> urls = reserved.urls();
   StateMachineKind kind = StateMachineKind::in_memory;  ///< of the replicas that start from now on
-
- private:
-  struct Replica {
-    std::unique_ptr<Machine> machine;
-    std::unique_ptr<Node> node;
-  };
-  struct Place {
-    std::unique_ptr<Instance> single;
-    std::unique_ptr<HostInstance> host;
-    std::map<std::uint64_t, Replica> groups;
-  };
-
-  boost::asio::io_context context_;
-  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> guard_{
-      context_.get_executor()};
-  std::vector<Place> places_;
-  std::thread thread_{[this] { context_.run(); }};
 };
 
 }  // namespace raftkit::launch_host_test

@@ -43,25 +43,6 @@ struct HostProgram {
   std::unique_ptr<Node> node;
 };
 
-struct ThrowingMachine final : StateMachine {
-  void apply(std::span<const Command> /*commands*/,
-             EntryId /*last*/,
-             std::span<Bytes> /*results*/) override {
-    throw std::runtime_error("no");
-  }
-};
-
-struct AdviceSink final : LogSink {
-  [[nodiscard]] bool enabled(LogLevel /*level*/) const override { return true; }
-  void write(const LogRecord& record) override {
-    if (record.event == "peer_not_reached" && !has_text.exchange(true))
-      text.set_value(std::string(record.text));
-  }
-
-  std::atomic<bool> has_text = false;
-  std::promise<std::string> text;
-};
-
 }  // namespace
 
 TEST_CASE("A signal stops a host with its groups, and then the program") {
@@ -91,7 +72,7 @@ TEST_CASE("A program runs its handlers on as many threads as it asks for") {
 }
 
 TEST_CASE("A group that fails is no failure of its host's program") {
-  ThrowingMachine machine;
+  test::ThrowingMachine machine;
   HostProgram program;
 
   CHECK(program.run(machine) == 0);
@@ -109,8 +90,7 @@ TEST_CASE("A failure of the log ends a host's program, even if no group runs") {
 
 TEST_CASE("A host's advice names the program's administration tool") {
   Hosts hosts(2);
-  const auto sink = std::make_shared<AdviceSink>();
-  auto advice = sink->text.get_future();
+  const auto sink = std::make_shared<test::Lines>();
   HostLaunchOptions advising = hosts.options(0);
   advising.admin_tool = "shardctl";
   advising.log_sink = sink;
@@ -122,7 +102,8 @@ TEST_CASE("A host's advice names the program's administration tool") {
   hosts.found(0, 1);
   hosts.found(1, 1);
 
-  CHECK_THAT(test::get(std::move(advice)), Catch::Contains("shardctl member update"));
+  test::wait_until([&] { return sink->has("peer_not_reached"); });
+  CHECK_THAT(sink->of("peer_not_reached").front().text, Catch::Contains("shardctl member update"));
 }
 
 }  // namespace raftkit::launch_host_test

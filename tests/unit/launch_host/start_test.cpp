@@ -21,14 +21,6 @@ HostLaunchOptions joining(const Hosts& hosts, std::size_t self) {
   return options;
 }
 
-/// Repeats `attempt`, which must take some time, until it returns true.
-void wait_until(const std::function<bool()>& attempt) {
-  const auto end = std::chrono::steady_clock::now() + test::kPatience;
-  while (!attempt()) {
-    if (std::chrono::steady_clock::now() > end) FAIL("the condition was never met");
-  }
-}
-
 }  // namespace
 
 TEST_CASE("Launched hosts replicate their groups, and find them again after a restart") {
@@ -146,7 +138,7 @@ TEST_CASE("A founder whose directory was wiped is refused by the other members o
     hosts.found(i, 1);
   }
   const Member wiped = hosts.instance(2).self();
-  wait_until([&] {
+  test::wait_until([&] {
     hosts.propose(2, 1, "a");
     return hosts.node(2, 1).status().published;
   });
@@ -163,7 +155,7 @@ TEST_CASE("A founder whose directory was wiped is refused by the other members o
 
   hosts.start(2);
   hosts.found(2, 1);
-  wait_until([&] {
+  test::wait_until([&] {
     hosts.propose(0, 1, "a");
     return hosts.node(2, 1).status().failure.has_value();
   });
@@ -277,7 +269,7 @@ TEST_CASE("A launched host reports to its metrics sink") {
   hosts.found(0, 2);
 
   // The host reports with its next tick.
-  wait_until([&] {
+  test::wait_until([&] {
     hosts.propose(0, 1, "a");
     return metrics.text().find("\njobs_raft_host_leaders 2") != std::string::npos;
   });

@@ -51,7 +51,7 @@ TEST_CASE("A witness compacts its log, stays small, and restarts from its snapsh
   sites.start(1);
   REQUIRE(sites.start(2, options));
   sites.propose("a command", 5'100);
-  await([&] { return sites.node(2).status().first > Index{5'000}; });
+  wait_until([&] { return sites.node(2).status().first > Index{5'000}; });
   sites.stop(2);
 
   const inspect::Report report = sites.report(2);
@@ -164,10 +164,10 @@ TEST_CASE("Founders that were initialised with different lists refuse each other
   sites.start(0);
   sites.start(1);
 
-  CHECK_FALSE(sites.log(0).has("other_witnesses: "));
-  CHECK(sites.log(1).has("other_witnesses: "));
-  await([&] { return sites.log(0).has("their --initial-witnesses"); });
-  await([&] { return sites.log(1).has("their --initial-witnesses"); });
+  CHECK_FALSE(sites.log(0).mention("other_witnesses: "));
+  CHECK(sites.log(1).mention("other_witnesses: "));
+  wait_until([&] { return sites.log(0).mention("their --initial-witnesses"); });
+  wait_until([&] { return sites.log(1).mention("their --initial-witnesses"); });
 }
 
 TEST_CASE("A restart needs no --initial-witnesses") {
@@ -177,7 +177,7 @@ TEST_CASE("A restart needs no --initial-witnesses") {
   options.member.initial_witnesses.clear();
 
   CHECK(refusal(sites.start(2, options)) == "accepted");
-  CHECK_FALSE(sites.log(2).has("other_"));
+  CHECK_FALSE(sites.log(2).mention("other_"));
 }
 
 TEST_CASE("A witness that has lost its data directory is refused") {
@@ -206,7 +206,7 @@ TEST_CASE("A witness says why it writes no backup") {
       });
 
   CHECK_THAT(test::get(done.get_future()), Catch::StartsWith("this member is a witness"));
-  CHECK(sites.log(2).has("--backup-file has no effect"));
+  CHECK(sites.log(2).mention("--backup-file has no effect"));
 }
 
 TEST_CASE("A host refuses the witness options and the directory of a witness") {

@@ -55,7 +55,7 @@ TEST_CASE("A caller that predates witnesses is refused only if the cluster has a
   if (has_witness) {
     CHECK_THAT(older.read().value_or("the connection stayed open"),
                Catch::Contains("X-Raftkit-Error: protocol_mismatch") && Catch::Contains(reason));
-    await([&] { return sites.log(0).has(reason); });
+    wait_until([&] { return sites.log(0).mention(reason); });
   } else {
     CHECK_THAT(older.read("\r\n\r\n").value_or(""), Catch::StartsWith("HTTP/1.1 101 "));
   }

@@ -26,52 +26,10 @@
 #include "raftkit/storage.hpp"
 
 #include "support/log_lines.hpp"
+#include "support/machines.hpp"
+#include "support/waiting.hpp"
 
 namespace raftkit::test {
-
-inline constexpr std::chrono::seconds kPatience{30};
-
-/// Applies commands by remembering them.
-class Machine : public StateMachine {
- public:
-  void apply(std::span<const Command> commands, EntryId, std::span<Bytes> results) override {
-    if (before_apply) before_apply();
-    const std::lock_guard lock(mutex_);
-    for (std::size_t i = 0; i < commands.size(); ++i) {
-      applied_.emplace_back(commands[i].payload.view());
-      results[i] = Bytes::copy_of("did " + applied_.back());
-    }
-  }
-  Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override {
-    const std::lock_guard lock(mutex_);
-    std::string content;
-    for (const std::string& command : applied_)
-      content += command + "\n";
-    return make_snapshot_source(meta, Bytes::copy_of(content));
-  }
-  Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta&) override {
-    return make_snapshot_sink([this](const std::string& content) -> Result<void> {
-      if (before_restore) before_restore();
-      const std::lock_guard lock(mutex_);
-      applied_.clear();
-      for (std::size_t at = 0; at < content.size(); at = content.find('\n', at) + 1)
-        applied_.push_back(content.substr(at, content.find('\n', at) - at));
-      return {};
-    });
-  }
-
-  [[nodiscard]] std::vector<std::string> applied() const {
-    const std::lock_guard lock(mutex_);
-    return applied_;
-  }
-
-  std::function<void()> before_apply;    ///< may throw or block; set before the node starts
-  std::function<void()> before_restore;  ///< the same
-
- private:
-  mutable std::mutex mutex_;
-  std::vector<std::string> applied_;
-};
 
 /// A log that outlives the node, as a disk does.
 class KeptLog final : public LogStorage {
@@ -119,12 +77,6 @@ struct Reply {
   error_code code;
   Value value{};
 };
-
-template <class Value>
-Value get(std::future<Value>&& future) {
-  REQUIRE(future.wait_for(kPatience) == std::future_status::ready);
-  return future.get();
-}
 
 class Cluster {
  public:

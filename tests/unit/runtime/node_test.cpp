@@ -438,10 +438,9 @@ TEST_CASE("After a failure a stop still waits for the state machine", "[runtime]
 }
 
 TEST_CASE("A state machine may complete a sync when the node is long gone", "[runtime]") {
-  class OnDisk final : public StateMachine {
+  class OnDisk final : public InertMachine {
    public:
-    void apply(std::span<const Command>, EntryId, std::span<Bytes>) override {}
-    [[nodiscard]] StateMachineKind kind() const override { return StateMachineKind::on_disk; }
+    OnDisk() : InertMachine(StateMachineKind::on_disk) {}
     Result<Index> applied_index() override { return Index{0}; }
     void async_sync(std::function<void(Result<Index>)> done) override {
       asked.set_value(std::move(done));

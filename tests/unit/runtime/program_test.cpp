@@ -75,16 +75,12 @@ TEST_CASE("A signal stops the member, and then the program", "[runtime]") {
 }
 
 TEST_CASE("A member that fails ends the program with a status of its own", "[runtime]") {
-  class Broken final : public StateMachine {
-   public:
-    void apply(std::span<const Command>, EntryId, std::span<Bytes>) override {
-      throw std::runtime_error("no");
-    }
-  };
   const Alone alone;
   boost::asio::io_context io;
   LaunchOptions options = alone.options();
-  options.state_machine = [](const StateMachineHome&) { return std::make_unique<Broken>(); };
+  options.state_machine = [](const StateMachineHome&) {
+    return std::make_unique<test::ThrowingMachine>();
+  };
   const auto instance = launch(io.get_executor(), options);
   REQUIRE(instance);
   (*instance)->node().async_propose(Bytes::copy_of("a"), [](error_code, const ProposeResult&) {});

@@ -9,6 +9,7 @@
 #include "runtime/disk_worker.hpp"
 #include "support/batches.hpp"
 #include "support/driver_group.hpp"
+#include "support/machines.hpp"
 #include "support/snapshots.hpp"
 
 using namespace raftkit;        // NOLINT(google-build-using-namespace): domain words of the test
@@ -258,9 +259,8 @@ TEST_CASE("Writes that arrive during a compaction share the sync of those that w
 
 TEST_CASE("The sync of a state machine on disk is measured as the saving of a snapshot",
           "[runtime]") {
-  class OnDisk final : public StateMachine {
+  class OnDisk final : public InertMachine {
    public:
-    void apply(std::span<const Command>, EntryId, std::span<Bytes>) override {}
     void async_sync(std::function<void(Result<Index>)> done) override {
       complete = std::move(done);
     }

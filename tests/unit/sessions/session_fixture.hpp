@@ -9,6 +9,7 @@
 
 #include "raftkit/sessions.hpp"
 
+#include "support/machines.hpp"
 #include "support/snapshots.hpp"
 
 namespace raftkit::test {

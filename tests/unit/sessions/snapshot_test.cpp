@@ -330,8 +330,7 @@ TEST_CASE("What the wrapped state machine refuses leaves the sessions as they we
 
 TEST_CASE("A null pointer of the wrapped state machine is passed on, for the node to refuse",
           "[sessions]") {
-  struct GivesNothing final : StateMachine {
-    void apply(std::span<const Command>, EntryId, std::span<Bytes>) override {}
+  struct GivesNothing final : InertMachine {
     Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta&) override {
       return std::unique_ptr<SnapshotSource>();
     }

@@ -134,24 +134,19 @@ TEST_CASE("Commands carry the time of the cluster, which never goes back", "[ses
 }
 
 TEST_CASE("A state machine on disk has to keep its sessions itself", "[sessions]") {
-  class OnDisk final : public StateMachine {
-   public:
-    void apply(std::span<const Command>, EntryId, std::span<Bytes>) override {}
-    [[nodiscard]] StateMachineKind kind() const override { return StateMachineKind::on_disk; }
-  };
-  OnDisk disk;
+  InertMachine disk(StateMachineKind::on_disk);
   const auto refused = SessionStateMachine::create(disk, nullptr);
   REQUIRE_FALSE(refused);
   CHECK(refused.error() == Errc::not_supported);
-  CHECK_FALSE(SessionStateMachine::create(std::make_unique<OnDisk>(), nullptr));
+  CHECK_FALSE(SessionStateMachine::create(std::make_unique<InertMachine>(StateMachineKind::on_disk),
+                                          nullptr));
   CHECK(SessionStateMachine::create(std::make_unique<Remembers>(), nullptr));
 }
 
 TEST_CASE("A snapshot is of the index it was asked for, whatever the wrapped state machine says",
           "[sessions]") {
-  class Confused final : public StateMachine {
+  class Confused final : public InertMachine {
    public:
-    void apply(std::span<const Command>, EntryId, std::span<Bytes>) override {}
     Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override {
       return make_snapshot_source({{Term{1}, Index{1}}, meta.membership}, text("content"));
     }
@@ -176,11 +171,7 @@ TEST_CASE("A snapshot is of the index it was asked for, whatever the wrapped sta
 }
 
 TEST_CASE("Without snapshots of its own the wrapped state machine has none", "[sessions]") {
-  class NoSnapshots final : public StateMachine {
-   public:
-    void apply(std::span<const Command>, EntryId, std::span<Bytes>) override {}
-  };
-  NoSnapshots inner;
+  InertMachine inner;
   auto machine = SessionStateMachine::create(inner, nullptr);
   REQUIRE(machine);
   const SnapshotMeta meta{{Term{1}, Index{1}}, std::make_shared<const Membership>()};

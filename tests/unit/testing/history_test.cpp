@@ -27,6 +27,7 @@
 #include "raftkit/testing/simulation.hpp"
 
 #include "bad_history.hpp"
+#include "support/machines.hpp"
 #include "testing/ddmin.hpp"
 #include "testing/history/history_check.hpp"
 
@@ -155,11 +156,8 @@ TEST_CASE("An answer that somebody has changed makes a history impossible", "[hi
 }
 
 TEST_CASE("Of an embedder's state machine the index of each answer is recorded", "[history]") {
-  class Nothing final : public StateMachine {
+  class Nothing final : public raftkit::test::InertMachine {
    public:
-    void apply(std::span<const Command> /*commands*/,
-               EntryId /*last*/,
-               std::span<Bytes> /*results*/) override {}
     Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override {
       return make_snapshot_source(meta, {});
     }

@@ -12,36 +12,12 @@
 #include "raftkit/testing/scenario.hpp"
 #include "raftkit/testing/simulation.hpp"
 
+#include "support/machines.hpp"
+
 namespace raftkit::testing::layouts_test {
 namespace {
 
 using std::chrono::seconds;
-
-/// Counts its commands. A restore loses `loss` of them.
-class Counter final : public StateMachine {
- public:
-  explicit Counter(std::uint64_t loss) : loss_(loss) {}
-
-  void apply(std::span<const Command> /*commands*/,
-             EntryId /*last*/,
-             std::span<Bytes> results) override {
-    for (Bytes& result : results)
-      result = Bytes::copy_of(std::to_string(++count_));
-  }
-  Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override {
-    return make_snapshot_source(meta, Bytes::copy_of(std::to_string(count_)));
-  }
-  Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& /*meta*/) override {
-    return make_snapshot_sink([this](const std::string& content) -> Result<void> {
-      count_ = std::stoull(content) - loss_;
-      return {};
-    });
-  }
-
- private:
-  std::uint64_t loss_;
-  std::uint64_t count_ = 0;
-};
 
 SimulationOptions counters(std::uint64_t seed, std::uint64_t loss_in_group_1) {
   SimulationOptions options{
@@ -49,7 +25,8 @@ SimulationOptions counters(std::uint64_t seed, std::uint64_t loss_in_group_1) {
   options.command = [](std::uint64_t) { return Bytes::copy_of("count"); };
   options.member_state_machine = [=](const SimMember& member) -> std::unique_ptr<StateMachine> {
     return *SessionStateMachine::create(
-        std::make_unique<Counter>(member.group == GroupId{1} ? loss_in_group_1 : 0), member.clock);
+        std::make_unique<test::CounterMachine>(member.group == GroupId{1} ? loss_in_group_1 : 0),
+        member.clock);
   };
   return options;
 }
@@ -129,7 +106,7 @@ TEST_CASE("Layouts that cannot be simulated are refused", "[simulation]") {
             .failure.value_or("")
             .starts_with("options: with a witness"));
   SimulationOptions by_id{.groups = 2};
-  by_id.state_machine = [](NodeId) { return std::make_unique<Counter>(0); };
+  by_id.state_machine = [](NodeId) { return std::make_unique<test::CounterMachine>(0); };
   CHECK(simulate(by_id).failure.value_or("").starts_with("options: several groups"));
 }
 
