@@ -1,23 +1,14 @@
 # Benchmarks measure; nothing here passes or fails. They are run by hand: see docs/performance.md. `benchmarks` builds
-# them, also in .ci/run, so that they stay alive.
+# them, and so does the test tidy/benchmarks.
 add_compile_options(-O2)
 if(RAFTKIT_BUILD_EXAMPLES)
   find_package(PkgConfig REQUIRED)
   pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
-  add_library(kv_load STATIC http2_client.cpp kv_load.cpp kv_login.cpp)
-  target_link_libraries(kv_load PUBLIC kvstore_proto raftkit::raftkit PkgConfig::NGHTTP2 Boost::headers raftkit_warnings)
-  raftkit_uses_asio(kv_load)
-  add_executable(kv-bench cost_meter.cpp kv_bench.cpp kv_processes.cpp kv_registry.cpp kv_streams.cpp)
-  add_executable(kv-logins kv_logins.cpp)
-  foreach(program IN ITEMS kv-bench kv-logins)
-    target_link_libraries(${program} PRIVATE kv_load)
-    raftkit_uses_asio(${program})
-  endforeach()
-  add_executable(kv-pause kv_pause.cpp)
-  target_link_libraries(kv-pause PRIVATE kvstore_client raftkit_warnings)
-  foreach(program IN ITEMS kv_load kv-bench kv-logins kv-pause)
-    target_include_directories(${program} PRIVATE ${PROJECT_SOURCE_DIR}/tests)
-  endforeach()
+  add_executable(kv-bench cost_meter.cpp http2_client.cpp kv_bench.cpp kv_load.cpp kv_login.cpp kv_processes.cpp kv_registry.cpp
+                          kv_streams.cpp)
+  target_include_directories(kv-bench PRIVATE ${PROJECT_SOURCE_DIR}/tests)
+  target_link_libraries(kv-bench PRIVATE kvstore_proto raftkit::raftkit PkgConfig::NGHTTP2 Boost::headers raftkit_warnings)
+  raftkit_uses_asio(kv-bench)
 endif()
 
 add_executable(node-bench cost_meter.cpp kv_processes.cpp node/floor.cpp node/libraft_cluster.cpp node/load.cpp node/main.cpp
@@ -42,16 +33,6 @@ target_link_libraries(core-bench PRIVATE raftkit_core raftkit_warnings)
 add_executable(storage-bench storage_bench.cpp)
 target_include_directories(storage-bench PRIVATE ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(storage-bench PRIVATE raftkit_storage raftkit_warnings)
-
-add_executable(snapshot-bench snapshot_bench.cpp)
-target_include_directories(snapshot-bench PRIVATE ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/src)
-target_link_libraries(snapshot-bench PRIVATE raftkit_storage raftkit_transport raftkit_warnings)
-raftkit_uses_asio(snapshot-bench)
-
-add_executable(transfer-bench transfer_bench.cpp)
-target_include_directories(transfer-bench PRIVATE ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/src)
-target_link_libraries(transfer-bench PRIVATE raftkit::raftkit raftkit_warnings)
-raftkit_uses_asio(transfer-bench)
 
 add_subdirectory(groups)
 

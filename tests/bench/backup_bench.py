@@ -82,7 +82,7 @@ def report_restore(cluster, tool, path, base):
     def restore():
         run_tool([tool, "snapshot", "restore", path, *cluster.identity_flags(0)], tool_pids.append)
         tool_pids.clear()
-        cluster.start([0])
+        cluster.start_timed([0])
 
     tool_pids, saved = [], revision()
     cluster.wipe()

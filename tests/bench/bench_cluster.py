@@ -14,6 +14,10 @@ import urllib.request
 
 import bench_auth
 
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "scenario"))
+from harness.certificates import jwt_flag  # noqa: E402
+from harness.members import Cluster  # noqa: E402
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BIN = pathlib.Path(os.environ.get("KVSTORE_BIN", ROOT / "build/release/bin"))
 MIB = 1 << 20
@@ -37,81 +41,66 @@ def bytes_below(directory):
     return 512 * sum(blocks.values())
 
 
-def output_of(*command):
-    return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout
-
-
 def parse_system(system):
     """Splits PROGRAM+FEATURE+... into the program and the set of features."""
     name, features = re.fullmatch(rf"(.*?)((?:\+(?:{'|'.join(['tls', *bench_auth.TOKEN_KINDS])}))*)", system).groups()
     return name, set(features.split("+")[1:])
 
 
-class Cluster:
+class MeasuredCluster(Cluster):
     def __init__(self, system, directory, port, size, quota):
-        self.members = range(size)
-        self._quota = quota
-        self._clients, self._peers, self._pages = ([f"127.0.0.1:{port + size * kind + member}" for member in self.members]
-                                                   for kind in range(3))
         name, features = parse_system(system)
-        tls = "tls" in features
-        self._token_kind = next((kind for kind in bench_auth.TOKEN_KINDS if kind in features), None)
-        self._program = BIN / name if name == "kvstore" else shutil.which(name)
-        if not self._program:
+        program = BIN / name if name == "kvstore" else shutil.which(name)
+        if not program:
             sys.exit(f"there is no program {name} to compare with")
-        self._scheme = "https://" if tls else "http://"
-        self._directory = pathlib.Path(directory)
-        self._processes = {}
-        self.is_encrypted = tls
-        self.has_auth = self._token_kind is not None
-        self._auth_flags = bench_auth.server_flags(self._token_kind, self._directory)
+        super().__init__(program, directory, port, [f"--quota-backend-bytes={quota}"])
+        self.members = range(size)
+        self.names = [f"m{member}" for member in self.members]
+        self.processes = [None] * size
+        self.has_auth = not features.isdisjoint(bench_auth.TOKEN_KINDS)
+        if "jwt" in features:
+            self.flags.append(jwt_flag(directory, "24h"))
+        if "tls" in features:
+            self.scheme = "https"
+            self.flags += ["--auto-tls", "--peer-auto-tls"]
+
+    def options(self, member):
+        return {**super().options(member), "listen-metrics-urls": f"http://{self.host}:{self.port + 2 * len(self.members) + member}"}
 
     def _page(self, member, path):
         try:
-            with urllib.request.urlopen(f"http://{self._pages[member]}{path}", timeout=10) as answer:
+            with urllib.request.urlopen(self.options(member)["listen-metrics-urls"] + path, timeout=10) as answer:
                 return answer.read().decode()
         except OSError:
             return ""
 
-    def start(self, members):
+    def start_timed(self, members):
         """Returns the seconds until they are healthy."""
         begin = time.monotonic()
         for member in members:
-            peer, client = self._scheme + self._peers[member], self._scheme + self._clients[member]
-            with open(self._directory / f"m{member}.log", "a") as log:
-                self._processes[member] = subprocess.Popen([
-                    self._program, *self.identity_flags(member), f"--listen-peer-urls={peer}",
-                    f"--listen-client-urls={client}", f"--advertise-client-urls={client}",
-                    f"--listen-metrics-urls=http://{self._pages[member]}", f"--quota-backend-bytes={self._quota}",
-                    *self._auth_flags,
-                    *(["--auto-tls", "--peer-auto-tls"] if self.is_encrypted else [])], stdout=log, stderr=log)
+            self.start_member(member)
         for member in members:
             while "true" not in self._page(member, "/health"):
-                if self._processes[member].poll() is not None or time.monotonic() > begin + 300:
-                    sys.exit(f"member {member} does not get ready:\n" + (self._directory / f"m{member}.log").read_text()[-2000:])
+                if self.processes[member].poll() is not None or time.monotonic() > begin + 300:
+                    sys.exit(f"member {member} does not get ready:\n{self.log(member)[-2000:]}")
                 time.sleep(0.01)
         return time.monotonic() - begin
 
     def pids(self):
         """Returns the process IDs of the members that run."""
-        return [process.pid for process in list(self._processes.values()) if process.returncode is None]
+        return [process.pid for process in list(self.processes) if process is not None]
 
     def identity_flags(self, member):
         """Returns the flags that a member's start and the restore of its data directory have in common."""
-        return [f"--name=m{member}", f"--data-dir={self._directory}/m{member}",
-                f"--initial-advertise-peer-urls={self._scheme}{self._peers[member]}",
-                "--initial-cluster=" + ",".join(f"m{each}={self._scheme}{self._peers[each]}" for each in self.members)]
+        options = self.options(member)
+        return [f"--{name}={options[name]}"
+                for name in ("name", "data-dir", "initial-advertise-peer-urls", "initial-cluster", "initial-cluster-token")]
 
     def wipe(self):
         """Kills the members and removes their data."""
-        self.kill()
+        self.kill_all()
         for member in self.members:
-            shutil.rmtree(self._directory / f"m{member}")
-
-    def kill(self):
-        for process in self._processes.values():
-            process.kill()
-            process.wait()
+            shutil.rmtree(self.data(member))
 
     def leader(self):
         return next(member for member in self.members if "\netcd_server_is_leader 1" in self._page(member, "/metrics"))
@@ -119,18 +108,18 @@ class Cluster:
     def endpoints(self):
         """Returns the client endpoints in kv-bench's notation. The leader is the first, which a single client uses."""
         leader = self.leader()
-        return [("https://" if self.is_encrypted else "") + client for client in self._clients[leader:] + self._clients[:leader]]
+        return [self.client((leader + step) % len(self.members)) for step in self.members]
 
     def gateway(self, member):
-        return bench_auth.Gateway(self._scheme + self._clients[member])
+        return bench_auth.Gateway(self.client_url(member))
 
     def syncs(self):
         return float(re.search(r"^etcd_disk_wal_fsync_duration_seconds_count (\S+)", self._page(0, "/metrics"), re.MULTILINE)[1])
 
     def _proc_field(self, file, field):
         """Returns the number that /proc/PID/FILE has for each member."""
-        return [int(re.search(rf"^{field}:\s*(\d+)", pathlib.Path(f"/proc/{process.pid}/{file}").read_text(), re.MULTILINE)[1])
-                for process in self._processes.values()]
+        return [int(re.search(rf"^{field}:\s*(\d+)", pathlib.Path(f"/proc/{pid}/{file}").read_text(), re.MULTILINE)[1])
+                for pid in self.pids()]
 
     def memory_mib(self, field):
         """Returns the largest value that a member has for this field of /proc/PID/status."""
@@ -139,19 +128,19 @@ class Cluster:
     def use(self):
         """Returns the microseconds of CPU time and the bytes written to disk so far, each as a sum over the members."""
         # This is the clock that clock_getcpuclockid(3) returns. It includes threads that have ended.
-        nanoseconds = sum(time.clock_gettime_ns(~process.pid << 3 | 2) for process in self._processes.values())
+        nanoseconds = sum(time.clock_gettime_ns(~pid << 3 | 2) for pid in self.pids())
         return nanoseconds / 1000, sum(self._proc_field("io", "write_bytes")) - sum(self._proc_field("io", "cancelled_write_bytes"))
 
     def store_bytes(self):
         """Returns the disk space of the largest store, without the Raft log. etcd keeps its store in member/snap."""
         def store_of(member):
-            folder = self._directory / f"m{member}/member"
+            folder = pathlib.Path(self.data(member), "member")
             return folder / "state" if (folder / "state").exists() else folder / "snap"
         return max(bytes_below(store_of(member)) for member in self.members)
 
     def data_bytes(self):
         """Returns the disk space of the largest data directory."""
-        return max(bytes_below(self._directory / f"m{member}") for member in self.members)
+        return max(bytes_below(self.data(member)) for member in self.members)
 
     def send(self, arguments, meanwhile=lambda: None):
         """Runs kv-bench and returns its figures. Calls `meanwhile` four times a second."""
@@ -160,16 +149,16 @@ class Cluster:
                                "--pids", ",".join(map(str, self.pids())), "--syscalls", os.environ.get("BENCH_SYSCALLS", "0"),
                                *arguments.split()], stdout=subprocess.PIPE, text=True) as bench:
             while not select.select([bench.stdout], [], [], 0.25)[0]:
-                if shutil.disk_usage(self._directory).free < RESERVE_BYTES:
+                if shutil.disk_usage(self.directory).free < RESERVE_BYTES:
                     bench.kill()
-                    sys.exit(f"less than {RESERVE_BYTES // MIB} MiB are free in {self._directory.parent}; choose another --dir")
+                    sys.exit(f"less than {RESERVE_BYTES // MIB} MiB are free in {os.path.dirname(self.directory)}; choose another --dir")
                 meanwhile()
             line = bench.stdout.read()
         if bench.returncode != 0:
-            sys.exit(f"kv-bench {arguments} failed against {self._program}")
+            sys.exit(f"kv-bench {arguments} failed against {self.program}")
         rate, median, p99, cpu, _, done, failed = map(float, re.findall(r"(?<!\S)[\d.]+(?= )", line)[:7])
         if failed:
-            print(f"{self._program}, {arguments}: {line}", end="", file=sys.stderr)
+            print(f"{self.program}, {arguments}: {line}", end="", file=sys.stderr)
         costs = {unit: float(value) for value, unit in re.findall(r"([\d.]+) ([^,\n]+)", line.partition("\n")[2])}
         return {"/s": rate, "us median": median, "us p99": p99, **costs, "us cpu": cpu, "failed": failed, "done": done}
 
@@ -202,33 +191,24 @@ class Cluster:
             cpu, written = (new - old for old, new in zip(samples[0], samples[-1]))
             if len(samples) > parts and cpu < QUIET_CPU_US_PER_SECOND * QUIET_SECONDS and abs(written) < QUIET_WRITTEN_BYTES:
                 return samples[0]
-        sys.exit(f"{self._program} is still busy {LONGEST_WAIT_FOR_QUIET_SECONDS} seconds after the load")
+        sys.exit(f"{self.program} is still busy {LONGEST_WAIT_FOR_QUIET_SECONDS} seconds after the load")
 
     def come_to_rest(self):
         """The next system shall not pay for what this one does in the background."""
         self.wait_until_quiet()
         os.sync()
 
-    def pause(self, signal):
-        leader = self.leader()
-        time_without_writes = output_of(BIN / "kv-pause", *(f"{self._clients[member]}={process.pid}"
-                                                            for member, process in self._processes.items()), signal)
-        self._processes[leader].wait(60)
-        self.start([leader])
-        self.wait_until_quiet()
-        return {"ms": float(time_without_writes)}
-
 
 @contextlib.contextmanager
 def fresh_cluster(system, port, options, quota=8 << 30):
     """Yields a cluster that runs and is quiet. Afterwards it kills the members and removes their data."""
     with tempfile.TemporaryDirectory(prefix="compare-etcd.", dir=options.dir) as directory:
-        cluster = Cluster(system, directory, port, options.members, quota)
+        cluster = MeasuredCluster(system, directory, port, options.members, quota)
         try:
-            cluster.start(cluster.members)
+            cluster.start_timed(cluster.members)
             if cluster.has_auth:
                 cluster.gateway(cluster.leader()).enable_auth()
             cluster.come_to_rest()
             yield cluster
         finally:
-            cluster.kill()
+            cluster.kill_all()

@@ -26,7 +26,7 @@ EXAMPLES = """examples:
       puts, overwrites, lists and watches of kvstore and etcd
   --loads 4KiB --only overwrite --rounds 1
       one of these loads
-  --loads basic,256B --large 0 --pauses 0 --systems kvstore,/path/to/older/kvstore
+  --loads basic,256B --large 0 --systems kvstore,/path/to/older/kvstore
       every load with small values, compared with another version
   --systems kvstore+simple,kvstore+jwt,kvstore --only '100 clients'
       puts and gets with auth on, compared with auth off
@@ -35,7 +35,7 @@ EXAMPLES = """examples:
   --steady-state 400,4096 --systems kvstore --members 1
       disk space, CPU time and memory under overwrites of 400 MiB and of 4 GiB
 
-KVSTORE_BIN names the directory of kvstore, kv-bench and kv-pause. As root, BENCH_SYSCALLS=1 counts the servers' system calls and
+KVSTORE_BIN names the directory of kvstore and kv-bench. As root, BENCH_SYSCALLS=1 counts the servers' system calls and
 calls of malloc, which etcd does not use."""
 
 # Arguments of kv-bench. Values have 256 bytes; 100 clients and 10,000 keys unless they say otherwise.
@@ -59,7 +59,7 @@ LARGE_LOADS = {"large: linearizable get": "--op get", "large: range of 100 keys"
 def registry_measurements(cluster, group, options):
     figures = cluster.send(f"--op registry --watchers {REGISTRIES[group]} --seconds {options.seconds}")
     figures["MiB"] = cluster.memory_mib("VmRSS")
-    cluster.kill()  # Its leases would expire during the next system's turn.
+    cluster.kill_all()  # Its leases would expire during the next system's turn.
     yield f"event in a registry of {REGISTRIES[group]} instances", figures
 
 
@@ -77,14 +77,10 @@ def basic_measurements(cluster, options):
         yield "large: fill", cluster.load(f"--op put --fill {options.large} --clients 1000 --seconds 36000")
         for name in filter(is_wanted, LARGE_LOADS):
             yield name, cluster.load(f"{LARGE_LOADS[name]} --keys {options.large} --seconds {options.seconds}")
-        cluster.kill()
-        seconds = cluster.start(cluster.members)
+        cluster.kill_all()
+        seconds = cluster.start_timed(cluster.members)
         cluster.wait_until_quiet()
         yield "large: all start after kill -9", {"ms": 1000 * seconds}
-    for signal in ["kill", "term"] * options.pauses:
-        name = f"no writes after SIG{signal.upper()} of the leader"
-        if is_wanted(name) and not cluster.is_encrypted and not cluster.has_auth and len(cluster.members) >= 3:
-            yield name, cluster.pause(signal)
 
 
 def run_round(systems, group, options, table):
@@ -134,7 +130,6 @@ def parse():
     for name, default, text in [("seconds", 4, "for each figure"), ("rounds", 3, "how often"),
                                 ("turns", 1, "of each system at each load in a round; many short ones even out a noisy machine"),
                                 ("large", 200_000, "keys of the large store; 0: none"),
-                                ("pauses", 2, "leaders that each signal ends in a round"),
                                 ("dir", ".", "where the data lie for a while, on a real disk")]:
         variable = "BENCH_" + name.upper()
         parser.add_argument("--" + name, type=type(default), default=os.environ.get(variable, default),

@@ -12,11 +12,12 @@ import signal
 import subprocess
 import sys
 
-import jobs
 from harness import members
+from harness.cases import Failed
+from harness.job_queue import Jobs, Load
 
 
-class Restorable(jobs.Jobs):
+class Restorable(Jobs):
     """Every member writes its backups to the same file."""
 
     backup = None
@@ -32,7 +33,7 @@ class Restorable(jobs.Jobs):
 
 def expect(holds, what):
     if not holds:
-        raise jobs.Failed(what)
+        raise Failed(what)
 
 
 def inspect(program, *arguments):
@@ -54,7 +55,7 @@ def check_file(program, backup):
 
 def run(cluster, inspect_program):
     cluster.start()
-    client = jobs.Load(cluster, 0)
+    client = Load(cluster, 0)
     session = client.until_answered("POST", "/sessions")[2].strip()
 
     def enqueue(number):
@@ -95,7 +96,7 @@ def main():
     cluster.backup = f"{cluster.directory}/queue.backup"
     try:
         run(cluster, options.inspect)
-    except (jobs.Failed, RuntimeError) as reason:
+    except (Failed, RuntimeError) as reason:
         print(f"FAILED: {reason}")
         cluster.show_logs()
         return 1

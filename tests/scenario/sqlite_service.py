@@ -11,7 +11,6 @@ import pathlib
 import re
 import shutil
 import signal
-import socket
 import sqlite3
 import sys
 
@@ -41,18 +40,7 @@ class Service(members.Cluster):
 
     def ask(self, member, line):
         """Sends the line until the member gives a final answer, and returns that answer."""
-        answer = ""
-
-        def is_answered():
-            nonlocal answer
-            with contextlib.suppress(OSError), socket.create_connection((self.host, self.port + 2 * member), 20) as link:
-                link.sendall(line.encode() + b"\n")
-                with link.makefile() as lines:
-                    answer = lines.readline().rstrip("\n")
-            return answer.startswith(("ok", "error"))
-
-        members.wait_until(f"{self.names[member]} answers {line!r}", is_answered)
-        return answer
+        return self.ask_line(member, line, ("ok", "error"))
 
     def expect_counter(self, value):
         """Checks the data of every running member."""

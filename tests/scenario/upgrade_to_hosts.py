@@ -36,13 +36,14 @@ class Counters(members.Cluster):
         self.acknowledged = []  # (call, return, sum, member)
         self.unknown = []  # members
 
-    def arguments(self, member):
-        return [*(f"--{name}={value}" for name, value in self.options(member).items() if "client" not in name), *self.flags]
+    def command(self, member):
+        return [self.programs[member]]
 
-    def launch(self, member):
-        with open(f"{self.directory}/{self.names[member]}.log", "ab") as log:
-            self.processes[member] = subprocess.Popen([self.programs[member], *self.arguments(member)], stdin=subprocess.PIPE,
-                                                      stdout=subprocess.PIPE, stderr=log, bufsize=0, env=members.environment())
+    def options(self, member):
+        return {name: value for name, value in super().options(member).items() if "client" not in name}
+
+    def streams(self, _log):
+        return {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "bufsize": 0}
 
     def ask(self, member, line):
         """Returns the reply, which is empty if the process has ended."""
@@ -64,7 +65,7 @@ class Counters(members.Cluster):
                 return
 
     def start_under_load(self, member):
-        self.launch(member)
+        self.start_member(member)
         stop = threading.Event()
         self.clients[member] = stop, threading.Thread(target=self.add, args=(member, stop), daemon=True)
         self.clients[member][1].start()
@@ -158,7 +159,7 @@ def run(cluster, host_program):
     for member in MEMBERS:
         cluster.kill(member)
     for member in MEMBERS:
-        cluster.launch(member)
+        cluster.start_member(member)
     for member in MEMBERS:
         if (found := {group: cluster.sum_of(member, group) for group in sums}) != sums:
             raise Failed(f"after a restart {cluster.names[member]} has the sums {found} instead of {sums}")

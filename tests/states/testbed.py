@@ -57,9 +57,6 @@ class Testbed(Cluster):
         wrapper = ["setpriv", f"--regid={FIRST_GROUP + member}", "--keep-groups"] if self.has_groups else []
         return [*wrapper, self.program]
 
-    def running(self) -> list[int]:
-        return [member for member, process in enumerate(self.processes) if process is not None]
-
     def next_compaction(self, step: int = 1) -> int:
         self.compacted += step
         return self.compacted

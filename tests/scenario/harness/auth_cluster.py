@@ -43,7 +43,7 @@ class AuthCluster:
         return next(member for member in self.running() if member != self.leader)
 
     def running(self) -> list[int]:
-        return [member for member, process in enumerate(self.cluster.processes) if process is not None]
+        return self.cluster.running()
 
     def client(self, member: int, **fields) -> Client:
         if self.authority:
@@ -89,8 +89,7 @@ class AuthCluster:
 
     def restart_all(self) -> None:
         members = self.running()
-        for member in members:
-            self.cluster.kill(member)
+        self.cluster.kill_all()
         self.start_members(*members)
 
     def find_leader(self) -> None:

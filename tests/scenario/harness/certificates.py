@@ -24,6 +24,14 @@ NOW = ("20200101000000Z", "20991231000000Z")
 FUTURE = ("20990101000000Z", "20991231000000Z")
 
 
+def jwt_flag(directory, ttl):
+    """Creates an RSA key pair in the directory, and returns the flag with which members sign their tokens with it."""
+    private, public = f"{directory}/jwt.key", f"{directory}/jwt.pub"
+    subprocess.run(["openssl", "genrsa", "-out", private, "2048"], capture_output=True, check=True)
+    subprocess.run(["openssl", "rsa", "-in", private, "-pubout", "-out", public], capture_output=True, check=True)
+    return f"--auth-token=jwt,sign-method=RS256,priv-key={private},pub-key={public},ttl={ttl}"
+
+
 class CertificateAuthority:
     """The CA keeps its files in one directory. A certificate is NAME.pem there, and its key is NAME.key."""
 

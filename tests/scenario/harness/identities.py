@@ -3,15 +3,13 @@
 Each cluster has the users root and app. The password of a user is password-of-NAME. The name stranger belongs to no user.
 """
 import concurrent.futures
-import json
 import os
 import shutil
-import subprocess
 
 from harness.cases import Failed
-from harness.certificates import CertificateAuthority
+from harness.certificates import CertificateAuthority, jwt_flag
 from harness.judges import NOT_INSTALLED, carry_out, holds
-from harness.members import Cluster, etcdctl
+from harness.members import Cluster
 from harness.steps import must
 
 IDENTITIES = ["simple", "jwt", "certificate"]
@@ -20,7 +18,7 @@ TOKEN_SECONDS = 3
 PORTS_PER_CLUSTER = 6
 
 
-class ClusterWithAuth(Cluster):
+class IdentityCluster(Cluster):
     def __init__(self, program, directory, port, identity):
         super().__init__(program, directory, port, ["--bcrypt-cost=4"])
         self.identity = identity
@@ -29,10 +27,7 @@ class ClusterWithAuth(Cluster):
         if identity == "simple":
             self.flags.append(f"--auth-token-ttl={TOKEN_SECONDS}")
         elif identity == "jwt":
-            private, public = f"{directory}/jwt.key", f"{directory}/jwt.pub"
-            subprocess.run(["openssl", "genrsa", "-out", private, "2048"], capture_output=True, check=True)
-            subprocess.run(["openssl", "rsa", "-in", private, "-pubout", "-out", public], capture_output=True, check=True)
-            self.flags.append(f"--auth-token=jwt,sign-method=RS256,priv-key={private},pub-key={public},ttl={TOKEN_SECONDS}s")
+            self.flags.append(jwt_flag(directory, f"{TOKEN_SECONDS}s"))
         else:
             self.ca = CertificateAuthority(f"{directory}/ca")
             for name in ("root", USER, "stranger"):
@@ -40,6 +35,7 @@ class ClusterWithAuth(Cluster):
             certificate, key = self.ca.issue("member")
             self.flags += [f"--cert-file={certificate}", f"--key-file={key}", f"--trusted-ca-file={self.ca.path('ca.pem')}",
                            "--client-cert-auth"]
+        self.login = self.acting_as("root")
 
     def client_url(self, member):
         url = super().client_url(member)
@@ -54,20 +50,6 @@ class ClusterWithAuth(Cluster):
     def run_as(self, user, *arguments, stdin=b""):
         """Returns the output of an etcdctl command that must succeed."""
         return must([*self.acting_as(user), *arguments], self.all_clients(), stdin)
-
-    def is_healthy(self, endpoints):
-        return etcdctl([*self.acting_as("root"), "endpoint", "health"], endpoints).returncode == 0
-
-    def leader(self):
-        for member, process in enumerate(self.processes):
-            if process is None:
-                continue
-            answer = etcdctl([*self.acting_as("root"), "endpoint", "status", "-w", "json"], self.client(member))
-            if answer.returncode == 0:
-                status = json.loads(answer.stdout)[0]["Status"]
-                if status["leader"] == status["header"]["member_id"]:
-                    return member
-        return None
 
     def enable_auth(self, prefixes):
         """Creates the users, lets app read and write the prefixes, and enables auth."""
@@ -109,7 +91,7 @@ def judge_with_auth(options, prefixes, run):
         return NOT_INSTALLED
 
     def verdicts_of(identity):
-        cluster = ClusterWithAuth(os.path.abspath(server), os.path.abspath(f"{options.directory}/{identity}"),
+        cluster = IdentityCluster(os.path.abspath(server), os.path.abspath(f"{options.directory}/{identity}"),
                                   options.port + PORTS_PER_CLUSTER * IDENTITIES.index(identity), identity)
         try:
             cluster.start()

@@ -38,12 +38,10 @@ def carry_out(cluster, request):
         wait_until("a member leads", lambda: cluster.leader() is not None)
         cluster.kill(cluster.leader())
     elif request == "kill all":
-        for member, process in enumerate(cluster.processes):
-            if process is not None:
-                cluster.kill(member)
+        cluster.kill_all()
     elif request.startswith("kill all but "):
-        for member, process in enumerate(cluster.processes):
-            if process is not None and member != int(request.split()[-1]):
+        for member in cluster.running():
+            if member != int(request.split()[-1]):
                 cluster.kill(member)
     else:
         raise RuntimeError(f"a program asks for '{request}'")

@@ -1,8 +1,10 @@
 """Three members of one program on loopback, and etcdctl. The same flags for etcd and for kvstore."""
+import contextlib
 import json
 import os
 import shutil
 import signal
+import socket
 import subprocess
 import time
 
@@ -55,6 +57,7 @@ class Cluster:
         self.scheme = "http"
         self.host = "127.0.0.1"
         self.flags = list(flags)
+        self.login = []  # the flags with which etcdctl asks for health and status
         self.names = list(NAMES)
         self.processes = [None] * len(NAMES)
         shutil.rmtree(directory, ignore_errors=True)
@@ -104,14 +107,21 @@ class Cluster:
         """The words of the member's command line before its options."""
         return [self.program]
 
-    def start_member(self, member, **changed):
-        """`changed`: options with other values, _ for -. What an earlier start printed is kept."""
+    def streams(self, log) -> dict:
+        """The arguments of Popen for a member's standard input and output."""
+        return {"stdin": subprocess.DEVNULL, "stdout": log}
+
+    def arguments(self, member: int, **changed) -> list[str]:
+        """`changed`: options with other values, _ for -."""
         options = self.options(member)
         options.update((name.replace("_", "-"), value) for name, value in changed.items())
+        return [*(f"--{name}={value}" for name, value in options.items()), *self.flags]
+
+    def start_member(self, member, **changed):
+        """`changed` is as for arguments(). What an earlier start printed is kept."""
         with open(f"{self.directory}/{self.names[member]}.log", "ab") as log:
-            self.processes[member] = subprocess.Popen(
-                [*self.command(member), *(f"--{name}={value}" for name, value in options.items()), *self.flags],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT, env=environment())
+            self.processes[member] = subprocess.Popen([*self.command(member), *self.arguments(member, **changed)],
+                                                      **self.streams(log), stderr=log, env=environment())
         return self.processes[member]
 
     def start(self):
@@ -120,18 +130,20 @@ class Cluster:
         self.wait_until_healthy()
 
     def is_healthy(self, endpoints):
-        return etcdctl(["endpoint", "health"], endpoints).returncode == 0
+        return etcdctl([*self.login, "endpoint", "health"], endpoints).returncode == 0
 
     def wait_until_healthy(self, member=None, seconds=START_SECONDS):
         endpoints = self.all_clients() if member is None else self.client(member)
         wait_until(f"{self.program} serves at {endpoints} (logs are in {self.directory})",
                    lambda: self.is_healthy(endpoints), seconds)
 
+    def running(self) -> list[int]:
+        return [member for member, process in enumerate(self.processes) if process is not None]
+
     def leader(self):
         """The member that leads, or None."""
-        running = [member for member, process in enumerate(self.processes) if process is not None]
-        for member in running:
-            answer = etcdctl(["endpoint", "status", "-w", "json"], self.client(member))
+        for member in self.running():
+            answer = etcdctl([*self.login, "endpoint", "status", "-w", "json"], self.client(member))
             if answer.returncode == 0:
                 status = json.loads(answer.stdout)[0]["Status"]
                 if status["leader"] == status["header"]["member_id"]:
@@ -142,6 +154,10 @@ class Cluster:
         self.processes[member].kill()
         self.processes[member].wait()
         self.processes[member] = None
+
+    def kill_all(self) -> None:
+        for member in self.running():
+            self.kill(member)
 
     def terminate(self, member: int) -> None:
         """Stops one member by SIGTERM. Raises subprocess.TimeoutExpired if it does not end."""
@@ -163,3 +179,18 @@ class Cluster:
                 process.kill()
                 process.wait()
         self.processes = [None] * len(self.names)
+
+    def ask_line(self, member: int, line: str, finals: tuple[str, ...], seconds: int = 20) -> str:
+        """For the examples whose clients send lines over TCP. Repeats the line until the answer begins with one of `finals`."""
+        answer = ""
+
+        def is_answered() -> bool:
+            nonlocal answer
+            with contextlib.suppress(OSError), socket.create_connection((self.host, self.port + 2 * member), seconds) as link:
+                link.sendall(line.encode() + b"\n")
+                with link.makefile() as lines:
+                    answer = lines.readline().rstrip("\n")
+            return answer.startswith(finals)
+
+        wait_until(f"{self.names[member]} answers {line!r}", is_answered)
+        return answer
