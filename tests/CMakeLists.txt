@@ -131,16 +131,6 @@ if(RAFTKIT_BUILD_EXAMPLES)
   raftkit_test_code(kvstore_client)
 endif()
 
-# raftkit_unit_test(<layer> SOURCES ... LIBRARIES ... [CASES <filter>]): one program per layer, unit_<layer>.
-function(raftkit_unit_test layer)
-  cmake_parse_arguments(ARG "" "CASES" "SOURCES;LIBRARIES" ${ARGN})
-  add_executable(unit_${layer} ${ARG_SOURCES})
-  target_include_directories(unit_${layer} PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
-  target_link_libraries(unit_${layer} PRIVATE raftkit_test_main raftkit_warnings ${ARG_LIBRARIES})
-  raftkit_test_code(unit_${layer})
-  raftkit_test(unit/${layer} COMMAND $<TARGET_FILE:unit_${layer}> ${ARG_CASES})
-endfunction()
-
 # The released versions, which the tests take from the Git history.
 set(RAFTKIT_RELEASE_0.1.0 249cfec)
 set(RAFTKIT_RELEASE_0.2.0 a66942f)

@@ -5,6 +5,7 @@ set(RAFTKIT_LANE_quick
   "unit/.*" "conformance/.*" "property/.*_brief"
   "cluster/(quickstart|linearizable_brief|jobs_backup|shards_demo)" "tidy/(layers|functions|links|runner)")
 set(RAFTKIT_LANE_long
+  "unit/million_leases"
   "property/(witness_model_large|.*_many)"
   "cluster/(site_loss_[35]|witness_under_faults_[35]|shards_faults_1000|auth_guards_stalls|kill_leaders|.*_long)"
   "cluster/(witnesses_after_upgrade|upgrade_release_to_hosts|mixed_versions_0.[12].0)"

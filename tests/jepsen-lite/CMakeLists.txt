@@ -23,8 +23,8 @@ if(NOT RAFTKIT_SANITIZE)  # a sanitizer wants to be loaded first
   target_compile_definitions(jepsen-lite PRIVATE JEPSEN_SLOW_DISK="$<TARGET_FILE_NAME:slow_disk>")
 endif()
 
-raftkit_unit_test(register_check SOURCES register_check.cpp register_check_test.cpp LIBRARIES raftkit::testing)
-raftkit_unit_test(rights_check SOURCES rights_check.cpp rights_check_test.cpp)
+raftkit_unit_test(register_check testing SOURCES register_check.cpp register_check_test.cpp)
+raftkit_unit_test(rights_check testing SOURCES rights_check.cpp rights_check_test.cpp)
 
 add_executable(kill-leaders EXCLUDE_FROM_ALL cluster.cpp kill_leaders.cpp metrics.cpp program.cpp)
 target_include_directories(kill-leaders PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)

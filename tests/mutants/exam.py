@@ -47,25 +47,28 @@ RESULTS = WORK / "results"
 PAGE = WORK / "score.md"
 GIVEN_SCENARIOS = ROOT / (os.environ.get("RAFTKIT_SHARED_DIR", "") + "/conformance/data")
 
-# The unit tests that must notice a mutant, by the first of these paths that contains the patched file.
+# The folders of tests/unit that must notice a mutant, by the first of these paths that contains the patched file.
 UNIT = {
-    "src/core/": ["unit_core", "unit_driver"],
-    "src/driver/": ["unit_driver", "unit_hub", "unit_runtime"],
-    "src/hub/": ["unit_hub", "unit_host"],
-    "src/runtime/": ["unit_runtime", "unit_host"],
-    "src/storage/": ["unit_storage", "unit_shared_log", "unit_testing"],  # The last one runs the conformance suites.
-    "src/assembly/": ["unit_assembly", "unit_runtime", "unit_backup", "unit_guards"],
-    "src/sessions/": ["unit_sessions"],
-    "src/transport/": ["unit_transport"],
-    "src/wire/": ["unit_wire"],
-    "examples/kvstore/rpc/": ["unit_kvstore_rpc", "unit_kvstore_lease", "unit_kvstore_server"],
-    "examples/kvstore/watch/": ["unit_kvstore_watch"],
-    "examples/kvstore/": ["unit_kvstore", "unit_kvstore_rpc", "unit_kvstore_server"],
+    "src/core/": ["core", "driver"],
+    "src/driver/": ["driver", "hub", "runtime"],
+    "src/hub/": ["hub", "host"],
+    "src/runtime/": ["runtime", "host"],
+    "src/storage/": ["storage", "shared_log", "testing"],  # The last one runs the conformance suites.
+    "src/assembly/": ["assembly", "runtime", "backup", "guards"],
+    "src/sessions/": ["sessions"],
+    "src/transport/": ["transport"],
+    "src/wire/": ["wire"],
+    "examples/kvstore/rpc/": ["kvstore_rpc", "kvstore_lease", "kvstore_server"],
+    "examples/kvstore/watch/": ["kvstore_watch"],
+    "examples/kvstore/": ["kvstore", "kvstore_rpc", "kvstore_server"],
 }
 # Repairs and witnesses span layers. Their tests run first if the mutant's Expect line begins with one of these patterns.
-UNIT_OF_FEATURE = {"Repair": ["unit_guards"], r"[SP]\d": ["unit_witness"]}
-ALL_UNIT = sorted({program for programs in [*UNIT.values(), *UNIT_OF_FEATURE.values()] for program in programs})
-PROGRAMS = ALL_UNIT + ["raftkit-conformance", "property_cores", "raftkit-sim"]
+UNIT_OF_FEATURE = {"Repair": ["guards"], r"[SP]\d": ["witness"]}
+ALL_UNIT = sorted({folder for folders in [*UNIT.values(), *UNIT_OF_FEATURE.values()] for folder in folders})
+PROGRAM_OF = {folder: f"unit_{program}"
+              for program, folders in re.findall(r"^unit_program\((\w+) FOLDERS ([a-z_ ]+)", (ROOT / "tests/unit/CMakeLists.txt").read_text(),
+                                                 re.MULTILINE) for folder in folders.split()}
+PROGRAMS = sorted({PROGRAM_OF[folder] for folder in ALL_UNIT}) + ["raftkit-conformance", "property_cores", "raftkit-sim"]
 # CPU seconds that a program may take, and seconds by the clock: several times what it takes without a mutant.
 UNIT_LIMIT, CONFORMANCE_LIMIT, PROPERTY_LIMIT = (180, 360), (20, 60), (120, 300)
 PROPERTY_CASES = 500
@@ -93,13 +96,13 @@ def first_failed_case(output):
     return " ".join(found.group(1).split())[:120] if found else None
 
 
-def tests_lane(programs, limit, changed, environment):
-    """Catch2 programs, each up to its first failure, until one fails."""
+def tests_lane(commands, limit, changed, environment):
+    """Catch2 programs with their arguments, each up to its first failure, until one fails."""
     result = {"killed": False, "cpu": 0.0, "by": None}
-    for program in programs:
+    for program, *arguments in commands:
         if not changed(program):
             continue
-        run = Run([path_of(program), "--abort"], limit, environment)
+        run = Run([path_of(program), "--abort", *arguments], limit, environment)
         result["cpu"] += run.cpu
         if run.status != 0:
             words = [program + ":", first_failed_case(run.output) or run.ending()]
@@ -111,12 +114,18 @@ def tests_lane(programs, limit, changed, environment):
     return result
 
 
+def unit_command(folder: str) -> list[str]:
+    """Selects the cases of one folder, as raftkit_unit_test() does."""
+    files = sorted((ROOT / "tests/unit" / folder).glob("*.cpp"))
+    return [PROGRAM_OF[folder], "--filenames-as-tags", ",".join(f"[#{file.stem}]~[.]" for file in files)]
+
+
 def unit_lane(changed, options):
-    return tests_lane(options.unit_programs, UNIT_LIMIT, changed, {"RC_PARAMS": "seed=1"})
+    return tests_lane(map(unit_command, options.unit_folders), UNIT_LIMIT, changed, {"RC_PARAMS": "seed=1"})
 
 
 def property_lane(changed, _):
-    return tests_lane(["property_cores"], PROPERTY_LIMIT, changed,
+    return tests_lane([["property_cores"]], PROPERTY_LIMIT, changed,
                       {"RC_PARAMS": f"max_success={PROPERTY_CASES} seed=1"})
 
 
@@ -278,7 +287,7 @@ def examine_baseline(options: argparse.Namespace) -> dict[str, str]:
     print("without a mutant: building", flush=True)
     programs = {program: build(program, options) for program in PROGRAMS}
     shutil.copy(path_of("raftkit-sim"), UNCHANGED_SIMULATOR)
-    options.unit_programs = ALL_UNIT
+    options.unit_folders = ALL_UNIT
     passed.pop("raftkit-conformance", None)  # Its scenarios may have changed.
     for lane in ["unit", "conformance", "property"]:
         result = RUN_LANE[lane](lambda program: programs[program] != passed.get(program), options)
@@ -292,7 +301,7 @@ def examine_baseline(options: argparse.Namespace) -> dict[str, str]:
 def examine(patch, digest, baseline, options):
     apply(patch)
     options.simulations = layouts_for(patch)
-    options.unit_programs = unit_programs_for(patch)
+    options.unit_folders = unit_folders_for(patch)
     result = {"digest": digest, "patch": mistake(patch), "seeds": options.seeds, "lanes": {}}
     differs = {}
 
@@ -314,9 +323,9 @@ def examine(patch, digest, baseline, options):
     return result
 
 
-def unit_programs_for(patch: pathlib.Path) -> list[str]:
+def unit_folders_for(patch: pathlib.Path) -> list[str]:
     expected = read_header(patch)["Expect"]
-    of_feature = next((programs for pattern, programs in UNIT_OF_FEATURE.items() if re.match(pattern, expected)), [])
+    of_feature = next((folders for pattern, folders in UNIT_OF_FEATURE.items() if re.match(pattern, expected)), [])
     return of_feature + next((UNIT[path] for path in UNIT if patched_file(patch).startswith(path)), ALL_UNIT)
 
 

@@ -12,5 +12,5 @@ cross=(--preset release -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR=aarch
 cmake "${cross[@]}" -DRAFTKIT_BUILD_TESTS=OFF -DRAFTKIT_BUILD_EXAMPLES=ON
 cmake --build --preset release --target kvstore
 cmake "${cross[@]}" -DRAFTKIT_BUILD_TESTS=ON -DRAFTKIT_BUILD_EXAMPLES=OFF -DRAFTKIT_CATCH_MAIN=OFF # the system's is for x86-64
-cmake --build --preset release --target unit_base unit_core unit_driver unit_wire unit_storage raftkit-sim
+cmake --build --preset release --target unit_core unit_driver unit_storage raftkit-sim
 ctest --preset release --parallel 2 --tests-regex '^unit/(base|core|driver|wire|storage)$'

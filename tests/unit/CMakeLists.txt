@@ -1,38 +1,86 @@
-add_subdirectory(base)
-add_subdirectory(core)
-add_subdirectory(driver)
-add_subdirectory(hub)
-add_subdirectory(host)
-add_subdirectory(runtime)
-add_subdirectory(node_state)
-add_subdirectory(witness)
-add_subdirectory(wire)
-add_subdirectory(sessions)
-add_subdirectory(testing)
-add_subdirectory(config)
-add_subdirectory(logging)
-add_subdirectory(assembly)
-add_subdirectory(backup)
-add_subdirectory(guards)
-add_subdirectory(inspect)
-add_subdirectory(launch_host)
-add_subdirectory(launch_witness)
-add_subdirectory(storage)
-add_subdirectory(shared_log)
-add_subdirectory(file_snapshots)
-add_subdirectory(tls)
-add_subdirectory(transport)
-if(RAFTKIT_BUILD_EXAMPLES)
-  add_subdirectory(kvstore)
-  add_subdirectory(kvstore_auth)
-  add_subdirectory(kvstore_credentials)
-  add_subdirectory(kvstore_export)
-  add_subdirectory(kvstore_grpc)
-  add_subdirectory(kvstore_import)
-  add_subdirectory(kvstore_lease)
-  add_subdirectory(kvstore_migration)
-  add_subdirectory(kvstore_platform)
-  add_subdirectory(kvstore_rpc)
-  add_subdirectory(kvstore_server)
-  add_subdirectory(kvstore_watch)
+# The unit tests. Each folder is one test of ctest, and several folders share a program: the compiler then instantiates the
+# templates of Catch2, Asio and protobuf once for all of them.
+find_package(rapidcheck REQUIRED)
+
+# raftkit_unit_test(<name> <program> SOURCES <file>... [EXCEPT <filter>])
+# Adds the files to unit_<program>. The test unit/<name> runs their cases, which Catch2 selects by the names of the files.
+function(raftkit_unit_test name program)
+  cmake_parse_arguments(ARG "" "EXCEPT" "SOURCES" ${ARGN})
+  set(filters)
+  foreach(source IN LISTS ARG_SOURCES)
+    cmake_path(GET source STEM stem)
+    get_property(stems TARGET unit_${program} PROPERTY RAFTKIT_STEMS)
+    if(stem IN_LIST stems)
+      message(FATAL_ERROR "unit_${program} has two files named ${stem}.cpp, whose cases Catch2 cannot tell apart. Rename one.")
+    endif()
+    set_property(TARGET unit_${program} APPEND PROPERTY RAFTKIT_STEMS ${stem})
+    list(APPEND filters "[#${stem}]~[.]${ARG_EXCEPT}")
+  endforeach()
+  list(JOIN filters , filter)
+  target_sources(unit_${program} PRIVATE ${ARG_SOURCES})
+  raftkit_test(unit/${name} COMMAND $<TARGET_FILE:unit_${program}> --filenames-as-tags ${filter})
+endfunction()
+
+# unit_program(<name> FOLDERS <folder>... LIBRARIES <target>... [EXCEPT <filter>])
+# EXCEPT leaves out the cases that have a test of their own.
+function(unit_program name)
+  cmake_parse_arguments(ARG "" "EXCEPT" "FOLDERS;LIBRARIES" ${ARGN})
+  add_executable(unit_${name})
+  target_include_directories(unit_${name} PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
+  target_link_libraries(unit_${name} PRIVATE raftkit_test_main raftkit_warnings ${ARG_LIBRARIES})
+  # In one batch, the compiler reports two classes of one name. The linker would silently take either.
+  set_target_properties(unit_${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+  raftkit_test_code(unit_${name})
+  foreach(folder IN LISTS ARG_FOLDERS)
+    file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.cpp)
+    raftkit_unit_test(${folder} ${name} SOURCES ${sources} EXCEPT ${ARG_EXCEPT})
+  endforeach()
+endfunction()
+
+unit_program(core FOLDERS base core LIBRARIES raftkit_test_support)
+unit_program(driver FOLDERS driver sessions LIBRARIES raftkit_test_support raftkit::sessions raftkit::storage raftkit::wire)
+unit_program(storage FOLDERS shared_log storage wire
+  LIBRARIES raftkit::storage raftkit::testing raftkit::wire leveldb::leveldb rapidcheck)
+target_include_directories(unit_storage SYSTEM PRIVATE ${PROJECT_BINARY_DIR}/generated)
+unit_program(config FOLDERS config logging EXCEPT ~[vectors]
+  LIBRARIES raftkit::config raftkit::logging rapidcheck RaftkitDependency::yaml-cpp)
+raftkit_test(unit/config_vectors COMMAND $<TARGET_FILE:unit_config> [vectors])
+unit_program(transport FOLDERS tls transport
+  LIBRARIES raftkit::tls raftkit::transport raftkit::testing rapidcheck OpenSSL::SSL OpenSSL::Crypto)
+unit_program(host FOLDERS host hub witness
+  LIBRARIES raftkit_test_support raftkit::hub raftkit::runtime raftkit::transport raftkit::storage)
+unit_program(runtime FOLDERS backup file_snapshots guards launch_host launch_witness assembly node_state runtime
+  LIBRARIES raftkit_test_support raftkit::raftkit raftkit::inspect raftkit::wire)
+unit_program(testing FOLDERS inspect testing EXCEPT ~[simulation]~[scenario]
+  LIBRARIES raftkit_test_support raftkit::inspect raftkit::storage raftkit::transport)
+raftkit_test(unit/simulator COMMAND $<TARGET_FILE:unit_testing> [simulation],[scenario])
+
+# g++ 12 destroys twice what braces within a co_await hold, and says nothing: AddressSanitizer does.
+unit_program(coroutines FOLDERS coroutines LIBRARIES raftkit_test_support raftkit::runtime raftkit::transport raftkit::storage)
+if(NOT RAFTKIT_SANITIZE)
+  target_compile_options(unit_coroutines PRIVATE -fsanitize=address -fno-omit-frame-pointer)
+  set_target_properties(unit_coroutines PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
+  target_link_options(unit_coroutines PRIVATE -fsanitize=address)
 endif()
+
+raftkit_uses_asio(unit_transport unit_host unit_runtime unit_coroutines)
+raftkit_busy_tests(unit/testing unit/simulator)
+raftkit_waiting_tests(unit/backup unit/guards unit/host unit/launch_host unit/launch_witness unit/node_state unit/runtime
+                      unit/transport unit/witness)
+set_tests_properties(unit/storage PROPERTIES COST 900)  # not last: it takes long
+
+if(NOT RAFTKIT_BUILD_EXAMPLES)
+  return()
+endif()
+unit_program(kvstore FOLDERS kvstore kvstore_auth kvstore_export kvstore_import kvstore_migration kvstore_lease kvstore_watch
+  EXCEPT ~[samples] LIBRARIES kvstore_server kvstore_bolt_reader kvstore_import raftkit::testing rapidcheck)
+raftkit_test(unit/kvstore_import_samples COMMAND $<TARGET_FILE:unit_kvstore> [samples])
+# The second case needs the store of the first, and a new process to measure its memory.
+raftkit_test(unit/million_leases TIMEOUT 1800
+  COMMAND sh -c [[export TMPDIR=$PWD && "$0" '[fill]' && "$0" '[million]' && "$0" '[million_keys]' && rm -r kvstore-million-leases]]
+          $<TARGET_FILE:unit_kvstore>)
+unit_program(kvstore_server FOLDERS kvstore_credentials kvstore_grpc kvstore_platform kvstore_rpc kvstore_server
+  LIBRARIES kvstore_server kvstore_client raftkit::testing OpenSSL::SSL OpenSSL::Crypto)
+target_compile_definitions(unit_kvstore_server PRIVATE KVSTORE_DIRECTORY="${PROJECT_SOURCE_DIR}/examples/kvstore")
+raftkit_uses_asio(unit_kvstore unit_kvstore_server)
+set_tests_properties(unit/kvstore PROPERTIES COST 900)

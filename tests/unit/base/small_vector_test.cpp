@@ -6,6 +6,8 @@
 
 #include <catch2/catch.hpp>
 
+namespace small_vector_test {
+
 using raftkit::SmallVector;
 using Strings = SmallVector<std::string, 2>;
 
@@ -90,3 +92,5 @@ TEST_CASE("A small vector holds types that can only be moved", "[base]") {
   auto moved = std::move(numbers);
   CHECK(*moved.back() == 3);
 }
+
+}  // namespace small_vector_test

@@ -5,7 +5,7 @@
 #include "mvcc/key_counts.hpp"
 #include "mvcc/records.hpp"
 
-namespace kvstore::test {
+namespace kvstore::test::count_test {
 
 namespace {
 
@@ -187,4 +187,4 @@ TEST_CASE("What is known of how many keys there are grows and shrinks with them"
   CHECK(machine.read(everything())->count() == 1);
 }
 
-}  // namespace kvstore::test
+}  // namespace kvstore::test::count_test

@@ -10,7 +10,7 @@
 #include "faulty_machine.hpp"
 #include "mvcc/leases.hpp"
 
-namespace kvstore::test {
+namespace kvstore::test::failing_reads_test {
 
 namespace {
 
@@ -247,4 +247,4 @@ TEST_CASE("What is read while one read fails is right, or an error", "[kvstore][
   CHECK(failed > 30);
 }
 
-}  // namespace kvstore::test
+}  // namespace kvstore::test::failing_reads_test

@@ -7,7 +7,7 @@
 #include "http_client.hpp"
 #include "proto/rpc.pb.h"
 
-namespace kvstore::test {
+namespace kvstore::test::gateway_test {
 
 namespace {
 
@@ -439,4 +439,4 @@ TEST_CASE("A WebSocket is subject to the rules for hosts and for pages", "[kvsto
   CHECK_THAT(client.answer, StartsWith("HTTP/1.1 " + status));
 }
 
-}  // namespace kvstore::test
+}  // namespace kvstore::test::gateway_test

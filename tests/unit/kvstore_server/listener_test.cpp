@@ -17,7 +17,7 @@
 #include "server/client_listener.hpp"
 #include "support/temporary_directory.hpp"
 
-namespace kvstore::test {
+namespace kvstore::test::listener_test {
 
 namespace {
 
@@ -235,4 +235,4 @@ TEST_CASE("The system asks a silent client's host whether it is still there", "[
   CHECK(option(IPPROTO_TCP, TCP_KEEPIDLE) + asking_seconds <= 60);
 }
 
-}  // namespace kvstore::test
+}  // namespace kvstore::test::listener_test

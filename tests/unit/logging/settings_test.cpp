@@ -4,6 +4,8 @@
 
 #include "raftkit/logging.hpp"
 
+namespace settings_test {
+
 using raftkit::Errc;
 using raftkit::LogLevel;
 using raftkit::logging::LoggingOptions;
@@ -80,3 +82,5 @@ TEST_CASE("The journal is refused with a word about what to do instead", "[loggi
         "--log-outputs=systemd/journal: logging directly to the journal is not supported; use "
         "stderr, which systemd forwards to the journal");
 }
+
+}  // namespace settings_test

@@ -1,6 +1,6 @@
-#include "raftkit/membership.hpp"
-
 #include <catch2/catch.hpp>
+
+#include "raftkit/membership.hpp"
 
 using raftkit::Bytes;
 using raftkit::decode_member;

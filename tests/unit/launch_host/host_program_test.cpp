@@ -1,10 +1,10 @@
 // A host as a program: signals, the exit status, and advice to operators.
-#include "raftkit/program.hpp"
-
 #include <atomic>
 #include <csignal>
 #include <future>
 #include <latch>
+
+#include "raftkit/program.hpp"
 
 #include "testing/disk/faulty_disk.hpp"
 #include "unit/launch_host/hosts.hpp"

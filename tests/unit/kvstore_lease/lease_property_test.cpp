@@ -12,7 +12,7 @@
 #include "lease/renewal.hpp"
 #include "member.hpp"
 
-namespace kvstore::test {
+namespace kvstore::test::lease_property_test {
 
 namespace {
 
@@ -313,4 +313,4 @@ TEST_CASE("No lease ends before its time, whatever leaders come and go, and each
   }));
 }
 
-}  // namespace kvstore::test
+}  // namespace kvstore::test::lease_property_test
