@@ -3,6 +3,7 @@ set(RAFTKIT_SHARED_DIR "" CACHE PATH "Optional test data from outside the reposi
 if(RAFTKIT_SHARED_DIR AND NOT IS_DIRECTORY "${RAFTKIT_SHARED_DIR}")
   message(WARNING "RAFTKIT_SHARED_DIR is ${RAFTKIT_SHARED_DIR}, which is not a directory. The tests that need it are skipped.")
 endif()
+include(Releases.cmake)
 include(Lanes.cmake)
 
 find_package(Catch2 CONFIG REQUIRED)
@@ -13,7 +14,7 @@ elseif(Catch2_VERSION VERSION_GREATER_EQUAL 3)
 endif()
 
 # Not among those that the system gives to clients.
-set(RAFTKIT_TEST_PORT 24790 CACHE STRING "The first of 2000 ports on the loopback device for tests with real servers")
+set(RAFTKIT_TEST_PORT 24790 CACHE STRING "The first of 3000 ports on the loopback device for tests with real servers")
 
 # raftkit_test_ports(<variable>): the first of 24 ports that no other test uses.
 function(raftkit_test_ports variable)
@@ -131,21 +132,6 @@ if(RAFTKIT_BUILD_EXAMPLES)
   raftkit_test_code(kvstore_client)
 endif()
 
-# The released versions, which the tests take from the Git history.
-set(RAFTKIT_RELEASE_0.1.0 249cfec)
-set(RAFTKIT_RELEASE_0.2.0 a66942f)
-set(RAFTKIT_RELEASE_0.3.0 3c76560)
-set(RAFTKIT_RELEASE_0.4.0 59c7d43)
-# raftkit_released_programs(<version> <program>...): the target released_<version>. A test that NEEDS it has the programs built
-# beforehand, so that no compiler starves the servers of other tests.
-function(raftkit_released_programs version)
-  add_custom_target(released_${version} VERBATIM USES_TERMINAL
-    COMMAND sh -c [["$0" "$@" || test $? -eq 77]] ${CMAKE_CURRENT_SOURCE_DIR}/scenario/released.sh ${RAFTKIT_RELEASE_${version}} ${ARGN})
-endfunction()
-raftkit_released_programs(0.1.0 kvstore)
-raftkit_released_programs(0.2.0 kvstore counter)
-raftkit_released_programs(0.3.0 kvstore shards replicated_sql)
-
 add_subdirectory(unit)
 add_subdirectory(conformance)
 add_subdirectory(property)
@@ -191,12 +177,13 @@ if(NOT RAFTKIT_SANITIZE)  # who uses the package would have to sanitize, too
     raftkit_busy_tests(package/${name})
   endfunction()
   package_test(consumer consumer/run.sh)
-  foreach(version IN ITEMS 0.1.0 0.2.0 0.3.0 0.4.0)
+  foreach(version IN LISTS RAFTKIT_RELEASES)
     package_test(examples_of_${version} consumer/released.sh examples ${RAFTKIT_RELEASE_${version}})
   endforeach()
   package_test(outside_queue consumer/released.sh queue {shared}/findings/embedding/src)
   package_test(outside_sqlite consumer/released.sh sqlite {shared}/released/programs/sqlite)
   package_test(outside_ledger consumer/released.sh ledger {shared}/released/programs/ledger)
+  package_test(outside_metastore consumer/released.sh metastore {shared}/released/programs/metastore)
   if(RAFTKIT_BUILD_EXAMPLES)
     package_test(debian packages/check.sh)
     raftkit_test(package/on_bare_debian TIMEOUT 3600 NEEDS ${installed}

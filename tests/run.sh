@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # Installs what is missing (Debian 12 or 13, as root) and says what, builds what the chosen tests need, and runs them.
 #
-# usage: tests/run.sh                              the quick lane; the same as: dev -L quick
+# usage: tests/run.sh                              the quick lane; as release -L quick, with fewer packages
 #        tests/run.sh PRESET [CTEST-ARGUMENT...]   the chosen tests, or all but the long ones
-#   PRESET  dev (builds fastest, and installs only the quick lane's packages), release, debug, asan or tsan
-# examples: tests/run.sh dev -R unit/core
+#   PRESET  release (shares its build with the quickstart), dev (compiles the library fastest), debug, asan or tsan
+# examples: tests/run.sh release -R unit/core
 #           tests/run.sh asan -L unit
 # environment: RAFTKIT_SEED        the seed of all generated cases (default: derived from the commit)
 #              RAFTKIT_SHARED_DIR  sets the CMake variable that names optional test data; see docs/testing.md
@@ -19,18 +19,18 @@ case "${1:-}" in
     exit 0
     ;;
 esac
-[ $# -gt 0 ] || set -- dev -L quick
-preset=$1
-shift
-case $preset in
+case ${1:-dev} in
   dev) ensure_packages "${build_packages[@]}" "${kvstore_packages[@]}" "${quick_test_packages[@]}" ;;
   release | debug | asan | tsan)
     ensure_packages "${build_packages[@]}" "${kvstore_packages[@]}" "${test_packages[@]}"
     ensure_etcd
     ensure_clang_format
     ;;
-  *) fail "unknown preset '$preset'; one of: dev, release, debug, asan, tsan" ;;
+  *) fail "unknown preset '$1'; one of: release, dev, debug, asan, tsan" ;;
 esac
+[ $# -gt 0 ] || set -- release -L quick
+preset=$1
+shift
 RAFTKIT_SEED=$(python3 tests/runner/selection.py seed)
 export RAFTKIT_SEED
 

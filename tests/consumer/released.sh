@@ -2,7 +2,7 @@
 # Builds programs that were written for a released version, unchanged, against today's installed library, and runs them.
 #
 # usage: released.sh BUILD-DIRECTORY SCRATCH-DIRECTORY PORT examples COMMIT
-#        released.sh BUILD-DIRECTORY SCRATCH-DIRECTORY PORT queue|sqlite|ledger SOURCE-DIRECTORY
+#        released.sh BUILD-DIRECTORY SCRATCH-DIRECTORY PORT queue|sqlite|ledger|metastore SOURCE-DIRECTORY
 set -euo pipefail
 root=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
 rm -rf "$2" && mkdir -p "$2"
@@ -39,7 +39,7 @@ case $4 in
     scenario jobs build/jobq
     ;;
   sqlite) build "$5" ;;
-  ledger) "$5/run.sh" "$PWD/installed" "$PWD/build" ;;
+  ledger | metastore) "$5/run.sh" "$PWD/installed" "$PWD/build" ;;
   *) echo "released.sh: unknown program '$4'" >&2 && exit 2 ;;
 esac
 rm -r "$PWD"

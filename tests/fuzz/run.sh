@@ -4,6 +4,7 @@
 # Installs what is missing (Debian 12 or 13, as root).
 #
 # usage: tests/fuzz/run.sh [SECONDS [TARGET...]]
+#        tests/fuzz/run.sh --list
 #   SECONDS  for each target (default: 600)
 #   TARGET   a source in tests/fuzz without its suffix, e.g. wal_segments (default: all)
 # environment: CLANGXX names the compiler (clang++)
@@ -23,6 +24,10 @@ mapfile -t all < <(sed -n 's/^ *raftkit_fuzz_target(\([^ ]*\) .*/\1/p' tests/fuz
 case ${1:-} in
   -h | --help)
     usage
+    exit 0
+    ;;
+  --list)
+    printf '%s\n' "${all[@]}"
     exit 0
     ;;
 esac

@@ -51,12 +51,12 @@ raftkit_uses_asio(kvstore_wrong_watches)
 raftkit_test_code(kvstore_wrong_watches)
 
 set(jepsen_lite COMMAND $<TARGET_FILE:jepsen-lite>)
-if(RAFTKIT_SANITIZE)  # Only the servers are instrumented. The clients come from the preset dev, which is usually built already.
+if(RAFTKIT_SANITIZE)  # Only the servers are instrumented. The clients come from the preset release, which is usually built already.
   add_custom_target(plain_jepsen_lite USES_TERMINAL VERBATIM WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
-    COMMAND ${CMAKE_COMMAND} --preset dev --log-level=WARNING
-    COMMAND ${CMAKE_COMMAND} --build --preset dev --target jepsen-lite)
+    COMMAND flock build/release.lock ${CMAKE_COMMAND} --preset release --log-level=WARNING -DRAFTKIT_BUILD_TESTS=ON -DRAFTKIT_BUILD_EXAMPLES=ON
+    COMMAND flock build/release.lock ${CMAKE_COMMAND} --build --preset release --target jepsen-lite)
   set_target_properties(jepsen-lite PROPERTIES EXCLUDE_FROM_ALL ON)
-  set(jepsen_lite NEEDS plain_jepsen_lite COMMAND ${PROJECT_SOURCE_DIR}/build/dev/bin/jepsen-lite)
+  set(jepsen_lite NEEDS plain_jepsen_lite COMMAND ${PROJECT_SOURCE_DIR}/build/release/bin/jepsen-lite)
 endif()
 
 # jepsen_test(<name> <server> <verdict> <option>...): as root, if it asks for faults or power cuts.
@@ -117,11 +117,11 @@ endif()
 # The seed picks the combinations.
 if(NOT RAFTKIT_SANITIZE)
   raftkit_test_ports(port)
-  set(setups NEEDS released_0.3.0 COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/scenario/setups.py
-             --seed {seed} --older ${RAFTKIT_RELEASE_0.3.0})
+  set(setups COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/scenario/setups.py --seed {seed})
   set(run -- $<TARGET_FILE:jepsen-lite> --server $<TARGET_FILE:kvstore> --port ${port} --members 3
           --faults members,partition,pause,full-disk,kill,power)
   raftkit_test(cluster/setups ${setups} ${run} --seconds 15 --directory ${CMAKE_CURRENT_BINARY_DIR}/setups.data)
-  raftkit_test(cluster/setups_long TIMEOUT 3600 ${setups} --every-pair ${run} --seconds 45
+  raftkit_test(cluster/setups_long TIMEOUT 3600 NEEDS released_${RAFTKIT_PREVIOUS_VERSION}
+               ${setups} --older ${RAFTKIT_PREVIOUS_COMMIT} --every-pair ${run} --seconds 45
                --directory ${CMAKE_CURRENT_BINARY_DIR}/setups_long.data)
 endif()

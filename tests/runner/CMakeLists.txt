@@ -1,6 +1,7 @@
-# The tests of run_test.py, and of the settings that it gives to the sanitizers.
+# The tests of run_test.py, of the settings that it gives to the sanitizers, and of the scripts in .ci.
 set(check ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run_test_test.py)
 raftkit_test(tidy/runner COMMAND ${check})
+raftkit_test(tidy/checks COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/checks_test.py)
 
 add_executable(planted_bugs planted_bugs.cpp)
 target_link_libraries(planted_bugs PRIVATE Threads::Threads)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Tests run_test.py.
 
-usage: run_test_test.py                      tests seeds, skips and failures
+usage: run_test_test.py                      tests seeds, skips, failures and resuming
        run_test_test.py PROGRAM BUG REPORT   tests that a bug in a child process fails a test that succeeds otherwise
 """
 import os
@@ -30,12 +30,18 @@ def main() -> None:
         expect([*ignoring_child, sys.argv[2]], 1, sys.argv[3])
         return
     expect(["sh", "-c", "echo {seed} $RC_PARAMS"], 0, "7 seed=7 max_success=3", RAFTKIT_SEED="7", RC_PARAMS="max_success=3")
+    expect(["echo", "{seed+5000}"], 0, "5007", RAFTKIT_SEED="7")
     expect(["true"], 1, "not 'abc'", RAFTKIT_SEED="abc")
     expect(["false"], 1, "RAFTKIT_SEED=7 tests/run.sh dev -C long -R '^unit/x$'", RAFTKIT_SEED="7")
     expect(["echo", "a case: SKIPPED: no root"], SKIPPED, "no root")
     expect(["sh", "-c", "echo SKIPPED; false"], 1, "exit status 1")
     expect(["ls", "{shared}/tmp"], SKIPPED, "needs tmp in RAFTKIT_SHARED_DIR")
     expect(["ls", "{shared}/tsan.supp"], 0, f"{HERE}/tsan.supp", RAFTKIT_SHARED_DIR=str(HERE))
+    with tempfile.TemporaryDirectory() as resume:  # Only a test that has passed is not run again.
+        expect(["false"], 1, "exit status 1", RAFTKIT_RESUME=resume)
+        expect(["echo", "SKIPPED"], SKIPPED, "SKIPPED", RAFTKIT_RESUME=resume)
+        expect(["sh", "-c", "echo first ${RAFTKIT_RESUME-run}"], 0, "first run", RAFTKIT_RESUME=resume)
+        expect(["false"], 0, "first run", RAFTKIT_RESUME=resume)
 
 
 if __name__ == "__main__":

@@ -34,10 +34,13 @@ scenario(round_trips_long 3600 --seeds 20 ${round_trips})
 scenario(refusals 300 --jobs 3 --inspect $<TARGET_FILE:raftkit-inspect>)
 scenario(witnesses 300 --jobs 3)
 scenario(witnesses_after_upgrade 1200 --older ${RAFTKIT_RELEASE_0.2.0} SCRIPT witnesses NEEDS released_0.2.0)
-foreach(version IN ITEMS 0.1.0 0.2.0 0.3.0)
+foreach(version IN LISTS RAFTKIT_RELEASES)
   scenario(mixed_versions_${version} 1800 --older ${RAFTKIT_RELEASE_${version}} SCRIPT mixed_versions NEEDS released_${version})
+  if(version VERSION_GREATER_EQUAL 0.3.0)
+    scenario(released_data_${version} 1200 --jobs 3 --older ${RAFTKIT_RELEASE_${version}} SCRIPT released_data
+             NEEDS released_${version} shards $<TARGET_NAME_IF_EXISTS:replicated_sql>)
+  endif()
 endforeach()
-scenario(released_data 1200 --jobs 3 NEEDS released_0.3.0 shards $<TARGET_NAME_IF_EXISTS:replicated_sql>)
 raftkit_test(cluster/outside_data NEEDS shards $<TARGET_NAME_IF_EXISTS:replicated_sql>
   COMMAND {shared}/released/check $<TARGET_FILE:kvstore>)
 set_tests_properties(cluster/outside_data PROPERTIES RUN_SERIAL ON)  # It chooses its own ports.

@@ -9,7 +9,8 @@ phase. After each step, every member must return them and their history byte for
 refused while an older member runs. Once authentication is enabled, there is no way back.
 
 The older program is built from its commit, which takes minutes the first time; or say where it is. With the first
-release there are no leases, no watch and no way back. 0.3.0 has the newest feature level, so nothing is refused to it.
+release there are no leases, no watch and no way back. Releases from 0.3.0 on have the newest feature level, so
+nothing is refused to them.
 
 Exit status: 0 all holds, 1 not, 77 etcdctl is not installed, or this clone lacks the commit.
 """
@@ -26,10 +27,9 @@ from harness.cases import NOT_INSTALLED, Failed
 from harness.large_values import ValueWatcher
 from harness.members import NAMES, START_SECONDS, Cluster, environment, etcdctl, wait_until
 from harness.mixed_cluster import KEYS, SMALL_LOG, TRIES, MixedCluster, check_hashes, check_writes
-from harness.releases import released_program
+from harness.releases import PREVIOUS_RELEASE, released_program
 from harness.traffic import ABANDONED, Services, Writers
 
-PREVIOUS_RELEASE = "3c76560"
 RUNBOOK = pages.blocks("docs/upgrade.md")
 IDLE_TTL = 3000
 NEWEST_LEVEL = 5

@@ -6,19 +6,17 @@ The programs shards and replicated_sql must be in kvstore's directory.
 Exit status: 0 all cases pass, 1 one fails, 77 etcdctl is not installed, or this clone lacks the commit.
 """
 import argparse
-import contextlib
 import itertools
 import os
 import shutil
 import signal
-import socket
 import sys
 
 from harness.api_client import expect_equal
 from harness.backups import restore_member
 from harness.cases import run
 from harness.members import Cluster, etcdctl, wait_until
-from harness.releases import released_program
+from harness.releases import PREVIOUS_RELEASE, released_program
 from harness.traffic import Traffic
 
 MEMBERS = range(3)
@@ -34,16 +32,7 @@ def ask_kvstore(cluster: Cluster, member: int, words: str) -> str:
 
 
 def ask_example(cluster: Cluster, member: int, line: str) -> str:
-    answers = [""]
-
-    def is_answered() -> bool:
-        with contextlib.suppress(OSError), socket.create_connection((cluster.host, cluster.port + 2 * member), 10) as link:
-            link.sendall(line.encode() + b"\n")
-            answers.append(link.makefile().readline().strip())
-        return answers[-1].startswith("ok")
-
-    wait_until(f"member {member} answers {line}", is_answered)
-    return answers[-1][3:]
+    return cluster.ask_line(member, line, ("ok",), 10).strip()[3:]
 
 
 def use_example(cluster: Cluster, name: str) -> str:
@@ -156,7 +145,7 @@ def sessions_and_a_backup_of_the_library_are_read(cluster: Cluster) -> None:
 
 def main() -> int:
     own = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
-    own.add_argument("--older", default="3c76560", help="the commit of 0.3.0 or a later release")
+    own.add_argument("--older", default=PREVIOUS_RELEASE, help="the commit of 0.3.0 or a later release")
     commit = own.parse_known_args()[0].older
     OLDER.update((name, released_program(commit, name)) for name in ("kvstore", "shards", "replicated_sql"))
     return run([two_sites_with_users_are_upgraded_rolled_back_and_restored, hosts_are_upgraded_and_rolled_back,

@@ -11,22 +11,24 @@ from harness.releases import released_program
 SETUPS = ("auth", "tls", "witness", "restored", "upgraded", "small-disk", "compaction", "backups")
 
 
-def combinations(seed: int) -> list[tuple[str, ...]]:
-    """Returns six combinations of four set-ups, which together have every pair, and then the one that has all."""
+def combinations(seed: int, has_older: bool) -> list[tuple[str, ...]]:
+    """Returns six combinations of four set-ups, which together have every pair, and then the one that has all. Without an older
+    program, they lack the set-up `upgraded`."""
     order = random.Random(seed).sample(SETUPS, len(SETUPS))
     couples = list(zip(order[::2], order[1::2]))
-    return [one + other for one, other in itertools.combinations(couples, 2)] + [SETUPS]
+    complete = [one + other for one, other in itertools.combinations(couples, 2)] + [SETUPS]
+    return [tuple(setup for setup in combination if has_older or setup != "upgraded") for combination in complete]
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seed", type=int, required=True)
-    parser.add_argument("--older", required=True, help="the last release, as a program or a commit")
+    parser.add_argument("--older", help="the last release, as a program or a commit, for the set-up `upgraded`")
     parser.add_argument("--every-pair", action="store_true", help="run all combinations instead of the first")
     parser.add_argument("command", nargs="+", help="jepsen-lite with its other options, after --")
     options = parser.parse_args()
-    command = [*options.command, "--seed", str(options.seed), "--older", released_program(options.older)]
-    for combination in combinations(options.seed)[:None if options.every_pair else 1]:
+    command = [*options.command, "--seed", str(options.seed)] + (["--older", released_program(options.older)] if options.older else [])
+    for combination in combinations(options.seed, bool(options.older))[:None if options.every_pair else 1]:
         print("set-ups:", *combination, flush=True)
         if status := subprocess.run([*command, "--setups", ",".join(combination)], check=False).returncode:
             return status

@@ -48,7 +48,7 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--kvstore", required=True, help="the program under test")
     parser.add_argument("--older", help="kvstore's last release, for the states of an upgrade")
-    parser.add_argument("--setups", type=int, metavar="SEED", help="compare set-ups with a plain cluster; needs --older and root")
+    parser.add_argument("--setups", type=int, metavar="SEED", help="compare set-ups with a plain cluster; needs root")
     parser.add_argument("--etcd", default="etcd", help="etcd 3.4 or 3.5")
     parser.add_argument("--calls", help="go-calls; by default the one beside kvstore")
     parser.add_argument("--directory", default="states.data", help="for data, logs and answers.json; removed first")
@@ -96,7 +96,7 @@ class Table:
             self.entries = read_entries(HERE / "setup_differences.txt", release)
             self.programs["etcd"] = self.programs["kvstore"]
             suited = [state for state in STATES if state.name not in UNSUITED_STATES]
-            self.setups = dict(zip(suited, itertools.cycle(combinations(options.setups))))
+            self.setups = dict(zip(suited, itertools.cycle(combinations(options.setups, bool(options.older)))))
         self.networks = itertools.count(1)
         self.tries: dict[str, list[dict[str, Answers]]] = collections.defaultdict(list)  # those that both completed
 

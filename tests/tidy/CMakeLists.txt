@@ -12,7 +12,7 @@ if(NOT RAFTKIT_SANITIZE)  # sanitizers bring symbols of their own
                                      $<TARGET_FILE:raftkit_core> $<TARGET_FILE:raftkit_driver>
                                      $<TARGET_FILE:raftkit_hub> $<TARGET_FILE:raftkit_sessions>)
 endif()
-foreach(rule IN ITEMS citations commits links mutants mutexes platform)
+foreach(rule IN ITEMS citations commits links mutants mutexes platform python)
   raftkit_test(tidy/${rule}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_${rule}.py ${PROJECT_SOURCE_DIR})
 endforeach()
@@ -32,7 +32,7 @@ if(RAFTKIT_BUILD_EXAMPLES)
                           --data '${data}' --server '$<TARGET_FILE:kvstore>' && rm -r '${data}'")
 endif()
 
-# Each public header compiles alone. It takes a minute; .ci/run builds it.
+# Each public header compiles alone.
 file(GLOB headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/raftkit/*.hpp
      ${PROJECT_SOURCE_DIR}/include/raftkit/testing/*.hpp)
 set(sources)
@@ -48,3 +48,16 @@ set_target_properties(headers_alone PROPERTIES UNITY_BUILD OFF)
 target_compile_options(headers_alone PRIVATE -O0 -g0)
 target_include_directories(headers_alone PRIVATE ${PROJECT_SOURCE_DIR}/include)
 target_link_libraries(headers_alone PRIVATE raftkit_warnings Boost::headers)
+
+# build_test(<name> <target>...): for code that no default test runs. tests/run.sh has built it by the time the test starts.
+function(build_test name)
+  if(NOT RAFTKIT_SANITIZE)
+    raftkit_test(tidy/${name} TIMEOUT 1800 NEEDS ${ARGN} COMMAND ${CMAKE_COMMAND} --build ${PROJECT_BINARY_DIR} --target ${ARGN})
+    set_tests_properties(tidy/${name} PROPERTIES RUN_SERIAL ON)  # The build may relink a program that another test runs.
+  endif()
+endfunction()
+build_test(headers headers_alone)
+build_test(readme_example readme_example)
+if(RAFTKIT_BUILD_BENCHMARKS AND RAFTKIT_BUILD_EXAMPLES)
+  build_test(benchmarks benchmarks kill-leaders)
+endif()

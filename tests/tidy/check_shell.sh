@@ -3,7 +3,7 @@
 # usage: check_shell.sh ROOT
 set -euo pipefail
 cd "$1"
-mapfile -t scripts < <(find .ci src tests examples -name '*.sh' -o -path '.ci/*' -type f | sort)
+mapfile -t scripts < <(find .ci src tests examples -name '*.sh' -o -path '.ci/*' -type f -executable | sort)
 if ! command -v shellcheck >/dev/null; then
   echo "shellcheck is not installed; tests/run.sh installs it" >&2
   exit 1

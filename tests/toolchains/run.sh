@@ -2,7 +2,8 @@
 # Builds and tests raftkit on each supported toolchain. Every step starts from a clean clone of HEAD, and those on Debian
 # from a bare system. Needs root, a network and micromamba. On two cores all steps take about five hours the first time.
 #
-# usage: tests/toolchains/run.sh [STEP...]     (default: all, in this order)
+# usage: tests/toolchains/run.sh [STEP...]     (default: all but readme, in this order)
+#   readme                the README's two commands on Debian 13
 #   debian-12, debian-13  the README's two commands, the other default tests, and the guide by FetchContent
 #   three-libraries       a program with Node, TCP and the write-ahead log, on a Debian 13 that has only their libraries
 #   conda-forge           today's g++ and libraries: all is built; the unit tests, the package and the guide are run
@@ -12,10 +13,12 @@
 #   together              what the steps before have built forms one cluster, and simulates alike
 #
 # Systems, clones, logs and compiler caches stay in $RAFTKIT_TOOLCHAINS (default: ~/.cache/raftkit/toolchains).
+# With RAFTKIT_RESUME, which .ci/long sets, a step goes on after its last command that has passed.
 # shellcheck disable=SC1091 # they are checked by themselves
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . src/cmake/debian_packages.sh
+. tests/runner/resume.sh
 . tests/toolchains/conda_forge.sh
 . tests/toolchains/tree.sh
 
@@ -27,14 +30,18 @@ simulated_seeds=20
 # clone STEP: sets $checkout.
 clone() {
   checkout=$home/$1/raftkit
-  rm -rf "$checkout"
-  git clone --quiet "$root" "$checkout"
+  once "$1-erase" rm -rf "$checkout"
+  once "$1-clone" git clone --quiet "$root" "$checkout"
 }
 
 # bare_debian STEP SUITE [MMDEBSTRAP-ARGUMENT...]: sets $tree and $checkout. Only the compiler cache is kept from before.
 bare_debian() {
   tree=$home/$1/system
   clone "$1"
+  once "$1-system" install_debian "$@"
+}
+
+install_debian() {
   if [ -d "$tree/root/.cache/ccache" ]; then
     rm -rf "$home/$1/ccache"
     mv "$tree/root/.cache/ccache" "$home/$1/ccache"
@@ -46,7 +53,7 @@ bare_debian() {
   mv "$home/$1/ccache" "$tree/root/.cache/ccache"
 }
 
-inside() { in_tree "$tree" "$checkout" "$@"; }
+inside() { once "$step-$*" in_tree "$tree" "$checkout" env RAFTKIT_RESUME=/src/raftkit/build/resume "$@"; }
 
 # offer STEP DIRECTORY [LOADER-ARGUMENT...]: makes the programs in DIRECTORY callable from this system, for `together`.
 offer() {
@@ -58,10 +65,14 @@ offer() {
   done
 }
 
-try_debian() { # STEP SUITE
+try_readme() { # STEP SUITE
   bare_debian "$1" "$2"
   inside examples/kvstore/quickstart.sh --once
   inside tests/run.sh
+}
+
+try_debian() { # STEP SUITE
+  try_readme "$1" "$2"
   inside tests/run.sh release
   inside tests/toolchains/fetch_guide.sh
   local libraries=$tree/usr/lib/x86_64-linux-gnu
@@ -130,6 +141,7 @@ try_together() {
 try() {
   rm -rf "${home:?}/programs/$1"
   case $1 in
+    readme) try_readme "$1" trixie ;;
     debian-12) try_debian "$1" bookworm ;;
     debian-13) try_debian "$1" trixie ;;
     three-libraries) try_three_libraries ;;
@@ -143,7 +155,7 @@ try() {
 
 [ $# -gt 0 ] || set -- "${all_steps[@]}"
 for step in "$@"; do
-  if [[ " ${all_steps[*]} " != *" $step "* ]]; then
+  if [[ " readme ${all_steps[*]} " != *" $step "* ]]; then
     sed -n '2,/^# shellcheck/{/^# shellcheck/d;s/^# \{0,1\}//p}' tests/toolchains/run.sh
     [[ $step = -h || $step = --help ]] || fail "unknown step '$step'"
     exit 0
@@ -159,8 +171,9 @@ for step in "$@"; do
   mkdir -p "$home/$step"
   echo "$step: running; the log is $home/$step/log"
   SECONDS=0
+  once "$step-log" rm -f "$home/$step/log" # The warnings of an interrupted run still count.
   # In the background, since a subshell in a condition would go on after an error.
-  try "$step" >"$home/$step/log" 2>&1 &
+  once "$step" try "$step" >>"$home/$step/log" 2>&1 &
   if wait $! && ! grep -E -A 5 'warning:|CMake (Deprecation )?Warning' "$home/$step/log"; then
     echo "$step: passed in $SECONDS s"
   else

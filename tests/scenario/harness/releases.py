@@ -1,9 +1,12 @@
 """The programs of released versions."""
 import os
+import re
 import subprocess
 import sys
 
 from harness.pages import ROOT
+
+PREVIOUS_RELEASE = re.findall(r"^raftkit_release\(\S+ (\w+)", (ROOT / "tests/Releases.cmake").read_text(), re.MULTILINE)[-1]
 
 
 def released_program(older: str, name: str = "kvstore") -> str:
