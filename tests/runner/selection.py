@@ -58,7 +58,7 @@ def select(preset: str, arguments: list[str]) -> list[Test]:
 
 
 def why_due(test: Test, seed: int, changed: set[pathlib.Path] | None) -> str | None:
-    """Returns None if the test can wait. `changed` is None if nobody knows what has changed."""
+    """Returns None if the test can wait. `changed` is None if the Git history lacks the commit CHECKED."""
     turn = test.label("turn_")
     if turn is None:
         return "always run"
