@@ -15,7 +15,7 @@ function(take_turns turn pattern)
   set(RAFTKIT_TURN_${key} ${turn} ${pattern} ${ARGN} PARENT_SCOPE)
 endfunction()
 set(kv examples/kvstore)
-set(library src/core src/driver src/hub src/runtime)
+set(simulated src/base src/core src/driver src/hub src/runtime src/sessions src/storage src/wire)
 set(packaging CMakeLists.txt src/CMakeLists.txt src/cmake)
 
 take_turns(0 "package/(examples_of_.*|outside_ledger)" include tests/consumer)
@@ -27,10 +27,11 @@ take_turns(0 "cluster/grpc_.*" src/transport examples/grpc)
 
 take_turns(1 "package/consumer" ${packaging} tests/consumer docs/embedding.md)
 take_turns(1 "tidy/headers" include)
-take_turns(1 "property/(cores|plans|quiet_hour|simulation|simulated_(hosts|witness|restores))" ${library} src/testing tests/property)
+take_turns(1 "property/(cores|plans|quiet_hour|simulation|simulated_(hosts|witness|restores))" ${simulated} src/testing tests/property)
 take_turns(1 "cluster/(reconfigurations|late_member|runbooks|hosts)" src/assembly ${kv}/deploy docs)
 take_turns(1 "cluster/(differential|etcdctl_transcript|go_clients|gateway|clients)"
-           ${kv}/gateway ${kv}/rpc ${kv}/state_machine tests/clients tests/differential)
+           ${kv}/gateway ${kv}/http ${kv}/json ${kv}/lease ${kv}/rpc ${kv}/server ${kv}/state_machine ${kv}/watch
+           tests/clients tests/differential)
 take_turns(1 "cluster/invocations" src/config tests/invocations)
 
 take_turns(2 "package/debian" ${packaging} ${kv}/package tests/packages)
