@@ -12,7 +12,7 @@
 namespace raftkit::driver {
 
 Result<std::unique_ptr<Driver>> Driver::create(const DriverOptions& options,
-                                               Recovered recovered,
+                                               const Recovered& recovered,
                                                Ports& ports,
                                                MetricsSink& metrics) {
   const auto known = base::check_level(*recovered.initial.membership, options.newest_version);
@@ -22,12 +22,11 @@ Result<std::unique_ptr<Driver>> Driver::create(const DriverOptions& options,
   raft.is_witness = options.self.is_witness;
   auto node = RawNode::create(raft, recovered.initial);
   if (!node) return std::move(node).error();
-  return std::unique_ptr<Driver>(
-      new Driver(options, std::move(recovered), *std::move(node), ports, metrics));
+  return std::unique_ptr<Driver>(new Driver(options, recovered, *std::move(node), ports, metrics));
 }
 
 Driver::Driver(const DriverOptions& options,
-               Recovered recovered,
+               const Recovered& recovered,
                RawNode node,
                Ports& ports,
                MetricsSink& metrics)
@@ -51,35 +50,23 @@ Driver::Driver(const DriverOptions& options,
               options.request_timeout_ticks,
               options.raft.election_timeout_ticks,
               ReadId{base::Random(options.incarnation).next()}}),
-      snapshotter_(options.snapshots, recovered.snapshot.last.index),
-      snapshot_files_(options.kind, recovered.snapshot, recovered.restore),
+      retention_(*this, recovered, node_, ports),
       snapshot_sends_(options.raft.election_timeout_ticks),
       failover_(options.failover_jitter_milliseconds, options.raft.seed ^ options.raft.id.value),
       lease_(options.lease_nanoseconds),
       promise_(options.raft.election_timeout_ticks,
-               recovered.initial.hard_state.term > kBootstrap.term) {
+               recovered.initial.hard_state.term > kBootstrap.term),
+      repairs_(
+          *this, recovered, {ports, metrics, outgoing_, snapshot_sends_, handover_, comparisons_}) {
   writes_.note_changes(recovered.initial.entries, recovered.initial.hard_state.commit);
-  // Otherwise a node that restarts often would never reach snapshot_bytes.
-  if (recovered.applied_bytes > 0)
-    snapshotter_.on_dispatched(recovered.snapshot.last.index + 1, recovered.applied_bytes);
-  offer_snapshot(recovered.snapshot);
   hold_level(options.held_level);
-  if (recovered.damage) {
-    damage_at_start_ = std::make_unique<Error>(*std::move(recovered.damage));
-    snapshot_files_.received(recovered.snapshot.last);  // so that what is left of it is removed
-  }
-}
-
-void Driver::offer_snapshot(const SnapshotMeta& snapshot) {
-  if (snapshot.last.index >= offered_.last.index) offered_ = snapshot;
-  node_.snapshot_available(snapshot);
 }
 
 void Driver::start() {
   life_.start();
   announce(dispatched_.membership);
-  if (snapshot_files_.is_restoring()) ports_.restore(dispatched_);
-  if (const auto damage = std::exchange(damage_at_start_, nullptr)) report_damage(*damage);
+  if (retention_.files().is_restoring()) ports_.restore(dispatched_);
+  repairs_.start();
   flush();
 }
 
@@ -110,6 +97,16 @@ void Driver::read_index(ReadHandler handler) {
   reads_.add(std::move(handler));
 }
 
+void Driver::wait_applied(Index index, std::uint64_t timeout_ticks, AppliedWaits::Handler handler) {
+  if (!life_.takes_requests()) return handler(Errc::stopped, {});
+  if (is_witness()) return handler(Errc::is_witness, {});
+  if (!is_sound()) return handler(Errc::damaged, {});
+  if (index <= applied_) return handler({}, applied_);
+  if (timeout_ticks == 0) return handler(Errc::timed_out, {});
+  // The next tick may be due at once, so it does not count.
+  applied_waits_.add(index, now_ + timeout_ticks + 1, std::move(handler));
+}
+
 void Driver::begin_stop(base::UniqueFunction<void()> done, HandOver hand_over) {
   if (!life_.begin_stop()) return;
   const auto target = soft_state().role == Role::leader ? handover_.best_successor() : std::nullopt;
@@ -123,16 +120,21 @@ void Driver::begin_stop(base::UniqueFunction<void()> done, HandOver hand_over) {
 
 void Driver::end_stop() {
   life_.end();
-  comparisons_.fail_all(Errc::stopped);
-  proposals_.fail_all(Errc::stopped);
-  reads_.fail_all(Errc::stopped);
+  fail_callers(Errc::stopped);
   for (Transfer& transfer : std::exchange(transfers_, {}))
     transfer.handler(Errc::stopped);
   membership_requests_.fail_all();
   moves_.fail_all();
-  fail_state_requests(Errc::stopped);
   report_requests();
   life_.settle();
+}
+
+void Driver::fail_callers(Errc reason) {
+  comparisons_.fail_all(reason);
+  proposals_.fail_all(reason);
+  reads_.fail_all(reason);
+  applied_waits_.fail_all(reason);
+  retention_.fail_all(reason);
 }
 
 // --- inputs
@@ -149,8 +151,7 @@ void Driver::tick() {
   // Without room for entries it would be of no use as a leader.
   const bool may_campaign = !is_voting && !is_log_full();
   if (state.role == Role::leader || may_campaign) node_.tick();
-  if (is_log_full() && !options_.is_hosted && now_ % options_.raft.election_timeout_ticks == 0)
-    free_disk();
+  retention_.tick();
   handover_.tick({.now = now_,
                   .takes_requests = takes_requests(),
                   .takes_proposals = !refusal(),
@@ -160,7 +161,6 @@ void Driver::tick() {
                   .has_witness = membership()->has_witness()},
                  writes_);
   follow_departure();
-  retry_awaited_snapshot();
   if (is_witness()) ask_for_conversion();
   if (now_ % options_.raft.election_timeout_ticks == 0) {
     if (options_.promote_learners) promote_learners();
@@ -176,7 +176,7 @@ void Driver::tick() {
   membership_requests_.tick_promotions();
   moves_.tick();
   if (takes_requests()) comparisons_.tick();
-  ask_for_state();
+  repairs_.tick();
   applied_waits_.tick(now_);
 }
 
@@ -222,7 +222,7 @@ void Driver::receive(Envelope envelope, StoreId store) {
   if (store != StoreId{0} && is_another(envelope.from, store)) return;
   if (is_fenced(envelope.from, envelope.term)) return;
   metrics_.add(CounterMetric::messages_received, 1);
-  if (is_refused_by_promise(envelope) || receive_for_repair(envelope)) return;
+  if (is_refused_by_promise(envelope) || repairs_.receive(envelope)) return;
   if (const auto* append = std::get_if<AppendRequest>(&envelope.message))
     heard_commit_ = std::max(heard_commit_, append->commit);
   // Each would only add to what is held.
@@ -240,7 +240,7 @@ void Driver::receive(Envelope envelope, StoreId store) {
     proposals_.on_response(*response);
   } else {
     if (const auto* snapshot = std::get_if<SnapshotRequest>(&envelope.message)) {
-      snapshot_files_.received(snapshot->snapshot.last);
+      retention_.files().received(snapshot->snapshot.last);
       metrics_.add(CounterMetric::snapshots_received, 1);
     }
     if (std::holds_alternative<ReadIndexRequest>(envelope.message)) check_lease();
@@ -286,15 +286,14 @@ void Driver::persisted(PersistId id, const Result<void>& outcome) {
 
 /// What was taken waits; what comes is refused; and what may free room is begun.
 void Driver::log_is_full(const Error& error) {
-  if (life_.is_over() || !log_room_.ran_out()) return;
+  if (life_.is_over() || std::exchange(is_log_full_, true)) return;
   ports_.observe(event::LogFull{error.message()});
   ports_.status_changed();
-  if (!options_.is_hosted) free_disk();
+  retention_.on_log_full();
 }
 
 void Driver::log_has_room() {
-  if (life_.is_over() || !is_log_full()) return;
-  log_room_.is_back();
+  if (life_.is_over() || !std::exchange(is_log_full_, false)) return;
   ports_.observe(event::LogHasRoom{});
   ports_.status_changed();
 }
@@ -311,9 +310,8 @@ void Driver::complete_next_write() {
   node_.persisted(write.id);
   if (write.restore) {
     dispatched_ = *std::move(write.restore);
-    snapshot_files_.installed(dispatched_.last);
-    replaced_at_ = dispatched_.last.index;
-    replaced_by_ = {};
+    retention_.files().installed(dispatched_.last);
+    repairs_.on_installed(dispatched_.last.index);
     ports_.restore(dispatched_);
   }
   if (!write.apply.empty()) dispatch(write.apply);
@@ -332,7 +330,7 @@ void Driver::fetched(FetchId id, Result<std::vector<Entry>> entries) {
 
 void Driver::snapshot_sent(NodeId peer, const Result<void>& outcome) {
   if (life_.is_over()) return;
-  snapshotter_.transfer_ended(peer);
+  retention_.schedule().transfer_ended(peer);
   if (!outcome) return snapshot_sends_.failed(peer, now_);  // the core hears of it after the pause
   snapshot_sends_.succeeded(peer);
   metrics_.add(CounterMetric::snapshots_sent, 1);
@@ -414,9 +412,8 @@ void Driver::flush() {
     fail({Errc::invariant_violated, node_.violation()});
   }
   send_due();
-  install_state();
-  settle_snapshot_requests();
-  drop_unneeded_files();
+  repairs_.flush();
+  retention_.flush();
   report_requests();
   report_reliance();
 }
@@ -454,8 +451,8 @@ void Driver::carry_out(Ready& ready) {
   for (const FetchRequest& request : ready.fetch)
     ports_.fetch(request);
   if (ready.snapshot_wanted) {
-    snapshotter_.await();
-    maybe_save_snapshot();
+    retention_.schedule().await();
+    retention_.maybe_save();
   }
 }
 
@@ -481,8 +478,8 @@ void Driver::on_soft_state(const SoftState& state) {
 void Driver::write(PersistBatch batch, std::optional<SnapshotMeta> restore) {
   if (restore) {
     const Index snapshot = restore->last.index;
-    snapshot_files_.installing(snapshot);
-    snapshotter_.installed(snapshot);
+    retention_.files().installing(snapshot);
+    retention_.schedule().installed(snapshot);
     proposals_.on_skipped(snapshot);
   }
   if (batch.hard_state) written_ = *batch.hard_state;

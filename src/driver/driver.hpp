@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <list>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -21,18 +20,15 @@
 #include "driver/leader_handover.hpp"
 #include "driver/lease.hpp"
 #include "driver/life.hpp"
-#include "driver/log_room.hpp"
+#include "driver/log_retention.hpp"
 #include "driver/membership_requests.hpp"
 #include "driver/outgoing.hpp"
 #include "driver/ports.hpp"
 #include "driver/proposals.hpp"
 #include "driver/reads.hpp"
-#include "driver/repair.hpp"
-#include "driver/repair_budget.hpp"
+#include "driver/repairs.hpp"
 #include "driver/replica_moves.hpp"
-#include "driver/snapshot_files.hpp"
 #include "driver/snapshot_sends.hpp"
-#include "driver/snapshotter.hpp"
 #include "driver/strangers.hpp"
 #include "driver/writes.hpp"
 
@@ -60,7 +56,7 @@ struct DriverOptions {
   std::uint32_t frequent_writes_per_tick = 2;  ///< see Outgoing
   std::uint32_t stall_timeout_ticks = 20;      ///< see StallWatch
   /// The node is one of many groups on a host. It then publishes itself only if the membership says
-  /// something else, and on a full disk it takes a snapshot only when shrink_log() asks for one.
+  /// something else, and on a full disk it takes a snapshot only when the host asks for one.
   bool is_hosted = false;
   std::uint32_t newest_version = 0;  ///< CommandVersions::newest
   std::optional<std::uint32_t> held_level = {};
@@ -79,7 +75,6 @@ struct Recovered {
 };
 
 using TransferHandler = base::UniqueFunction<void(error_code)>;
-using SnapshotHandler = base::UniqueFunction<void(error_code, Index)>;
 
 /// Owns the core, decides when its effects may happen, and answers all callers. Pure like the core:
 /// no clock, no thread, no I/O; the same object runs under Asio and in a simulation.
@@ -93,7 +88,7 @@ class Driver {
  public:
   /// Errors: those of RawNode::create.
   static Result<std::unique_ptr<Driver>> create(const DriverOptions& options,
-                                                Recovered recovered,
+                                                const Recovered& recovered,
                                                 Ports& ports,
                                                 MetricsSink& metrics);
 
@@ -107,11 +102,6 @@ class Driver {
   /// Answered with the applied index once it has reached `index`. Errors: timed_out · overloaded ·
   /// stopped.
   void wait_applied(Index index, std::uint64_t timeout_ticks, AppliedWaits::Handler handler);
-  /// Answered with the index of a snapshot that includes state_to_capture(), once the log on disk
-  /// starts from that snapshot. Errors: those of state_to_capture() and of saving · overloaded.
-  void request_snapshot(SnapshotHandler handler);
-  /// As Node::shrink_log().
-  void free_disk();
   /// Answered when the change is applied here, with an empty result. Errors: those of propose() ·
   /// invalid_argument (it cannot be carried out on what this node knows of the membership) ·
   /// command_too_large (snapshots could not hold the result) ·
@@ -179,21 +169,16 @@ class Driver {
 
   /// Stops the node with a fatal error.
   void fail(Error error);
+  /// Answers the callers that wait for the log or the state machine.
+  void fail_callers(Errc reason);
 
-  // --- damage and repair. Node describes the first three.
-  void compare(Comparisons::Handler handler) { comparisons_.ask(std::move(handler)); }
-  void report_damage(const Error& damage);
-  void repair(std::optional<NodeId> source);
-  void report_damaged_snapshot(EntryId file, const Error& damage);
-  void digest_computed(std::uint64_t round, std::optional<std::uint64_t> digest) {
-    comparisons_.answer(round, digest);
-  }
-  void repaired(const SnapshotMeta& state, const Result<void>& outcome);
-  [[nodiscard]] ReplicaHealth health() const;
-  [[nodiscard]] bool is_sound() const { return repair_ == nullptr; }
-  [[nodiscard]] bool wants_state() const {
-    return repair_ != nullptr && repair_->stage == Repair::Stage::asking;
-  }
+  // --- the parts that take requests of their own
+
+  [[nodiscard]] LogRetention& retention() { return retention_; }
+  [[nodiscard]] const LogRetention& retention() const { return retention_; }
+  [[nodiscard]] Repairs& repairs() { return repairs_; }
+  [[nodiscard]] const Repairs& repairs() const { return repairs_; }
+  [[nodiscard]] Comparisons& comparisons() { return comparisons_; }
   [[nodiscard]] const Comparisons& comparisons() const { return comparisons_; }
 
   // --- for a host of many groups
@@ -215,17 +200,12 @@ class Driver {
   /// While this is set, the node refuses proposals with `overloaded`, and takes no more entries
   /// before it has applied the committed ones.
   void set_short_of_memory(bool is_short) { is_short_of_memory_ = is_short; }
-  /// Drops the entries before `keep_from`, even retained ones, and takes a snapshot first if it
-  /// must. With 0 it drops all that it can.
-  void shrink_log(Index keep_from = {});
   /// The leader is known to be gone, so the node may vote for another at once. With leases it
   /// keeps waiting for the election timeout.
   void abandon_leader() { node_.forget_leader(); }
   /// Starts a series of early campaigns, as Failover describes. Does nothing with leases.
   enum class FirstCampaign : std::uint8_t { now, after_jitter };
   void campaign_early(FirstCampaign first);
-  /// Returns the newest snapshot for followers that are too far behind.
-  [[nodiscard]] const SnapshotMeta& offered_snapshot() const { return offered_; }
   [[nodiscard]] bool takes_requests() const { return life_.takes_requests(); }
   [[nodiscard]] bool has_been_member() const { return contacts_.was_member(); }
   [[nodiscard]] const DriverOptions& options() const { return options_; }
@@ -242,12 +222,16 @@ class Driver {
 
   [[nodiscard]] RaftStatus status() const { return node_.status(); }
   [[nodiscard]] SoftState soft_state() const { return node_.soft_state(); }
+  [[nodiscard]] bool leads() const { return soft_state().role == Role::leader; }
+  [[nodiscard]] std::uint64_t now() const { return now_; }  ///< in ticks
+  [[nodiscard]] const Life& life() const { return life_; }
+  [[nodiscard]] bool is_sound() const { return repairs_.is_sound(); }
   [[nodiscard]] Term term() const { return node_.term(); }
   [[nodiscard]] const MembershipPtr& membership() const { return dispatched_.membership; }
   /// What the state machine holds; behind status().applied while a snapshot is being restored.
   [[nodiscard]] Index applied_index() const { return applied_; }
-  /// Returns the last entry that was passed to the state machine.
-  [[nodiscard]] Index dispatched_index() const { return dispatched_.last.index; }
+  /// Returns the state after the last entry that was passed to the state machine.
+  [[nodiscard]] const SnapshotMeta& dispatched() const { return dispatched_; }
   /// Returns the highest commit index that a leader has sent with entries, which this log may lack.
   [[nodiscard]] Index heard_commit() const { return heard_commit_; }
   /// Returns the state that the state machine will have after the jobs that the ports have been
@@ -257,9 +241,7 @@ class Driver {
   [[nodiscard]] bool is_published() const { return publication_ == Publication::done; }
   [[nodiscard]] bool is_witness() const { return options_.self.is_witness; }
   [[nodiscard]] bool relies_on_witness() const { return node_.relies_on_witness(); }
-  /// A follower cannot catch up until a snapshot has been saved.
-  [[nodiscard]] bool is_snapshot_awaited() const { return snapshotter_.is_awaited(); }
-  [[nodiscard]] bool is_log_full() const { return log_room_.is_full(); }
+  [[nodiscard]] bool is_log_full() const { return is_log_full_; }
   [[nodiscard]] bool is_stalled() const { return handover_.is_stalled(); }
   /// Returns whether this member has recently handed over because its disk was slow.
   [[nodiscard]] bool was_too_slow() const { return handover_.was_too_slow(now_); }
@@ -267,7 +249,6 @@ class Driver {
   [[nodiscard]] bool is_connected(NodeId peer) const {
     return contacts_.connected().contains(peer);
   }
-  [[nodiscard]] std::optional<Error> failure() const { return life_.revealed_failure(); }
   /// What is committed of the members up to here, this node knows or is about to apply: after a
   /// restart it calls the others before it has.
   [[nodiscard]] Index knows_up_to() const {
@@ -288,11 +269,6 @@ class Driver {
     Term term;
     std::uint64_t at = 0;  // in ticks
   };
-  /// A caller that waits for a snapshot at `goal` or later.
-  struct SnapshotWaiter {
-    Index goal;
-    SnapshotHandler handler;
-  };
   /// What was seen or reported last, to notice what is new.
   struct Seen {
     Term term;  // as of the last Ready
@@ -302,7 +278,7 @@ class Driver {
   };
 
   Driver(const DriverOptions& options,
-         Recovered recovered,
+         const Recovered& recovered,
          RawNode node,
          Ports& ports,
          MetricsSink& metrics);
@@ -320,7 +296,6 @@ class Driver {
   void fail_for_good(Error error, NodeId record);
   void reveal_failure();
   void publish();
-  void offer_snapshot(const SnapshotMeta& snapshot);
   /// Why no request is taken that ends in the log, if so.
   [[nodiscard]] std::optional<Errc> refusal() const;
   void report_requests();
@@ -364,36 +339,9 @@ class Driver {
   void check_published_level();
   void admit_by_level();
 
-  // repairs.cpp
-  void report_health(const HealthReport& report);
-  /// Stops the node, and returns false, if the damage must not be repaired.
-  [[nodiscard]] bool count_damage(const Error& damage);
-  void suspend_state_machine();
-  void stop_serving(Error cause);
-  void resume_serving();
-  void on_note(const DigestNote& note, Index index);
-  void on_verdict(const DigestComparison& verdict, Index index);
-  void review_repair(const DigestComparison& verdict, Index index);
-  void report_missing_digests(const DigestComparison& verdict);
-  /// Begins or continues a repair, as far as R6 allows.
-  void ask_again();
-  [[nodiscard]] std::vector<NodeId> other_copies() const;
-  [[nodiscard]] bool can_spare_state(std::optional<NodeId> source) const;
-  void ask_for_state();
-  /// Returns false if the message is not about a repair.
-  [[nodiscard]] bool receive_for_repair(const Envelope& envelope);
-  void send_state(NodeId to, Index least);
-  void install_state();
-
   // hosted.cpp
   /// Returns whether the publication is unnecessary, or must wait until that is known.
   [[nodiscard]] bool skips_publication();
-
-  // state_requests.cpp
-  void settle_snapshot_requests();
-  /// Answers the requests that a snapshot at `up_to` satisfies, or would have satisfied.
-  void answer_snapshot_requests(Index up_to, error_code code);
-  void fail_state_requests(Errc reason);
 
   // apply.cpp
   void dispatch(std::vector<Entry>& entries);
@@ -401,12 +349,6 @@ class Driver {
   [[nodiscard]] bool dispatch_batch(std::span<Entry> entries);
   /// Takes the outcome of a job of the state machine. Returns whether the node goes on.
   [[nodiscard]] bool survives(const Result<void>& outcome);
-  void maybe_save_snapshot();
-  void retry_awaited_snapshot();
-  void save_snapshot();
-  void cut_log(const SnapshotMeta& newest);
-  void follow_transfers(Index snapshot);
-  void drop_unneeded_files();
 
   DriverOptions options_;
   RawNode node_;
@@ -427,12 +369,10 @@ class Driver {
   Strangers strangers_;
   Outgoing outgoing_;
   Writes writes_;
-  LogRoom log_room_;
   Proposals proposals_;
   Reads reads_;
 
-  Snapshotter snapshotter_;
-  SnapshotFiles snapshot_files_;
+  LogRetention retention_;
   SnapshotSends snapshot_sends_;
 
   Failover failover_;
@@ -452,22 +392,13 @@ class Driver {
   MembershipRequests membership_requests_{*this, proposals_, ports_, now_};
   ReplicaMoves moves_{*this, now_};
   AppliedWaits applied_waits_{options_.max_pending_reads};
-  std::list<SnapshotWaiter> snapshot_waiters_;  // in ascending order of their goals
-  SnapshotMeta offered_;
-  Index next_cut_;                     // the next compaction retains nothing before it
   std::uint64_t next_conversion_ = 0;  // in ticks; 0: none was asked for
   bool is_short_of_memory_ = false;
+  bool is_log_full_ = false;
   bool is_new_ = seen_.term <= Term{1};
 
   Comparisons comparisons_{*this, proposals_, now_};
-  std::unique_ptr<Repair> repair_;  // null while the replica is sound
-  std::unique_ptr<Error> damage_at_start_;
-  RepairBudget repair_budget_{options_.max_repairs};
-  Index commit_at_start_ = written_.commit;
-  Index replaced_at_;   // a verdict on this index or an earlier one is about a state that is gone
-  NodeId replaced_by_;  // the source of that state, if a repair has installed it
-  std::uint32_t pending_suspensions_ = 0;  // a restore that was queued before one repairs nothing
-  bool is_rewriting_snapshot_ = false;
+  Repairs repairs_;
 };
 
 }  // namespace raftkit::driver

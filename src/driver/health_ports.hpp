@@ -48,9 +48,9 @@ class HealthPorts {
   virtual ~HealthPorts() = default;
 
   /// Restores the stored snapshot, and applies the log after it up to `last`. Ends in
-  /// Driver::repaired().
+  /// Repairs::rebuilt().
   virtual void rebuild_state(const SnapshotMeta& snapshot, EntryId last) = 0;
-  /// Ends in Driver::digest_computed().
+  /// Ends in Comparisons::answer().
   virtual void compute_digest(const SnapshotMeta& state, std::uint64_t round) = 0;
   /// Returns whether a snapshot for a repair is arriving.
   [[nodiscard]] virtual bool is_receiving_state() const = 0;

@@ -1,7 +1,4 @@
 // The parts of the driver that only a host of many groups uses.
-#include <algorithm>
-#include <limits>
-
 #include "driver/driver.hpp"
 
 namespace raftkit::driver {
@@ -9,12 +6,12 @@ namespace raftkit::driver {
 bool Driver::has_callers() const {
   return proposals_.pending() > 0 || reads_.pending() > 0 || !transfers_.empty() ||
          !membership_requests_.is_empty() || !moves_.is_empty() || !applied_waits_.is_empty() ||
-         !snapshot_waiters_.empty() || !comparisons_.is_idle();
+         retention_.has_callers() || !comparisons_.is_idle();
 }
 
 bool Driver::is_idle() const {
   const bool has_work = !writes_.is_idle() || !outgoing_.is_empty() ||
-                        applied_ < dispatched_.last.index || snapshot_files_.is_busy() ||
+                        applied_ < dispatched_.last.index || retention_.is_busy() ||
                         snapshot_sends_.is_busy();
   const bool has_timers =
       departure_ || is_stalled() || !is_sound() || (contacts_.has_move() && !is_witness());
@@ -25,15 +22,6 @@ void Driver::release_memory() {
   node_.release_memory();
   outgoing_.release_memory();
   ready_.reset();
-}
-
-void Driver::shrink_log(Index keep_from) {
-  if (!life_.takes_requests() || snapshot_files_.is_restoring()) return;
-  next_cut_ = keep_from == Index{0} ? Index{std::numeric_limits<std::uint64_t>::max()} : keep_from;
-  const bool is_covered = next_cut_ <= offered_.last.index + 1;
-  if (!is_covered && snapshotter_.can_begin(dispatched_.last.index)) return save_snapshot();
-  // The snapshot is recent enough, but entries before it may have been retained.
-  if (!snapshot_files_.is_busy() && status().first <= offered_.last.index) cut_log(offered_);
 }
 
 void Driver::campaign_early(FirstCampaign first) {

@@ -150,7 +150,7 @@ void Driver::send_now(std::vector<Envelope>& envelopes) {
     if (const auto* snapshot = std::get_if<SnapshotRequest>(&envelope.message)) {
       if (!snapshot_sends_.begin(envelope.to)) continue;
       // What is sent may be newer, but that is where the core goes on.
-      snapshotter_.transfer_started(envelope.to, snapshot->snapshot.last.index);
+      retention_.schedule().transfer_started(envelope.to, snapshot->snapshot.last.index);
       ports_.send_snapshot(std::move(envelope), dispatched_);
     } else if (writes_.must_wait(envelope)) {
       writes_.withhold(std::move(envelope));

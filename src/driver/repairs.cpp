@@ -1,210 +1,227 @@
-// How a replica stops serving, gets the state of another member, and gives its own to others.
+#include "driver/repairs.hpp"
+
 #include <algorithm>
-#include <cstdint>
-#include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
-#include <vector>
 
 #include "driver/driver.hpp"
 #include "driver/recovery.hpp"
 
 namespace raftkit::driver {
 
-ReplicaHealth Driver::health() const {
-  if (repair_ == nullptr) return ReplicaHealth::sound;
-  return repair_->stage == Repair::Stage::suspended ? ReplicaHealth::suspended
-                                                    : ReplicaHealth::repairing;
+Repairs::Repairs(Driver& driver, const Recovered& recovered, Parts parts)
+    : driver_(driver),
+      parts_(parts),
+      damage_at_start_(recovered.damage ? std::make_unique<Error>(*recovered.damage) : nullptr),
+      budget_(driver.options().max_repairs),
+      commit_at_start_(recovered.initial.hard_state.commit) {}
+
+void Repairs::start() {
+  if (const auto damage = std::exchange(damage_at_start_, nullptr)) report_damage(*damage);
 }
 
-void Driver::report_health(const HealthReport& report) {
-  metrics_.set(GaugeMetric::repairing, health() == ReplicaHealth::repairing ? 1 : 0);
-  metrics_.set(GaugeMetric::suspended, health() == ReplicaHealth::suspended ? 1 : 0);
-  handover_.set_unsound(!is_sound());
-  ports_.health().observe_health(report);
-  ports_.status_changed();
+ReplicaHealth Repairs::health() const {
+  if (repair_ == nullptr) return ReplicaHealth::sound;
+  return repair_->stage == Stage::suspended ? ReplicaHealth::suspended : ReplicaHealth::repairing;
+}
+
+void Repairs::report(const HealthReport& report) {
+  parts_.metrics.set(GaugeMetric::repairing, health() == ReplicaHealth::repairing ? 1 : 0);
+  parts_.metrics.set(GaugeMetric::suspended, health() == ReplicaHealth::suspended ? 1 : 0);
+  parts_.handover.set_unsound(!is_sound());
+  parts_.ports.health().observe_health(report);
+  parts_.ports.status_changed();
 }
 
 // --- noticing
 
-bool Driver::count_damage(const Error& damage) {
-  metrics_.add(CounterMetric::damage_found, 1);
-  const auto allowed = repair_budget_.take(ports_.now(), damage);
-  if (!allowed) fail(allowed.error());
+bool Repairs::count_damage(const Error& damage) {
+  parts_.metrics.add(CounterMetric::damage_found, 1);
+  const auto allowed = budget_.take(parts_.ports.now(), damage);
+  if (!allowed) driver_.fail(allowed.error());
   return allowed.has_value();
 }
 
-void Driver::report_damage(const Error& damage) {
-  if (life_.is_over() || !is_sound() || is_witness() || !count_damage(damage)) return;
+void Repairs::report_damage(const Error& damage) {
+  if (driver_.life().is_over() || !is_sound() || driver_.is_witness() || !count_damage(damage))
+    return;
   stop_serving(damage);
   repair_->is_automatic = true;
   ask_again();
 }
 
-void Driver::ask_again() {
-  snapshot_files_.keep_for_repair({});
-  if (repair_->is_automatic && comparisons_.is_disputed()) {
-    repair_->stage = Repair::Stage::suspended;
-    return report_health(
-        {HealthReport::Kind::suspended,
-         repair_->cause.message() + ", and the digests of the members are disputed"});
+void Repairs::ask_again() {
+  driver_.retention().files().keep_for_repair({});
+  if (repair_->is_automatic && parts_.comparisons.is_disputed()) {
+    repair_->stage = Stage::suspended;
+    return report({HealthReport::Kind::suspended,
+                   repair_->cause.message() + ", and the digests of the members are disputed"});
   }
-  repair_->stage = Repair::Stage::asking;
-  report_health({HealthReport::Kind::damaged, repair_->cause.message()});
+  repair_->stage = Stage::asking;
+  report({HealthReport::Kind::damaged, repair_->cause.message()});
 }
 
 /// The state in memory is still right, so no other member is needed.
-void Driver::report_damaged_snapshot(EntryId file, const Error& damage) {
-  if (life_.is_over() || !is_sound() || file != offered_.last || snapshot_files_.is_busy()) return;
-  if (!count_damage(damage)) return;
-  report_health({HealthReport::Kind::snapshot_damaged, damage.message()});
+void Repairs::report_damaged_snapshot(EntryId file, const Error& damage) {
+  LogRetention& retention = driver_.retention();
+  if (driver_.life().is_over() || !is_sound() || file != retention.offered().last) return;
+  if (retention.is_busy() || !count_damage(damage)) return;
+  report({HealthReport::Kind::snapshot_damaged, damage.message()});
   is_rewriting_snapshot_ = true;
-  save_snapshot();
+  retention.save();
 }
 
-void Driver::suspend_state_machine() {
+void Repairs::on_snapshot_saved() {
+  if (std::exchange(is_rewriting_snapshot_, false)) parts_.metrics.add(CounterMetric::repairs, 1);
+}
+
+void Repairs::suspend_state_machine() {
   ++pending_suspensions_;
-  ports_.apply({{}, {}, dispatched_.last, {}, true});
+  parts_.ports.apply({{}, {}, driver_.dispatched().last, {}, true});
 }
 
-void Driver::stop_serving(Error cause) {
-  repair_ = std::make_unique<Repair>(
-      Repair{.cause = std::move(cause),
-             .least = std::max({dispatched_.last.index, commit_at_start_, kBootstrap.index + 1})});
+void Repairs::stop_serving(Error cause) {
+  repair_ = std::make_unique<Repair>(Repair{
+      .cause = std::move(cause),
+      .least =
+          std::max({driver_.dispatched().last.index, commit_at_start_, kBootstrap.index + 1})});
   suspend_state_machine();
-  comparisons_.fail_all(Errc::damaged);
-  proposals_.fail_all(Errc::damaged);
-  reads_.fail_all(Errc::damaged);
-  fail_state_requests(Errc::damaged);
+  driver_.fail_callers(Errc::damaged);
 }
 
 // --- comparing
 
-void Driver::on_note(const DigestNote& note, Index index) {
-  comparisons_.on_note(note, index);
+void Repairs::on_note(const DigestNote& note, Index index) {
+  parts_.comparisons.on_note(note, index);
   if (note.kind == DigestNote::Kind::verdict) return on_verdict(note.verdict, index);
-  if (note.kind != DigestNote::Kind::question || is_witness() || index <= commit_at_start_) return;
-  if (!is_sound() || options_.digest_version == 0) return comparisons_.answer(note.round, {});
-  ports_.health().compute_digest(dispatched_, note.round);
+  if (note.kind != DigestNote::Kind::question || driver_.is_witness() || index <= commit_at_start_)
+    return;
+  if (!is_sound() || driver_.options().digest_version == 0)
+    return parts_.comparisons.answer(note.round, {});
+  parts_.ports.health().compute_digest(driver_.dispatched(), note.round);
 }
 
 /// The state machine has not seen the entry at `index`, so a restart meets this verdict again.
-void Driver::on_verdict(const DigestComparison& verdict, Index index) {
-  metrics_.add(CounterMetric::comparisons, 1);
-  metrics_.set(GaugeMetric::disputed, comparisons_.is_disputed() ? 1 : 0);
-  ports_.status_changed();
+void Repairs::on_verdict(const DigestComparison& verdict, Index index) {
+  parts_.metrics.add(CounterMetric::comparisons, 1);
+  parts_.metrics.set(GaugeMetric::disputed, parts_.comparisons.is_disputed() ? 1 : 0);
+  parts_.ports.status_changed();
   const std::string where = "at index " + to_string(verdict.index);
   report_missing_digests(verdict);
-  if (verdict.is_disputed()) report_health({HealthReport::Kind::disputed, where});
+  if (verdict.is_disputed()) report({HealthReport::Kind::disputed, where});
   if (!is_sound()) return review_repair(verdict, index);
-  const bool is_replaced = replaced_at_ >= verdict.index;
+  const bool is_replaced = replaced_.index >= verdict.index;
   // A restart forgets the replacement, so it must begin after this verdict.
-  if (is_replaced && !verdict.differing.empty()) snapshotter_.await();
-  const NodeId origin = is_replaced ? replaced_by_ : options_.self.id;
+  if (is_replaced && !verdict.differing.empty()) driver_.retention().schedule().await();
+  const NodeId origin = is_replaced ? replaced_.source : driver_.options().self.id;
   if (!verdict.has_majority || std::ranges::count(verdict.differing, origin) == 0) return;  // R5
   stop_serving({Errc::damaged,
                 "its digest " + where +
                     " differs from that of the majority, so apply() is not deterministic, or the "
                     "data were changed"});
   repair_->least = std::max(repair_->least, index);
-  report_health({HealthReport::Kind::suspended, repair_->cause.message()});
+  report({HealthReport::Kind::suspended, repair_->cause.message()});
 }
 
 /// A state that was captured before a verdict may be that of a member which it names. If it names
 /// this member, a restart from that state would meet the verdict again.
-void Driver::review_repair(const DigestComparison& verdict, Index index) {
-  using Stage = Repair::Stage;
+void Repairs::review_repair(const DigestComparison& verdict, Index index) {
   const bool is_chosen = verdict.is_disputed() && !repair_->is_automatic;
   if (!verdict.differing.empty() && !is_chosen) repair_->least = std::max(repair_->least, index);
   if (repair_->stage == Stage::installing) return;
   const bool is_outdated =
       repair_->stage == Stage::received && repair_->state.last.index < repair_->least;
   const bool is_paused = repair_->stage == Stage::suspended;
-  if (is_outdated || (repair_->is_automatic && is_paused != comparisons_.is_disputed()))
+  if (is_outdated || (repair_->is_automatic && is_paused != parts_.comparisons.is_disputed()))
     ask_again();
 }
 
-void Driver::report_missing_digests(const DigestComparison& verdict) {
-  if (soft_state().role != Role::leader) return;
+void Repairs::report_missing_digests(const DigestComparison& verdict) {
+  if (!driver_.leads()) return;
   for (const NodeId member : other_copies()) {
     const auto answers = std::ranges::count(verdict.agreeing, member) +
                          std::ranges::count(verdict.differing, member);
-    if (answers == 0 && is_connected(member))
-      report_health({HealthReport::Kind::not_compared, to_string(member)});
+    if (answers == 0 && driver_.is_connected(member))
+      report({HealthReport::Kind::not_compared, to_string(member)});
   }
 }
 
 // --- repairing
 
-void Driver::repair(std::optional<NodeId> source) {
-  if (!takes_requests()) return;
-  if (is_witness() || (is_sound() && !comparisons_.is_disputed()))
-    return report_health({HealthReport::Kind::refused, "the replica is sound"});
+void Repairs::repair(std::optional<NodeId> source) {
+  if (!driver_.takes_requests()) return;
+  if (driver_.is_witness() || (is_sound() && !parts_.comparisons.is_disputed()))
+    return report({HealthReport::Kind::refused, "the replica is sound"});
   if (source && std::ranges::count(other_copies(), *source) == 0)
-    return report_health(
-        {HealthReport::Kind::refused, to_string(*source) + " is no other data member"});
-  if (!source && comparisons_.is_disputed() && other_copies().size() > 1)
-    return report_health(
+    return report({HealthReport::Kind::refused, to_string(*source) + " is no other data member"});
+  if (!source && parts_.comparisons.is_disputed() && other_copies().size() > 1)
+    return report(
         {HealthReport::Kind::refused, "the digests are disputed, so the source must be named"});
   if (is_sound() && !can_spare_state(source))
-    return report_health({HealthReport::Kind::refused,
-                          "the source may need this replica's state to catch up; repeat the "
-                          "request when the group has a leader and the source is up to date"});
+    return report({HealthReport::Kind::refused,
+                   "the source may need this replica's state to catch up; repeat the "
+                   "request when the group has a leader and the source is up to date"});
   if (is_sound()) stop_serving({Errc::damaged, "its digest is disputed"});
-  if (repair_->stage > Repair::Stage::asking) return;
+  if (repair_->stage > Stage::asking) return;
   repair_->is_automatic = false;
   repair_->only_source = source;
   ask_again();
 }
 
 /// A leader without a state sends no snapshot, so a source that needs one would never be ready.
-bool Driver::can_spare_state(std::optional<NodeId> source) const {
-  if (soft_state().role != Role::leader) return soft_state().leader.has_value();
-  const Index compacted = (snapshot_files_.is_busy() ? dispatched_ : offered_).last.index;
+bool Repairs::can_spare_state(std::optional<NodeId> source) const {
+  if (!driver_.leads()) return driver_.soft_state().leader.has_value();
+  const LogRetention& retention = driver_.retention();
+  const Index compacted =
+      (retention.is_busy() ? driver_.dispatched() : retention.offered()).last.index;
   const std::vector<NodeId> sources = source ? std::vector{*source} : other_copies();
-  return std::ranges::any_of(status().progress, [&](const ProgressStatus& follower) {
+  return std::ranges::any_of(driver_.status().progress, [&](const ProgressStatus& follower) {
     return std::ranges::count(sources, follower.node) > 0 && follower.match >= compacted;
   });
 }
 
-std::vector<NodeId> Driver::other_copies() const {
-  std::vector<NodeId> copies = membership()->all();
+std::vector<NodeId> Repairs::other_copies() const {
+  std::vector<NodeId> copies = driver_.membership()->all();
   std::erase_if(copies, [this](NodeId member) {
-    return member == options_.self.id || membership()->is_witness(member);
+    return member == driver_.options().self.id || driver_.membership()->is_witness(member);
   });
   return copies;
 }
 
 /// A source remembers no request, so the replica repeats it at each tick.
-void Driver::ask_for_state() {
+void Repairs::tick() {
   constexpr std::uint64_t timeouts_per_source = 2;
   constexpr std::uint64_t timeouts_until_report = 10;
   constexpr std::uint64_t timeouts_between_reports = 60;
-  if (!wants_state() || !takes_requests() || ports_.health().is_receiving_state()) return;
+  if (!wants_state() || !driver_.takes_requests() || parts_.ports.health().is_receiving_state())
+    return;
   std::vector<NodeId> sources = other_copies();
-  if (sources.empty() && membership()->contains(options_.self.id) &&
-      dispatched_.last.index == status().last)
-    return fail({Errc::corrupt_data,
-                 repair_->cause.message() + ". No other member has a copy: restore a backup"});
+  if (sources.empty() && driver_.membership()->contains(driver_.options().self.id) &&
+      driver_.dispatched().last.index == driver_.status().last)
+    return driver_.fail(
+        {Errc::corrupt_data,
+         repair_->cause.message() + ". No other member has a copy: restore a backup"});
 
-  const std::uint64_t timeout = options_.raft.election_timeout_ticks;
+  const std::uint64_t timeout = driver_.options().raft.election_timeout_ticks;
   const std::uint64_t ticks = repair_->asking_ticks++;
   if (ticks % (timeouts_between_reports * timeout) == timeouts_until_report * timeout)
-    report_health({is_log_full() ? HealthReport::Kind::no_space : HealthReport::Kind::no_source,
-                   repair_->cause.message()});
+    report({driver_.is_log_full() ? HealthReport::Kind::no_space : HealthReport::Kind::no_source,
+            repair_->cause.message()});
   std::erase_if(sources, [this](NodeId member) {
-    return !is_connected(member) || member != repair_->only_source.value_or(member);
+    return !driver_.is_connected(member) || member != repair_->only_source.value_or(member);
   });
-  if (sources.empty() || is_log_full()) return;
+  if (sources.empty() || driver_.is_log_full()) return;
   const NodeId source = sources[ticks / (timeouts_per_source * timeout) % sources.size()];
   // No leader has the first term, so an older release drops the message.
-  outgoing_.add(
-      {{}, options_.self.id, source, kBootstrap.term, HeartbeatResponse{0, repair_->least}});
+  parts_.outgoing.add({{},
+                       driver_.options().self.id,
+                       source,
+                       kBootstrap.term,
+                       HeartbeatResponse{0, repair_->least}});
 }
 
-bool Driver::receive_for_repair(const Envelope& envelope) {
+bool Repairs::receive(const Envelope& envelope) {
   const auto* request = std::get_if<HeartbeatResponse>(&envelope.message);
   if (request != nullptr && request->wants_state != Index{0}) {
     send_state(envelope.from, request->wants_state);
@@ -212,69 +229,75 @@ bool Driver::receive_for_repair(const Envelope& envelope) {
   }
   const auto* offer = std::get_if<SnapshotRequest>(&envelope.message);
   if (offer == nullptr || envelope.term != kRepairTerm) return false;
-  snapshot_files_.received(offer->snapshot.last);
-  metrics_.add(CounterMetric::snapshots_received, 1);
+  driver_.retention().files().received(offer->snapshot.last);
+  parts_.metrics.add(CounterMetric::snapshots_received, 1);
   if (!wants_state() || envelope.from != repair_->only_source.value_or(envelope.from)) return true;
   if (std::ranges::count(other_copies(), envelope.from) == 0) return true;
   if (offer->snapshot.last.index < repair_->least) return true;  // R3
-  repair_->stage = Repair::Stage::received;
+  repair_->stage = Stage::received;
   repair_->state = offer->snapshot;
   repair_->source = envelope.from;
-  snapshot_files_.keep_for_repair(offer->snapshot.last);
+  driver_.retention().files().keep_for_repair(offer->snapshot.last);
   return true;
 }
 
-void Driver::send_state(NodeId to, Index least) {
-  if (is_witness() || !state_to_capture() || snapshot_files_.is_restoring()) return;  // R2
-  if (dispatched_.last.index < least || std::ranges::count(other_copies(), to) == 0) return;
-  if (options_.kind == StateMachineKind::in_memory && offered_.last.index < least) {
-    snapshotter_.await();
-    return maybe_save_snapshot();
+void Repairs::send_state(NodeId to, Index least) {
+  LogRetention& retention = driver_.retention();
+  const auto state = driver_.state_to_capture();
+  if (driver_.is_witness() || !state || retention.files().is_restoring()) return;  // R2
+  if (state->last.index < least || std::ranges::count(other_copies(), to) == 0) return;
+  const DriverOptions& options = driver_.options();
+  if (options.kind == StateMachineKind::in_memory && retention.offered().last.index < least) {
+    retention.schedule().await();
+    return retention.maybe_save();
   }
-  if (snapshot_sends_.begin(to))
-    ports_.send_snapshot({{}, options_.self.id, to, kRepairTerm, SnapshotRequest{offered_}},
-                         dispatched_);
+  if (!parts_.sends.begin(to)) return;
+  const SnapshotRequest offer{retention.offered()};
+  parts_.ports.send_snapshot({{}, options.self.id, to, kRepairTerm, offer}, *state);
 }
 
-void Driver::install_state() {
-  if (is_sound() || repair_->stage != Repair::Stage::received || !takes_requests()) return;
+void Repairs::flush() {
+  if (is_sound() || repair_->stage != Stage::received || !driver_.takes_requests()) return;
   // R4: the state must never be ahead of the log, and no compaction may cut what is replayed.
-  if (dispatched_.last.index < repair_->state.last.index || snapshot_files_.is_busy()) return;
-  repair_->stage = Repair::Stage::installing;
-  replaced_at_ = dispatched_.last.index;
-  replaced_by_ = repair_->source;
-  report_health(
-      {HealthReport::Kind::installing, "as of index " + to_string(repair_->state.last.index)});
-  ports_.health().rebuild_state(repair_->state, dispatched_.last);
+  const EntryId last = driver_.dispatched().last;
+  if (last.index < repair_->state.last.index || driver_.retention().is_busy()) return;
+  repair_->stage = Stage::installing;
+  replaced_ = {last.index, repair_->source};
+  report({HealthReport::Kind::installing, "as of index " + to_string(repair_->state.last.index)});
+  parts_.ports.health().rebuild_state(repair_->state, last);
 }
 
-void Driver::repaired(const SnapshotMeta& state, const Result<void>& outcome) {
-  if (life_.is_over()) return;
-  handover_.on_applied();
+void Repairs::rebuilt(const SnapshotMeta& state, const Result<void>& outcome) {
+  if (driver_.life().is_over()) return;
+  parts_.handover.on_applied();
   if (outcome && state.last.index < repair_->least) {  // A verdict has come meanwhile.
     suspend_state_machine();
     return ask_again();
   }
   if (outcome) {
     // The next start must not go back to the old snapshot.
-    snapshot_saved(state, {});
+    driver_.snapshot_saved(state, {});
     return resume_serving();
   }
-  if (!is_damage(outcome.error())) return fail(outcome.error());
+  if (!is_damage(outcome.error())) return driver_.fail(outcome.error());
   // With not_found, the leader's snapshot has replaced the log, or the file was dropped meanwhile.
   if (outcome.error() != Errc::not_found && !count_damage(outcome.error())) return;
   repair_->cause = outcome.error();
-  repair_->least = dispatched_.last.index;
+  repair_->least = driver_.dispatched().last.index;
   ask_again();
 }
 
-void Driver::resume_serving() {
+void Repairs::on_restored() {
+  if (!is_sound() && pending_suspensions_ == 0) resume_serving();
+}
+
+void Repairs::resume_serving() {
   repair_.reset();
-  snapshot_files_.keep_for_repair({});
-  metrics_.add(CounterMetric::repairs, 1);
-  report_health({HealthReport::Kind::repaired});
-  maybe_save_snapshot();
-  comparisons_.ask({});
+  driver_.retention().files().keep_for_repair({});
+  parts_.metrics.add(CounterMetric::repairs, 1);
+  report({HealthReport::Kind::repaired});
+  driver_.retention().maybe_save();
+  parts_.comparisons.ask({});
 }
 
 }  // namespace raftkit::driver

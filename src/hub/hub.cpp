@@ -21,7 +21,7 @@ Result<std::unique_ptr<Replica>> Hub::add(GroupId group,
   if (failure_) return *failure_;
   options.is_hosted = context_.options.is_shared;
   std::unique_ptr<Replica> replica(new Replica(context_, group, ports));
-  auto driver = driver::Driver::create(options, std::move(recovered), *replica, replica->metrics_);
+  auto driver = driver::Driver::create(options, recovered, *replica, replica->metrics_);
   if (!driver) return std::move(driver).error();
   replica->driver_ = *std::move(driver);
   if (const auto callers = early_callers_.extract(group)) {

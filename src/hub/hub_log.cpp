@@ -115,7 +115,8 @@ void Hub::free_log(const std::vector<LogHolder>& oldest, const Result<void>& mov
     const Index keep_from =
         std::ranges::lower_bound(oldest, group, {}, &LogHolder::group)->keep_from;
     // On a full disk, room is more urgent than the followers.
-    replicas_.at(group)->input().shrink_log(context_.log.full() ? Index{0} : keep_from);
+    replicas_.at(group)->input().retention().drop_before(context_.log.full() ? Index{0}
+                                                                             : keep_from);
   }
   if (plan.has_new_holders) {
     context_.ports.observe(

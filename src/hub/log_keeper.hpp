@@ -38,7 +38,7 @@ class LogKeeper {
 
   struct Plan {
     std::vector<GroupId> move;
-    std::vector<GroupId> shrink;  ///< see Driver::shrink_log()
+    std::vector<GroupId> shrink;  ///< see driver::LogRetention::drop_before()
     bool has_new_holders = false;
   };
   /// `groups` is the number of groups in the log. With `can_move` false, nothing is moved.

@@ -227,8 +227,8 @@ void Replica::start_transfer(const SnapshotSlots::Wish& wish) {
   // While the wish was waiting, the follower may have caught up from the log.
   const RaftStatus status = driver_->status();
   const auto follower = std::ranges::find(status.progress, wish.member, &ProgressStatus::node);
-  const bool is_needed =
-      follower != status.progress.end() && follower->match < driver_->offered_snapshot().last.index;
+  const bool is_needed = follower != status.progress.end() &&
+                         follower->match < driver_->retention().offered().last.index;
   const bool is_wanted =
       wish.term == driver::kRepairTerm || (is_needed && status.term == wish.term);
   if (!current || !is_wanted) {
@@ -236,7 +236,7 @@ void Replica::start_transfer(const SnapshotSlots::Wish& wish) {
     return input().snapshot_sent(wish.member, Errc::not_leader);
   }
   // The snapshot that the core asked for may have been replaced while the wish was waiting.
-  const SnapshotRequest newest{driver_->offered_snapshot()};
+  const SnapshotRequest newest{driver_->retention().offered()};
   ports_.send_snapshot(between_hosts({group_, member(), wish.member, wish.term, newest}), *current);
 }
 

@@ -28,7 +28,7 @@ void SleepPolicy::doubt() {
 }
 
 void SleepPolicy::review() {
-  if (state_ == State::asleep && (!may_stay_asleep() || driver().wants_state())) doubt();
+  if (state_ == State::asleep && (!may_stay_asleep() || driver().repairs().wants_state())) doubt();
 }
 
 void SleepPolicy::catch_up() {

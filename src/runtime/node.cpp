@@ -401,14 +401,14 @@ void Group::publish_status() {
                  .membership = driver.membership(),
                  .log_full = driver.is_log_full(),
                  .published = driver.is_published() && driver.is_sound(),
-                 .failure = driver.failure(),
+                 .failure = driver.life().revealed_failure(),
                  .stalled = driver.is_stalled(),
                  .group = group_,
                  .relies_on_witness = raft.relies_on_witness,
                  .leader_commit = std::max(raft.commit, driver.heard_commit()),
-                 .health = driver.health(),
+                 .health = driver.repairs().health(),
                  .comparison = driver.comparisons().latest()};
-  wants_state_.store(driver.wants_state(), std::memory_order_relaxed);
+  wants_state_.store(driver.repairs().wants_state(), std::memory_order_relaxed);
   if (life_ == Life::stopped || now.failure) {
     now.role = Role::follower;
     now.leader.reset();

@@ -16,15 +16,16 @@ namespace raftkit::runtime {
 // --- the embedder's calls
 
 void Group::compare(detail::Completion<error_code, DigestComparison> done) {
-  as_request([this, done = std::move(done)]() mutable { driver().compare(std::move(done)); });
+  as_request(
+      [this, done = std::move(done)]() mutable { driver().comparisons().ask(std::move(done)); });
 }
 
 void Group::report_damage(Error damage) {
-  as_request([this, damage = std::move(damage)] { driver().report_damage(damage); });
+  as_request([this, damage = std::move(damage)] { driver().repairs().report_damage(damage); });
 }
 
 void Group::repair(std::optional<NodeId> source) {
-  as_request([this, source] { driver().repair(source); });
+  as_request([this, source] { driver().repairs().repair(source); });
 }
 
 // --- checks
@@ -47,7 +48,7 @@ void Group::verify_stored_state() {
     if (own.options().digest_version > 0) scan_state(*state, std::nullopt);
     return;
   }
-  const EntryId file = own.offered_snapshot().last;
+  const EntryId file = own.retention().offered().last;
   if (file.index <= driver::kBootstrap.index) return;
   const auto open = [this, file]() -> Result<std::unique_ptr<DigestSource>> {
     auto content = base::not_null(Errc::io_error, "SnapshotStore::open", snapshots_->open(file));
@@ -56,13 +57,13 @@ void Group::verify_stored_state() {
   };
   scan(open, [this, file](const Result<std::uint64_t>& read) {
     if (!read && driver::is_damage(read.error()))
-      driver().report_damaged_snapshot(file, read.error());
+      driver().repairs().report_damaged_snapshot(file, read.error());
   });
 }
 
 /// The error may also be the receiver's.
 void Group::on_transfer_failed(const Error& error) {
-  if (error == Errc::damaged) return driver().report_damage(error);
+  if (error == Errc::damaged) return driver().repairs().report_damage(error);
   if (driver::is_damage(error) && engine_->options().health.max_repairs > 0) verify_stored_state();
 }
 
@@ -79,7 +80,7 @@ void Group::scan_state(const SnapshotMeta& state, std::optional<std::uint64_t> r
   };
   scan(open, [this, round](const Result<std::uint64_t>& digest) {
     if (!digest && (digest.error() == Errc::damaged || digest.error() == Errc::corrupt_data)) {
-      driver().report_damage(digest.error());
+      driver().repairs().report_damage(digest.error());
     } else if (!digest && digest.error() != Errc::stopped) {
       log_.log(LogLevel::warn,
                "digest_failed",
@@ -89,7 +90,7 @@ void Group::scan_state(const SnapshotMeta& state, std::optional<std::uint64_t> r
     if (!round) return;
     replica_->request(
         [this, round = *round, value = digest ? std::optional(*digest) : std::nullopt] {
-          driver().digest_computed(round, value);
+          driver().comparisons().answer(round, value);
         });
   });
 }
@@ -125,7 +126,7 @@ void Group::rebuild_state(const SnapshotMeta& snapshot, EntryId last) {
     };
     if (outcome) outcome = driver::replay(engine_->log(), group_, snapshot, last.index, apply);
     if (tracer_ != nullptr && outcome) tracer_->on_rebuilt(last.index);
-    in_strand([this, snapshot, outcome] { driver().repaired(snapshot, outcome); });
+    in_strand([this, snapshot, outcome] { driver().repairs().rebuilt(snapshot, outcome); });
     return outcome;
   };
   apply_.rebuild({snapshot, catch_up});

@@ -140,7 +140,7 @@ void Group::log_reliance(const NodeStatus& now) {
 void Group::log_saved(const SnapshotMeta& snapshot, const Result<void>& outcome) {
   if (outcome) return;
   if (outcome.error() == Errc::not_supported) {
-    if (!replica_->driver().is_snapshot_awaited()) return;
+    if (!replica_->driver().retention().is_snapshot_awaited()) return;
     return log_.log(LogLevel::warn,
                     "snapshot_not_supported",
                     "a new member cannot catch up, because the state machine takes no snapshots; "

@@ -62,7 +62,7 @@ void Group::queue_read(const std::shared_ptr<StateRead>& read) {
   if (waiting_reads_.count() >= own.options().max_pending_reads) return read->end(Errc::overloaded);
   waiting_reads_.add(read, own.options().request_timeout_ticks);
   engine_->watch_requests(group_);
-  ReadPosition position{own.dispatched_index(), {}};
+  ReadPosition position{own.dispatched().last.index, {}};
   // A follower that waits for its turn to wake may have lost its leader.
   if (own.soft_state().leader && replica_->state() != hub::Replica::State::waiting)
     position.lag = std::max(status_.leader_commit, position.applied).value - position.applied.value;
@@ -73,7 +73,7 @@ void Group::queue_read(const std::shared_ptr<StateRead>& read) {
 }
 
 void Group::shrink_log() {
-  as_request([this] { driver().free_disk(); });
+  as_request([this] { driver().retention().shrink_log(); });
 }
 
 void Group::wait_applied(Index index,
@@ -95,10 +95,11 @@ void Group::wait_applied(Index index,
 
 void Group::snapshot(detail::Completion<error_code, Index> done) {
   as_request([this, done = std::move(done)]() mutable {
-    driver().request_snapshot([this, done = std::move(done)](error_code code, Index index) mutable {
-      if (!code) publish_status();  // so that the caller sees the compacted log
-      done(code, index);
-    });
+    driver().retention().request_snapshot(
+        [this, done = std::move(done)](error_code code, Index index) mutable {
+          if (!code) publish_status();  // so that the caller sees the compacted log
+          done(code, index);
+        });
   });
 }
 

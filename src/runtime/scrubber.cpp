@@ -108,7 +108,7 @@ void Scrubber::visit_groups() {
   for (std::size_t left = checks ? 1 : snapshots_per_tick; left > 0 && !unvisited_.empty();
        --left) {
     const auto node = engine_.find(unvisited_.back());
-    if (node != nullptr && shrinks) node->replica().input().shrink_log();
+    if (node != nullptr && shrinks) node->replica().input().retention().drop_before();
     if (node != nullptr && checks) node->check();
     unvisited_.pop_back();
   }

@@ -16,7 +16,7 @@ namespace {
 
 /// Returns the file that the next start of a state machine in memory needs, if any.
 std::optional<std::string> needed_snapshot(const SimReplica& replica) {
-  const EntryId last = replica.driver().offered_snapshot().last;
+  const EntryId last = replica.driver().retention().offered().last;
   if (replica.group().is_on_disk || last.index <= driver::kBootstrap.index) return std::nullopt;
   return SimFiles::snapshot_directory(replica.group().id) + "/" + storage::snapshot_file_name(last);
 }
@@ -75,7 +75,7 @@ void tend_damage(SimGroup& group) {
     if (each->driver().is_sound() || sound == serving.end()) continue;
     if (each->driver().comparisons().is_disputed()) {
       each->repair((*sound)->id());
-    } else if (each->driver().health() == ReplicaHealth::suspended) {
+    } else if (each->driver().repairs().health() == ReplicaHealth::suspended) {
       each->repair({});
     }
   }
@@ -103,7 +103,7 @@ void damage_all_copies(SimWorld& world, SimGroup& group) {
   for (SimReplica* each : copies)
     each->lists()->spoil();
   const auto is_repairing = [](const SimReplica* each) {
-    return each->is_up() && each->driver().health() == ReplicaHealth::repairing;
+    return each->is_up() && each->driver().repairs().health() == ReplicaHealth::repairing;
   };
   copies.front()->compare();
   world.await(seconds(60), "damage to all copies is not noticed", [&] {

@@ -144,7 +144,7 @@ bool SimFaults::strike_state(const Target& target) {
 void SimFaults::kill_during_repair(SimReplica& replica, SimTime lasts) {
   if (world_.is_healed || !replica.group().is_damaged) return;
   const bool is_repairing = replica.is_up() && !replica.driver().is_sound();
-  if (is_repairing && chance(world_.random, replica.driver().wants_state() ? 3 : 30)) {
+  if (is_repairing && chance(world_.random, replica.driver().repairs().wants_state() ? 3 : 30)) {
     // The last steps, such as the compaction, come after the replica is sound.
     return after(milliseconds(world_.random.below(20)),
                  [this, &replica, lasts] { go_down(replica.host(), Farewell::silent, lasts); });

@@ -217,8 +217,8 @@ std::string SimReplica::describe() const {
           to_string(status.commit) + ", applied " + to_string(driver().applied_index());
   add_if(state() != hub::Replica::State::awake, ", asleep");
   add_if(!driver().is_published(), ", not published");
-  add_if(driver().health() == ReplicaHealth::repairing, ", repairing");
-  add_if(driver().health() == ReplicaHealth::suspended, ", suspended");
+  add_if(driver().repairs().health() == ReplicaHealth::repairing, ", repairing");
+  add_if(driver().repairs().health() == ReplicaHealth::suspended, ", suspended");
   add_if(driver().is_stalled(), ", stalled");
   if (!world_.settings.has_ample_memory())
     text += ", holds " + std::to_string(driver().held_bytes()) + " bytes";

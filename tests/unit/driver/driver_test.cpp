@@ -546,7 +546,7 @@ TEST_CASE("A stranger cannot stop a node", "[driver]") {
   REQUIRE(group.node(1).admit({NodeId{9}, StoreId{109}, Index{1000}, {}}));
   group.node(1).on_peer(
       {NodeId{9}, PeerState::rejected, Error(Errc::store_mismatch), PeerReport::By::peer});
-  CHECK_FALSE(group.node(1).failure());
+  CHECK_FALSE(group.node(1).life().revealed_failure());
 }
 
 TEST_CASE("A member that others know with another data directory stops", "[driver]") {
@@ -778,5 +778,5 @@ TEST_CASE("A read of the log that a compaction or a truncation overtakes is no f
   group.node(1).fetched(FetchId{1}, code);
 
   const bool is_overtaken = code == Errc::compacted || code == Errc::unavailable;
-  CHECK(group.node(1).failure().has_value() != is_overtaken);
+  CHECK(group.node(1).life().revealed_failure().has_value() != is_overtaken);
 }

@@ -185,7 +185,7 @@ TEST_CASE("A stranger cannot make a node believe that it has lost data", "[drive
                              StoreId{109});
       group.node(id).flush();
     }
-    CHECK_FALSE(group.node(id).failure());
+    CHECK_FALSE(group.node(id).life().revealed_failure());
     CHECK(group.node(id).term() == term);
   }
   CHECK(group.node(1).soft_state().role == Role::leader);
@@ -258,14 +258,14 @@ TEST_CASE("A member that most of the others do not know any more was removed",
   refuse(1, PeerReport::By::peer);
   refuse(1, PeerReport::By::peer);
   refuse(2, PeerReport::By::us);
-  CHECK_FALSE(group.node(4).failure());  // the others may still need it
+  CHECK_FALSE(group.node(4).life().revealed_failure());  // the others may still need it
   group.node(4).on_peer({NodeId{1}, PeerState::connected});
   refuse(2, PeerReport::By::peer);
-  CHECK_FALSE(group.node(4).failure());
+  CHECK_FALSE(group.node(4).life().revealed_failure());
   refuse(3, PeerReport::By::peer);
 
-  REQUIRE(group.node(4).failure());
-  CHECK(*group.node(4).failure() == Errc::removed);
+  REQUIRE(group.node(4).life().revealed_failure());
+  CHECK(*group.node(4).life().revealed_failure() == Errc::removed);
 }
 
 TEST_CASE("A newcomer that is not known yet was not removed", "[driver][membership]") {
@@ -273,7 +273,7 @@ TEST_CASE("A newcomer that is not known yet was not removed", "[driver][membersh
   for (const std::uint64_t id : {1U, 2U, 3U})
     group.node(4).on_peer(
         {NodeId{id}, PeerState::rejected, Error(Errc::peer_not_found), PeerReport::By::peer});
-  CHECK_FALSE(group.node(4).failure());
+  CHECK_FALSE(group.node(4).life().revealed_failure());
 }
 
 TEST_CASE("A member that has moved is recorded where it was found", "[driver][membership]") {

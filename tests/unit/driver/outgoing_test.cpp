@@ -118,7 +118,7 @@ TEST_CASE("A commit index alone does not wake the disk, but its failure stops th
 
   group.node(1).persisted(later.back(), Errc::storage_failed);
   group.ring();
-  CHECK(group.node(1).failure());
+  CHECK(group.node(1).life().revealed_failure());
   CHECK(group.applied(2).back() == "earlier");
 }
 

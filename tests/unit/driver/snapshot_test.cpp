@@ -211,12 +211,12 @@ TEST_CASE("A leader that frees its disk waits a little for a follower", "[driver
   group.hold(3, Port::disk);
   propose_many(group, 2);
 
-  group.node(1).free_disk();
+  group.node(1).retention().shrink_log();
   group.settle();
   CHECK(group.node(1).status().first == held + 1);
 
   group.tick(1, 40);
-  group.node(1).free_disk();
+  group.node(1).retention().shrink_log();
   group.settle();
   CHECK(group.node(1).status().first == group.node(1).status().last + 1);
 }

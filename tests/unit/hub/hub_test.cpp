@@ -389,7 +389,8 @@ TEST_CASE("A snapshot is captured only with a slot, which a hung state machine l
   Hubs hubs({.hosts = 4, .groups = 2});
   const Member learner{.id = NodeId{44}, .host = NodeId{4}};
   REQUIRE(hubs.succeeds(hubs.change(1, MemberOperation::make_learner, learner)));
-  hubs.at(1, 1).replica->input().shrink_log();  // for a snapshot that has the learner as a member
+  hubs.at(1, 1).replica->input().retention().drop_before();  // for a snapshot that has the learner
+                                                             // as a member
   hubs.settle();
   hubs.at(1, 1).is_blocked = true;
   hubs.join(4, 1, 44);
@@ -415,7 +416,7 @@ TEST_CASE("A snapshot is captured only when its receiver has a place for it", "[
     REQUIRE(hubs.leads(group, group));
     REQUIRE(hubs.succeeds(
         hubs.change(group, MemberOperation::make_learner, {.id = NodeId{44}, .host = NodeId{4}})));
-    hubs.at(group, group).replica->input().shrink_log();
+    hubs.at(group, group).replica->input().retention().drop_before();
     hubs.settle();
   }
   hubs.at(1, 1).is_blocked = true;

@@ -1,0 +1,187 @@
+#include "driver/log_retention.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "driver/driver.hpp"
+
+namespace raftkit::driver {
+
+LogRetention::LogRetention(const Driver& driver,
+                           const Recovered& recovered,
+                           RawNode& node,
+                           Ports& ports)
+    : driver_(driver),
+      node_(node),
+      ports_(ports),
+      schedule_(driver.options().snapshots, recovered.snapshot.last.index),
+      files_(driver.options().kind, recovered.snapshot, recovered.restore) {
+  // Otherwise a node that restarts often would never reach snapshot_bytes.
+  if (recovered.applied_bytes > 0)
+    schedule_.on_dispatched(recovered.snapshot.last.index + 1, recovered.applied_bytes);
+  if (recovered.damage) files_.received(recovered.snapshot.last);  // What is left must be removed.
+  offer(recovered.snapshot);
+}
+
+void LogRetention::offer(const SnapshotMeta& snapshot) {
+  if (snapshot.last.index >= offered_.last.index) offered_ = snapshot;
+  node_.snapshot_available(snapshot);
+}
+
+/// The core asks only once for a snapshot that lists a new member. If that save fails, the member
+/// would wait for the next regular snapshot, which an idle cluster never takes.
+void LogRetention::tick() {
+  constexpr std::uint64_t pause_timeouts = 10;  // Each attempt may fill the disk.
+  const std::uint64_t timeout = driver_.options().raft.election_timeout_ticks;
+  if (driver_.is_log_full() && driver_.now() % timeout == 0) on_log_full();
+  if (!schedule_.is_awaited() || !driver_.leads() || !driver_.takes_requests()) return;
+  const bool is_due = driver_.now() % (pause_timeouts * timeout) == 0;
+  if (is_due && schedule_.can_begin(driver_.dispatched().last.index)) save();
+}
+
+void LogRetention::flush() {
+  if (driver_.life().is_over()) return;
+  answer(files_.in_log().index, {});
+  // A snapshot that is being saved may be too old for the last caller. The next one then begins
+  // when that one has ended.
+  if (!waiters_.empty() && schedule_.can_begin(waiters_.back().goal)) save();
+  for (const EntryId& file : files_.take_unneeded(driver_.dispatched().last.index))
+    ports_.drop_snapshot(file);
+}
+
+// --- callers
+
+void LogRetention::request_snapshot(Handler handler) {
+  constexpr std::size_t most_callers = 1'000;
+  const auto state = driver_.state_to_capture();
+  if (!state) return handler(state.error().code(), {});
+  if (waiters_.size() >= most_callers) return handler(Errc::overloaded, {});
+  waiters_.push_back({state->last.index, std::move(handler)});
+}
+
+void LogRetention::answer(Index up_to, error_code code) {
+  while (!waiters_.empty() && waiters_.front().goal <= up_to) {
+    Handler handler = std::move(waiters_.front().handler);
+    waiters_.pop_front();
+    handler(code, code ? Index{} : up_to);
+  }
+}
+
+void LogRetention::fail_all(Errc reason) {
+  for (Waiter& waiter : std::exchange(waiters_, {}))
+    waiter.handler(reason, {});
+}
+
+// --- saving
+
+void LogRetention::maybe_save() {
+  if (schedule_.should_begin(driver_.dispatched().last.index)) save();
+}
+
+void LogRetention::save() {
+  if (!driver_.is_sound()) return;
+  const SnapshotMeta& state = driver_.dispatched();
+  schedule_.begun(state.last.index);
+  files_.saving(state.last);
+  ports_.save_snapshot(state);
+}
+
+void LogRetention::on_saved(const SnapshotMeta& snapshot, const Result<void>& outcome) {
+  if (!outcome) {
+    files_.failed();
+    schedule_.failed();
+    return answer(snapshot.last.index, outcome.error().code());
+  }
+  schedule_.saved(snapshot.last.index);
+  if (!files_.saved(snapshot)) return;  // A snapshot from the leader has overtaken it.
+  offer(snapshot);
+  cut_log(snapshot);
+}
+
+// --- freeing disk space
+
+/// A host picks the groups that hold the oldest part of its log, and calls drop_before().
+void LogRetention::on_log_full() {
+  if (!driver_.options().is_hosted) shrink_log();
+}
+
+void LogRetention::shrink_log() {
+  if (!driver_.takes_requests() || files_.is_restoring()) return;
+  const RaftStatus status = driver_.status();
+  const Index end = driver_.dispatched().last.index + 1;
+  // Members with equal disks fill them together, and then have no room for a snapshot.
+  Index cut = end;
+  for (const ProgressStatus& follower : status.progress) {
+    if (driver_.is_connected(follower.node) && follower.match + 1 >= status.first)
+      cut = std::min(cut, follower.match + 1);
+  }
+  if (cut < end && !may_spare(cut)) cut = end;
+  if (schedule_.can_begin(cut - 1) && take_snapshot_for_room()) save();
+  if (files_.is_saving()) {
+    next_cut_ = cut;
+  } else if (!files_.is_busy() && status.first < std::min(cut, offered_.last.index + 1)) {
+    next_cut_ = cut;
+    cut_log(offered_);
+  }
+}
+
+/// The follower that needs the log from `cut` on gets a few election timeouts to advance.
+bool LogRetention::may_spare(Index cut) {
+  constexpr std::uint64_t timeouts = 3;
+  if (std::exchange(spared_, cut) != cut)
+    spared_until_ = driver_.now() + timeouts * driver_.options().raft.election_timeout_ticks;
+  return driver_.now() < spared_until_;
+}
+
+/// Some disks alternate between full and not full, so snapshots that free little are rate-limited.
+bool LogRetention::take_snapshot_for_room() {
+  constexpr std::uint64_t worthwhile_bytes = std::uint64_t{1} << 20;
+  constexpr std::uint64_t pause_ticks = 600;
+  if (driver_.now() < next_snapshot_for_room_ && schedule_.bytes_since_attempt() < worthwhile_bytes)
+    return false;
+  next_snapshot_for_room_ = driver_.now() + pause_ticks;
+  return true;
+}
+
+void LogRetention::drop_before(Index keep_from) {
+  if (!driver_.takes_requests() || files_.is_restoring()) return;
+  next_cut_ = keep_from == Index{0} ? Index{std::numeric_limits<std::uint64_t>::max()} : keep_from;
+  const bool is_covered = next_cut_ <= offered_.last.index + 1;
+  if (!is_covered && schedule_.can_begin(driver_.dispatched().last.index)) return save();
+  // The snapshot is recent enough, but entries before it may have been retained.
+  if (!files_.is_busy() && driver_.status().first <= offered_.last.index) cut_log(offered_);
+}
+
+// --- compacting
+
+void LogRetention::cut_log(const SnapshotMeta& newest) {
+  const Index snapshot = newest.last.index;
+  // A follower that is behind gets another snapshot: room is more urgent.
+  if (driver_.is_log_full()) schedule_.forget_all();
+  follow_transfers(snapshot);
+  files_.compacting(newest.last);
+  ports_.compact(newest, schedule_.keep_from(snapshot, std::exchange(next_cut_, {})));
+}
+
+void LogRetention::follow_transfers(Index snapshot) {
+  // A host whose log is over its limit does not wait long for a follower that makes no progress.
+  const bool is_patient = next_cut_ == Index{0};
+  const RaftStatus status = driver_.status();
+  for (const NodeId peer : schedule_.catching_up()) {
+    const auto follower = std::ranges::find(status.progress, peer, &ProgressStatus::node);
+    if (follower == status.progress.end() || follower->match >= snapshot) {
+      schedule_.forget(peer);
+    } else {
+      schedule_.follow(peer, follower->match, is_patient && driver_.is_connected(peer));
+    }
+  }
+}
+
+void LogRetention::on_compacted(Index keep_from) {
+  files_.compacted();
+  node_.compact(keep_from - 1);
+  if (next_cut_ > keep_from) drop_before(next_cut_);  // It was asked for during this compaction.
+}
+
+}  // namespace raftkit::driver

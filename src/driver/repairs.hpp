@@ -1,0 +1,106 @@
+// How a replica stops serving, gets the state of another member, and gives its own to others.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "raftkit/metrics_sink.hpp"
+
+#include "driver/comparisons.hpp"
+#include "driver/leader_handover.hpp"
+#include "driver/log_retention.hpp"
+#include "driver/outgoing.hpp"
+#include "driver/repair_budget.hpp"
+#include "driver/snapshot_sends.hpp"
+
+namespace raftkit::driver {
+
+/// Carries out the rules R1 to R6 of docs/protocol.md. Owner: driver.
+class Repairs {
+ public:
+  /// The other parts of the driver that a repair acts on.
+  struct Parts {
+    Ports& ports;
+    MetricsSink& metrics;
+    Outgoing& outgoing;
+    SnapshotSends& sends;
+    LeaderHandover& handover;
+    Comparisons& comparisons;
+  };
+
+  Repairs(Driver& driver, const Recovered& recovered, Parts parts);
+
+  /// As in Node.
+  void report_damage(const Error& damage);
+  void repair(std::optional<NodeId> source);
+  void report_damaged_snapshot(EntryId file, const Error& damage);
+  /// Answers HealthPorts::rebuild_state().
+  void rebuilt(const SnapshotMeta& state, const Result<void>& outcome);
+
+  void start();
+  void tick();
+  void flush();
+  /// Returns false if the message is not about a repair.
+  [[nodiscard]] bool receive(const Envelope& envelope);
+  /// The note at `index` is committed, and all entries before it are dispatched.
+  void on_note(const DigestNote& note, Index index);
+  void on_suspended() { --pending_suspensions_; }
+  /// The leader's snapshot at `index` is about to replace the state.
+  void on_installed(Index index) { replaced_ = {index, {}}; }
+  void on_restored();
+  void on_snapshot_saved();
+
+  [[nodiscard]] ReplicaHealth health() const;
+  [[nodiscard]] bool is_sound() const { return repair_ == nullptr; }
+  [[nodiscard]] bool wants_state() const { return !is_sound() && repair_->stage == Stage::asking; }
+
+ private:
+  enum class Stage : std::uint8_t { suspended, asking, received, installing };
+  /// It exists from the damage until the state is replaced.
+  struct Repair {
+    Error cause;
+    Stage stage = Stage::suspended;
+    /// An older state is refused: the log may not continue it, and its source may not have seen a
+    /// verdict yet.
+    Index least = {};
+    std::optional<NodeId> only_source = {};
+    bool is_automatic = false;  // No command is needed or was given, so it pauses during a dispute.
+    std::uint64_t asking_ticks = 0;
+    SnapshotMeta state = {};  // from Stage::received on
+    NodeId source = {};       // of that state
+  };
+  /// A verdict on `index` or an earlier one is about a state that is gone.
+  struct Replacement {
+    Index index;
+    NodeId source;  // of the new state, if a repair has installed it
+  };
+
+  void report(const HealthReport& report);
+  /// Stops the node, and returns false, if the damage must not be repaired.
+  [[nodiscard]] bool count_damage(const Error& damage);
+  void suspend_state_machine();
+  void stop_serving(Error cause);
+  void resume_serving();
+  void on_verdict(const DigestComparison& verdict, Index index);
+  void review_repair(const DigestComparison& verdict, Index index);
+  void report_missing_digests(const DigestComparison& verdict);
+  /// Begins or continues a repair, as far as R6 allows.
+  void ask_again();
+  [[nodiscard]] std::vector<NodeId> other_copies() const;
+  [[nodiscard]] bool can_spare_state(std::optional<NodeId> source) const;
+  void send_state(NodeId to, Index least);
+
+  Driver& driver_;
+  Parts parts_;
+  std::unique_ptr<Repair> repair_;  // null while the replica is sound
+  std::unique_ptr<Error> damage_at_start_;
+  RepairBudget budget_;
+  Index commit_at_start_;
+  Replacement replaced_;
+  std::uint32_t pending_suspensions_ = 0;  // a restore that was queued before one repairs nothing
+  bool is_rewriting_snapshot_ = false;
+};
+
+}  // namespace raftkit::driver
