@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/level.hpp"
 #include "driver/driver.hpp"
 
 namespace raftkit::driver {
@@ -45,8 +46,8 @@ bool Driver::dispatch_batch(std::span<Entry> entries) {
     dispatched_.membership = std::move(after);
   }
   dispatched_.last = batch.last;
-  if (membership() != before) note_departure(*before);
-  if (!batch.own.empty()) check_published_level();
+  if (membership() != before) failover_.on_members_changed(*before);
+  if (!batch.own.empty()) publication_.check_level();
   announce(membership());
   newly_dispatched_bytes_ += bytes;
   retention_.schedule().on_dispatched(dispatched_.last.index, bytes);
@@ -54,6 +55,13 @@ bool Driver::dispatch_batch(std::span<Entry> entries) {
   metrics_.set(GaugeMetric::commit_index, dispatched_.last.index.value);
   ports_.apply(std::move(batch));
   return true;
+}
+
+bool Driver::follows_level(const Membership& members) {
+  const auto known = base::check_level(members, options_.newest_version);
+  if (known || is_witness()) return true;
+  fail(known.error());
+  return false;
 }
 
 bool Driver::may_delay_apply() const {

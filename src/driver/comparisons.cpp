@@ -20,7 +20,7 @@ void Comparisons::tick() {
   if (round_ != nullptr) return judge_if_complete();
   if (waiting_.empty()) return;
   round_ = std::make_unique<Round>(
-      Round{driver_.options().incarnation + ++rounds_, now_, std::exchange(waiting_, {})});
+      Round{driver_.options().incarnation + ++rounds_, driver_.now(), std::exchange(waiting_, {})});
   propose({DigestNote::Kind::question, round_->number});
 }
 
@@ -35,7 +35,8 @@ void Comparisons::answer(std::uint64_t round, std::optional<std::uint64_t> diges
   if (!driver_.takes_requests()) return;
   const DriverOptions& options = driver_.options();
   if (is_own(round))
-    round_->deadline = now_ + 2 * (now_ - round_->began) + options.request_timeout_ticks;
+    round_->deadline =
+        driver_.now() + 2 * (driver_.now() - round_->began) + options.request_timeout_ticks;
   propose({DigestNote::Kind::answer,
            round,
            options.self.id,
@@ -72,7 +73,7 @@ void Comparisons::judge_if_complete() {
     return !members.is_witness(member) && !round_->answered.contains(member) &&
            (member == driver_.options().self.id || driver_.is_connected(member));
   };
-  if (now_ < *deadline && std::ranges::any_of(members.all(), is_awaited)) return;
+  if (driver_.now() < *deadline && std::ranges::any_of(members.all(), is_awaited)) return;
   round_->is_judged = true;
   propose({.kind = DigestNote::Kind::verdict,
            .round = round_->number,

@@ -22,9 +22,8 @@ class Comparisons {
  public:
   using Handler = base::UniqueFunction<void(error_code, DigestComparison)>;
 
-  /// `now` is the driver's clock, in ticks.
-  Comparisons(const Driver& driver, Proposals& proposals, const std::uint64_t& now)
-      : driver_(driver), proposals_(proposals), now_(now) {}
+  Comparisons(const Driver& driver, Proposals& proposals)
+      : driver_(driver), proposals_(proposals) {}
 
   /// As Node::async_compare().
   void ask(Handler handler);
@@ -63,7 +62,6 @@ class Comparisons {
 
   const Driver& driver_;
   Proposals& proposals_;
-  const std::uint64_t& now_;
   std::unique_ptr<Round> round_;
   std::vector<Handler>
       waiting_;  // for the next round, which sees what was committed before their calls

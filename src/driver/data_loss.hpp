@@ -18,6 +18,11 @@ inline constexpr NodeId kLostDirectory{kLostEntries.value - 1};
 /// The ID of the write that stores it.
 inline constexpr PersistId kLossRecord{std::numeric_limits<std::uint64_t>::max()};
 
+[[nodiscard]] inline std::string describe_mismatch(const Member& registered, StoreId found) {
+  return "member " + to_string(registered.id) + " is registered with data directory ID " +
+         to_hex(registered.store.value) + ", not " + to_hex(found.value);
+}
+
 /// Returns how to replace a member. A host's data directory also holds its other groups.
 [[nodiscard]] inline std::string how_to_replace(bool is_hosted) {
   return is_hosted ? "remove this replica from its group, erase it with Host::async_erase_group(), "

@@ -4,9 +4,7 @@
 
 #include "base/level.hpp"
 #include "base/random.hpp"
-#include "core/membership_changer.hpp"
 #include "driver/data_loss.hpp"
-#include "driver/peer_urls.hpp"
 #include "driver/recovery.hpp"
 
 namespace raftkit::driver {
@@ -52,14 +50,13 @@ Driver::Driver(const DriverOptions& options,
               ReadId{base::Random(options.incarnation).next()}}),
       retention_(*this, recovered, node_, ports),
       snapshot_sends_(options.raft.election_timeout_ticks),
-      failover_(options.failover_jitter_milliseconds, options.raft.seed ^ options.raft.id.value),
       lease_(options.lease_nanoseconds),
       promise_(options.raft.election_timeout_ticks,
                recovered.initial.hard_state.term > kBootstrap.term),
       repairs_(
           *this, recovered, {ports, metrics, outgoing_, snapshot_sends_, handover_, comparisons_}) {
   writes_.note_changes(recovered.initial.entries, recovered.initial.hard_state.commit);
-  hold_level(options.held_level);
+  publication_.hold_level(options.held_level);
 }
 
 void Driver::start() {
@@ -79,19 +76,22 @@ std::optional<Errc> Driver::refusal() const {
   return std::nullopt;
 }
 
+std::optional<Errc> Driver::refusal_of_callers() const {
+  if (life_.takes_requests() && is_witness()) return Errc::is_witness;
+  if (life_.takes_requests() && !is_sound()) return Errc::damaged;
+  return refusal();
+}
+
 void Driver::propose(Bytes command, ProposeHandler handler, const ProposalTerms& terms) {
   if (const auto refused = refusal_of_callers())
     return proposals_.refuse(std::move(handler), *refused);
-  if (terms.only_in && (soft_state().role != Role::leader || node_.term() != terms.only_in))
+  if (terms.only_in && (!leads() || node_.term() != terms.only_in))
     return proposals_.refuse(std::move(handler), Errc::not_leader);
   proposals_.add({EntryType::normal, std::move(command)}, std::move(handler), terms);
 }
 
 void Driver::read_index(ReadHandler handler) {
-  if (!life_.takes_requests()) {
-    reads_.refuse(std::move(handler), Errc::stopped);
-    return;
-  }
+  if (!life_.takes_requests()) return reads_.refuse(std::move(handler), Errc::stopped);
   if (is_witness()) return reads_.refuse(std::move(handler), Errc::is_witness);
   if (!is_sound()) return reads_.refuse(std::move(handler), Errc::damaged);
   reads_.add(std::move(handler));
@@ -109,7 +109,7 @@ void Driver::wait_applied(Index index, std::uint64_t timeout_ticks, AppliedWaits
 
 void Driver::begin_stop(base::UniqueFunction<void()> done, HandOver hand_over) {
   if (!life_.begin_stop()) return;
-  const auto target = soft_state().role == Role::leader ? handover_.best_successor() : std::nullopt;
+  const auto target = leads() ? handover_.best_successor() : std::nullopt;
   if (life_.failure() || !target || hand_over == HandOver::skip) {
     done();
     return;
@@ -160,12 +160,8 @@ void Driver::tick() {
                   .is_applying = applied_ < dispatched_.last.index,
                   .has_witness = membership()->has_witness()},
                  writes_);
-  follow_departure();
-  if (is_witness()) ask_for_conversion();
-  if (now_ % options_.raft.election_timeout_ticks == 0) {
-    if (options_.promote_learners) promote_learners();
-    record_moves();
-  }
+  failover_.tick();
+  upkeep_.tick();
   for (const NodeId peer : snapshot_sends_.take_due(now_))
     node_.report_snapshot(peer, SnapshotOutcome::failed);
   const bool has_leader = soft_state().leader.has_value();
@@ -182,14 +178,7 @@ void Driver::tick() {
 
 void Driver::alarm() {
   outgoing_.on_alarm();
-  const SoftState state = soft_state();
-  const bool has_leader = state.leader || state.role == Role::leader;
-  if (has_leader || is_log_full() || is_stalled() || !is_sound() || !failover_.take_campaign())
-    return;
-  // The others may not have noticed yet, or campaigned at the same moment: then once more. But an
-  // election that runs needs the time that two writes take.
-  if (state.role != Role::candidate) node_.campaign();
-  ports_.set_alarm(failover_.draw_wait());
+  failover_.alarm();
 }
 
 bool Driver::step(Envelope envelope) {
@@ -222,7 +211,8 @@ void Driver::receive(Envelope envelope, StoreId store) {
   if (store != StoreId{0} && is_another(envelope.from, store)) return;
   if (is_fenced(envelope.from, envelope.term)) return;
   metrics_.add(CounterMetric::messages_received, 1);
-  if (is_refused_by_promise(envelope) || repairs_.receive(envelope)) return;
+  if (lease_.is_used() && promise_.refuses(envelope, term(), now_)) return;
+  if (repairs_.receive(envelope)) return;
   if (const auto* append = std::get_if<AppendRequest>(&envelope.message))
     heard_commit_ = std::max(heard_commit_, append->commit);
   // Each would only add to what is held.
@@ -247,17 +237,14 @@ void Driver::receive(Envelope envelope, StoreId store) {
     const bool is_heartbeat =
         std::holds_alternative<HeartbeatRequest>(envelope.message) && envelope.term >= node_.term();
     const bool is_taken = step(std::move(envelope));
-    if (is_heartbeat && is_taken) note_promise();
+    if (is_heartbeat && is_taken) promise_.renew(now_);
   }
 }
 
 void Driver::on_forwarded(const Envelope& envelope, ProposeRequest& request) {
   if (!proposals_.is_new(envelope.from, request.tag)) return;
   ProposeResponse response{request.tag, std::nullopt};
-  // The sender has checked the URLs, but another change may have come first.
-  const bool is_valid = !is_overtaken_change(*membership(), request.proposals) &&
-                        supports_witnesses_of(request.proposals);
-  if (soft_state().role == Role::leader && !refusal() && is_valid) {
+  if (leads() && !refusal() && membership_requests_.are_still_valid(request.proposals)) {
     // Answered before the entries themselves are sent, so that their sender knows where to expect
     // them.
     const auto outcome = node_.propose(std::move(request.proposals));
@@ -363,44 +350,13 @@ void Driver::reveal_failure() {
 
 // --- effects
 
-void Driver::publish() {
-  if (publication_ != Publication::due || !soft_state().leader || refusal()) return;
-  // Once it has published itself, a member can no longer be converted.
-  if (is_witness() && status().awaits_conversion) return;
-  if (skips_publication()) return;
-  const Entry update{{}, EntryType::member_update, encode(options_.self)};
-  const auto after = core::after_entry(membership(), update);
-  if (const auto fits = core::check_growth(*membership(), **after); !fits) {
-    return fail(
-        {Errc::invalid_option,
-         "this member's name, URLs and attributes are too long: " + fits.error().message()});
-  }
-  publication_ = Publication::proposed;
-  proposals_.add({update.type, update.payload}, [this](error_code code, const Proposed&) {
-    publication_ = code ? Publication::due : Publication::done;
-    if (code) return;
-    const Member* self = membership()->find(options_.self.id);
-    if (self != nullptr && self->store != options_.self.store) {
-      fail_for_good({Errc::store_mismatch,
-                     "member " + to_string(self->id) + " is registered with data directory ID " +
-                         to_hex(self->store.value) + ", not " + to_hex(options_.self.store.value)},
-                    kLostDirectory);
-      return;
-    }
-    published_at_ = now_;
-    check_published_level();
-    ports_.status_changed();
-  });
-}
-
 void Driver::flush() {
   if (!life_.is_started() || life_.has_ended()) return;
   settle_strangers();
   while (!life_.failure()) {
-    publish();
-    admit_by_level();
+    publication_.flush();
     if (is_log_full()) proposals_.refuse_queued(Errc::out_of_space);
-    if (!follows_departed_leader()) proposals_.submit(node_, contacts_.connected());
+    if (!failover_.follows_departed_leader()) proposals_.submit(node_, contacts_.connected());
     check_lease();
     reads_.submit(node_);
     if (!node_.has_ready()) break;
@@ -415,7 +371,10 @@ void Driver::flush() {
   repairs_.flush();
   retention_.flush();
   report_requests();
-  report_reliance();
+  const bool relies = node_.relies_on_witness();
+  if (relies == std::exchange(seen_.relies_on_witness, relies)) return;
+  metrics_.set(GaugeMetric::relies_on_witness, relies ? 1 : 0);
+  ports_.status_changed();
 }
 
 void Driver::report_requests() {
@@ -440,7 +399,7 @@ void Driver::carry_out(Ready& ready) {
   if (ready.soft_state || node_.term() != seen_.term) on_soft_state(node_.soft_state());
   if (ready.membership) announce(ready.membership);
   if (ready.confirmed_round > 0) lease_.confirmed(ready.confirmed_round);
-  stamp_heartbeats(ready.send_now);
+  if (lease_.is_used()) lease_.sending(ready.send_now, ports_.now());
   if (ready.persist) writes_.sync_committed_changes(*ready.persist, membership());
   send_now(ready.send_now);
   send_due();
@@ -459,11 +418,11 @@ void Driver::carry_out(Ready& ready) {
 void Driver::on_soft_state(const SoftState& state) {
   seen_.term = node_.term();
   lease_.revoke();
-  promotion_goal_.reset();
+  upkeep_.on_leader_changed();
   // An answer to an old round would come from a leader that is none any more, or never.
   reads_.restart_rounds();
   proposals_.on_leader_changed();
-  failover_.leader_is(state.leader);
+  failover_.on_leader(state.leader);
   metrics_.set(GaugeMetric::has_leader, state.leader ? 1 : 0);
   metrics_.set(GaugeMetric::is_leader, state.role == Role::leader ? 1 : 0);
   metrics_.set(GaugeMetric::term, node_.term().value);
@@ -492,6 +451,29 @@ void Driver::write(PersistBatch batch, std::optional<SnapshotMeta> restore) {
   // Nothing that its messages promise still has to be written, so they need not wait for a disk
   // that may be slow: on a new cluster these are the pre-votes.
   if (writes_.is_next_done()) complete_next_write();
+}
+
+// --- for a host of many groups
+
+bool Driver::has_callers() const {
+  return proposals_.pending() > 0 || reads_.pending() > 0 || !transfers_.empty() ||
+         !membership_requests_.is_empty() || !moves_.is_empty() || !applied_waits_.is_empty() ||
+         retention_.has_callers() || !comparisons_.is_idle();
+}
+
+bool Driver::is_idle() const {
+  const bool has_work = !writes_.is_idle() || !outgoing_.is_empty() ||
+                        applied_ < dispatched_.last.index || retention_.is_busy() ||
+                        snapshot_sends_.is_busy();
+  const bool has_timers = !failover_.is_idle() || handover_.is_stalled() || !is_sound() ||
+                          (contacts_.has_move() && !is_witness());
+  return life_.takes_requests() && !has_callers() && !has_work && !has_timers;
+}
+
+void Driver::release_memory() {
+  node_.release_memory();
+  outgoing_.release_memory();
+  ready_.reset();
 }
 
 }  // namespace raftkit::driver

@@ -22,9 +22,11 @@
 #include "driver/life.hpp"
 #include "driver/log_retention.hpp"
 #include "driver/membership_requests.hpp"
+#include "driver/membership_upkeep.hpp"
 #include "driver/outgoing.hpp"
 #include "driver/ports.hpp"
 #include "driver/proposals.hpp"
+#include "driver/publication.hpp"
 #include "driver/reads.hpp"
 #include "driver/repairs.hpp"
 #include "driver/replica_moves.hpp"
@@ -96,41 +98,17 @@ class Driver {
   // calls.
 
   void propose(Bytes command, ProposeHandler handler, const ProposalTerms& terms = {});
-  /// As Node::hold_level().
-  void hold_level(std::optional<std::uint32_t> level);
   void read_index(ReadHandler handler);
   /// Answered with the applied index once it has reached `index`. Errors: timed_out · overloaded ·
   /// stopped.
   void wait_applied(Index index, std::uint64_t timeout_ticks, AppliedWaits::Handler handler);
-  /// Answered when the change is applied here, with an empty result. Errors: those of propose() ·
-  /// invalid_argument (it cannot be carried out on what this node knows of the membership) ·
-  /// command_too_large (snapshots could not hold the result) ·
-  /// proposal_dropped also if another change was under way.
-  void change_membership(const MembershipChange& change, ProposeHandler handler);
-  /// change_membership() as embedders get it: checks new peer URLs against the newest membership,
-  /// and a leader that would lose its vote hands over first. Errors, too: invalid_argument (the
-  /// transport cannot use a URL) · already_exists (another member has it).
-  void request_change(MembershipChange change, ProposeHandler handler) {
-    membership_requests_.request_change(std::move(change), std::move(handler));
-  }
-  /// Makes a voter of a learner once it has caught up, and removes `replaced` in the same change.
-  /// Errors: those of change_membership() · peer_not_found · not_caught_up.
-  void promote(NodeId learner, ProposeHandler handler, std::optional<NodeId> replaced = {}) {
-    membership_requests_.promote(learner, std::move(handler), replaced);
-  }
-  /// As Node::async_move_replica().
-  void move_replica(MoveRequest request, ReplicaMoves::Handler handler) {
-    moves_.add(std::move(request), std::move(handler));
-  }
-  /// Removes a member. Errors: those of request_change() · peer_not_found.
-  void remove(NodeId member, ProposeHandler handler) {
-    membership_requests_.remove(member, std::move(handler));
-  }
   /// Hands leadership to `target`, or to the voter that is furthest. Answers: ok; not_leader;
   /// transfer_aborted after an election timeout; peer_not_found.
   void transfer_leadership(std::optional<NodeId> target, TransferHandler handler);
   /// As Node::async_request_leadership().
   void request_leadership(TransferHandler handler);
+  /// Makes the learner send a message that shows how far it is.
+  void ask_for_progress(NodeId learner);
   void set_priority(std::uint32_t priority) { node_.set_priority(priority); }
 
   // --- what the world reports
@@ -169,11 +147,18 @@ class Driver {
 
   /// Stops the node with a fatal error.
   void fail(Error error);
+  /// As fail(), and stores `record` of data_loss.hpp first.
+  void fail_for_good(Error error, NodeId record);
   /// Answers the callers that wait for the log or the state machine.
   void fail_callers(Errc reason);
 
   // --- the parts that take requests of their own
 
+  [[nodiscard]] MembershipRequests& membership_requests() { return membership_requests_; }
+  [[nodiscard]] ReplicaMoves& moves() { return moves_; }
+  [[nodiscard]] Publication& publication() { return publication_; }
+  [[nodiscard]] Failover& failover() { return failover_; }
+  [[nodiscard]] const LeaderHandover& handover() const { return handover_; }
   [[nodiscard]] LogRetention& retention() { return retention_; }
   [[nodiscard]] const LogRetention& retention() const { return retention_; }
   [[nodiscard]] Repairs& repairs() { return repairs_; }
@@ -200,26 +185,17 @@ class Driver {
   /// While this is set, the node refuses proposals with `overloaded`, and takes no more entries
   /// before it has applied the committed ones.
   void set_short_of_memory(bool is_short) { is_short_of_memory_ = is_short; }
-  /// The leader is known to be gone, so the node may vote for another at once. With leases it
-  /// keeps waiting for the election timeout.
-  void abandon_leader() { node_.forget_leader(); }
-  /// Starts a series of early campaigns, as Failover describes. Does nothing with leases.
-  enum class FirstCampaign : std::uint8_t { now, after_jitter };
-  void campaign_early(FirstCampaign first);
-  [[nodiscard]] bool takes_requests() const { return life_.takes_requests(); }
   [[nodiscard]] bool has_been_member() const { return contacts_.was_member(); }
-  [[nodiscard]] const DriverOptions& options() const { return options_; }
-
-  // --- for MembershipRequests
-
-  /// Makes the learner send a message that shows how far it is.
-  void ask_for_progress(NodeId learner);
-  /// As refusal(), for the embedder's requests. A witness still publishes itself.
-  [[nodiscard]] std::optional<Errc> refusal_of_callers() const;
-  [[nodiscard]] bool has_dispatched_this_term() const { return dispatched_.last.term == term(); }
 
   // --- queries
 
+  [[nodiscard]] const DriverOptions& options() const { return options_; }
+  [[nodiscard]] bool takes_requests() const { return life_.takes_requests(); }
+  /// Returns why no request is taken that ends in the log, if so.
+  [[nodiscard]] std::optional<Errc> refusal() const;
+  /// As refusal(), for the embedder's requests. A witness still publishes itself.
+  [[nodiscard]] std::optional<Errc> refusal_of_callers() const;
+  [[nodiscard]] bool has_dispatched_this_term() const { return dispatched_.last.term == term(); }
   [[nodiscard]] RaftStatus status() const { return node_.status(); }
   [[nodiscard]] SoftState soft_state() const { return node_.soft_state(); }
   [[nodiscard]] bool leads() const { return soft_state().role == Role::leader; }
@@ -238,14 +214,10 @@ class Driver {
   /// given so far. Errors: stopped · damaged · not_caught_up (a joining member has no state yet).
   [[nodiscard]] Result<SnapshotMeta> state_to_capture() const;
   /// This start's publication of the member has been applied.
-  [[nodiscard]] bool is_published() const { return publication_ == Publication::done; }
+  [[nodiscard]] bool is_published() const { return publication_.is_done(); }
   [[nodiscard]] bool is_witness() const { return options_.self.is_witness; }
   [[nodiscard]] bool relies_on_witness() const { return node_.relies_on_witness(); }
   [[nodiscard]] bool is_log_full() const { return is_log_full_; }
-  [[nodiscard]] bool is_stalled() const { return handover_.is_stalled(); }
-  /// Returns whether this member has recently handed over because its disk was slow.
-  [[nodiscard]] bool was_too_slow() const { return handover_.was_too_slow(now_); }
-  [[nodiscard]] const LeaderHandover& handover() const { return handover_; }
   [[nodiscard]] bool is_connected(NodeId peer) const {
     return contacts_.connected().contains(peer);
   }
@@ -256,18 +228,11 @@ class Driver {
   }
 
  private:
-  enum class Publication : std::uint8_t { due, proposed, done };
   struct Transfer {
     NodeId leader;
     std::optional<NodeId> target;
     std::uint64_t deadline = 0;  // in ticks
     TransferHandler handler;
-  };
-  /// A leader that was removed or demoted in the term that it led.
-  struct Departure {
-    NodeId leader;
-    Term term;
-    std::uint64_t at = 0;  // in ticks
   };
   /// What was seen or reported last, to notice what is new.
   struct Seen {
@@ -292,19 +257,17 @@ class Driver {
   /// Whether the core took it in.
   bool step(Envelope envelope);
   void on_forwarded(const Envelope& envelope, ProposeRequest& request);
-  /// As fail(), and stores `record` of data_loss.hpp first.
-  void fail_for_good(Error error, NodeId record);
+  /// For the reads that come next. A process that was stopped meanwhile finds its lease over.
+  void check_lease() {
+    if (lease_.is_used()) node_.hold_lease(lease_.is_held(ports_.now()));
+  }
   void reveal_failure();
-  void publish();
-  /// Why no request is taken that ends in the log, if so.
-  [[nodiscard]] std::optional<Errc> refusal() const;
   void report_requests();
 
   // peers.cpp
   void announce(const MembershipPtr& membership);
   /// Whether this is not the data directory that the node's ID stands for.
   [[nodiscard]] bool is_another(NodeId node, StoreId store) const;
-  [[nodiscard]] bool is_replaying_era() const;
   void settle_strangers();
   void on_rejected(const PeerReport& report);
   void send_now(std::vector<Envelope>& envelopes);
@@ -314,36 +277,10 @@ class Driver {
 
   // leadership.cpp
   void settle_transfers();
-  void promote_learners();
-  void record_moves();
-  void stamp_heartbeats(const std::vector<Envelope>& envelopes);
-  void check_lease();
-  void note_promise() { promise_.renew(now_); }
-  [[nodiscard]] bool is_refused_by_promise(const Envelope& envelope) const;
-  void note_departure(const Membership& before);
-  [[nodiscard]] bool follows_departed_leader() const;
-  void follow_departure();
-  void begin_failover();
-
-  // witnesses.cpp
-  void ask_for_conversion();
-  /// Errors: not_supported · peer_unreachable.
-  [[nodiscard]] Result<void> check_witness_support(const MembershipChange& change) const;
-  [[nodiscard]] bool supports_witnesses_of(const SmallVector<Proposal, 1>& proposals) const;
-  void report_reliance();
-
-  // levels.cpp
-  /// Stops the node, and returns false, if its state machine is too old for `members`.
-  [[nodiscard]] bool follows_level(const Membership& members);
-  /// Publishes this member again if the group has another level on record for it.
-  void check_published_level();
-  void admit_by_level();
-
-  // hosted.cpp
-  /// Returns whether the publication is unnecessary, or must wait until that is known.
-  [[nodiscard]] bool skips_publication();
 
   // apply.cpp
+  /// Stops the node, and returns false, if its state machine is too old for `members`.
+  [[nodiscard]] bool follows_level(const Membership& members);
   void dispatch(std::vector<Entry>& entries);
   /// Returns false if nothing more may be applied.
   [[nodiscard]] bool dispatch_batch(std::span<Entry> entries);
@@ -375,29 +312,26 @@ class Driver {
   LogRetention retention_;
   SnapshotSends snapshot_sends_;
 
-  Failover failover_;
+  Failover failover_{*this, node_, proposals_, ports_};
   Lease lease_;
   Promise promise_;
   std::vector<Transfer> transfers_;
-  std::optional<Index> promotion_goal_;  // committed when the present round of promotions began
-  Publication publication_ = Publication::due;
-  std::uint64_t published_at_ = 0;  // in ticks
+  Publication publication_{*this, options_.self, proposals_, ports_};
 
   LeaderHandover handover_{
       {options_.raft.election_timeout_ticks, options_.stall_timeout_ticks, options_.is_hosted},
       node_,
       ports_,
       contacts_.connected()};
-  std::optional<Departure> departure_;
-  MembershipRequests membership_requests_{*this, proposals_, ports_, now_};
-  ReplicaMoves moves_{*this, now_};
+  MembershipRequests membership_requests_{*this, proposals_, contacts_, ports_};
+  MembershipUpkeep upkeep_{*this, node_, contacts_, proposals_, ports_};
+  ReplicaMoves moves_{*this};
   AppliedWaits applied_waits_{options_.max_pending_reads};
-  std::uint64_t next_conversion_ = 0;  // in ticks; 0: none was asked for
   bool is_short_of_memory_ = false;
   bool is_log_full_ = false;
   bool is_new_ = seen_.term <= Term{1};
 
-  Comparisons comparisons_{*this, proposals_, now_};
+  Comparisons comparisons_{*this, proposals_};
   Repairs repairs_;
 };
 

@@ -1,57 +1,63 @@
-// Fast failover: early elections after the leader's process has died.
+// Fast failover: early elections after the leader's process has died, or the leader has left.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <optional>
 
-#include "raftkit/types.hpp"
-
 #include "base/random.hpp"
+#include "driver/ports.hpp"
+#include "driver/proposals.hpp"
 
 namespace raftkit::driver {
 
+class Driver;
+
 /// If the connection to the leader breaks and its host refuses a new one, the leader's process has
 /// exited. Its followers then need not wait for an election timeout. They campaign a few times,
-/// after short random delays that grow, and then fall back to the election timeout.
+/// after short random delays that grow, and then fall back to the election timeout. With leases
+/// each voter has promised to wait, so nothing happens early.
 ///
 /// Owner: driver.
 class Failover {
  public:
-  Failover(std::uint32_t jitter_milliseconds, std::uint64_t seed)
-      : jitter_milliseconds_(std::max(1U, jitter_milliseconds)), random_(seed) {}
+  enum class FirstCampaign : std::uint8_t { now, after_jitter };
 
-  /// The connection to the leader broke.
-  void lost(NodeId leader) { lost_leader_ = leader; }
-  void connected(NodeId peer) {
-    if (lost_leader_ == peer) lost_leader_.reset();
-  }
-  void leader_is(std::optional<NodeId> leader) {
-    if (leader) campaigns_left_ = 0;
-    if (lost_leader_ != leader) lost_leader_.reset();
-  }
-  [[nodiscard]] bool has_lost(NodeId leader) const { return lost_leader_ == leader; }
+  Failover(Driver& driver, RawNode& node, Proposals& proposals, Ports& ports);
 
-  void begin() { campaigns_left_ = kCampaigns; }
-  /// Uses up one campaign. Returns false if none is left.
-  [[nodiscard]] bool take_campaign() {
-    if (campaigns_left_ == 0) return false;
-    --campaigns_left_;
-    return true;
-  }
-  /// Returns a random delay until the next campaign, in milliseconds.
-  [[nodiscard]] std::uint32_t draw_wait() {
-    const std::uint32_t attempt = kCampaigns - campaigns_left_;
-    const std::uint32_t least = attempt == 0 ? 1 : jitter_milliseconds_ << attempt;
-    return least + random_.below(jitter_milliseconds_);
-  }
+  /// The leader is known to be gone, so the node may vote for another at once.
+  void abandon_leader() { node_.forget_leader(); }
+  /// Begins the campaigns, unless a leader is known.
+  void campaign_early(FirstCampaign first);
+
+  void on_peer(const PeerReport& report);
+  void on_leader(std::optional<NodeId> leader);
+  /// `before` is the membership without the entries that were just dispatched.
+  void on_members_changed(const Membership& before);
+  void tick();
+  void alarm();
+
+  [[nodiscard]] bool follows_departed_leader() const;
+  [[nodiscard]] bool is_idle() const { return !departure_; }
 
  private:
+  /// A leader that was removed or demoted in the term that it led.
+  struct Departure {
+    NodeId leader;
+    Term term;
+    std::uint64_t at = 0;  // in ticks
+  };
   static constexpr std::uint32_t kCampaigns = 5;
 
-  std::uint32_t jitter_milliseconds_;
+  void replace_leader();
+  void set_alarm();
+
+  Driver& driver_;
+  RawNode& node_;
+  Proposals& proposals_;
+  Ports& ports_;
   base::Random random_;
   std::optional<NodeId> lost_leader_;  // until it is back, or another node leads
+  std::optional<Departure> departure_;
   std::uint32_t campaigns_left_ = 0;
 };
 

@@ -119,6 +119,7 @@ std::optional<NodeId> LeaderHandover::successor_among(const std::set<NodeId>& wr
 void LeaderHandover::tick(const View& view, const Writes& writes) {
   const bool is_leader = node_.soft_state().role == Role::leader;
   if (!is_leader) transfers_.clear();
+  if (slow_ticks_ > 0) --slow_ticks_;
   if (is_leader && view.is_stopping) leave_before_stop();
   const bool leads = is_leader && view.takes_requests;
   if (leads && view.is_log_full && view.now % options_.election_timeout_ticks == 0)
@@ -132,7 +133,7 @@ void LeaderHandover::tick(const View& view, const Writes& writes) {
     attempts_ = {};
   }
   if (leads && view.has_witness && view.takes_proposals) {
-    leave_slow_disk(view.now);
+    leave_slow_disk();
   } else {
     lag_ = {};
   }
@@ -225,7 +226,7 @@ void LeaderHandover::leave_stall(const Writes& writes) {
 /// A witness gets only what the leader has synced, so the healthy site cannot commit without the
 /// leader's disk, even if that is always slow. The leader hands over when two writes in a row have
 /// been on a follower's disk for an election timeout, but not on its own. (W11)
-void LeaderHandover::leave_slow_disk(std::uint64_t now) {
+void LeaderHandover::leave_slow_disk() {
   constexpr std::uint64_t slow_timeouts = 300;
   const std::uint32_t timeout = options_.election_timeout_ticks;
   const RaftStatus status = node_.status();
@@ -238,7 +239,7 @@ void LeaderHandover::leave_slow_disk(std::uint64_t now) {
   if (++lag_.ticks != timeout || !lag_.was_slow || status.transfer_target) return;
   const auto successors = possible_successors(status, connected_, true);
   if (successors.empty()) return;
-  slow_until_ = now + slow_timeouts * timeout;
+  slow_ticks_ = slow_timeouts * timeout;
   hand_over(successors.front(), StallReport::Part::log, timeout);
 }
 

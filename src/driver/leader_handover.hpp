@@ -60,7 +60,8 @@ class LeaderHandover {
     return is_unsound_ || log_.is_stalled() || state_machine_.is_late();
   }
   [[nodiscard]] bool is_stalled() const { return log_.is_stalled() || state_machine_.is_stalled(); }
-  [[nodiscard]] bool was_too_slow(std::uint64_t now) const { return now < slow_until_; }
+  /// Returns whether this member has recently handed over because its disk was slow.
+  [[nodiscard]] bool was_too_slow() const { return slow_ticks_ > 0; }
 
  private:
   /// The attempts of a leader whose log or state machine is late.
@@ -83,7 +84,7 @@ class LeaderHandover {
   void leave_full_disk();
   void leave_damage(std::uint64_t now);
   void leave_stall(const Writes& writes);
-  void leave_slow_disk(std::uint64_t now);
+  void leave_slow_disk();
   void hand_over(NodeId successor, StallReport::Part part, std::uint64_t waited_ticks);
 
   Options options_;
@@ -96,7 +97,7 @@ class LeaderHandover {
   std::map<NodeId, std::int64_t> transfers_;  // by target, since this node became the leader
   Attempts attempts_;
   Lag lag_;
-  std::uint64_t slow_until_ = 0;  // in ticks
+  std::uint64_t slow_ticks_ = 0;  // for which was_too_slow() still holds
   bool is_unsound_ = false;
   std::uint32_t unsound_attempts_ = 0;
   std::uint64_t next_unsound_attempt_ = 0;  // in ticks

@@ -1,9 +1,13 @@
 // How long a leader may be sure that no other node leads.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <list>
 #include <optional>
+#include <vector>
+
+#include "raftkit/message.hpp"
 
 namespace raftkit::driver {
 
@@ -22,8 +26,14 @@ class Lease {
 
   [[nodiscard]] bool is_used() const { return length_ > 0; }
 
-  /// Heartbeats of this round are about to leave.
-  void sending(std::uint64_t round, std::uint64_t now) {
+  /// Call it before the messages leave: a lease that begins too early only ends too early.
+  void sending(const std::vector<Envelope>& envelopes, std::uint64_t now) {
+    std::uint64_t round = 0;
+    for (const Envelope& envelope : envelopes) {
+      const auto* heartbeat = std::get_if<HeartbeatRequest>(&envelope.message);
+      if (heartbeat != nullptr) round = std::max(round, heartbeat->read_round);
+    }
+    if (round == 0) return;
     while (!rounds_.empty() && now - rounds_.front().sent >= length_)
       rounds_.pop_front();
     if (rounds_.empty() || rounds_.back().number < round) rounds_.push_back({round, now});
@@ -66,7 +76,12 @@ class Promise {
       : ticks_(std::uint64_t{election_timeout_ticks} + 1), until_(was_made ? ticks_ : 0) {}
 
   void renew(std::uint64_t now) { until_ = now + ticks_; }
-  [[nodiscard]] bool holds(std::uint64_t now) const { return now < until_; }
+  /// The core refuses a request of an earlier term than `term` itself, and may say so.
+  [[nodiscard]] bool refuses(const Envelope& envelope, Term term, std::uint64_t now) const {
+    const auto* request = std::get_if<VoteRequest>(&envelope.message);
+    return request != nullptr && request->kind != VoteKind::transfer && envelope.term >= term &&
+           now < until_;
+  }
 
  private:
   std::uint64_t ticks_;  // one more than the timeout: the first may pass at once

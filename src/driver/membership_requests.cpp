@@ -34,6 +34,50 @@ void MembershipRequests::fail_all() {
 
 // --- changes
 
+void MembershipRequests::propose(const MembershipChange& change, ProposeHandler handler) {
+  if (const auto refused = driver_.refusal_of_callers())
+    return proposals_.refuse(std::move(handler), *refused);
+  // Before a joint phase has begun or ended, as the case may be, or a member has joined that the
+  // change is about, only the leader can tell.
+  const Membership& members = *driver_.membership();
+  const bool can_tell =
+      driver_.leads() || std::ranges::none_of(change.steps, &MemberStep::must_be_member);
+  Result<void> valid;
+  if (can_tell && members.is_joint() == change.steps.empty()) {
+    const auto changed = core::change_membership(members, change);
+    valid = changed ? core::check_growth(members, changed->membership) : changed.error();
+  }
+  if (valid) valid = check_witness_support(change);
+  if (!valid) return proposals_.refuse(std::move(handler), valid.error().code());
+  proposals_.add({EntryType::membership, encode(change)}, std::move(handler));
+}
+
+/// Once the group has a witness, Driver::admit() keeps older versions out.
+Result<void> MembershipRequests::check_witness_support(const MembershipChange& change) const {
+  std::set<NodeId> exempt;
+  for (const MemberStep& step : change.steps) {
+    if (step.operation == MemberOperation::make_witness) exempt.insert(step.member.id);
+  }
+  if (exempt.empty() || driver_.membership()->has_witness()) return {};
+  for (const NodeId member : driver_.membership()->all()) {
+    if (exempt.contains(member) || member == driver_.options().raft.id) continue;
+    if (contacts_.predates_witnesses(member)) return Errc::not_supported;
+    if (!driver_.is_connected(member)) return Errc::peer_unreachable;
+  }
+  return {};
+}
+
+/// The sender has checked the URLs, but another change may have come first.
+bool MembershipRequests::are_still_valid(const SmallVector<Proposal, 1>& proposals) const {
+  const auto is_supported = [this](const Proposal& proposal) {
+    if (proposal.type != EntryType::membership) return true;
+    const auto change = decode_membership_change(proposal.payload);
+    return !change || check_witness_support(*change).has_value();
+  };
+  return !is_overtaken_change(*driver_.membership(), proposals) &&
+         std::all_of(proposals.begin(), proposals.end(), is_supported);
+}
+
 void MembershipRequests::request_change(MembershipChange change, ProposeHandler handler) {
   if (const auto refused = driver_.refusal_of_callers())
     return proposals_.refuse(std::move(handler), *refused);
@@ -51,31 +95,31 @@ void MembershipRequests::request_change(MembershipChange change, ProposeHandler 
 }
 
 void MembershipRequests::remove(NodeId member, ProposeHandler handler) {
-  const auto propose = [this, member](ProposeHandler done, Index) {
+  const auto go_on = [this, member](ProposeHandler done, Index) {
     if (!driver_.membership()->contains(member))
       return proposals_.refuse(std::move(done), Errc::peer_not_found);
     request_change({.steps = {{MemberOperation::remove, {.id = member}, true}}}, std::move(done));
   };
-  if (driver_.membership()->contains(member)) return propose(std::move(handler), {});
-  when_up_to_date(std::move(handler), propose);
+  if (driver_.membership()->contains(member)) return go_on(std::move(handler), {});
+  when_up_to_date(std::move(handler), go_on);
 }
 
 /// A leader that committed its own removal could acknowledge it before any remaining voter knows of
 /// that. As a follower it hears of the commit only after its successor has synced it.
 void MembershipRequests::hand_over_and_change(MembershipChange change, ProposeHandler handler) {
   std::optional<NodeId> successor;
-  if (driver_.soft_state().role == Role::leader && !driver_.refusal_of_callers()) {
+  if (driver_.leads() && !driver_.refusal_of_callers()) {
     const auto changed = core::change_membership(*driver_.membership(), change);
     if (changed && !changed->membership.is_voter(driver_.options().raft.id))
       successor = driver_.handover().best_successor(&changed->membership);
   }
-  if (!successor) return driver_.change_membership(change, std::move(handler));
+  if (!successor) return propose(change, std::move(handler));
   // If the transfer fails, this node proposes the change as the leader.
   driver_.transfer_leadership(
       successor,
       [this, change = std::move(change), handler = std::move(handler)](error_code) mutable {
         const std::uint64_t deadline =
-            now_ + 2 * std::uint64_t{driver_.options().raft.election_timeout_ticks};
+            driver_.now() + 2 * std::uint64_t{driver_.options().raft.election_timeout_ticks};
         resignations_.push_back({std::move(change), std::move(handler), deadline});
       });
 }
@@ -83,17 +127,16 @@ void MembershipRequests::hand_over_and_change(MembershipChange change, ProposeHa
 /// A new leader drops changes until it has applied an entry of its own term.
 void MembershipRequests::tick_resignations() {
   for (Resignation& each : std::exchange(resignations_, {})) {
-    if (!driver_.has_dispatched_this_term() && now_ < each.deadline) {
+    if (!driver_.has_dispatched_this_term() && driver_.now() < each.deadline) {
       resignations_.push_back(std::move(each));
       continue;
     }
     const MembershipChange change = each.change;
-    driver_.change_membership(
-        change, [this, waiting = std::move(each)](error_code code, Proposed proposed) mutable {
-          if (code == Errc::proposal_dropped && now_ < waiting.deadline)
-            return resignations_.push_back(std::move(waiting));
-          waiting.handler(code, std::move(proposed));
-        });
+    propose(change, [this, waiting = std::move(each)](error_code code, Proposed proposed) mutable {
+      if (code == Errc::proposal_dropped && driver_.now() < waiting.deadline)
+        return resignations_.push_back(std::move(waiting));
+      waiting.handler(code, std::move(proposed));
+    });
   }
 }
 
@@ -111,7 +154,7 @@ void MembershipRequests::promote(NodeId learner,
       return propose_promotion(learner, std::move(done), replaced);
     if (promotions_.size() >= most_promotions)
       return proposals_.refuse(std::move(done), Errc::overloaded);
-    promotions_.push_back({learner, std::move(done), commit, now_, replaced});
+    promotions_.push_back({learner, std::move(done), commit, driver_.now(), replaced});
     driver_.ask_for_progress(learner);
   });
 }
@@ -138,7 +181,7 @@ void MembershipRequests::tick_promotions() {
       propose_promotion(each.learner, std::move(each.handler), each.replaced);
       return true;
     }
-    const std::uint64_t waited = now_ - each.began;
+    const std::uint64_t waited = driver_.now() - each.began;
     const bool is_absent = waited >= 2 * round && !driver_.is_connected(each.learner);
     if (is_absent || waited >= driver_.options().request_timeout_ticks) {
       proposals_.refuse(std::move(each.handler), Errc::not_caught_up);

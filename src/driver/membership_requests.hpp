@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "driver/contacts.hpp"
 #include "driver/ports.hpp"
 #include "driver/proposals.hpp"
 
@@ -11,21 +12,31 @@ namespace raftkit::driver {
 
 class Driver;
 
-/// Carries out Driver::request_change(), promote() and remove() as a series of the driver's simpler
-/// requests: a read, a leadership transfer, and change_membership().
-///
-/// Owner: driver.
+/// Carries out a request as a series of simpler ones: a read, a leadership transfer and a proposal.
+/// Each handler is called when the change is applied here, with an empty result. Owner: driver.
 class MembershipRequests {
  public:
   MembershipRequests(Driver& driver,
                      Proposals& proposals,
-                     const Ports& ports,
-                     const std::uint64_t& now)
-      : driver_(driver), proposals_(proposals), ports_(ports), now_(now) {}
+                     const Contacts& contacts,
+                     const Ports& ports)
+      : driver_(driver), proposals_(proposals), contacts_(contacts), ports_(ports) {}
 
+  /// Errors: those of Driver::propose() · invalid_argument (it cannot be carried out on what this
+  /// node knows of the membership) · command_too_large (snapshots could not hold the result) ·
+  /// proposal_dropped also if another change was under way.
+  void propose(const MembershipChange& change, ProposeHandler handler);
+  /// propose() as embedders get it: checks new peer URLs against the newest membership, and a
+  /// leader that would lose its vote hands over first. Errors, too: invalid_argument (the transport
+  /// cannot use a URL) · already_exists (another member has it).
   void request_change(MembershipChange change, ProposeHandler handler);
-  void promote(NodeId learner, ProposeHandler handler, std::optional<NodeId> replaced);
+  /// Makes a voter of a learner once it has caught up, and removes `replaced` in the same change.
+  /// Errors: those of propose() · peer_not_found · not_caught_up.
+  void promote(NodeId learner, ProposeHandler handler, std::optional<NodeId> replaced = {});
+  /// Errors: those of request_change() · peer_not_found.
   void remove(NodeId member, ProposeHandler handler);
+  /// Returns whether the leader may append what another member has checked and forwarded.
+  [[nodiscard]] bool are_still_valid(const SmallVector<Proposal, 1>& proposals) const;
   void note_progress(const Envelope& envelope);
   void tick_resignations();
   void tick_promotions();
@@ -50,13 +61,15 @@ class MembershipRequests {
 
   template <class Next>
   void when_up_to_date(ProposeHandler handler, Next next);
+  /// Errors: not_supported · peer_unreachable.
+  [[nodiscard]] Result<void> check_witness_support(const MembershipChange& change) const;
   void hand_over_and_change(MembershipChange change, ProposeHandler handler);
   void propose_promotion(NodeId learner, ProposeHandler handler, std::optional<NodeId> replaced);
 
   Driver& driver_;
   Proposals& proposals_;  // answers and counts the refusals
+  const Contacts& contacts_;
   const Ports& ports_;
-  const std::uint64_t& now_;  // the driver's, in ticks
   std::vector<Resignation> resignations_;
   std::vector<Promotion> promotions_;
 };

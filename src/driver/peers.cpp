@@ -15,9 +15,7 @@ namespace raftkit::driver {
 Result<void> Driver::admit(const Introduction& peer) {
   if (is_another(peer.node, peer.store)) {
     return Error(Errc::store_mismatch,
-                 "member " + to_string(peer.node) + " is registered with data directory ID " +
-                     to_hex(membership()->find(peer.node)->store.value) + ", not " +
-                     to_hex(peer.store.value));
+                 describe_mismatch(*membership()->find(peer.node), peer.store));
   }
   if (peer.founding_digest != 0 && peer.founding_digest != membership()->founding_digest &&
       base::may_be_rival(*membership(), peer.node)) {
@@ -49,14 +47,11 @@ Result<void> Driver::admit(const Introduction& peer) {
 }
 
 bool Driver::is_fenced(NodeId sender, Term term) const {
-  return era_of(term) < era_of(node_.term()) &&
-         (!membership()->contains(sender) || is_replaying_era());
-}
-
-/// Until the survivor has replayed its log, its membership still lists the old replicas.
-bool Driver::is_replaying_era() const {
-  return era_of(dispatched_.last.term) < era_of(node_.term()) &&
-         dispatched_.last.index < status().commit;
+  const std::uint64_t era = era_of(node_.term());
+  if (era_of(term) >= era) return false;
+  // Until the survivor has replayed its log, its membership still lists the old replicas.
+  return !membership()->contains(sender) ||
+         (era_of(dispatched_.last.term) < era && dispatched_.last.index < status().commit);
 }
 
 bool Driver::is_another(NodeId node, StoreId store) const {
@@ -71,7 +66,6 @@ void Driver::on_peer(const PeerReport& report) {
       break;
     case PeerState::connected:
       contacts_.connected(report, *membership());
-      failover_.connected(report.peer);
       snapshot_sends_.connected(report.peer);
       break;
     case PeerState::disconnected:
@@ -80,16 +74,8 @@ void Driver::on_peer(const PeerReport& report) {
       proposals_.on_disconnected(report.peer);
       writes_.drop_withheld(report.peer);
       outgoing_.on_disconnected(report.peer);
-      if (soft_state().leader == report.peer) failover_.lost(report.peer);
       break;
     case PeerState::refused:
-      // The leader's process is gone: its connection broke, and its host refuses another one. Every
-      // voter judges by what it saw itself, so the others stay loyal if only this path is broken.
-      // With leases each of them has promised to wait.
-      if (failover_.has_lost(report.peer) && soft_state().leader == report.peer &&
-          !lease_.is_used()) {
-        begin_failover();
-      }
       break;
     case PeerState::rejected:
       on_rejected(report);
@@ -98,6 +84,7 @@ void Driver::on_peer(const PeerReport& report) {
       node_.report_unreachable(report.peer);
       break;
   }
+  failover_.on_peer(report);
 }
 
 void Driver::on_rejected(const PeerReport& report) {
@@ -160,10 +147,21 @@ void Driver::send_now(std::vector<Envelope>& envelopes) {
   }
 }
 
+/// A leader hears from the learner anyway. Any other node sends it a pre-vote request of a past
+/// term: nodes of every version refuse that once their pending writes are durable, and the refusal
+/// carries their commit index. So the check needs no help from the leader or the transport. Only
+/// 0.2.0 with lease reads drops the request: its promotion has to be asked of the leader.
+void Driver::ask_for_progress(NodeId learner) {
+  if (soft_state().role != Role::follower || !soft_state().leader) return;
+  const Term past{node_.term().value - 1};
+  std::vector<Envelope> question;
+  question.push_back({{}, options_.raft.id, learner, past, VoteRequest{VoteKind::pre_vote, {}, 0}});
+  send_now(question);
+}
+
 void Driver::send_due() {
   using Urgency = Outgoing::Urgency;
-  if (soft_state().role != Role::leader || !life_.takes_requests())
-    return send_outgoing(Urgency::commit_index);
+  if (!leads() || !life_.takes_requests()) return send_outgoing(Urgency::commit_index);
   send_outgoing(writes_.is_idle() ? Urgency::entries : Urgency::immediate);
   if (outgoing_.take_alarm_request()) ports_.set_alarm(Outgoing::kLongestWaitMilliseconds);
 }

@@ -28,7 +28,7 @@ void ReplicaMoves::add(MoveRequest request, Handler handler) {
   constexpr std::size_t most_moves = 100;
   if (const auto refused = driver_.refusal_of_callers()) return handler(*refused);
   if (moves_.size() >= most_moves) return handler(Errc::overloaded);
-  begin_step(moves_.emplace_back(Move{std::move(request), std::move(handler), now_}));
+  begin_step(moves_.emplace_back(Move{std::move(request), std::move(handler), driver_.now()}));
 }
 
 void ReplicaMoves::tick() {
@@ -67,7 +67,8 @@ void ReplicaMoves::take_step(Move& move) {
   if (source == nullptr) return finish(move, {});
   // Unless the leader has promoted the learner by itself, this move would only lose a replica.
   if (!driver_.options().promote_learners) return finish(move, Errc::already_exists);
-  driver_.request_change({.steps = {removal_of(*source)}}, after_change(move));
+  driver_.membership_requests().request_change({.steps = {removal_of(*source)}},
+                                               after_change(move));
 }
 
 void ReplicaMoves::add_newcomer(Move& move, const Member* source) {
@@ -94,7 +95,7 @@ void ReplicaMoves::add_newcomer(Move& move, const Member* source) {
       !driver_.is_connected(source->id) &&
       std::ranges::find_first_of(source->peer_urls, move.to.peer_urls) != source->peer_urls.end();
   if (is_witness || takes_address) change.steps.push_back(removal_of(*source));
-  driver_.request_change(std::move(change), after_change(move));
+  driver_.membership_requests().request_change(std::move(change), after_change(move));
 }
 
 void ReplicaMoves::promote(Move& move, NodeId learner, const Member* source) {
@@ -103,7 +104,8 @@ void ReplicaMoves::promote(Move& move, NodeId learner, const Member* source) {
     if (code == Errc::not_caught_up && driver_.is_connected(learner)) return end_step(move, {});
     after_change(move)(code, proposed);
   };
-  driver_.promote(learner, handler, source == nullptr ? std::nullopt : std::optional(source->id));
+  driver_.membership_requests().promote(
+      learner, handler, source == nullptr ? std::nullopt : std::optional(source->id));
 }
 
 ProposeHandler ReplicaMoves::after_change(Move& move) {
@@ -122,8 +124,9 @@ ProposeHandler ReplicaMoves::after_change(Move& move) {
 /// Even invalid_argument may only mean that another node has just taken the same step.
 void ReplicaMoves::end_step(Move& move, error_code code) {
   move.is_busy = false;
-  if (!code) move.last_progress = now_;
-  if (code == Errc::stopped || now_ >= move.last_progress + driver_.options().request_timeout_ticks)
+  if (!code) move.last_progress = driver_.now();
+  if (code == Errc::stopped ||
+      driver_.now() >= move.last_progress + driver_.options().request_timeout_ticks)
     move.handler(code);
 }
 

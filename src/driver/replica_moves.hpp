@@ -25,7 +25,7 @@ class ReplicaMoves {
  public:
   using Handler = base::UniqueFunction<void(error_code)>;
 
-  ReplicaMoves(Driver& driver, const std::uint64_t& now) : driver_(driver), now_(now) {}
+  explicit ReplicaMoves(Driver& driver) : driver_(driver) {}
 
   void add(MoveRequest request, Handler handler);
   void tick();
@@ -50,7 +50,6 @@ class ReplicaMoves {
   static void finish(Move& move, error_code code);
 
   Driver& driver_;
-  const std::uint64_t& now_;  // the driver's, in ticks
   std::list<Move> moves_;
 };
 

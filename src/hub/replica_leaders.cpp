@@ -46,8 +46,9 @@ void Replica::consider_claim() {
   const RaftStatus status = driver_->status();
   const bool has_applied = driver_->applied_index() >= std::exchange(claim_goal_, status.commit);
   const bool is_fit = has_applied && driver_->is_published() && driver_->takes_requests() &&
-                      driver_->is_sound() && !driver_->is_stalled() && !driver_->was_too_slow() &&
-                      !context_.log.full() && !context_.log.is_hung();
+                      driver_->is_sound() && !driver_->handover().is_stalled() &&
+                      !driver_->handover().was_too_slow() && !context_.log.full() &&
+                      !context_.log.is_hung();
   if (!is_fit || !status.leader || !is_long_heard(*status.leader) || !ranks_first()) return;
   notify(*status.leader, NoticeKind::claim);
   context_.leaders.claimed();

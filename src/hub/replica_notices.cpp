@@ -123,7 +123,7 @@ void Replica::on_absent(Peer& peer) {
   if (leads()) invite(peer);
   if (state() != State::awake) return sleep_.review();
   if (!is_leader) return;
-  input().abandon_leader();
+  input().failover().abandon_leader();
   seek_leader();
 }
 

@@ -70,9 +70,9 @@ void Replica::wake_as_follower(NodeId leader, Cause cause) {
   const RaftOptions& options = driver_->options().raft;
   const bool is_leader_gone = !sleep_.may_stay_asleep();
   if (is_leader_gone && options.lease_reads == LeaseReads::off) {
-    driver_->abandon_leader();
+    driver_->failover().abandon_leader();
     if (cause == Cause::caller && !ranks_first())
-      driver_->campaign_early(driver::Driver::FirstCampaign::after_jitter);
+      driver_->failover().campaign_early(driver::Failover::FirstCampaign::after_jitter);
     return;
   }
   if (cause != Cause::leader) notify(leader, NoticeKind::wake);
@@ -94,7 +94,7 @@ void Replica::seek_leader() {
   // Only pre-votes that loyal voters ignore cannot disturb a leader that this replica has missed.
   const RaftOptions& options = driver_->options().raft;
   if (options.pre_vote && options.check_quorum && ranks_first() && has_quorum(Self::included))
-    input().campaign_early(driver::Driver::FirstCampaign::now);
+    input().failover().campaign_early(driver::Failover::FirstCampaign::now);
 }
 
 }  // namespace raftkit::hub

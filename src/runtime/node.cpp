@@ -256,7 +256,7 @@ void Group::propose(Bytes command,
 }
 
 void Group::hold_level(std::optional<std::uint32_t> level) {
-  as_request([this, level] { driver().hold_level(level); });
+  as_request([this, level] { driver().publication().hold_level(level); });
 }
 
 void Group::read_index(detail::Completion<error_code, Index> done) {
@@ -290,7 +290,7 @@ void Group::change_membership(const MembershipChange& change,
   as_request([this, change, done = std::move(done)]() mutable {
     if (const auto placed = check_hosts(change); !placed)
       return done(placed.error().code(), nullptr);
-    driver().request_change(
+    driver().membership_requests().request_change(
         change, [this, done = std::move(done)](error_code code, const driver::Proposed&) mutable {
           done(code, code ? nullptr : replica_->driver().membership());
         });
@@ -332,7 +332,7 @@ void Group::add_member(Member member, detail::Completion<error_code, NodeId> don
 
 void Group::promote(NodeId learner, detail::Completion<error_code> done) {
   as_request([this, learner, done = std::move(done)]() mutable {
-    driver().promote(
+    driver().membership_requests().promote(
         learner,
         [done = std::move(done)](error_code code, const driver::Proposed&) mutable { done(code); });
   });
@@ -340,7 +340,7 @@ void Group::promote(NodeId learner, detail::Completion<error_code> done) {
 
 void Group::remove(NodeId member, detail::Completion<error_code> done) {
   as_request([this, member, done = std::move(done)]() mutable {
-    driver().remove(
+    driver().membership_requests().remove(
         member,
         [done = std::move(done)](error_code code, const driver::Proposed&) mutable { done(code); });
   });
@@ -357,7 +357,7 @@ void Group::move_replica(NodeId from, const Member& to, detail::Completion<error
     const auto placed = replica_->check_new_host(request.to.host);
     if (!placed && placed.error() != Errc::already_exists) return done(placed.error().code());
     if (!engine_->can_use(request.to.peer_urls)) return done(Errc::invalid_argument);
-    driver().move_replica(request, std::move(done));
+    driver().moves().add(request, std::move(done));
   });
 }
 
@@ -402,7 +402,7 @@ void Group::publish_status() {
                  .log_full = driver.is_log_full(),
                  .published = driver.is_published() && driver.is_sound(),
                  .failure = driver.life().revealed_failure(),
-                 .stalled = driver.is_stalled(),
+                 .stalled = driver.handover().is_stalled(),
                  .group = group_,
                  .relies_on_witness = raft.relies_on_witness,
                  .leader_commit = std::max(raft.commit, driver.heard_commit()),

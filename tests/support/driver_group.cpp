@@ -201,26 +201,28 @@ std::shared_ptr<Answer> DriverGroup::change(std::uint64_t id,
   auto answer = std::make_shared<Answer>();
   MembershipChange change;
   change.steps.push_back({operation, {NodeId{whom}, "", {}, {}, {}}, must_be_member});
-  node(id).change_membership(change, [answer](error_code code, const driver::Proposed& proposed) {
-    *answer = {code, {}, proposed.index, answer->count + 1};
-  });
+  node(id).membership_requests().propose(
+      change, [answer](error_code code, const driver::Proposed& proposed) {
+        *answer = {code, {}, proposed.index, answer->count + 1};
+      });
   return answer;
 }
 
 std::shared_ptr<Answer> DriverGroup::request_change(std::uint64_t id, MembershipChange change) {
   auto answer = std::make_shared<Answer>();
-  node(id).request_change(std::move(change),
-                          [answer](error_code code, const driver::Proposed& proposed) {
-                            *answer = {code, {}, proposed.index, answer->count + 1};
-                          });
+  node(id).membership_requests().request_change(
+      std::move(change), [answer](error_code code, const driver::Proposed& proposed) {
+        *answer = {code, {}, proposed.index, answer->count + 1};
+      });
   return answer;
 }
 
 std::shared_ptr<Answer> DriverGroup::promote(std::uint64_t id, std::uint64_t learner) {
   auto answer = std::make_shared<Answer>();
-  node(id).promote(NodeId{learner}, [answer](error_code code, const driver::Proposed& proposed) {
-    *answer = {code, {}, proposed.index, answer->count + 1};
-  });
+  node(id).membership_requests().promote(
+      NodeId{learner}, [answer](error_code code, const driver::Proposed& proposed) {
+        *answer = {code, {}, proposed.index, answer->count + 1};
+      });
   return answer;
 }
 

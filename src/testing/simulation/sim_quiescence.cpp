@@ -42,7 +42,7 @@ Unmet unmet_by_leader(const SimWorld& world, const SimGroup& group) {
   // A member that has handed over because its disk was slow waits for minutes before it claims.
   const bool is_balanced = host.balance_leaders && !group.has_single_node() &&
                            std::ranges::none_of(members, [](const SimReplica* each) {
-                             return each->driver().was_too_slow();
+                             return each->driver().handover().was_too_slow();
                            });
   if (is_balanced && std::ranges::any_of(members, is_better))
     return "balance: the leader is not on the best-ranked host";

@@ -154,16 +154,20 @@ void SimReplica::ask_driver(std::function<void(driver::Driver&, driver::ProposeH
 }
 
 void SimReplica::change_membership(const MembershipChange& change, Done done) {
-  ask_driver([change](driver::Driver& own,
-                      auto handler) { own.request_change(change, std::move(handler)); },
-             [order = group_->open_orders, done = std::move(done)](error_code code) mutable {
-               if (done) done(code);
-             });
+  ask_driver(
+      [change](driver::Driver& own, auto handler) {
+        own.membership_requests().request_change(change, std::move(handler));
+      },
+      [order = group_->open_orders, done = std::move(done)](error_code code) mutable {
+        if (done) done(code);
+      });
 }
 
 void SimReplica::promote(NodeId learner) {
   ask_driver(
-      [learner](driver::Driver& own, auto handler) { own.promote(learner, std::move(handler)); },
+      [learner](driver::Driver& own, auto handler) {
+        own.membership_requests().promote(learner, std::move(handler));
+      },
       {});
 }
 
@@ -219,7 +223,7 @@ std::string SimReplica::describe() const {
   add_if(!driver().is_published(), ", not published");
   add_if(driver().repairs().health() == ReplicaHealth::repairing, ", repairing");
   add_if(driver().repairs().health() == ReplicaHealth::suspended, ", suspended");
-  add_if(driver().is_stalled(), ", stalled");
+  add_if(driver().handover().is_stalled(), ", stalled");
   if (!world_.settings.has_ample_memory())
     text += ", holds " + std::to_string(driver().held_bytes()) + " bytes";
   add_if(driver().is_log_full(), ", full");

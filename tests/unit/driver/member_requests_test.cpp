@@ -159,8 +159,8 @@ TEST_CASE("The leader refuses a URL that the forwarding member did not know to b
   begin_with_learner(group);
   error_code answer;
 
-  group.node(2).change_membership(add_learner(5, "four"),
-                                  [&](error_code code, const driver::Proposed&) { answer = code; });
+  group.node(2).membership_requests().propose(
+      add_learner(5, "four"), [&](error_code code, const driver::Proposed&) { answer = code; });
   group.settle();
 
   CHECK(answer == Errc::proposal_dropped);
@@ -176,8 +176,8 @@ TEST_CASE("The leader checks the address and host of a queued change when it app
     change.steps[0].member = {.id = NodeId{5}, .peer_urls = {"five"}, .host = NodeId{4}};
   error_code answer;
 
-  group.node(1).change_membership(change,
-                                  [&](error_code code, const driver::Proposed&) { answer = code; });
+  group.node(1).membership_requests().propose(
+      change, [&](error_code code, const driver::Proposed&) { answer = code; });
   group.settle();
 
   CHECK(answer == Errc::already_exists);
@@ -188,7 +188,7 @@ TEST_CASE("One learner replaces only one voter", "[driver][membership]") {
   begin_with_learner(group);
 
   for (const NodeId replaced : {NodeId{2}, NodeId{3}}) {
-    group.node(1).promote(
+    group.node(1).membership_requests().promote(
         NodeId{4}, [](error_code, const driver::Proposed&) {}, replaced);
     group.tick_all(kElectionTimeout);
   }

@@ -220,7 +220,7 @@ TEST_CASE("A change that no snapshot could hold is refused at once", "[driver][m
     const std::string url(kMaxMembershipBytes, 'x');
     change.steps.push_back({MemberOperation::make_learner, {NodeId{4}, "", {url}, {}, {}}});
     std::vector<error_code> answers;
-    group.node(node).change_membership(
+    group.node(node).membership_requests().propose(
         change, [&](error_code code, const driver::Proposed&) { answers.push_back(code); });
 
     CHECK(answers == std::vector<error_code>{Errc::command_too_large});
@@ -317,7 +317,7 @@ TEST_CASE("A member that has moved is recorded where it was found", "[driver][me
     find(2, 1, moved[0]);
     MembershipChange update;
     update.steps.push_back({MemberOperation::update, {NodeId{2}, "", {"http://right:1"}, {}, {}}});
-    group.node(1).change_membership(update, [](error_code, const driver::Proposed&) {});
+    group.node(1).membership_requests().propose(update, [](error_code, const driver::Proposed&) {});
     group.tick(1, 3 * kElectionTimeout);
     CHECK(urls_of(2, 1) == std::vector<std::string>{"http://right:1"});
   }
@@ -327,7 +327,8 @@ TEST_CASE("A member that has moved is recorded where it was found", "[driver][me
     MembershipChange correction;
     correction.steps.push_back(
         {MemberOperation::update, {NodeId{2}, "", {"http://right:1"}, {}, {}}});
-    group.node(1).change_membership(correction, [](error_code, const driver::Proposed&) {});
+    group.node(1).membership_requests().propose(correction,
+                                                [](error_code, const driver::Proposed&) {});
     group.tick(1, 2 * kElectionTimeout);
     CHECK(urls_of(2, 1) == std::vector<std::string>{"http://right:1"});
   }

@@ -62,7 +62,7 @@ TEST_CASE("A leader whose log or state machine hangs hands over and says so", "[
   group.tick_all();
 
   CHECK(leads(group, 2));
-  CHECK(group.node(1).is_stalled());
+  CHECK(group.node(1).handover().is_stalled());
   REQUIRE(stages(group, 1) == std::vector{Stage::began, Stage::handing_over});
   CHECK((group.ports(1).stalls[1].part == driver::StallReport::Part::log) == (port == Port::disk));
 }
@@ -81,7 +81,7 @@ TEST_CASE("Others serve after a stalled leader's hand-over, and it catches up", 
 
   group.resume(1, port);
   group.tick_all(2);
-  CHECK_FALSE(group.node(1).is_stalled());
+  CHECK_FALSE(group.node(1).handover().is_stalled());
   CHECK(stages(group, 1).back() == Stage::ended);
   CHECK(group.applied(1) == group.applied(2));
 }
@@ -119,7 +119,7 @@ TEST_CASE("A stalled node that alone can be elected leads only to hand over", "[
   group.hold(3, Port::network);
   group.propose(1, "missing on node 3");
   group.tick_all(kStallTimeout + 2);
-  REQUIRE(group.node(2).is_stalled());
+  REQUIRE(group.node(2).handover().is_stalled());
 
   group.hold(1, Port::network);
   group.resume(3, Port::network);

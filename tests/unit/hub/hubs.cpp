@@ -381,8 +381,9 @@ Hubs::Reply Hubs::change(std::uint64_t group, MemberOperation operation, const M
   hub::Replica& replica = *at(1, group).replica;
   MembershipChange change;
   change.steps.push_back({operation, member});
-  replica.request(
-      [&replica, reply, change] { replica.input().change_membership(change, answer_into(reply)); });
+  replica.request([&replica, reply, change] {
+    replica.input().membership_requests().propose(change, answer_into(reply));
+  });
   return reply;
 }
 

@@ -137,7 +137,8 @@ TEST_CASE("A group stays awake during a joint phase", "[hub][sleep]") {
   change.steps.push_back({MemberOperation::make_learner, {NodeId{3}}});
   hub::Replica& leader = *hubs.at(1, 1).replica;
 
-  leader.request([&] { leader.input().change_membership(change, [](error_code, auto&&) {}); });
+  leader.request(
+      [&] { leader.input().membership_requests().propose(change, [](error_code, auto&&) {}); });
   hubs.tick(3 * kTimeoutTicks);
 
   CHECK(hubs.raft(1, 1).membership->is_joint());

@@ -263,7 +263,7 @@ TEST_CASE("A leader with only the witness left tries no hand-over", "[witness][d
   group.hold(1, Port::state_machine);
   group.propose(1, "stuck");
   group.tick_all(4 * kTimeout);
-  REQUIRE(group.node(1).is_stalled());
+  REQUIRE(group.node(1).handover().is_stalled());
   CHECK(group.ports(1).stalls.size() == 1);
 
   CHECK(group.transfer(1, std::nullopt)->code == Errc::transfer_aborted);

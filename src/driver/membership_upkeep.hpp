@@ -1,0 +1,39 @@
+// The membership changes that a member proposes without being asked.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "driver/contacts.hpp"
+#include "driver/proposals.hpp"
+
+namespace raftkit::driver {
+
+class Driver;
+
+/// Promotes learners, records new peer URLs, and asks for this member's conversion into a witness.
+/// Each change is safe to repeat, so one that is refused waits for a later tick. Owner: driver.
+class MembershipUpkeep {
+ public:
+  MembershipUpkeep(
+      Driver& driver, RawNode& node, Contacts& contacts, Proposals& proposals, Ports& ports)
+      : driver_(driver), node_(node), contacts_(contacts), proposals_(proposals), ports_(ports) {}
+
+  void tick();
+  void on_leader_changed() { promotion_goal_.reset(); }
+
+ private:
+  void ask_for_conversion();
+  void promote_learners();
+  void record_urls();
+
+  Driver& driver_;
+  RawNode& node_;
+  Contacts& contacts_;
+  Proposals& proposals_;
+  Ports& ports_;
+  std::optional<Index> promotion_goal_;  // committed when the present round of promotions began
+  std::uint64_t next_conversion_ = 0;    // in ticks; 0: none was asked for
+};
+
+}  // namespace raftkit::driver

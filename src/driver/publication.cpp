@@ -1,0 +1,83 @@
+#include "driver/publication.hpp"
+
+#include <algorithm>
+
+#include "base/level.hpp"
+#include "core/membership_changer.hpp"
+#include "driver/data_loss.hpp"
+#include "driver/driver.hpp"
+
+namespace raftkit::driver {
+
+void Publication::hold_level(std::optional<std::uint32_t> level) {
+  const std::uint32_t newest = driver_.options().newest_version;
+  base::set_max_level(self_, std::min(newest, level.value_or(newest)));
+  check_level();
+}
+
+/// A publication of the previous process, which may have run another release, can commit late.
+void Publication::check_level() {
+  const Member* known = driver_.membership()->find(self_.id);
+  if (!is_done() || known == nullptr || known->store != self_.store) return;
+  if (base::max_level_of(*known) != base::max_level_of(self_)) stage_ = Stage::due;
+}
+
+/// The level seems too low while the node replays its log, and while founders are starting. A
+/// proposal waits for that to end, as it waits for a leader.
+void Publication::flush() {
+  if (stage_ == Stage::due) publish();
+  const Membership& members = *driver_.membership();
+  proposals_.set_level(members.level);
+  if (!proposals_.awaits_level() || !is_done()) return;
+  const auto is_starting = [](const Member& each) {
+    return !each.is_witness && each.store == StoreId{0};
+  };
+  if (driver_.now() >= done_at_ + driver_.options().request_timeout_ticks ||
+      std::ranges::none_of(members.members, is_starting))
+    proposals_.refuse_above_level(Errc::level_too_low);
+}
+
+void Publication::publish() {
+  if (!driver_.soft_state().leader || driver_.refusal()) return;
+  // Once it has published itself, a member can no longer be converted.
+  if ((self_.is_witness && driver_.status().awaits_conversion) || maybe_skip()) return;
+  const Entry update{{}, EntryType::member_update, encode(self_)};
+  const auto after = core::after_entry(driver_.membership(), update);
+  if (const auto fits = core::check_growth(*driver_.membership(), **after); !fits) {
+    return driver_.fail(
+        {Errc::invalid_option,
+         "this member's name, URLs and attributes are too long: " + fits.error().message()});
+  }
+  stage_ = Stage::proposed;
+  proposals_.add({update.type, update.payload}, [this](error_code code, const Proposed&) {
+    stage_ = code ? Stage::due : Stage::done;
+    if (!code) on_applied();
+  });
+}
+
+/// A host that restarts with 10,000 groups would otherwise commit an entry in each of them.
+bool Publication::maybe_skip() {
+  if (!driver_.options().is_hosted || driver_.is_new()) return false;
+  // Until an entry of this term is dispatched, the membership may lack the last publication.
+  if (!driver_.has_dispatched_this_term()) return true;
+  const Member* known = driver_.membership()->find(self_.id);
+  if (known == nullptr || known->store != self_.store || known->name != self_.name ||
+      known->attributes != self_.attributes)
+    return false;
+  stage_ = Stage::done;
+  ports_.status_changed();
+  return true;
+}
+
+void Publication::on_applied() {
+  const Member* known = driver_.membership()->find(self_.id);
+  if (known != nullptr && known->store != self_.store) {
+    return driver_.fail_for_good({Errc::store_mismatch, describe_mismatch(*known, self_.store)},
+                                 kLostDirectory);
+  }
+  done_at_ = driver_.now();
+  check_level();
+  ports_.status_changed();
+}
+
+}  // namespace raftkit::driver

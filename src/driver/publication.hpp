@@ -1,0 +1,47 @@
+// What a member tells its group about itself: its name, its data directory and its level.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "driver/ports.hpp"
+#include "driver/proposals.hpp"
+
+namespace raftkit::driver {
+
+class Driver;
+
+/// Proposes the member's description after a start, and again when the group has another level on
+/// record for it. base/level.hpp has the rules of levels. Owner: driver.
+class Publication {
+ public:
+  /// `self` is DriverOptions::self, whose level this object sets.
+  Publication(Driver& driver, Member& self, Proposals& proposals, Ports& ports)
+      : driver_(driver), self_(self), proposals_(proposals), ports_(ports) {}
+
+  /// As Node::hold_level().
+  void hold_level(std::optional<std::uint32_t> level);
+  /// Publishes the member again if the group has another level on record for it.
+  void check_level();
+  /// Proposes the description if it is due, and admits the proposals that the level allows.
+  void flush();
+
+  [[nodiscard]] bool is_done() const { return stage_ == Stage::done; }
+
+ private:
+  enum class Stage : std::uint8_t { due, proposed, done };
+
+  void publish();
+  /// Returns whether the publication is unnecessary, or must wait until that is known.
+  [[nodiscard]] bool maybe_skip();
+  void on_applied();
+
+  Driver& driver_;
+  Member& self_;
+  Proposals& proposals_;
+  Ports& ports_;
+  Stage stage_ = Stage::due;
+  std::uint64_t done_at_ = 0;  // in ticks
+};
+
+}  // namespace raftkit::driver
