@@ -53,7 +53,7 @@ bool Driver::dispatch_batch(std::span<Entry> entries) {
   retention_.schedule().on_dispatched(dispatched_.last.index, bytes);
   metrics_.add(CounterMetric::proposals_committed, entries.size());
   metrics_.set(GaugeMetric::commit_index, dispatched_.last.index.value);
-  ports_.apply(std::move(batch));
+  ports_.own().apply(std::move(batch));
   return true;
 }
 

@@ -10,6 +10,8 @@
 #include "raftkit/ready.hpp"
 #include "raftkit/result.hpp"
 
+#include "base/interface.hpp"
+
 namespace raftkit::driver {
 
 /// The arguments of LogStorage::compact.
@@ -23,15 +25,8 @@ struct TryHeld {};
 
 /// The interface through which a DiskQueue writes to the log and reports results. After an
 /// exception the queue must not be used again.
-class DiskPorts {
+class DiskPorts : public base::Interface {
  public:
-  DiskPorts() = default;
-  DiskPorts(const DiskPorts&) = delete;
-  DiskPorts& operator=(const DiskPorts&) = delete;
-  DiskPorts(DiskPorts&&) = delete;
-  DiskPorts& operator=(DiskPorts&&) = delete;
-  virtual ~DiskPorts() = default;
-
   /// LogStorage::write
   virtual Result<void> write_log(std::span<const PersistBatch> batches) = 0;
   /// LogStorage::compact

@@ -62,7 +62,7 @@ Driver::Driver(const DriverOptions& options,
 void Driver::start() {
   life_.start();
   announce(dispatched_.membership);
-  if (retention_.files().is_restoring()) ports_.restore(dispatched_);
+  if (retention_.files().is_restoring()) ports_.own().restore(dispatched_);
   repairs_.start();
   flush();
 }
@@ -274,15 +274,15 @@ void Driver::persisted(PersistId id, const Result<void>& outcome) {
 /// What was taken waits; what comes is refused; and what may free room is begun.
 void Driver::log_is_full(const Error& error) {
   if (life_.is_over() || std::exchange(is_log_full_, true)) return;
-  ports_.observe(event::LogFull{error.message()});
-  ports_.status_changed();
+  ports_.own().observe(event::LogFull{error.message()});
+  ports_.own().status_changed();
   retention_.on_log_full();
 }
 
 void Driver::log_has_room() {
   if (life_.is_over() || !std::exchange(is_log_full_, false)) return;
-  ports_.observe(event::LogHasRoom{});
-  ports_.status_changed();
+  ports_.own().observe(event::LogHasRoom{});
+  ports_.own().status_changed();
 }
 
 void Driver::complete_next_write() {
@@ -299,7 +299,7 @@ void Driver::complete_next_write() {
     dispatched_ = *std::move(write.restore);
     retention_.files().installed(dispatched_.last);
     repairs_.on_installed(dispatched_.last.index);
-    ports_.restore(dispatched_);
+    ports_.own().restore(dispatched_);
   }
   if (!write.apply.empty()) dispatch(write.apply);
 }
@@ -328,7 +328,7 @@ void Driver::fail(Error error) {
   if (life_.failure()) return;
   life_.fail(std::move(error));
   writes_.drop_withheld();
-  ports_.failed(*life_.failure());
+  ports_.own().failed(*life_.failure());
 }
 
 void Driver::fail_for_good(Error error, NodeId record) {
@@ -345,7 +345,7 @@ void Driver::fail_for_good(Error error, NodeId record) {
 }
 
 void Driver::reveal_failure() {
-  if (life_.reveal_failure()) ports_.failed(*life_.failure());
+  if (life_.reveal_failure()) ports_.own().failed(*life_.failure());
 }
 
 // --- effects
@@ -364,7 +364,7 @@ void Driver::flush() {
   }
   if (!node_.violation().empty()) {
     for (const Event& event : take_ready().events)
-      ports_.observe(event);
+      ports_.own().observe(event);
     fail({Errc::invariant_violated, node_.violation()});
   }
   send_due();
@@ -374,7 +374,7 @@ void Driver::flush() {
   const bool relies = node_.relies_on_witness();
   if (relies == std::exchange(seen_.relies_on_witness, relies)) return;
   metrics_.set(GaugeMetric::relies_on_witness, relies ? 1 : 0);
-  ports_.status_changed();
+  ports_.own().status_changed();
 }
 
 void Driver::report_requests() {
@@ -395,7 +395,7 @@ Ready& Driver::take_ready() {
 
 void Driver::carry_out(Ready& ready) {
   for (const Event& event : ready.events)
-    ports_.observe(event);
+    ports_.own().observe(event);
   if (ready.soft_state || node_.term() != seen_.term) on_soft_state(node_.soft_state());
   if (ready.membership) announce(ready.membership);
   if (ready.confirmed_round > 0) lease_.confirmed(ready.confirmed_round);
@@ -431,7 +431,7 @@ void Driver::on_soft_state(const SoftState& state) {
     seen_.leader = state.leader;
   }
   settle_transfers();
-  ports_.status_changed();
+  ports_.own().status_changed();
 }
 
 void Driver::write(PersistBatch batch, std::optional<SnapshotMeta> restore) {

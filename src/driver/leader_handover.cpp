@@ -151,8 +151,8 @@ void LeaderHandover::watch_workers(const View& view, const Writes& writes) {
         state_machine_.tick(StallReport::Part::state_machine, state_machine_has_work)}) {
     if (!report) continue;
     update_hold_back();
-    ports_.observe_stall(*report);
-    ports_.status_changed();
+    ports_.own().observe_stall(*report);
+    ports_.own().status_changed();
   }
 }
 
@@ -246,7 +246,7 @@ void LeaderHandover::leave_slow_disk() {
 void LeaderHandover::hand_over(NodeId successor,
                                StallReport::Part part,
                                std::uint64_t waited_ticks) {
-  ports_.observe_stall({part, StallReport::Stage::handing_over, waited_ticks, successor});
+  ports_.own().observe_stall({part, StallReport::Stage::handing_over, waited_ticks, successor});
   node_.transfer_leadership(successor);
 }
 

@@ -47,7 +47,7 @@ void LogRetention::flush() {
   // when that one has ended.
   if (!waiters_.empty() && schedule_.can_begin(waiters_.back().goal)) save();
   for (const EntryId& file : files_.take_unneeded(driver_.dispatched().last.index))
-    ports_.drop_snapshot(file);
+    ports_.own().drop_snapshot(file);
 }
 
 // --- callers
@@ -84,7 +84,7 @@ void LogRetention::save() {
   const SnapshotMeta& state = driver_.dispatched();
   schedule_.begun(state.last.index);
   files_.saving(state.last);
-  ports_.save_snapshot(state);
+  ports_.own().save_snapshot(state);
 }
 
 void LogRetention::on_saved(const SnapshotMeta& snapshot, const Result<void>& outcome) {

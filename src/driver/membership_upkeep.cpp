@@ -19,7 +19,7 @@ void MembershipUpkeep::ask_for_conversion() {
   if (!driver_.soft_state().leader || driver_.refusal() || now < next_conversion_) return;
   if (!node_.status().awaits_conversion) return;
   if (next_conversion_ > 0) {
-    ports_.observe(event::MembershipChangeRefused{
+    ports_.own().observe(event::MembershipChangeRefused{
         {},
         "the leader has not accepted this member as a witness yet. All other members must be "
         "running version 0.3.0 or later, the witnesses must stay fewer than a majority, and this "

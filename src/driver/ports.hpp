@@ -13,7 +13,8 @@
 #include "raftkit/state_machine.hpp"
 #include "raftkit/transport.hpp"
 
-#include "driver/health_ports.hpp"
+#include "base/interface.hpp"
+#include "driver/health_report.hpp"
 #include "driver/stalls.hpp"
 
 namespace raftkit::driver {
@@ -28,11 +29,45 @@ struct ApplyBatch {
   bool suspends = false;
 };
 
-/// Every call starts something and returns at once; how it ends is reported to the driver by the
-/// method named. Calls of one kind are carried out in order. Never calls the driver from inside.
-class Ports {
+/// What a group has for itself: its state machine, its snapshots, and those who watch it. The rules
+/// are those of Ports.
+class GroupPorts : public base::Interface {
  public:
-  virtual ~Ports() = default;
+  // The state machine's worker carries out the following five, in the order of the calls.
+
+  /// StateMachine::apply. Ends in Driver::applied.
+  virtual void apply(ApplyBatch batch) = 0;
+  /// Replaces the state by the stored snapshot. Ends in Driver::restored.
+  virtual void restore(const SnapshotMeta& snapshot) = 0;
+  /// Makes the state as of `snapshot` durable: as a file, or in the state machine's own store. Ends
+  /// in Driver::snapshot_saved.
+  virtual void save_snapshot(const SnapshotMeta& snapshot) = 0;
+  /// Restores the stored snapshot, and applies the log after it up to `last`. Ends in
+  /// Repairs::rebuilt.
+  virtual void rebuild_state(const SnapshotMeta& snapshot, EntryId last) = 0;
+  /// Ends in Comparisons::answer.
+  virtual void compute_digest(const SnapshotMeta& state, std::uint64_t round) = 0;
+
+  /// A stored snapshot is not needed any more.
+  virtual void drop_snapshot(EntryId last) = 0;
+  /// Returns whether a snapshot for a repair is arriving.
+  [[nodiscard]] virtual bool is_receiving_state() const = 0;
+
+  virtual void observe(const Event& event) = 0;
+  virtual void observe_stall(const StallReport& report) = 0;
+  virtual void observe_health(const HealthReport& report) = 0;
+  /// Leader, role, term or membership are not what they were; look at Driver::status.
+  virtual void status_changed() = 0;
+  /// The node cannot go on. The driver sends and writes nothing from now on.
+  virtual void failed(const Error& error) = 0;
+};
+
+/// What the groups of a host share: the network, the log and the clock. Every call starts something
+/// and returns at once; how it ends is reported to the driver by the method named. Calls of one
+/// kind are carried out in order. Never calls the driver from inside.
+class Ports : public base::Interface {
+ public:
+  [[nodiscard]] virtual GroupPorts& own() = 0;
 
   /// Messages to peers. May lose them.
   virtual void send(std::span<Envelope> envelopes) = 0;
@@ -58,35 +93,15 @@ class Ports {
   /// like them.
   virtual void compact(const SnapshotMeta& snapshot, Index keep_from) = 0;
 
-  // The following three are carried out by the state machine's worker, in the order of the calls.
-
-  /// StateMachine::apply. Ends in Driver::applied.
-  virtual void apply(ApplyBatch batch) = 0;
-  /// Replaces the state by the stored snapshot. Ends in Driver::restored.
-  virtual void restore(const SnapshotMeta& snapshot) = 0;
-  /// Makes the state as of `snapshot` durable: as a file, or in the state machine's own store. Ends
-  /// in Driver::snapshot_saved.
-  virtual void save_snapshot(const SnapshotMeta& snapshot) = 0;
-
   /// Sends a snapshot: the stored one that the message names or, if the state machine keeps its own
   /// store, the state as of `current`. Ends in Driver::snapshot_sent.
   virtual void send_snapshot(Envelope request, const SnapshotMeta& current) = 0;
-  /// A stored snapshot is not needed any more.
-  virtual void drop_snapshot(EntryId last) = 0;
 
   /// Nanoseconds of a clock that never goes back and goes on while the machine sleeps. Asked only
   /// for leases and repairs.
   [[nodiscard]] virtual std::uint64_t now() const = 0;
   /// Calls Driver::alarm after this time; a new request replaces an old one.
   virtual void set_alarm(std::uint32_t milliseconds) = 0;
-
-  [[nodiscard]] virtual HealthPorts& health() = 0;
-  virtual void observe(const Event& event) = 0;
-  virtual void observe_stall(const StallReport& report) = 0;
-  /// Leader, role, term or membership are not what they were; look at Driver::status.
-  virtual void status_changed() = 0;
-  /// The node cannot go on. The driver sends and writes nothing from now on.
-  virtual void failed(const Error& error) = 0;
 };
 
 }  // namespace raftkit::driver

@@ -65,7 +65,7 @@ bool Publication::maybe_skip() {
       known->attributes != self_.attributes)
     return false;
   stage_ = Stage::done;
-  ports_.status_changed();
+  ports_.own().status_changed();
   return true;
 }
 
@@ -77,7 +77,7 @@ void Publication::on_applied() {
   }
   done_at_ = driver_.now();
   check_level();
-  ports_.status_changed();
+  ports_.own().status_changed();
 }
 
 }  // namespace raftkit::driver

@@ -30,8 +30,8 @@ void Repairs::report(const HealthReport& report) {
   parts_.metrics.set(GaugeMetric::repairing, health() == ReplicaHealth::repairing ? 1 : 0);
   parts_.metrics.set(GaugeMetric::suspended, health() == ReplicaHealth::suspended ? 1 : 0);
   parts_.handover.set_unsound(!is_sound());
-  parts_.ports.health().observe_health(report);
-  parts_.ports.status_changed();
+  parts_.ports.own().observe_health(report);
+  parts_.ports.own().status_changed();
 }
 
 // --- noticing
@@ -78,7 +78,7 @@ void Repairs::on_snapshot_saved() {
 
 void Repairs::suspend_state_machine() {
   ++pending_suspensions_;
-  parts_.ports.apply({{}, {}, driver_.dispatched().last, {}, true});
+  parts_.ports.own().apply({{}, {}, driver_.dispatched().last, {}, true});
 }
 
 void Repairs::stop_serving(Error cause) {
@@ -99,14 +99,14 @@ void Repairs::on_note(const DigestNote& note, Index index) {
     return;
   if (!is_sound() || driver_.options().digest_version == 0)
     return parts_.comparisons.answer(note.round, {});
-  parts_.ports.health().compute_digest(driver_.dispatched(), note.round);
+  parts_.ports.own().compute_digest(driver_.dispatched(), note.round);
 }
 
 /// The state machine has not seen the entry at `index`, so a restart meets this verdict again.
 void Repairs::on_verdict(const DigestComparison& verdict, Index index) {
   parts_.metrics.add(CounterMetric::comparisons, 1);
   parts_.metrics.set(GaugeMetric::disputed, parts_.comparisons.is_disputed() ? 1 : 0);
-  parts_.ports.status_changed();
+  parts_.ports.own().status_changed();
   const std::string where = "at index " + to_string(verdict.index);
   report_missing_digests(verdict);
   if (verdict.is_disputed()) report({HealthReport::Kind::disputed, where});
@@ -194,7 +194,7 @@ void Repairs::tick() {
   constexpr std::uint64_t timeouts_per_source = 2;
   constexpr std::uint64_t timeouts_until_report = 10;
   constexpr std::uint64_t timeouts_between_reports = 60;
-  if (!wants_state() || !driver_.takes_requests() || parts_.ports.health().is_receiving_state())
+  if (!wants_state() || !driver_.takes_requests() || parts_.ports.own().is_receiving_state())
     return;
   std::vector<NodeId> sources = other_copies();
   if (sources.empty() && driver_.membership()->contains(driver_.options().self.id) &&
@@ -264,7 +264,7 @@ void Repairs::flush() {
   repair_->stage = Stage::installing;
   replaced_ = {last.index, repair_->source};
   report({HealthReport::Kind::installing, "as of index " + to_string(repair_->state.last.index)});
-  parts_.ports.health().rebuild_state(repair_->state, last);
+  parts_.ports.own().rebuild_state(repair_->state, last);
 }
 
 void Repairs::rebuilt(const SnapshotMeta& state, const Result<void>& outcome) {

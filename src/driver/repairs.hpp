@@ -36,7 +36,7 @@ class Repairs {
   void report_damage(const Error& damage);
   void repair(std::optional<NodeId> source);
   void report_damaged_snapshot(EntryId file, const Error& damage);
-  /// Answers HealthPorts::rebuild_state().
+  /// Answers GroupPorts::rebuild_state().
   void rebuilt(const SnapshotMeta& state, const Result<void>& outcome);
 
   void start();

@@ -1,5 +1,5 @@
 raftkit_layer(hub
-  SOURCES catalog.cpp hub.cpp hub_log.cpp links.cpp log_jobs.cpp log_keeper.cpp notices.cpp outbox.cpp peers.cpp
-          replica.cpp replica_founding.cpp replica_leaders.cpp
-          replica_notices.cpp replica_ports.cpp replica_sleep.cpp sleep_policy.cpp transfers.cpp log_maintenance.cpp
+  SOURCES balancer.cpp catalog.cpp founding.cpp hosted_replica.cpp hosted_replica_notices.cpp hub.cpp hub_log.cpp links.cpp
+          log_jobs.cpp log_keeper.cpp log_maintenance.cpp notices.cpp outbox.cpp peers.cpp replica.cpp sleep_policy.cpp
+          transfers.cpp
   PUBLIC raftkit::driver)

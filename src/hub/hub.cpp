@@ -16,11 +16,12 @@ Hub::Hub(HubOptions options, const StoredLog& stored, HostPorts& ports, MetricsS
 
 Result<std::unique_ptr<Replica>> Hub::add(GroupId group,
                                           driver::DriverOptions options,
-                                          driver::Recovered recovered,
-                                          GroupPorts& ports) {
+                                          const driver::Recovered& recovered,
+                                          ReplicaPorts& ports) {
   if (failure_) return *failure_;
-  options.is_hosted = context_.options.is_shared;
-  std::unique_ptr<Replica> replica(new Replica(context_, group, ports));
+  options.is_hosted = context_.options.is_hosted;
+  auto replica = options.is_hosted ? std::make_unique<HostedReplica>(context_, group, ports)
+                                   : std::make_unique<Replica>(context_, group, ports);
   auto driver = driver::Driver::create(options, recovered, *replica, replica->metrics_);
   if (!driver) return std::move(driver).error();
   replica->driver_ = *std::move(driver);
@@ -67,7 +68,8 @@ HubStatus Hub::status() const {
 
 void Hub::tick() {
   if (++context_.now % context_.options.election_timeout_ticks == 0) denied_.clear();
-  if (!context_.links.tick().empty()) for_each_replica([](Replica& each) { each.sleep_.review(); });
+  if (!context_.links.tick().empty())
+    for_each_hosted([](HostedReplica& each) { each.sleep().review(); });
   tick_log();
   const std::vector<GroupId> awake(context_.wake_queue.awake().begin(),
                                    context_.wake_queue.awake().end());
@@ -78,7 +80,7 @@ void Hub::tick() {
     replicas_.at(wish.group)->input().snapshot_sent(wish.member, Errc::timed_out);
   context_.leaders.tick();
   while (const auto group = context_.leaders.take_due()) {
-    if (Replica* replica = find(*group)) replica->consider_claim();
+    if (Replica* replica = find(*group)) replica->hosted()->balancer().consider_claim();
   }
 }
 
@@ -97,21 +99,22 @@ void Hub::alarm() {
 
 bool Hub::turn() {
   while (const auto group = context_.wake_queue.take_turn())
-    replicas_.at(*group)->take_turn();
+    replicas_.at(*group)->hosted()->take_turn();
   std::swap(flushing_, context_.due);
   for (const GroupId group : flushing_) {
     if (Replica* replica = find(group)) replica->flush();
   }
   flushing_.clear();
-  if (context_.options.is_shared)
+  if (context_.options.is_hosted) {
     context_.links.keep_tickets(
         [this](NodeId host) { return context_.snapshots.needs_place_at(host); });
+    if (keeper_.take_survey()) context_.log.survey();
+  }
   // A member that is removed learns of it from these messages, before its connection ends.
   for (const auto& [group, host] : context_.outbox.send(context_.links.send())) {
     if (Replica* replica = find(group)) replica->on_report({host, PeerState::dropping});
   }
   context_.links.announce();
-  if (keeper_.take_survey()) context_.log.survey();
   context_.log.submit();
   serve_queues();
   context_.alarms.arm();
@@ -126,7 +129,7 @@ void Hub::serve_queues() {
     replicas_.at(wish->group)->start_transfer(*wish);
 }
 
-// --- the transport's reports
+// --- the transport's reports. A single Node gets no notices.
 
 /// A message never creates a group: such a replica would have a commit index and no log.
 Replica* Hub::find_or_deny(NodeId host, const Notice& notice) {
@@ -140,7 +143,8 @@ Replica* Hub::find_or_deny(NodeId host, const Notice& notice) {
   if (!is_answer && denied_.size() < most_denied &&
       denied_.emplace(notice.group, notice.from).second) {
     context_.links.notify(host, {NoticeKind::absent, notice.group, notice.to, notice.from});
-    if (replica != nullptr) replica->on_called_as(notice.to, host);
+    if (replica != nullptr && replica->hosted() != nullptr)
+      replica->hosted()->founding().on_called_as(notice.to, host);
   }
   return nullptr;
 }
@@ -158,9 +162,8 @@ void Hub::on_notices(NodeId host, StoreId store, const Bytes& bytes) {
   if (!notices) return;
   const Links::Arrival arrival = context_.links.on_notices(host, *notices);
   if (arrival == Links::Arrival::unknown_host) return;
-  if (arrival == Links::Arrival::after_gap) {
-    for_each_replica([host](Replica& replica) { replica.on_gap(host); });
-  }
+  if (arrival == Links::Arrival::after_gap)
+    for_each_hosted([host](HostedReplica& replica) { replica.on_gap(host); });
   for (const Notice& notice : notices->notices)
     on_notice(host, store, notice);
 }
@@ -169,9 +172,9 @@ void Hub::on_notice(NodeId host, StoreId store, const Notice& notice) {
   if (notice.kind == NoticeKind::invite || notice.kind == NoticeKind::dismiss) {
     context_.ports.on_placement(notice);
   } else if (notice.kind == NoticeKind::inquire) {
-    if (Replica* replica = find(notice.group)) replica->on_inquiry(host, notice);
+    if (Replica* replica = find(notice.group)) replica->hosted()->on_inquiry(host, notice);
   } else if (Replica* replica = find_or_deny(host, notice)) {
-    replica->on_notice(host, store, notice);
+    replica->hosted()->on_notice(host, store, notice);
   }
 }
 

@@ -16,8 +16,8 @@
 #include "driver/driver.hpp"
 #include "hub/catalog.hpp"
 #include "hub/context.hpp"
+#include "hub/hosted_replica.hpp"
 #include "hub/log_keeper.hpp"
-#include "hub/replica.hpp"
 
 namespace raftkit::hub {
 
@@ -84,8 +84,8 @@ class Hub {
   /// Errors: those of Driver::create() · the hub's failure.
   [[nodiscard]] Result<std::unique_ptr<Replica>> add(GroupId group,
                                                      driver::DriverOptions options,
-                                                     driver::Recovered recovered,
-                                                     GroupPorts& ports);
+                                                     const driver::Recovered& recovered,
+                                                     ReplicaPorts& ports);
   /// Completes when the disk has nothing left to do for a replica that has ended. The group stays
   /// reserved.
   void remove(Replica& replica, LogHandler done);
@@ -111,7 +111,7 @@ class Hub {
   [[nodiscard]] Result<void> admit(const Introduction& peer);
   [[nodiscard]] Index knows_up_to() const;
 
-  /// The snapshot of GroupPorts::send_snapshot() is open, or has failed to open. If this returns
+  /// The snapshot of ReplicaPorts::open_snapshot() is open, or has failed to open. If this returns
   /// true, end_transfer() must follow, even if the group ends. Otherwise drop the snapshot.
   [[nodiscard]] bool begin_transfer(GroupId group, NodeId host);
   void end_transfer(NodeId host, const Result<void>& outcome);
@@ -140,6 +140,12 @@ class Hub {
     for (const auto& [group, replica] : replicas_) {
       if (replica->state() != Replica::State::ended) visit(*replica);
     }
+  }
+  template <class Visit>
+  void for_each_hosted(const Visit& visit) {
+    for_each_replica([&visit](Replica& replica) {
+      if (HostedReplica* hosted = replica.hosted()) visit(*hosted);
+    });
   }
   /// Returns the replica that `notice` or a message is for. Otherwise tells the sender.
   [[nodiscard]] Replica* find_or_deny(NodeId host, const Notice& notice);

@@ -45,17 +45,18 @@ void Hub::erase_log(GroupId group, LogHandler done) {
 
 void Hub::tick_log() {
   context_.log.tick();
+  if (!context_.options.is_hosted) return;
   keeper_.tick();
-  const bool cannot_write = context_.options.is_shared && context_.log.cannot_write();
+  const bool cannot_write = context_.log.cannot_write();
   context_.links.set_cannot_write(cannot_write);
   if (std::exchange(could_not_write_, cannot_write) && !cannot_write)
-    for_each_replica([](Replica& replica) { replica.sleep_.catch_up(); });
-  const bool is_hung = context_.options.is_shared && context_.log.is_hung();
+    for_each_hosted([](HostedReplica& replica) { replica.sleep().catch_up(); });
+  const bool is_hung = context_.log.is_hung();
   if (!std::exchange(is_hung_, is_hung) && is_hung)
     context_.ports.observe({HostEvent::Kind::disk_hung});
-  const bool is_unfit = context_.options.is_shared && context_.log.is_unfit_to_lead();
+  const bool is_unfit = context_.log.is_unfit_to_lead();
   if (!std::exchange(was_unfit_, is_unfit) && is_unfit)
-    for_each_replica([](Replica& replica) { replica.sleep_.review(); });
+    for_each_hosted([](HostedReplica& replica) { replica.sleep().review(); });
 }
 
 void Hub::written(const WriteReport& report) {

@@ -146,8 +146,7 @@ std::vector<NodeId> Links::tick() {
   std::vector<NodeId> silent;
   for (auto& [host, link] : links_) {
     if (link.users == 0 && link.keep_until <= now_) is_announced_ = false;
-    if (options_.is_shared && (link.users > 0 || link.wants_beats))
-      link.is_beat_due = has_output_ = true;
+    if (link.users > 0 || link.wants_beats) link.is_beat_due = has_output_ = true;
     if (!link.heard_since) set_ticket_of(host, 0);
     if (!link.heard_since || now_ - link.heard_at < options_.election_timeout_ticks) continue;
     link.heard_since.reset();
@@ -187,7 +186,7 @@ bool Links::admits_snapshot(NodeId host) const {
 
 void Links::notify(NodeId host, const Notice& notice) {
   const auto at = links_.find(host);
-  if (!options_.is_shared || at == links_.end()) return;
+  if (at == links_.end()) return;
   at->second.queued.push_back(notice);
   has_output_ = true;
 }
@@ -199,10 +198,13 @@ void Links::notify_all(const Notice& notice) {
 
 bool Links::send() {
   if (!std::exchange(has_output_, false)) return false;
+  bool has_sent = false;
   for (auto& [host, link] : links_) {
-    if (std::exchange(link.is_beat_due, false) || !link.queued.empty()) send(host, link);
+    if (!std::exchange(link.is_beat_due, false) && link.queued.empty()) continue;
+    send(host, link);
+    has_sent = has_sent || (link.connection && link.carries_groups);
   }
-  return true;
+  return has_sent;
 }
 
 /// What cannot be sent still uses up its number, so that the receiver notices the loss.

@@ -31,7 +31,7 @@ void LogJobs::write(PersistBatch batch, Urgency urgency) {
 }
 
 void LogJobs::compact(LogCompaction compaction) {
-  if (!options_.is_shared) return ports_.compact(compaction.snapshot, compaction.keep_from);
+  if (!options_.is_hosted) return ports_.compact(compaction.snapshot, compaction.keep_from);
   compactions_.push_back(std::move(compaction));
 }
 

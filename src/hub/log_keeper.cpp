@@ -27,7 +27,7 @@ void LogKeeper::set_state(std::uint64_t log_bytes, bool is_full) {
 }
 
 bool LogKeeper::take_survey() {
-  if (!options_.is_shared || is_surveying_ || !is_over() || now_ < next_survey_) return false;
+  if (is_surveying_ || !is_over() || now_ < next_survey_) return false;
   return is_surveying_ = true;
 }
 

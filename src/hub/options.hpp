@@ -13,9 +13,9 @@ namespace raftkit::hub {
 /// HostOptions describes the limits. The defaults suit a single Node.
 struct HubOptions {
   NodeId self;  ///< the host
-  /// False for the private host of a single Node: its only group is 0 and never sleeps, it sends no
-  /// notices, and it does not need a SharedLog.
-  bool is_shared = false;
+  /// False for a single Node. Its only group is 0 and has no HostedReplica, and its log need not be
+  /// a SharedLog.
+  bool is_hosted = false;
   /// Drawn at each start, so that other hosts notice the restart.
   std::uint64_t epoch = 0;
   std::uint32_t election_timeout_ticks = 10;

@@ -37,15 +37,8 @@ struct HostEvent {
 
 /// What all groups share. Every call returns at once, and never calls the hub from inside. Nodes
 /// are named by their host IDs here.
-class HostPorts {
+class HostPorts : public base::Interface {
  public:
-  HostPorts() = default;
-  HostPorts(const HostPorts&) = delete;
-  HostPorts(HostPorts&&) = delete;
-  HostPorts& operator=(const HostPorts&) = delete;
-  HostPorts& operator=(HostPorts&&) = delete;
-  virtual ~HostPorts() = default;
-
   // These are the calls of Transport and GroupTransport.
 
   virtual void send(std::span<Envelope> envelopes) = 0;
@@ -80,33 +73,17 @@ class HostPorts {
   virtual void failed(const Error& error) = 0;
 };
 
-/// What each group has for itself. The calls are those of driver::Ports. A fetch ends in
-/// Replica::fetched(), and the other jobs in the driver that Replica::input() returns.
-class GroupPorts {
+/// What a replica needs from its group beside what its driver does. The driver's jobs end in the
+/// driver that Replica::input() returns.
+class ReplicaPorts : public driver::GroupPorts {
  public:
-  GroupPorts() = default;
-  GroupPorts(const GroupPorts&) = delete;
-  GroupPorts(GroupPorts&&) = delete;
-  GroupPorts& operator=(const GroupPorts&) = delete;
-  GroupPorts& operator=(GroupPorts&&) = delete;
-  virtual ~GroupPorts() = default;
-
-  virtual void fetch(const FetchRequest& request) = 0;
-  virtual void apply(driver::ApplyBatch batch) = 0;
-  virtual void restore(const SnapshotMeta& snapshot) = 0;
-  virtual void save_snapshot(const SnapshotMeta& snapshot) = 0;
-  /// Opens the snapshot for `request`, which is addressed to a host. Goes on with
-  /// Hub::begin_transfer().
-  virtual void send_snapshot(Envelope request, const SnapshotMeta& current) = 0;
-  virtual void drop_snapshot(EntryId last) = 0;
-
-  [[nodiscard]] virtual driver::HealthPorts& health() = 0;
-  virtual void observe(const Event& event) = 0;
-  virtual void observe_stall(const driver::StallReport& report) = 0;
-  virtual void status_changed() = 0;
+  /// LogStorage::read, when the turn of a fetch has come. Ends in Replica::fetched().
+  virtual void read_entries(const FetchRequest& request) = 0;
+  /// Opens the snapshot for `request`, which is addressed to a host, when its turn has come. Goes
+  /// on with Hub::begin_transfer().
+  virtual void open_snapshot(Envelope request, const SnapshotMeta& current) = 0;
   /// The driver has been flushed, so its status may be different.
   virtual void flushed() = 0;
-  virtual void failed(const Error& error) = 0;
 };
 
 /// Returns the member that sent a message between hosts.

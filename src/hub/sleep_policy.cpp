@@ -4,7 +4,7 @@
 #include <variant>
 
 #include "core/quorum.hpp"
-#include "hub/replica.hpp"
+#include "hub/hosted_replica.hpp"
 
 namespace raftkit::hub {
 
@@ -38,7 +38,7 @@ void SleepPolicy::catch_up() {
 /// A follower falls asleep only when its leader says so: see accept().
 bool SleepPolicy::may_fall_asleep() const {
   if (!driver().is_idle() || !may_stay_asleep()) return false;
-  if (!replica_.leads()) return !driver().soft_state().leader;
+  if (!driver().leads()) return !driver().soft_state().leader;
   const RaftStatus status = driver().status();
   return driver().is_published() && driver().applied_index() == status.last &&
          !status.transfer_target && !status.membership->is_joint() && are_followers_settled(status);
@@ -61,7 +61,7 @@ bool SleepPolicy::accept(const Notice& notice) {
 bool SleepPolicy::can_end_reliance() const {
   return driver().relies_on_witness() && core::is_quorum(*driver().membership(), [&](NodeId voter) {
            return voter == replica_.member() ||
-                  (replica_.may_lead(voter) && replica_.can_take_over(voter));
+                  (replica_.balancer().may_lead(voter) && replica_.balancer().can_take_over(voter));
          });
 }
 
@@ -85,8 +85,8 @@ bool SleepPolicy::are_followers_settled(const RaftStatus& status) const {
 
 bool SleepPolicy::may_stay_asleep() const {
   const auto leader = driver().soft_state().leader;
-  if (!leader) return !replica_.has_quorum(Replica::Self::included);
-  if (!replica_.leads()) {
+  if (!leader) return !replica_.has_quorum(HostedReplica::Self::included);
+  if (!driver().leads()) {
     const Peer* peer = replica_.peers().find(*leader);
     return peer != nullptr && !peer->is_absent && context_.links.is_heard(peer->host.node);
   }
@@ -96,8 +96,8 @@ bool SleepPolicy::may_stay_asleep() const {
       std::ranges::any_of(replica_.peers().all(), [this](const Peer& peer) {
         return peer.is_connected && context_.links.is_single_node(peer.host.node);
       });
-  return !has_single_node && replica_.has_quorum(Replica::Self::included) &&
-         !replica_.needed_successor();
+  return !has_single_node && replica_.has_quorum(HostedReplica::Self::included) &&
+         !replica_.balancer().needed_successor();
 }
 
 bool SleepPolicy::can_sleep_through(const Envelope& envelope) const {
@@ -105,13 +105,13 @@ bool SleepPolicy::can_sleep_through(const Envelope& envelope) const {
   if (!leader) return false;
   // The last heartbeats, and their answers, may arrive after the group has fallen asleep.
   if (envelope.term == driver().term()) {
-    return replica_.leads() ? std::holds_alternative<HeartbeatResponse>(envelope.message)
+    return driver().leads() ? std::holds_alternative<HeartbeatResponse>(envelope.message)
                             : std::holds_alternative<HeartbeatRequest>(envelope.message);
   }
   // A follower stays loyal while its leader's host is heard. [thesis §4.2.3]
   const auto* vote = std::get_if<VoteRequest>(&envelope.message);
   return vote != nullptr && vote->kind != VoteKind::transfer && envelope.term > driver().term() &&
-         !replica_.leads() && driver().options().raft.check_quorum;
+         !driver().leads() && driver().options().raft.check_quorum;
 }
 
 }  // namespace raftkit::hub

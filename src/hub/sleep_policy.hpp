@@ -4,13 +4,9 @@
 #include <cstdint>
 #include <utility>
 
-#include "driver/driver.hpp"
-#include "hub/context.hpp"
-#include "hub/notices.hpp"
+#include "hub/replica.hpp"
 
 namespace raftkit::hub {
-
-class Replica;
 
 /// A replica is *awake* and gets ticks, or *asleep*, or *waiting* in the queue to wake. Safety does
 /// not depend on ticks, and sleep only prolongs the promise that leases rest on, so every rule
@@ -23,9 +19,9 @@ class Replica;
 /// Owner: replica.
 class SleepPolicy {
  public:
-  enum class State : std::uint8_t { awake, asleep, waiting, ended };
+  using State = Replica::State;
 
-  SleepPolicy(Context& context, const Replica& replica) : context_(context), replica_(replica) {}
+  SleepPolicy(Context& context, HostedReplica& replica) : context_(context), replica_(replica) {}
 
   void enter(State state);
   /// Queues a sleeping replica for waking.
@@ -53,7 +49,7 @@ class SleepPolicy {
   [[nodiscard]] bool can_end_reliance() const;
 
   Context& context_;
-  const Replica& replica_;
+  HostedReplica& replica_;
   State state_ = State::asleep;
   WakeQueue::Place place_;   // while it is waiting
   bool is_behind_ = false;   // it fell asleep without being settled

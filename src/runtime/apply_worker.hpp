@@ -23,15 +23,8 @@ namespace raftkit::runtime {
 class ApplyWorker final : private ApplyPool::Lane {
  public:
   /// Called on the thread that did the work.
-  class Reports {
+  class Reports : public base::Interface {
    public:
-    Reports() = default;
-    Reports(const Reports&) = delete;
-    Reports(Reports&&) = delete;
-    Reports& operator=(const Reports&) = delete;
-    Reports& operator=(Reports&&) = delete;
-    virtual ~Reports() = default;
-
     virtual void on_applied(driver::ApplyBatch batch, Result<void> outcome) = 0;
     virtual void on_restored(SnapshotMeta snapshot, Result<void> outcome) = 0;
     virtual void on_saved(SnapshotMeta snapshot, Result<void> outcome) = 0;

@@ -33,10 +33,10 @@ Engine::Engine(boost::asio::any_io_executor executor, EngineOptions options, Eng
       log_sink_(parts.log_sink ? std::move(parts.log_sink) : null_log_sink()),
       metrics_(guard_metrics(std::move(parts.metrics))),
       log_(std::move(parts.log)),
-      shared_log_(is_shared() ? dynamic_cast<SharedLog*>(log_.get()) : nullptr),
+      shared_log_(is_hosted() ? dynamic_cast<SharedLog*>(log_.get()) : nullptr),
       transport_(parts.transport(strand())),
       request_transport_(dynamic_cast<RequestTransport*>(transport_.get())),
-      group_transport_(is_shared() ? dynamic_cast<GroupTransport*>(transport_.get()) : nullptr),
+      group_transport_(is_hosted() ? dynamic_cast<GroupTransport*>(transport_.get()) : nullptr),
       hub_(options_.hub, stored_in(shared_log_), *this, *metrics_),
       disk_(*log_, *metrics_, disk_reports(), {options_.worker_spin, shared_log_, parts.system}),
       apply_pool_(options_.apply_threads, options_.worker_spin, parts.system),
@@ -47,14 +47,14 @@ Engine::Engine(boost::asio::any_io_executor executor, EngineOptions options, Eng
 Result<void> Engine::check() const {
   if (transport_ == nullptr) {
     return Error(Errc::invalid_argument,
-                 std::string(is_shared() ? "HostParts" : "NodeParts") +
+                 std::string(is_hosted() ? "HostParts" : "NodeParts") +
                      "::transport returned a null pointer");
   }
-  if (is_shared() && shared_log_ == nullptr) {
+  if (is_hosted() && shared_log_ == nullptr) {
     return Error(Errc::not_supported,
                  "HostParts::log does not implement SharedLog; the write-ahead log does");
   }
-  if (is_shared() && group_transport_ == nullptr)
+  if (is_hosted() && group_transport_ == nullptr)
     return Error(Errc::not_supported, "HostParts::transport does not implement GroupTransport");
   if (!disk_.started()) return disk_.started();
   if (!background_.started()) return background_.started();
@@ -193,7 +193,7 @@ void Engine::in_strand(Job job) {
       std::size_t count = 0;
       for (Job& each : self->inbox_.take(burst)) {
         each.replica == nullptr ? each.work() : each.replica->request(std::move(each.work));
-        if (!self->is_shared() && ++count % kWorkPerTurn == 0) self->turn();
+        if (!self->is_hosted() && ++count % kWorkPerTurn == 0) self->turn();
       }
       if (self->gathers_input()) return self->schedule_turn();
       if (!self->is_turn_scheduled_) self->turn();

@@ -52,15 +52,8 @@ struct EngineParts {
 };
 
 /// What a Host learns from its engine, on the strand.
-class EngineListener {
+class EngineListener : public base::Interface {
  public:
-  EngineListener() = default;
-  EngineListener(const EngineListener&) = delete;
-  EngineListener(EngineListener&&) = delete;
-  EngineListener& operator=(const EngineListener&) = delete;
-  EngineListener& operator=(EngineListener&&) = delete;
-  virtual ~EngineListener() = default;
-
   virtual void on_tick() = 0;
   virtual void on_status(const NodeStatus& status) = 0;
   /// The group has stopped, and nothing of it is in use any more.
@@ -141,7 +134,7 @@ class Engine final : private hub::HostPorts,
 
   // --- parts
 
-  [[nodiscard]] bool is_shared() const { return options_.hub.is_shared; }
+  [[nodiscard]] bool is_hosted() const { return options_.hub.is_hosted; }
   [[nodiscard]] bool is_finished() const { return life_ == Life::finished; }
   [[nodiscard]] const EngineOptions& options() const { return options_; }
   [[nodiscard]] const boost::asio::any_io_executor& executor() const { return executor_; }

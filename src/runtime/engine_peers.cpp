@@ -15,7 +15,7 @@ void Engine::on_message(Envelope envelope, StoreId store) {
   if (const auto* request = std::get_if<SnapshotRequest>(&envelope.message)) {
     // Only on a host can the group have restarted since the transport stored the snapshot.
     const auto node = find(envelope.group);
-    if (node != nullptr && !node->admit_snapshot(request->snapshot.last) && is_shared()) return;
+    if (node != nullptr && !node->admit_snapshot(request->snapshot.last) && is_hosted()) return;
   }
   hub_.receive(std::move(envelope), store);
   schedule_turn();
@@ -59,7 +59,7 @@ MembershipPtr Engine::membership() const {
 
 Result<std::unique_ptr<SnapshotSink>> Engine::accept_snapshot(const Envelope& envelope) {
   const auto node = find(envelope.group);
-  if (node == nullptr || (is_shared() && node->status().id != hub::receiver_of(envelope))) {
+  if (node == nullptr || (is_hosted() && node->status().id != hub::receiver_of(envelope))) {
     return Error(Errc::unavailable,
                  "member " + to_string(hub::receiver_of(envelope)) + " of group " +
                      std::to_string(envelope.group.value) + " does not run on this host");

@@ -29,7 +29,7 @@ bool Engine::can_use(const std::vector<std::string>& peer_urls) const {
 }
 
 bool Engine::carries_groups(NodeId host) const {
-  return life_ == Life::running && is_shared() && group_transport_->carries_groups(host);
+  return life_ == Life::running && is_hosted() && group_transport_->carries_groups(host);
 }
 
 void Engine::queue_notices(NodeId host, Bytes notices) {
@@ -72,7 +72,7 @@ void Engine::compact(const SnapshotMeta& snapshot, Index keep_from) {
 void Engine::maintain(hub::LogMaintenance maintenance) {
   if (tracer_ != nullptr) tracer_->on_maintenance(maintenance);
   // A host disconnects after its last group, and then only waits for the disk to become idle.
-  if (!is_shared() || life_ == Life::running) disk_.maintain(std::move(maintenance));
+  if (!is_hosted() || life_ == Life::running) disk_.maintain(std::move(maintenance));
 }
 
 void Engine::tell_hub(Work report) {

@@ -239,7 +239,7 @@ void GroupManager::run(Start& start) {
                             start.group,
                             std::move(start.options.node),
                             std::move(start.parts),
-                            std::move(start.recovered).value());
+                            start.recovered.value());
   if (!node) return end_start(start, std::move(node).error());
   (*node)->start();
   on_status((*node)->status());

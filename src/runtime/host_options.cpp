@@ -72,7 +72,7 @@ EngineOptions engine_options(const HostOptions& options) {
   const Member& self = options.self;
   const auto ticks = options.election_timeout / options.heartbeat_interval;
   return {.hub = {.self = self.id,
-                  .is_shared = true,
+                  .is_hosted = true,
                   .epoch = draw_number(),
                   .election_timeout_ticks = static_cast<std::uint32_t>(ticks),
                   .max_log_bytes = options.max_log_bytes,

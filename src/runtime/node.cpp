@@ -222,7 +222,7 @@ Result<std::shared_ptr<Group>> start_alone(const std::shared_ptr<Engine>& engine
     return begin_if_empty(engine->log(), machine, options);
   });
   if (!recovered) return std::move(recovered).error();
-  auto group = Group::create(engine, {}, options, std::move(parts), *std::move(recovered));
+  auto group = Group::create(engine, {}, options, std::move(parts), *recovered);
   if (!group) return group;
 
   const auto listening = no_throw(Errc::io_error, [&] {
@@ -297,13 +297,18 @@ void Group::change_membership(const MembershipChange& change,
   });
 }
 
+Result<void> Group::check_new_host(NodeId host) const {
+  const hub::HostedReplica* hosted = replica_->hosted();
+  return hosted == nullptr ? Errc::not_supported : hosted->check_new_host(host);
+}
+
 Result<void> Group::check_hosts(const MembershipChange& change) const {
   const Membership& membership = *replica_->driver().membership();
   for (const MemberStep& step : change.steps) {
     const bool adds =
         step.operation != MemberOperation::remove && step.operation != MemberOperation::update;
     if (!adds || step.member.host == NodeId{0} || membership.contains(step.member.id)) continue;
-    if (auto placed = replica_->check_new_host(step.member.host); !placed) return placed;
+    if (auto placed = check_new_host(step.member.host); !placed) return placed;
   }
   return {};
 }
@@ -354,7 +359,7 @@ void Group::move_replica(NodeId from, const Member& to, detail::Completion<error
       {.id = NodeId{engine_->draw_number()}, .peer_urls = to.peer_urls, .host = to.id},
       done.call()};
   as_request([this, request, done = std::move(done)]() mutable {
-    const auto placed = replica_->check_new_host(request.to.host);
+    const auto placed = check_new_host(request.to.host);
     if (!placed && placed.error() != Errc::already_exists) return done(placed.error().code());
     if (!engine_->can_use(request.to.peer_urls)) return done(Errc::invalid_argument);
     driver().moves().add(request, std::move(done));

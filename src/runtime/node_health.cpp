@@ -34,7 +34,7 @@ void Group::repair(std::optional<NodeId> source) {
 void Group::check() {
   const driver::Driver& own = replica_->driver();
   const bool compares =
-      own.options().digest_version > 0 && replica_->leads() && own.comparisons().is_due();
+      own.options().digest_version > 0 && own.leads() && own.comparisons().is_due();
   if (compares) compare({});
   const bool is_read = std::exchange(was_compared_, false) || compares;
   if (!is_read || own.options().kind == StateMachineKind::in_memory) verify_stored_state();

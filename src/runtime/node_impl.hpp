@@ -65,8 +65,7 @@ struct GroupParts {
                                                          StateMachine& state_machine);
 
 /// Owner: the engine's strand, unless a method says otherwise; worker threads only post to it.
-class Group final : private hub::GroupPorts,
-                    private driver::HealthPorts,
+class Group final : private hub::ReplicaPorts,
                     private ApplyWorker::Reports,
                     public std::enable_shared_from_this<Group> {
  public:
@@ -75,7 +74,7 @@ class Group final : private hub::GroupPorts,
                                                              GroupId group,
                                                              NodeOptions options,
                                                              GroupParts parts,
-                                                             driver::Recovered recovered);
+                                                             const driver::Recovered& recovered);
 
   Group(std::shared_ptr<Engine> engine, GroupId group, NodeOptions& options, GroupParts parts);
 
@@ -164,12 +163,12 @@ class Group final : private hub::GroupPorts,
     Requests requests;
   };
 
-  // hub::GroupPorts
-  void fetch(const FetchRequest& request) override;
+  // hub::ReplicaPorts
+  void read_entries(const FetchRequest& request) override;
   void apply(driver::ApplyBatch batch) override;
   void restore(const SnapshotMeta& snapshot) override;
   void save_snapshot(const SnapshotMeta& snapshot) override;
-  void send_snapshot(Envelope request, const SnapshotMeta& current) override;
+  void open_snapshot(Envelope request, const SnapshotMeta& current) override;
   void drop_snapshot(EntryId last) override;
   void observe(const Event& event) override;
   void observe_stall(const driver::StallReport& report) override;
@@ -178,7 +177,6 @@ class Group final : private hub::GroupPorts,
   void failed(const Error& error) override;
 
   // node_health.cpp
-  driver::HealthPorts& health() override { return *this; }
   void rebuild_state(const SnapshotMeta& snapshot, EntryId last) override;
   void compute_digest(const SnapshotMeta& state, std::uint64_t round) override;
   [[nodiscard]] bool is_receiving_state() const override {
@@ -210,6 +208,7 @@ class Group final : private hub::GroupPorts,
   void send_captured(Envelope request, Result<std::unique_ptr<SnapshotSource>> source);
   /// Runs on the apply worker.
   Result<std::unique_ptr<SnapshotSource>> capture_now(const SnapshotMeta& meta);
+  [[nodiscard]] Result<void> check_new_host(NodeId host) const;
   [[nodiscard]] Result<void> check_hosts(const MembershipChange& change) const;
   [[nodiscard]] Exchanges& exchanges();
   void publish_status();

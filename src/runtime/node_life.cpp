@@ -66,7 +66,7 @@ Result<driver::Recovered> recover(Engine& engine,
                             parts.kind,
                             applied ? *applied : Index{0},
                             {self.id, self.is_witness},
-                            engine.is_shared(),
+                            engine.is_hosted(),
                             self.store,
                             parts.is_forced,
                             engine.options().health.max_repairs > 0,
@@ -78,7 +78,7 @@ Result<std::shared_ptr<Group>> Group::create(const std::shared_ptr<Engine>& engi
                                              GroupId group,
                                              NodeOptions options,
                                              GroupParts parts,
-                                             driver::Recovered recovered) {
+                                             const driver::Recovered& recovered) {
   const StateMachineKind kind = parts.kind;
   const std::uint32_t digest_version = parts.digest_version;
   fit_to_transport(options, *engine, group);
@@ -88,7 +88,7 @@ Result<std::shared_ptr<Group>> Group::create(const std::shared_ptr<Engine>& engi
   given.newest_version = node->versions_.newest;
   given.digest_version = digest_version;
   given.max_repairs = engine->options().health.max_repairs;
-  auto replica = engine->hub().add(group, given, std::move(recovered), *node);
+  auto replica = engine->hub().add(group, given, recovered, *node);
   if (!replica) return std::move(replica).error();
   node->replica_ = *std::move(replica);
   node->publish_status();
@@ -105,7 +105,7 @@ Group::Group(std::shared_ptr<Engine> engine, GroupId group, NodeOptions& options
       is_witness_(options.self.is_witness),
       restores_by_copy_(parts.kind == StateMachineKind::on_disk &&
                         (!parts.may_unpack || !takes_files_over(parts.state_machine))),
-      log_(engine_->log_sink(), engine_->is_shared() ? std::optional(group) : std::nullopt),
+      log_(engine_->log_sink(), engine_->is_hosted() ? std::optional(group) : std::nullopt),
       state_machine_(parts.state_machine),
       snapshots_(std::move(parts.snapshots)),
       request_options_(take_request_options(options)),
@@ -116,7 +116,7 @@ Group::Group(std::shared_ptr<Engine> engine, GroupId group, NodeOptions& options
              engine_->metrics(),
              *this,
              group) {
-  if (engine_->is_shared() && request_options_.answer) {
+  if (engine_->is_hosted() && request_options_.answer) {
     answer_permit_ = std::make_shared<char>();
     request_options_.answer = [permit = std::weak_ptr(answer_permit_),
                                answer = std::move(request_options_.answer)](
@@ -125,7 +125,7 @@ Group::Group(std::shared_ptr<Engine> engine, GroupId group, NodeOptions& options
     };
   }
   // On a host, the voter with the highest rank campaigns at once.
-  if (options.shorten_first_wait && !options.lease_reads && !engine_->is_shared())
+  if (options.shorten_first_wait && !options.lease_reads && !engine_->is_hosted())
     first_wait_ = std::make_unique<FirstWait>();
 }
 
@@ -172,9 +172,9 @@ void Group::drain_then_end() {
 
 void Group::failed(const Error& error) {
   if (tracer_ != nullptr) tracer_->on_failed(error);
-  if (engine_->is_shared() && error == Errc::removed) {  // Every move of a replica ends like this.
+  if (engine_->is_hosted() && error == Errc::removed) {  // Every move of a replica ends like this.
     log_.log(LogLevel::info, "replica_removed", "the group has removed this host's replica");
-  } else if (!engine_->is_shared() || !engine_->hub().failure()) {
+  } else if (!engine_->is_hosted() || !engine_->hub().failure()) {
     log_.log(LogLevel::error,
              "node_failed",
              "the node has stopped after a fatal error and no longer participates in the cluster",
@@ -196,7 +196,7 @@ void Group::end_stop() {
     if (exchanges_ == nullptr) return leave_hub();
     exchanges_->requests.when_drained([self = shared_from_this()] { self->leave_hub(); });
   };
-  engine_->is_shared() ? go_on() : engine_->disconnect(go_on);
+  engine_->is_hosted() ? go_on() : engine_->disconnect(go_on);
 }
 
 /// Any thread.
@@ -213,7 +213,7 @@ void Group::drain_workers() {
     engine_->in_background([this] {
       gate_->close([this] {
         Engine::Job last{shared_from_this(), [this] { finish_stop(); }};
-        engine_->is_shared() ? engine_->in_strand(std::move(last))
+        engine_->is_hosted() ? engine_->in_strand(std::move(last))
                              : engine_->finish(std::move(last));
       });
     });
@@ -223,7 +223,7 @@ void Group::drain_workers() {
 void Group::finish_stop() {
   if (is_closed_) return;
   apply_.stop();
-  if (engine_->is_shared()) {
+  if (engine_->is_hosted()) {
     close_snapshots();
     engine_->release(group_);
   }
@@ -237,7 +237,7 @@ void Group::finish_stop() {
 
 void Group::close() {
   backups_.drop_all();
-  if (!engine_->is_shared()) return engine_->close();
+  if (!engine_->is_hosted()) return engine_->close();
   answer_permit_.reset();
   leave_state_machine();
   // The host goes on, so the rest of the stop belongs to its strand.

@@ -80,12 +80,12 @@ void Group::observe(const Event& event) {
   if (tracer_ != nullptr) tracer_->on_event(event);
   const bool is_of_the_log = std::holds_alternative<event::LogFull>(event) ||
                              std::holds_alternative<event::LogHasRoom>(event);
-  if (is_of_the_log && engine_->is_shared()) return;  // the engine logs it once for all groups
+  if (is_of_the_log && engine_->is_hosted()) return;  // the engine logs it once for all groups
   const auto* vote = std::get_if<event::VoteCast>(&event);
   // Nothing else tells the operator why a majority is running and elects no leader.
   if (is_witness_ && vote != nullptr && vote->pre_vote &&
       vote->reason == core::kCandidateIsBehind) {
-    log_.log(engine_->is_shared() ? LogLevel::debug : LogLevel::warn,
+    log_.log(engine_->is_hosted() ? LogLevel::debug : LogLevel::warn,
              "candidate_behind",
              "this witness refuses its vote to a data member that lacks log entries; if no leader "
              "is elected, bring back the data member that was the leader last",
@@ -124,7 +124,7 @@ void Group::observe_stall(const driver::StallReport& report) {
 
 void Group::log_reliance(const NodeStatus& now) {
   // The loss of a site concerns all groups of a host at once, which the metric shows.
-  const bool is_one_of_many = engine_->is_shared();
+  const bool is_one_of_many = engine_->is_hosted();
   if (now.relies_on_witness) {
     log_.log(is_one_of_many ? LogLevel::debug : LogLevel::warn,
              "relies_on_witness",

@@ -9,7 +9,7 @@ using base::no_throw;
 
 // --- the log and the snapshot store
 
-void Group::fetch(const FetchRequest& request) {
+void Group::read_entries(const FetchRequest& request) {
   engine_->in_background([this, request] {
     auto entries = no_throw(Errc::storage_failed, [&] {
       return engine_->log().read({group_, request.first, request.last, request.max_bytes});
@@ -81,7 +81,7 @@ void Group::on_saved(SnapshotMeta snapshot, Result<void> outcome) {
 
 // --- sending a snapshot
 
-void Group::send_snapshot(Envelope request, const SnapshotMeta& current) {
+void Group::open_snapshot(Envelope request, const SnapshotMeta& current) {
   apply_.capture(std::move(request), current);
 }
 

@@ -12,7 +12,7 @@
 #include "raftkit/result.hpp"
 
 #include "base/no_throw.hpp"
-#include "driver/health_ports.hpp"
+#include "driver/health_report.hpp"
 
 namespace raftkit::runtime {
 

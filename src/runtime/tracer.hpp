@@ -9,15 +9,8 @@ namespace raftkit::runtime {
 class Group;
 
 /// Gets a copy of the group's reports, before they have any effect.
-class GroupTracer {
+class GroupTracer : public base::Interface {
  public:
-  GroupTracer() = default;
-  GroupTracer(const GroupTracer&) = delete;
-  GroupTracer(GroupTracer&&) = delete;
-  GroupTracer& operator=(const GroupTracer&) = delete;
-  GroupTracer& operator=(GroupTracer&&) = delete;
-  virtual ~GroupTracer() = default;
-
   /// `group` has no replica until this has returned.
   virtual void on_recovered(Group& group, const driver::Recovered& recovered) = 0;
   /// May change the batch, to inject a fault.
@@ -37,15 +30,8 @@ class GroupTracer {
 };
 
 /// The same for what the groups share.
-class EngineTracer {
+class EngineTracer : public base::Interface {
  public:
-  EngineTracer() = default;
-  EngineTracer(const EngineTracer&) = delete;
-  EngineTracer(EngineTracer&&) = delete;
-  EngineTracer& operator=(const EngineTracer&) = delete;
-  EngineTracer& operator=(EngineTracer&&) = delete;
-  virtual ~EngineTracer() = default;
-
   [[nodiscard]] virtual GroupTracer& tracer_of(GroupId group) = 0;
   virtual void before_tick() = 0;
   virtual void after_turn(std::size_t awake_before) = 0;

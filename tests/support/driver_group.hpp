@@ -6,7 +6,6 @@
 #include <map>
 #include <memory>
 #include <set>
-#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -15,8 +14,9 @@
 namespace raftkit::test {
 
 /// The world of one driver: everything it asks for waits in a queue until the test lets it happen.
-class FakePorts final : public driver::Ports {
+class FakePorts final : public driver::Ports, public driver::GroupPorts {
  public:
+  driver::GroupPorts& own() override { return *this; }
   void send(std::span<Envelope> envelopes) override {
     for (Envelope& envelope : envelopes)
       sent.push_back(std::move(envelope));
@@ -46,7 +46,14 @@ class FakePorts final : public driver::Ports {
   void observe(const Event& event) override { events.push_back(event); }
   void observe_stall(const driver::StallReport& report) override { stalls.push_back(report); }
   void status_changed() override { ++status_changes; }
-  driver::HealthPorts& health() override { throw std::logic_error("these ports repair nothing"); }
+  void rebuild_state(const SnapshotMeta& snapshot, EntryId last) override {
+    rebuilds.emplace_back(snapshot, last);
+  }
+  void compute_digest(const SnapshotMeta& /*state*/, std::uint64_t /*round*/) override {}
+  [[nodiscard]] bool is_receiving_state() const override { return false; }
+  void observe_health(const driver::HealthReport& report) override {
+    health.push_back(report.kind);
+  }
   void failed(const Error& error) override { failures.push_back(error); }
 
   std::deque<Envelope> sent;
@@ -57,6 +64,8 @@ class FakePorts final : public driver::Ports {
   std::deque<SnapshotMeta> restores;
   std::deque<SnapshotMeta> saves;
   std::deque<std::pair<Envelope, SnapshotMeta>> snapshot_sends;
+  std::deque<std::pair<SnapshotMeta, EntryId>> rebuilds;
+  std::vector<driver::HealthReport::Kind> health;
   std::vector<EntryId> dropped;
   std::uint64_t clock = 0;  // nanoseconds
   std::optional<std::uint32_t> alarm;

@@ -27,7 +27,7 @@ auto answer_into(const Hubs::Reply& reply) {
 
 // --- one replica
 
-void FakeReplica::fetch(const FetchRequest& request) {
+void FakeReplica::read_entries(const FetchRequest& request) {
   jobs.emplace_back([this, request] {
     replica->fetched(request.id,
                      log_.read({replica->group(), request.first, request.last, request.max_bytes}));
@@ -52,7 +52,7 @@ void FakeReplica::save_snapshot(const SnapshotMeta& snapshot) {
   jobs.emplace_back([this, snapshot] { replica->input().snapshot_saved(snapshot, {}); });
 }
 
-void FakeReplica::send_snapshot(Envelope request, const SnapshotMeta& current) {
+void FakeReplica::open_snapshot(Envelope request, const SnapshotMeta& current) {
   ++captures;
   std::get<SnapshotRequest>(request.message).snapshot = current;
   jobs.emplace_back([this, request = std::move(request)] { captured.push_back(request); });
@@ -159,14 +159,14 @@ Hubs::Hubs(Options options) : options_(std::move(options)) {
 }
 
 void Hubs::boot(NodeId id) {
-  hub::HubOptions options{.self = id, .is_shared = true, .epoch = ++starts_};
+  hub::HubOptions options{.self = id, .is_hosted = true, .epoch = ++starts_};
   options.max_groups = 1'000;
   options.max_waking = 512;
   options.max_snapshots = 2;
   options.rank = [](GroupId, NodeId host) { return 100 - host.value; };
   options_.tune_hub(options);
   host(id.value).boot(options);
-  if (options.is_shared) return;
+  if (options.is_hosted) return;
   for (const auto& [other, each] : hosts_) {
     each->without_groups.insert(id);
     host(id.value).without_groups.insert(other);

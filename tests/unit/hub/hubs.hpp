@@ -8,7 +8,6 @@
 #include <memory>
 #include <optional>
 #include <set>
-#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -23,21 +22,24 @@ namespace raftkit::test {
 inline constexpr int kTimeoutTicks = 10;
 
 /// A replica, and a state machine that remembers its commands. Its snapshots have no content.
-class FakeReplica final : public hub::GroupPorts {
+class FakeReplica final : public hub::ReplicaPorts {
  public:
   explicit FakeReplica(LogStorage& log) : log_(log) {}
 
-  void fetch(const FetchRequest& request) override;
+  void read_entries(const FetchRequest& request) override;
   void apply(driver::ApplyBatch batch) override;
   void restore(const SnapshotMeta& snapshot) override;
   void save_snapshot(const SnapshotMeta& snapshot) override;
-  void send_snapshot(Envelope request, const SnapshotMeta& current) override;
+  void open_snapshot(Envelope request, const SnapshotMeta& current) override;
   void drop_snapshot(EntryId /*last*/) override {}
   void observe(const Event& /*event*/) override {}
   void observe_stall(const driver::StallReport& /*report*/) override {}
   void status_changed() override {}
   void flushed() override {}
-  driver::HealthPorts& health() override { throw std::logic_error("these ports repair nothing"); }
+  void rebuild_state(const SnapshotMeta& /*snapshot*/, EntryId /*last*/) override {}
+  void compute_digest(const SnapshotMeta& /*state*/, std::uint64_t /*round*/) override {}
+  [[nodiscard]] bool is_receiving_state() const override { return false; }
+  void observe_health(const driver::HealthReport& /*report*/) override {}
   void failed(const Error& error) override { failure = error; }
 
   std::unique_ptr<hub::Replica> replica;

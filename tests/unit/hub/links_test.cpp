@@ -86,7 +86,7 @@ struct Linked {
     return hub::decode_notices(std::get<Bytes>(ports.packets.at(at).content)).value();
   }
 
-  hub::HubOptions options{.self = NodeId{1}, .is_shared = true, .epoch = 77};
+  hub::HubOptions options{.self = NodeId{1}, .is_hosted = true, .epoch = 77};
   FakeHostPorts ports;
   hub::Links links{options, ports};
 };

@@ -116,7 +116,7 @@ struct Keeping {
     return count;
   }
 
-  hub::HubOptions options{.self = NodeId{1}, .is_shared = true, .max_log_bytes = 100 * kMiB};
+  hub::HubOptions options{.self = NodeId{1}, .is_hosted = true, .max_log_bytes = 100 * kMiB};
   hub::LogKeeper keeper{options};
   bool can_move = true;
   bool are_running = true;
@@ -207,7 +207,7 @@ TEST_CASE_METHOD(Keeping, "At most 64 groups are asked for a snapshot at a time"
 // --- the disk's jobs
 
 struct Jobs {
-  hub::HubOptions options{.self = NodeId{1}, .is_shared = true};
+  hub::HubOptions options{.self = NodeId{1}, .is_hosted = true};
   FakeHostPorts ports;
   hub::LogJobs jobs{options, ports};
 };

@@ -199,7 +199,7 @@ TEST_CASE("A leader promotes a learner before the group sleeps", "[hub][sleep]")
 TEST_CASE("A group with a single Node among its members never sleeps", "[hub][sleep]") {
   const std::uint64_t single = GENERATE(1U, 3U);
   Hubs hubs({.groups = 0, .tune_hub = [single](hub::HubOptions& options) {
-               options.is_shared = options.self != NodeId{single};
+               options.is_hosted = options.self != NodeId{single};
              }});
   hubs.found(0);
   REQUIRE(hubs.succeeds(hubs.propose(2, 0, "a")));
@@ -210,7 +210,7 @@ TEST_CASE("A group with a single Node among its members never sleeps", "[hub][sl
   CHECK(hubs.sent(NoticeKind::sleep) == 0);
   CHECK(hubs.state(2, 0) == State::awake);
   CHECK(hubs.raft(single, 0).term == term);
-  CHECK(hubs.at(2, 0).replica->check_new_host(NodeId{4}).error() == Errc::not_supported);
+  CHECK(hubs.at(2, 0).replica->hosted()->check_new_host(NodeId{4}).error() == Errc::not_supported);
 }
 
 TEST_CASE("A dead host does not keep groups awake, and catches up when it returns",
@@ -340,7 +340,7 @@ TEST_CASE("A leader's host that restarts without a group does not keep its follo
   Hubs hubs({});
 
   // The other hosts see nothing of this restart but the new epoch.
-  hubs.host(1).boot({.self = NodeId{1}, .is_shared = true, .epoch = 999});
+  hubs.host(1).boot({.self = NodeId{1}, .is_hosted = true, .epoch = 999});
   hubs.host(2).connected.clear();
   hubs.host(3).connected.clear();
 

@@ -1,4 +1,4 @@
-// What a driver needs from the world to compare and repair its replica.
+// The errors that count as damage, and the steps of a repair that the operator is told of.
 #pragma once
 
 #include <cstdint>
@@ -35,26 +35,6 @@ struct HealthReport {
   };
   Kind kind = Kind::damaged;
   std::string detail = {};
-};
-
-/// The rules are those of Ports. The state machine's worker carries out the first two.
-class HealthPorts {
- public:
-  HealthPorts() = default;
-  HealthPorts(const HealthPorts&) = delete;
-  HealthPorts(HealthPorts&&) = delete;
-  HealthPorts& operator=(const HealthPorts&) = delete;
-  HealthPorts& operator=(HealthPorts&&) = delete;
-  virtual ~HealthPorts() = default;
-
-  /// Restores the stored snapshot, and applies the log after it up to `last`. Ends in
-  /// Repairs::rebuilt().
-  virtual void rebuild_state(const SnapshotMeta& snapshot, EntryId last) = 0;
-  /// Ends in Comparisons::answer().
-  virtual void compute_digest(const SnapshotMeta& state, std::uint64_t round) = 0;
-  /// Returns whether a snapshot for a repair is arriving.
-  [[nodiscard]] virtual bool is_receiving_state() const = 0;
-  virtual void observe_health(const HealthReport& report) = 0;
 };
 
 }  // namespace raftkit::driver

@@ -1,32 +1,32 @@
 // The notices that a replica sends and receives.
-#include <optional>
 #include <string>
 
 #include "base/founders.hpp"
 #include "driver/era.hpp"
-#include "hub/replica.hpp"
+#include "hub/hosted_replica.hpp"
 
 namespace raftkit::hub {
 
-void Replica::notify(NodeId member, NoticeKind kind, Index index, Errc error) {
+void HostedReplica::notify(NodeId member, NoticeKind kind, Index index, Errc error) {
   Notice notice{kind, group_, this->member(), member, driver_->term(), index, error};
   if (kind == NoticeKind::introduce || kind == NoticeKind::welcome)
     notice.founding_digest = base::founding_digest_for(driver_->membership(), member);
   if (kind == NoticeKind::introduce) {
     const Peer* peer = peers_.find(member);
-    notice.wants_welcome = is_unchecked(member) || (peer != nullptr && awaits_welcome(*peer));
+    notice.wants_welcome =
+        founding_.is_unchecked(member) || (peer != nullptr && founding_.awaits_welcome(*peer));
   }
   context_.links.notify(peers_.host_of(member), notice);
 }
 
-void Replica::notify_all(NoticeKind kind, Index index) {
+void HostedReplica::notify_all(NoticeKind kind, Index index) {
   for (const Peer& peer : peers_.all())
     notify(peer.member, kind, index);
 }
 
 /// Wakes a leader that this replica has missed. The answers also tell a replica that it was
 /// removed, as a refused connection tells a single Node.
-void Replica::introduce() {
+void HostedReplica::introduce() {
   next_introduction_ = context_.now + context_.options.election_timeout_ticks;
   // Before it is added, the others would refuse it, and it could later take that for its removal.
   if (!driver_->has_been_member()) return;
@@ -35,7 +35,7 @@ void Replica::introduce() {
     notify(stranger, NoticeKind::introduce, driver_->knows_up_to());
 }
 
-void Replica::on_notice(NodeId host, StoreId store, const Notice& notice) {
+void HostedReplica::on_notice(NodeId host, StoreId store, const Notice& notice) {
   // A host says `absent` without a term.
   if (notice.kind != NoticeKind::absent && driver_->is_fenced(notice.from, notice.term)) return;
   if (!peers_.note_sender(notice.from, host)) return;
@@ -51,12 +51,12 @@ void Replica::on_notice(NodeId host, StoreId store, const Notice& notice) {
       if (peer != nullptr) on_absent(*peer);
       return;
     case NoticeKind::claim:
-      return on_claim(notice);
+      return balancer_.on_claim(notice);
     case NoticeKind::welcome:
-      if (admits(store, notice)) on_welcome(notice.from);
+      if (admits(store, notice)) founding_.on_welcome(notice.from);
       return;
     case NoticeKind::refused: {
-      if (notice.error == Errc::cluster_mismatch) report_rival(notice.from);
+      if (notice.error == Errc::cluster_mismatch) founding_.report_rival(notice.from);
       if (peer != nullptr) peer->has_refused = true;
       const std::string why = "member " + to_string(notice.from) +
                               " refuses this replica: " + make_error_code(notice.error).message();
@@ -72,17 +72,17 @@ void Replica::on_notice(NodeId host, StoreId store, const Notice& notice) {
 }
 
 /// A follower that stayed awake without heartbeats would campaign, so it says if it cannot sleep.
-void Replica::on_sleep(const Notice& notice) {
+void HostedReplica::on_sleep(const Notice& notice) {
   if (deferred_.empty() && sleep_.accept(notice)) return set_state(State::asleep);
   on_wake(notice);
   notify(notice.from, NoticeKind::wake);
 }
 
-void Replica::on_wake(const Notice& notice) {
-  wake(driver_->soft_state().leader == notice.from ? Cause::leader : Cause::peer);
+void HostedReplica::on_wake(const Notice& notice) {
+  wake(driver_->soft_state().leader == notice.from ? WakeCause::leader : WakeCause::peer);
 }
 
-bool Replica::admits(StoreId store, const Notice& notice) {
+bool HostedReplica::admits(StoreId store, const Notice& notice) {
   const auto admitted = input().admit({.node = notice.from,
                                        .store = store,
                                        .knows_up_to = notice.index,
@@ -92,35 +92,35 @@ bool Replica::admits(StoreId store, const Notice& notice) {
   if (admitted.error() == Errc::store_mismatch) reason = Errc::store_mismatch;
   if (admitted.error() == Errc::cluster_mismatch) {
     reason = Errc::cluster_mismatch;
-    report_rival(notice.from);
+    founding_.report_rival(notice.from);
   }
   notify(notice.from, NoticeKind::refused, {}, reason);
   return false;
 }
 
-void Replica::on_introduce(StoreId store, const Notice& notice) {
+void HostedReplica::on_introduce(StoreId store, const Notice& notice) {
   if (!admits(store, notice)) return;
-  if (is_unchecked(notice.from)) introductions_.of(notice.from).is_accepted = true;
+  if (founding_.is_unchecked(notice.from)) founding_.accept(notice.from);
   if (notice.wants_welcome) notify(notice.from, NoticeKind::welcome, driver_->knows_up_to());
   Peer* peer = peers_.find(notice.from);
-  if (peer != nullptr && state() == State::awake && awaits_welcome(*peer))
-    ask_for_welcome(notice.from);
+  if (peer != nullptr && state() == State::awake && founding_.awaits_welcome(*peer))
+    founding_.ask_for_welcome(notice.from);
   const bool is_news = state() != State::awake || (peer != nullptr && peer->is_absent);
   if (peer != nullptr) set_absent(*peer, false);
-  if (state() == State::asleep && !leads() && sleep_.may_stay_asleep()) {
+  if (state() == State::asleep && !driver_->leads() && sleep_.may_stay_asleep()) {
     // The sender tells the leader as well, unless it is too far behind to know it.
     const auto leader = driver_->soft_state().leader;
     if (leader && notice.index < driver_->knows_up_to()) notify(*leader, NoticeKind::wake);
     return;
   }
-  wake(Cause::peer);
+  wake(WakeCause::peer);
   if (is_news) seek_leader();
 }
 
-void Replica::on_absent(Peer& peer) {
+void HostedReplica::on_absent(Peer& peer) {
   const bool is_leader = driver_->soft_state().leader == peer.member;
   set_absent(peer, true);
-  if (leads()) invite(peer);
+  if (driver_->leads()) invite(peer);
   if (state() != State::awake) return sleep_.review();
   if (!is_leader) return;
   input().failover().abandon_leader();
@@ -128,7 +128,7 @@ void Replica::on_absent(Peer& peer) {
 }
 
 /// A founder is never invited, because it needs the founders' list and their seed.
-void Replica::invite(const Peer& peer) {
+void HostedReplica::invite(const Peer& peer) {
   const RaftStatus status = driver_->status();
   const Member* invited = status.membership->find(peer.member);
   const auto progress = std::ranges::find(status.progress, peer.member, &ProgressStatus::node);
@@ -144,7 +144,7 @@ void Replica::invite(const Peer& peer) {
 /// The sender's addition was committed before it asked, and IDs are not reused. A linearizable read
 /// that does not list it therefore proves its removal. That holds only within one history: not for
 /// a group that was founded again or forced.
-void Replica::on_inquiry(NodeId host, const Notice& notice) {
+void HostedReplica::on_inquiry(NodeId host, const Notice& notice) {
   const Membership& members = *driver_->membership();
   // Groups of 0.3.0 have no digest, and two survivors that were both forced have the same era.
   const bool is_same_history = members.founding_digest != 0 &&
@@ -153,7 +153,7 @@ void Replica::on_inquiry(NodeId host, const Notice& notice) {
   if (!driver_->soft_state().leader || members.contains(notice.from) ||
       (notice.index > Index{0} && !is_same_history))
     return;
-  wake(Cause::caller);
+  wake(WakeCause::caller);
   input().read_index([this, host, notice](error_code failed, Index commit) {
     if (failed || commit < notice.index || driver_->membership()->contains(notice.from)) return;
     context_.links.notify(host,
