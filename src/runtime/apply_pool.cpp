@@ -10,14 +10,8 @@ namespace {
 
 using TaskKind = base::Scheduler::Task::Kind;
 
-template <class Kind>
-bool is_job_of(const ApplyPool::Job& job) {
-  const auto* of_the_state = std::get_if<driver::ApplyQueue::Job>(&job);
-  return of_the_state != nullptr && std::holds_alternative<Kind>(*of_the_state);
-}
-
 bool is_restore(const ApplyPool::Job& job) {
-  return is_job_of<driver::ApplyQueue::Restore>(job);
+  return std::holds_alternative<ApplyPool::Restore>(job);
 }
 
 /// Takes one restore, or the jobs before the next one. A blocked apply() must not count as a
@@ -83,7 +77,7 @@ Result<void> ApplyPool::started() const {
 void ApplyPool::add(Lane& lane, Job job) {
   const std::lock_guard lock(mutex_);
   if (lane.is_closed_) return;
-  has_other_jobs_ = has_other_jobs_ || !is_job_of<driver::ApplyBatch>(job);
+  has_other_jobs_ = has_other_jobs_ || !std::holds_alternative<driver::ApplyBatch>(job);
   lane.jobs_.push_back(std::move(job));
   if (lane.state_ != Lane::State::idle) return;
   lane.state_ = Lane::State::ready;

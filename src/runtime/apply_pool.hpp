@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/worker.hpp"
-#include "driver/apply_queue.hpp"
+#include "driver/ports.hpp"
 
 namespace raftkit::runtime {
 
@@ -29,7 +29,11 @@ namespace raftkit::runtime {
 /// Thread-safe.
 class ApplyPool {
  public:
-  using Job = std::variant<driver::ApplyQueue::Job, std::function<void()>>;
+  /// A job that replaces the state.
+  struct Restore {
+    std::function<void()> run;
+  };
+  using Job = std::variant<driver::ApplyBatch, Restore, std::function<void()>>;
 
   /// Its data is guarded by the pool's mutex. It must be closed before it is destroyed.
   class Lane {

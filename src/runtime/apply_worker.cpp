@@ -1,6 +1,7 @@
 #include "runtime/apply_worker.hpp"
 
 #include <chrono>
+#include <iterator>
 
 #include "base/no_throw.hpp"
 #include "hub/ports.hpp"
@@ -15,6 +16,16 @@ Error with_entries(const Error& error, const driver::ApplyBatch& batch) {
   return {error.code(),
           error.message() + " (in apply() of index " + to_string(first) +
               (last == first ? "" : " to " + to_string(last)) + ")"};
+}
+
+/// Returns false if `job` must run on its own.
+bool merge(driver::ApplyBatch& batch, ApplyPool::Job& job) {
+  auto* more = std::get_if<driver::ApplyBatch>(&job);
+  if (more == nullptr || more->suspends || batch.suspends) return false;
+  std::ranges::move(more->commands, std::back_inserter(batch.commands));
+  batch.own.insert(batch.own.end(), more->own.begin(), more->own.end());
+  batch.last = more->last;
+  return true;
 }
 
 }  // namespace
@@ -59,73 +70,72 @@ void ApplyWorker::when_drained(std::function<void()> done) {
 }
 
 void ApplyWorker::work(std::vector<ApplyPool::Job>& jobs) {
-  for (ApplyPool::Job& job : jobs) {
-    if (auto* of_the_state = std::get_if<driver::ApplyQueue::Job>(&job)) {
-      queue_.add(std::move(*of_the_state));
-    } else {
-      carry_out();
-      std::get<std::function<void()>>(job)();
+  for (auto next = jobs.begin(); next != jobs.end();) {
+    ApplyPool::Job& job = *next++;
+    if (auto* function = std::get_if<std::function<void()>>(&job)) (*function)();
+    if (auto* restore = std::get_if<ApplyPool::Restore>(&job)) restore->run();
+    if (auto* batch = std::get_if<driver::ApplyBatch>(&job)) {
+      while (next != jobs.end() && merge(*batch, *next))
+        ++next;
+      apply_now(*batch);
     }
   }
-  carry_out();
 }
 
-void ApplyWorker::carry_out() {
-  while (auto job = queue_.next())
-    std::visit([this](auto& its) { run(its); }, *job);
-}
-
-void ApplyWorker::run(driver::ApplyBatch& batch) {
+void ApplyWorker::apply_now(driver::ApplyBatch& batch) {
   batch.results.resize(batch.commands.size());
-  if (batch.suspends) queue_.ended(Errc::damaged);
+  if (batch.suspends && state_) state_ = Errc::damaged;
   const auto begin = std::chrono::steady_clock::now();
-  if (queue_.state()) {
+  if (state_) {
     const auto applied = base::no_throw(Errc::state_machine_failed, [&]() -> Result<void> {
       state_machine_.apply(batch.commands, batch.last, batch.results);
       return {};
     });
-    queue_.ended(applied ? applied : with_entries(applied.error(), batch));
+    if (!applied) state_ = with_entries(applied.error(), batch);
   }
   const std::chrono::duration<double> took = std::chrono::steady_clock::now() - begin;
   if (!batch.commands.empty()) metrics_.observe(HistogramMetric::apply, took.count());
-  reports_.on_applied(std::move(batch), queue_.state());
+  reports_.on_applied(std::move(batch), state_);
 }
 
-void ApplyWorker::run(driver::ApplyQueue::Restore& job) {
-  scans_.outdate();
-  queue_.forget_damage();
-  if (queue_.state()) queue_.ended(steps_.restore(job.snapshot));
-  if (job.then) return queue_.ended(job.then(queue_.state()));
-  reports_.on_restored(std::move(job.snapshot), queue_.state());
+void ApplyWorker::restore(SnapshotMeta snapshot, std::function<Result<void>(Result<void>)> then) {
+  auto run = [this, snapshot = std::move(snapshot), then = std::move(then)] {
+    scans_.outdate();
+    // A restore replaces a damaged state, but does not make up for other failures.
+    if (state_ || driver::is_damage(state_.error())) state_ = steps_.restore(snapshot);
+    if (!then) return reports_.on_restored(snapshot, state_);
+    state_ = then(state_);
+  };
+  pool_.add(*this, ApplyPool::Restore{std::move(run)});
 }
 
-void ApplyWorker::run(driver::ApplyQueue::Save& job) {
-  if (!queue_.state()) return (*saved_)(std::move(job.snapshot), queue_.state());
+void ApplyWorker::save_now(const SnapshotMeta& snapshot) {
+  if (!state_) return (*saved_)(snapshot, state_);
   if (kind_ == StateMachineKind::on_disk) {
     const auto begin = std::chrono::steady_clock::now();
-    steps_.sync(job.snapshot, [saved = saved_, meta = job.snapshot, begin](Result<void> outcome) {
+    steps_.sync(snapshot, [saved = saved_, snapshot, begin](Result<void> outcome) {
       if (outcome) saved->measure(begin);
-      (*saved)(meta, std::move(outcome));
+      (*saved)(snapshot, std::move(outcome));
     });
     return;
   }
-  auto source = steps_.capture(job.snapshot);
-  if (!source) return (*saved_)(std::move(job.snapshot), source.error());
+  auto source = steps_.capture(snapshot);
+  if (!source) return (*saved_)(snapshot, source.error());
   // The state is held; writing it down must not keep the next commands waiting.
-  pool_.write(*this,
-              [this, meta = std::move(job.snapshot), held = std::shared_ptr(std::move(*source))] {
-                const auto begin = std::chrono::steady_clock::now();
-                auto outcome = steps_.write(*held, meta);
-                if (outcome) saved_->measure(begin);
-                (*saved_)(meta, std::move(outcome));
-              });
+  pool_.write(*this, [this, snapshot, held = std::shared_ptr(std::move(*source))] {
+    const auto begin = std::chrono::steady_clock::now();
+    auto outcome = steps_.write(*held, snapshot);
+    if (outcome) saved_->measure(begin);
+    (*saved_)(snapshot, std::move(outcome));
+  });
 }
 
-void ApplyWorker::run(driver::ApplyQueue::Capture& job) {
-  auto& wanted = std::get<SnapshotRequest>(job.request.message).snapshot;
-  auto source = queue_.state() ? steps_.open(hub::receiver_of(job.request), wanted, job.current)
-                               : queue_.state().error();
-  reports_.on_captured(std::move(job.request), std::move(source));
+void ApplyWorker::capture(Envelope request, SnapshotMeta current) {
+  pool_.add(*this, [this, request = std::move(request), current = std::move(current)]() mutable {
+    auto& wanted = std::get<SnapshotRequest>(request.message).snapshot;
+    auto source = state_ ? steps_.open(hub::receiver_of(request), wanted, current) : state_.error();
+    reports_.on_captured(std::move(request), std::move(source));
+  });
 }
 
 }  // namespace raftkit::runtime

@@ -11,15 +11,14 @@
 #include "raftkit/snapshot.hpp"
 #include "raftkit/state_machine.hpp"
 
-#include "driver/apply_queue.hpp"
 #include "driver/snapshot_steps.hpp"
 #include "runtime/apply_pool.hpp"
 #include "runtime/scans.hpp"
 
 namespace raftkit::runtime {
 
-/// Carries out a driver::ApplyQueue, which says what the state machine gets next, and writes
-/// snapshot files beside it. Jobs may wait for ApplyPool::wake(). Thread-safe.
+/// Gives the state machine its jobs in order, and writes snapshot files beside it. Jobs may wait
+/// for ApplyPool::wake(). Thread-safe.
 class ApplyWorker final : private ApplyPool::Lane {
  public:
   /// Called on the thread that did the work.
@@ -48,21 +47,18 @@ class ApplyWorker final : private ApplyPool::Lane {
   void apply(driver::ApplyBatch batch) { pool_.add(*this, std::move(batch)); }
   /// On the caller's thread, unless the worker has something to do first.
   void apply_here(driver::ApplyBatch batch) { pool_.run_here(*this, std::move(batch)); }
-  void restore(SnapshotMeta snapshot) {
-    pool_.add(*this, driver::ApplyQueue::Restore{std::move(snapshot)});
-  }
-  void rebuild(driver::ApplyQueue::Restore job) { pool_.add(*this, std::move(job)); }
+  /// For a repair, `then` takes the outcome in place of the usual report, and returns the final
+  /// one.
+  void restore(SnapshotMeta snapshot, std::function<Result<void>(Result<void>)> then = {});
   void save(SnapshotMeta snapshot) {
-    pool_.add(*this, driver::ApplyQueue::Save{std::move(snapshot)});
+    pool_.add(*this, [this, snapshot = std::move(snapshot)] { save_now(snapshot); });
   }
   /// For sending: what `request` names from the store or, on disk, the state as of `current`.
-  void capture(Envelope request, SnapshotMeta current) {
-    pool_.add(*this, driver::ApplyQueue::Capture{std::move(request), std::move(current)});
-  }
+  void capture(Envelope request, SnapshotMeta current);
   /// Calls `read` when what was asked for before is done, with whether the state machine is in
   /// order.
   void look(std::function<void(const Result<void>&)> read) {
-    pool_.add(*this, [this, read = std::move(read)] { read(queue_.state()); });
+    pool_.add(*this, [this, read = std::move(read)] { read(state_); });
   }
   /// Add to them only from look().
   [[nodiscard]] Scans& scans() { return scans_; }
@@ -104,11 +100,8 @@ class ApplyWorker final : private ApplyPool::Lane {
   };
 
   void work(std::vector<ApplyPool::Job>& jobs) override;
-  void carry_out();
-  void run(driver::ApplyBatch& batch);
-  void run(driver::ApplyQueue::Restore& job);
-  void run(driver::ApplyQueue::Save& job);
-  void run(driver::ApplyQueue::Capture& job);
+  void apply_now(driver::ApplyBatch& batch);
+  void save_now(const SnapshotMeta& snapshot);
 
   ApplyPool& pool_;
   StateMachine& state_machine_;
@@ -118,7 +111,9 @@ class ApplyWorker final : private ApplyPool::Lane {
   Reports& reports_;
   std::shared_ptr<SavedReport> saved_;
   Scans scans_;
-  driver::ApplyQueue queue_;  // used by the thread that runs the lane
+  /// The first failure; used by the thread that runs the lane. A state machine that has missed a
+  /// command must not apply the next one, and a snapshot of its state would be wrong.
+  Result<void> state_;
 };
 
 }  // namespace raftkit::runtime

@@ -129,7 +129,7 @@ void Group::rebuild_state(const SnapshotMeta& snapshot, EntryId last) {
     in_strand([this, snapshot, outcome] { driver().repairs().rebuilt(snapshot, outcome); });
     return outcome;
   };
-  apply_.rebuild({snapshot, catch_up});
+  apply_.restore(snapshot, catch_up);
 }
 
 void Group::observe_health(const driver::HealthReport& report) {

@@ -51,7 +51,7 @@ struct Pool {
     pool.add(lanes.at(lane), std::move(job));
     pool.wake();
   }
-  void restore(std::size_t lane) { add(lane, driver::ApplyQueue::Restore{}); }
+  void restore(std::size_t lane) { add(lane, ApplyPool::Restore{}); }
   /// Returns whether the lane runs a new job within 30 s.
   bool drains(std::size_t lane) {
     const auto ran = std::make_shared<std::promise<void>>();
@@ -111,7 +111,7 @@ TEST_CASE_METHOD(Pool, "Restores leave one thread to the other lanes", "[host][p
 TEST_CASE_METHOD(Pool, "A lane that blocks after its restore lets others restore", "[host][pool]") {
   lanes[0].barrier.open();
   lanes[1].barrier.open();
-  pool.add(lanes[0], driver::ApplyQueue::Restore{});
+  pool.add(lanes[0], ApplyPool::Restore{});
   add(0, [this] { lanes[2].barrier.pass(); });
   lanes[2].barrier.await_waiting(1);
 

@@ -1,5 +1,6 @@
 // The threads for the disk and the state machine.
 #include <future>
+#include <mutex>
 
 #include <catch2/catch.hpp>
 
@@ -128,13 +129,18 @@ struct Bench : runtime::ApplyWorker::Reports {
   explicit Bench(SnapshotStore& store)
       : worker(pool, machine, StateMachineKind::in_memory, store, metrics, *this) {}
 
-  void on_applied(driver::ApplyBatch, Result<void> outcome) override {
-    outcomes.push_back(outcome);
+  void on_applied(driver::ApplyBatch batch, Result<void> outcome) override {
+    applied.push_back(batch.last.index);
+    note(outcome);
   }
-  void on_restored(SnapshotMeta, Result<void> outcome) override { outcomes.push_back(outcome); }
-  void on_saved(SnapshotMeta, Result<void> outcome) override { outcomes.push_back(outcome); }
+  void on_restored(SnapshotMeta, Result<void> outcome) override { note(outcome); }
+  void on_saved(SnapshotMeta, Result<void> outcome) override { note(outcome); }
   void on_captured(Envelope, Result<std::unique_ptr<SnapshotSource>> source) override {
-    outcomes.push_back(source ? Result<void>() : source.error());
+    note(source ? Result<void>() : source.error());
+  }
+  void note(const Result<void>& outcome) {
+    const std::lock_guard lock(mutex);
+    outcomes.push_back(outcome);
   }
 
   void drain() {
@@ -145,7 +151,9 @@ struct Bench : runtime::ApplyWorker::Reports {
 
   test::NullMetrics metrics;
   Fallible machine;
-  std::vector<Result<void>> outcomes;  // one worker thread at a time
+  std::vector<Index> applied;
+  std::mutex mutex;  // guards outcomes: snapshot files have a thread of their own
+  std::vector<Result<void>> outcomes;
   runtime::ApplyPool pool{1, {}};
   runtime::ApplyWorker worker;
 };
@@ -298,6 +306,21 @@ TEST_CASE("The sync of a state machine on disk is measured as the saving of a sn
     machine.complete(Index{5});
     CHECK(saves.count == 0);
   }
+}
+
+TEST_CASE("Batches that have gathered are applied as one, and pass no snapshot", "[runtime]") {
+  const auto store = storage::make_memory_snapshot_store();
+  Bench bench(*store);
+  bench.machine.applied = 1;  // Only the first call fails.
+
+  bench.worker.apply(batch_at(2));
+  bench.worker.apply(batch_at(3));
+  bench.worker.save(snapshot(1, 3));
+  bench.worker.apply(batch_at(4));
+  bench.worker.apply(batch_at(5));
+  bench.drain();
+
+  CHECK(bench.applied == std::vector{Index{3}, Index{5}});
 }
 
 TEST_CASE("A state machine that has failed is left alone", "[runtime]") {
