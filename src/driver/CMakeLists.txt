@@ -1,5 +1,5 @@
 raftkit_layer(driver
-  SOURCES apply.cpp comparisons.cpp contacts.cpp digest_notes.cpp disk_queue.cpp driver.cpp failover.cpp
+  SOURCES apply.cpp comparisons.cpp contacts.cpp digest_notes.cpp driver.cpp failover.cpp
           leader_handover.cpp leadership.cpp log_retention.cpp membership_requests.cpp membership_upkeep.cpp outgoing.cpp
           peer_urls.cpp peers.cpp proposals.cpp publication.cpp reads.cpp recovery.cpp repairs.cpp replay.cpp
           replica_moves.cpp snapshot_files.cpp snapshot_steps.cpp snapshotter.cpp stalls.cpp strangers.cpp writes.cpp

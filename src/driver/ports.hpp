@@ -89,8 +89,8 @@ class Ports : public base::Interface {
   virtual void write_later(PersistBatch batch) = 0;
   /// LogStorage::read. Ends in Driver::fetched.
   virtual void fetch(const FetchRequest& request) = 0;
-  /// LogStorage::compact. Ends in Driver::compacted. Passes writes that are held, and may be held
-  /// like them.
+  /// LogStorage::compact. Ends in Driver::compacted. It passes writes that are held. If it
+  /// finds no room itself, the port retries it.
   virtual void compact(const SnapshotMeta& snapshot, Index keep_from) = 0;
 
   /// Sends a snapshot: the stored one that the message names or, if the state machine keeps its own

@@ -119,11 +119,10 @@ class Hub {
   // --- the disk's reports
 
   void written(const WriteReport& report);
-  /// Answers HostPorts::compact().
-  void compacted(Index keep_from, const Result<void>& outcome);
   void maintained(const MaintenanceReport& report);
-  /// As in DiskPorts.
+  /// Follows every write that finds the disk full. It is held, with all later ones.
   void log_is_full(const Error& error);
+  /// No write is held any more.
   void log_has_room();
   /// Stops all groups.
   void fail(const Error& error);

@@ -76,10 +76,6 @@ void Hub::written(const WriteReport& report) {
   keeper_.set_state(report.log_bytes, context_.log.full().has_value());
 }
 
-void Hub::compacted(Index keep_from, const Result<void>& outcome) {
-  for_each_replica([&](Replica& only) { only.input().compacted(keep_from, outcome); });
-}
-
 void Hub::maintained(const MaintenanceReport& report) {
   for (const Result<void>* part :
        {&report.erased, &report.compacted, &report.moved, &report.begun}) {

@@ -30,11 +30,6 @@ void LogJobs::write(PersistBatch batch, Urgency urgency) {
   ports_.write(std::move(batch));
 }
 
-void LogJobs::compact(LogCompaction compaction) {
-  if (!options_.is_hosted) return ports_.compact(compaction.snapshot, compaction.keep_from);
-  compactions_.push_back(std::move(compaction));
-}
-
 void LogJobs::begin(NewReplica replica, LogHandler done) {
   next_.maintenance.begin.push_back(std::move(replica));
   next_.begun.push_back(std::move(done));

@@ -6,10 +6,11 @@
 
 namespace raftkit::hub {
 
-MaintenanceReport carry_out(const LogMaintenance& maintenance, SharedLog* log) {
+MaintenanceReport carry_out(const LogMaintenance& maintenance,
+                            LogStorage& log,
+                            SharedLog* shared,
+                            Result<void>& health) {
   MaintenanceReport report;
-  if (log == nullptr) return report;
-  Result<void> health;
   const auto attempt = [&health](bool is_due, const auto& call) -> Result<void> {
     if (!is_due) return {};
     if (!health) return health;
@@ -17,18 +18,29 @@ MaintenanceReport carry_out(const LogMaintenance& maintenance, SharedLog* log) {
     if (!outcome && outcome.error() == Errc::storage_failed) health = outcome;
     return outcome;
   };
+  if (shared == nullptr) {
+    for (const LogCompaction& each : maintenance.compact) {
+      report.compacted =
+          attempt(true, [&] { return log.compact({}, each.snapshot, each.keep_from); });
+      if (report.compacted) continue;
+      if (report.compacted.error() != Errc::out_of_space) health = report.compacted;
+      break;
+    }
+    return report;
+  }
   report.erased =
-      attempt(!maintenance.erase.empty(), [&] { return log->erase(maintenance.erase); });
+      attempt(!maintenance.erase.empty(), [&] { return shared->erase(maintenance.erase); });
   report.compacted = attempt(!maintenance.compact.empty(), [&]() -> Result<void> {
-    auto skipped = log->compact_groups(maintenance.compact);
+    auto skipped = shared->compact_groups(maintenance.compact);
     if (!skipped) return std::move(skipped).error();
     report.not_compacted = *std::move(skipped);
     return {};
   });
-  report.moved = attempt(!maintenance.move.empty(), [&] { return log->move(maintenance.move); });
-  report.begun = attempt(!maintenance.begin.empty(), [&] { return log->begin(maintenance.begin); });
-  if (maintenance.survey) report.oldest = health ? log->oldest() : std::vector<LogHolder>();
-  if (health) report.log_bytes = log->used_bytes();
+  report.moved = attempt(!maintenance.move.empty(), [&] { return shared->move(maintenance.move); });
+  report.begun =
+      attempt(!maintenance.begin.empty(), [&] { return shared->begin(maintenance.begin); });
+  if (maintenance.survey) report.oldest = health ? shared->oldest() : std::vector<LogHolder>();
+  if (health) report.log_bytes = shared->used_bytes();
   return report;
 }
 

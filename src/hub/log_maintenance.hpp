@@ -1,4 +1,4 @@
-// The work on a shared log other than the groups' writes.
+// The work on the log other than the groups' writes.
 #pragma once
 
 #include <cstdint>
@@ -37,8 +37,12 @@ struct MaintenanceReport {
   std::uint64_t log_bytes = 0;
 };
 
-/// Does the work, on the disk's thread. `log` is null for a hub that is not shared, which only
-/// releases.
-[[nodiscard]] MaintenanceReport carry_out(const LogMaintenance& maintenance, SharedLog* log);
+/// Does the work, on the disk's thread. `shared` is null for a single Node, which only compacts.
+/// After a failure it is unknown what is durable, so the log is left alone once `health` is an
+/// error.
+[[nodiscard]] MaintenanceReport carry_out(const LogMaintenance& maintenance,
+                                          LogStorage& log,
+                                          SharedLog* shared,
+                                          Result<void>& health);
 
 }  // namespace raftkit::hub

@@ -49,16 +49,15 @@ class HostPorts : public base::Interface {
   [[nodiscard]] virtual std::size_t queued_bytes(NodeId host) const = 0;
   virtual void report_when_drained(NodeId host) = 0;
 
-  // These are jobs for a driver::DiskQueue, and keep their order.
+  // These are jobs for the disk, and keep their order.
 
   /// Queues a write, which may wait for wake_disk() or the next other job. Ends in Hub::written().
   virtual void write(PersistBatch batch) = 0;
   virtual void wake_disk() = 0;
-  /// Only if the hub is not shared. Ends in Hub::compacted().
-  virtual void compact(const SnapshotMeta& snapshot, Index keep_from) = 0;
+  /// Retries the writes that are held because the disk was full, if there are any.
   virtual void try_held() = 0;
-  /// When all earlier jobs are done or held: DiskQueue::drop_held() for each released group, and
-  /// then hub::carry_out(). Ends in Hub::maintained().
+  /// When all earlier writes are done or held, drops the held ones of the released groups, and
+  /// calls hub::carry_out(). Ends in Hub::maintained().
   virtual void maintain(LogMaintenance maintenance) = 0;
 
   /// As driver::Ports::now().

@@ -23,32 +23,29 @@ DiskWorker::DiskWorker(LogStorage& log,
               {base::Scheduler::Task::Kind::log}) {}
 
 void DiskWorker::work(std::vector<Job>& jobs) {
-  using LogJob = driver::DiskQueue::Job;
-  for (auto next = jobs.begin();;) {
-    // A function runs after the jobs before it, and before those after it.
-    for (; next != jobs.end() && std::holds_alternative<LogJob>(*next); ++next)
-      queue_.add(std::get<LogJob>(std::move(*next)));
-    if (!queue_.begin()) {
-      if (next == jobs.end()) return;
-      const auto& function = std::get<std::function<void()>>(*next++);
-      function();
-      continue;
-    }
-    queue_.carry_out(*this);
-    // A compaction splits the work into several syncs. Writes that have arrived meanwhile share the
-    // next one, so they do not wait for all of them.
-    if (next == jobs.end() && !queue_.jobs().empty()) {
+  bool has_paused = false;
+  for (std::size_t next = 0; next < jobs.size();) {
+    Job& job = jobs[next++];
+    if (auto* batch = std::get_if<PersistBatch>(&job)) {
+      writes_.push_back(std::move(*batch));
+      if (next < jobs.size() || !std::exchange(has_paused, false)) continue;
+      // Writes that have arrived during a compaction share the sync of those that waited for it.
       worker_.take_next(jobs);
-      next = jobs.begin();
+      next = 0;
+    } else {
+      if (!is_full_) write_all();
+      std::get<std::function<void()>>(job)();
+      has_paused = true;
     }
   }
+  if (!is_full_) write_all();
 }
 
 void DiskWorker::maintain(hub::LogMaintenance maintenance) {
   when_drained([this, maintenance = std::move(maintenance)] {
     for (const GroupId group : maintenance.release)
-      queue_.drop_held(group);
-    auto report = hub::carry_out(maintenance, shared_);
+      std::erase_if(writes_, [group](const PersistBatch& held) { return held.group == group; });
+    auto report = hub::carry_out(maintenance, log_, shared_, health_);
     for (const std::size_t count : {maintenance.erase.size(),
                                     maintenance.compact.size(),
                                     maintenance.move.size(),
@@ -59,49 +56,47 @@ void DiskWorker::maintain(hub::LogMaintenance maintenance) {
   });
 }
 
-Result<void> DiskWorker::write_shared(std::span<const PersistBatch> batches) {
-  auto skipped = shared_->write_groups(batches);
-  if (!skipped) return std::move(skipped).error();
-  skipped_ = *std::move(skipped);
-  return {};
+void DiskWorker::write_all() {
+  if (!writes_.empty()) {
+    auto skipped = health_ ? write_log() : health_.error();
+    if (!skipped && skipped.error() == Errc::out_of_space) {
+      is_full_ = true;
+      return reports_.is_full(std::move(skipped).error());
+    }
+    if (!skipped) health_ = skipped.error();
+    hub::WriteReport report{{}, health_, skipped ? *std::move(skipped) : std::vector<GroupId>()};
+    report.batches.reserve(writes_.size());
+    for (const PersistBatch& batch : std::exchange(writes_, {}))
+      report.batches.push_back({batch.group, batch.id});
+    if (shared_ != nullptr && health_) report.log_bytes = shared_->used_bytes();
+    reports_.written(std::move(report));
+  }
+  if (std::exchange(is_full_, false)) reports_.has_room();
 }
 
-Result<void> DiskWorker::write_log(std::span<const PersistBatch> batches) {
+/// Returns the groups whose writes were skipped, as SharedLog::write_groups() does.
+Result<std::vector<GroupId>> DiskWorker::write_log() {
   const auto begin = std::chrono::steady_clock::now();
-  auto outcome = base::no_throw(Errc::storage_failed, [&] {
-    return shared_ == nullptr ? log_.write(batches) : write_shared(batches);
+  auto outcome = base::no_throw(Errc::storage_failed, [this]() -> Result<std::vector<GroupId>> {
+    if (shared_ != nullptr) return shared_->write_groups(writes_);
+    if (auto written = log_.write(writes_); !written) return std::move(written).error();
+    return std::vector<GroupId>();
   });
   if (!outcome && outcome.error() == Errc::out_of_space) return outcome;
   const auto time = std::chrono::steady_clock::now() - begin;
   reports_.took(time);
   const std::chrono::duration<double> took = time;
-  const auto syncs = [](const PersistBatch& batch) { return batch.needs_sync(); };
-  if (std::any_of(batches.begin(), batches.end(), syncs)) {
+  if (std::ranges::any_of(writes_, &PersistBatch::needs_sync)) {
     metrics_.add(CounterMetric::log_syncs, 1);
     metrics_.observe(HistogramMetric::log_write, took.count());
   }
   std::size_t bytes = 0;
-  for (const PersistBatch& batch : batches) {
+  for (const PersistBatch& batch : writes_) {
     for (const Entry& entry : batch.append)
       bytes += entry.payload.size();
   }
   metrics_.add(CounterMetric::log_bytes, bytes);
   return outcome;
-}
-
-Result<void> DiskWorker::compact_log(const driver::Compaction& compaction) {
-  return base::no_throw(Errc::storage_failed, [&] {
-    return log_.compact({}, compaction.snapshot, compaction.keep_from);
-  });
-}
-
-void DiskWorker::on_written(std::vector<PersistBatch> batches, const Result<void>& outcome) {
-  hub::WriteReport report{{}, outcome, std::exchange(skipped_, {})};
-  report.batches.reserve(batches.size());
-  for (const PersistBatch& batch : batches)
-    report.batches.push_back({batch.group, batch.id});
-  if (shared_ != nullptr && outcome) report.log_bytes = shared_->used_bytes();
-  reports_.written(std::move(report));
 }
 
 }  // namespace raftkit::runtime

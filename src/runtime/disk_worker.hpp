@@ -10,7 +10,6 @@
 #include "raftkit/metrics_sink.hpp"
 
 #include "base/worker.hpp"
-#include "driver/disk_queue.hpp"
 #include "hub/hub.hpp"
 #include "hub/log_maintenance.hpp"
 
@@ -22,14 +21,18 @@ struct DiskWorkerOptions {
   base::Scheduler* scheduler = nullptr;
 };
 
-/// Carries out a driver::DiskQueue, which says what happens to writes that gather, that find no
-/// room, or that fail. Thread-safe.
-class DiskWorker final : private driver::DiskPorts {
+/// All writes that have gathered share one fsync. A write that finds the disk full has changed
+/// nothing, so the worker holds it, with all later ones, until a retry succeeds. Maintenance frees
+/// disk space, so it passes them.
+///
+/// After any other failure it is unknown what is durable. The worker then stops using the log, and
+/// fails all later jobs with the same error. raftkit's own logs also refuse writes after a failed
+/// fsync, for users of RawNode, but the worker enforces this for any log. Thread-safe.
+class DiskWorker {
  public:
   /// Called on the worker's thread.
   struct Reports {
     std::function<void(hub::WriteReport)> written;
-    std::function<void(Index keep_from, Result<void>)> compacted;
     std::function<void(Error)> is_full;  ///< something is held: after every attempt
     std::function<void()> has_room;      ///< nothing is any more
     /// How long writing a group took.
@@ -49,11 +52,10 @@ class DiskWorker final : private driver::DiskPorts {
   /// Waits for the next job, or for wake().
   void write_later(PersistBatch batch) { worker_.add_quietly(std::move(batch)); }
   void wake() { worker_.wake(); }
-  void compact(SnapshotMeta snapshot, Index keep_from) {
-    worker_.add(driver::Compaction{std::move(snapshot), keep_from});
-  }
   /// Another attempt at what is held, if anything is.
-  void try_held() { worker_.add(driver::TryHeld{}); }
+  void try_held() {
+    when_drained([this] { write_all(); });
+  }
   /// As hub::HostPorts::maintain().
   void maintain(hub::LogMaintenance maintenance);
   /// Called when everything asked for before is done or held.
@@ -61,28 +63,21 @@ class DiskWorker final : private driver::DiskPorts {
   void stop() { worker_.stop(); }
 
  private:
-  using Job = std::variant<driver::DiskQueue::Job, std::function<void()>>;
+  using Job = std::variant<PersistBatch, std::function<void()>>;
 
-  // driver::DiskPorts
-  Result<void> write_log(std::span<const PersistBatch> batches) override;
-  Result<void> compact_log(const driver::Compaction& compaction) override;
-  void on_written(std::vector<PersistBatch> batches, const Result<void>& outcome) override;
-  void on_compacted(const driver::Compaction& compaction, const Result<void>& outcome) override {
-    reports_.compacted(compaction.keep_from, outcome);
-  }
-  void on_held(const Error& error) override { reports_.is_full(error); }
-  void on_has_room() override { reports_.has_room(); }
-
-  Result<void> write_shared(std::span<const PersistBatch> batches);
   void work(std::vector<Job>& jobs);
+  void write_all();
+  [[nodiscard]] Result<std::vector<GroupId>> write_log();
 
   LogStorage& log_;
   SharedLog* shared_;
   MetricsSink& metrics_;
   Reports reports_;
-  driver::DiskQueue queue_;       // used by the worker alone
-  std::vector<GroupId> skipped_;  // by the last write; as above
-  base::Worker<Job> worker_;      // last: its thread uses the others
+  // The worker alone uses these three.
+  std::vector<PersistBatch> writes_;  // that have gathered, or are held
+  bool is_full_ = false;
+  Result<void> health_;
+  base::Worker<Job> worker_;  // last: its thread uses the others
 };
 
 }  // namespace raftkit::runtime

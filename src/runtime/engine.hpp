@@ -167,7 +167,6 @@ class Engine final : private hub::HostPorts,
   void report_when_drained(NodeId host) override;
   void write(PersistBatch batch) override;
   void wake_disk() override { disk_.wake(); }
-  void compact(const SnapshotMeta& snapshot, Index keep_from) override;
   void try_held() override { disk_.try_held(); }
   void maintain(hub::LogMaintenance maintenance) override;
   void set_alarm(std::uint32_t milliseconds) override;

@@ -65,10 +65,6 @@ void Engine::write(PersistBatch batch) {
   disk_.write_later(std::move(batch));
 }
 
-void Engine::compact(const SnapshotMeta& snapshot, Index keep_from) {
-  disk_.compact(snapshot, keep_from);
-}
-
 void Engine::maintain(hub::LogMaintenance maintenance) {
   if (tracer_ != nullptr) tracer_->on_maintenance(maintenance);
   // A host disconnects after its last group, and then only waits for the disk to become idle.
@@ -85,12 +81,6 @@ DiskWorker::Reports Engine::disk_reports() {
   return {.written =
               [this](hub::WriteReport report) {
                 tell_hub([this, report = std::move(report)] { hub_.written(report); });
-              },
-          .compacted =
-              [this](Index keep_from, Result<void> outcome) {
-                tell_hub([this, keep_from, outcome = std::move(outcome)] {
-                  hub_.compacted(keep_from, outcome);
-                });
               },
           .is_full =
               [this](Error error) {

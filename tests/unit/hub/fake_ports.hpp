@@ -12,7 +12,6 @@
 #include <variant>
 #include <vector>
 
-#include "driver/disk_queue.hpp"
 #include "hub/ports.hpp"
 
 namespace raftkit::test {
@@ -45,12 +44,9 @@ class FakeHostPorts : public hub::HostPorts {
   }
   void report_when_drained(NodeId host) override { awaiting_drain.insert(host); }
 
-  void write(PersistBatch batch) override { disk_jobs.emplace_back(std::move(batch)); }
+  void write(PersistBatch batch) override { writes.push_back(std::move(batch)); }
   void wake_disk() override { ++disk_wakes; }
-  void compact(const SnapshotMeta& snapshot, Index keep_from) override {
-    disk_jobs.emplace_back(driver::Compaction{snapshot, keep_from});
-  }
-  void try_held() override { disk_jobs.emplace_back(driver::TryHeld{}); }
+  void try_held() override { ++retries; }
   void maintain(hub::LogMaintenance maintenance) override {
     maintenances.push_back(std::move(maintenance));
   }
@@ -73,7 +69,8 @@ class FakeHostPorts : public hub::HostPorts {
   std::map<NodeId, std::size_t> queued;
   std::set<NodeId> awaiting_drain;
 
-  std::vector<driver::DiskQueue::Job> disk_jobs;
+  std::vector<PersistBatch> writes;
+  std::size_t retries = 0;
   std::vector<hub::LogMaintenance> maintenances;
   std::size_t disk_wakes = 0;
 

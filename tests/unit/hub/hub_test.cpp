@@ -158,7 +158,7 @@ TEST_CASE("A turn makes one send and one write for all groups", "[hub][turns]") 
 
   CHECK(host.sends == 1);
   CHECK(host.disk_wakes == 1);
-  CHECK(host.disk_jobs.size() == 10);
+  CHECK(host.writes.size() == 10);
 }
 
 TEST_CASE("A turn takes 256 requests of one group, and later turns the rest in order",

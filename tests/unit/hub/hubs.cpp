@@ -65,10 +65,12 @@ void FakeHost::boot(const hub::HubOptions& options) {
   connected.clear();
   packets.clear();
   peers.clear();
-  disk_jobs.clear();
+  writes.clear();
+  retries = 0;
   maintenances.clear();
   alarm.reset();
-  queue_ = {};
+  taken_.clear();
+  is_full_ = false;
   life = Life::running;
   hub = std::make_unique<hub::Hub>(options, hub::StoredLog{shared_log().catalog()}, *this, metrics);
 }
@@ -95,19 +97,19 @@ void FakeHost::end(GroupId group) {
 }
 
 bool FakeHost::work_on_disk() {
-  const bool is_busy = !disk_jobs.empty() || !maintenances.empty();
-  for (auto& job : std::exchange(disk_jobs, {}))
-    queue_.add(std::move(job));
-  while (queue_.begin())
-    queue_.carry_out(*this);
+  const bool is_busy = !writes.empty() || retries > 0 || !maintenances.empty();
+  for (PersistBatch& batch : std::exchange(writes, {}))
+    taken_.push_back(std::move(batch));
+  if (std::exchange(retries, 0) > 0 || !is_full_) write_all();
   for (const hub::LogMaintenance& maintenance : std::exchange(maintenances, {})) {
     for (const GroupId group : maintenance.release)
-      queue_.drop_held(group);
+      std::erase_if(taken_, [group](const PersistBatch& held) { return held.group == group; });
     for (const GroupId group : maintenance.move) {
       moved.push_back(group);
       std::erase_if(oldest, [group](const LogHolder& holder) { return holder.group == group; });
     }
-    hub::MaintenanceReport report = hub::carry_out(maintenance, &shared_log());
+    Result<void> health;
+    hub::MaintenanceReport report = hub::carry_out(maintenance, *log, &shared_log(), health);
     report.log_bytes = log_bytes;
     if (report.oldest) report.oldest = oldest;
     hub->maintained(report);
@@ -115,30 +117,25 @@ bool FakeHost::work_on_disk() {
   return is_busy;
 }
 
-Result<void> FakeHost::write_log(std::span<const PersistBatch> batches) {
-  if (!write_outcome) return write_outcome;
-  ++log_writes;
-  std::vector<PersistBatch> written(batches.begin(), batches.end());
-  for (PersistBatch& batch : written) {
-    if (batch.group == garbled && !batch.append.empty()) batch.append.back().id.index.value += 7;
+void FakeHost::write_all() {
+  if (!taken_.empty()) {
+    if (!write_outcome && write_outcome.error() == Errc::out_of_space) {
+      is_full_ = true;
+      return hub->log_is_full(write_outcome.error());
+    }
+    hub::WriteReport report{{}, write_outcome, {}, log_bytes};
+    for (PersistBatch& batch : taken_) {
+      report.batches.push_back({batch.group, batch.id});
+      if (batch.group == garbled && !batch.append.empty()) batch.append.back().id.index.value += 7;
+    }
+    if (write_outcome) {
+      ++log_writes;
+      report.skipped = value_or_throw(shared_log().write_groups(taken_));
+    }
+    taken_.clear();
+    hub->written(report);
   }
-  skipped_ = value_or_throw(shared_log().write_groups(written));
-  return {};
-}
-
-Result<void> FakeHost::compact_log(const driver::Compaction& compaction) {
-  return log->compact({}, compaction.snapshot, compaction.keep_from);
-}
-
-void FakeHost::on_written(std::vector<PersistBatch> batches, const Result<void>& outcome) {
-  hub::WriteReport report{{}, outcome, std::exchange(skipped_, {}), log_bytes};
-  for (const PersistBatch& batch : batches)
-    report.batches.push_back({batch.group, batch.id});
-  hub->written(report);
-}
-
-void FakeHost::on_compacted(const driver::Compaction& compaction, const Result<void>& outcome) {
-  hub->compacted(compaction.keep_from, outcome);
+  if (std::exchange(is_full_, false)) hub->log_has_room();
 }
 
 // --- life

@@ -56,7 +56,7 @@ class FakeReplica final : public hub::ReplicaPorts {
 };
 
 /// A hub and its disk. The log survives a restart.
-class FakeHost final : public FakeHostPorts, private driver::DiskPorts {
+class FakeHost final : public FakeHostPorts {
  public:
   enum class Life : std::uint8_t { running, frozen, dead };
 
@@ -86,15 +86,10 @@ class FakeHost final : public FakeHostPorts, private driver::DiskPorts {
 
  private:
   bool work_on_disk();
-  Result<void> write_log(std::span<const PersistBatch> batches) override;
-  Result<void> compact_log(const driver::Compaction& compaction) override;
-  void on_written(std::vector<PersistBatch> batches, const Result<void>& outcome) override;
-  void on_compacted(const driver::Compaction& compaction, const Result<void>& outcome) override;
-  void on_held(const Error& error) override { hub->log_is_full(error); }
-  void on_has_room() override { hub->log_has_room(); }
+  void write_all();
 
-  driver::DiskQueue queue_;
-  std::vector<GroupId> skipped_;
+  std::vector<PersistBatch> taken_;  // They are being written, or are held.
+  bool is_full_ = false;
 };
 
 /// Hosts are numbered from 1, and a lower number has a higher rank in every group. Hosts 1 to 3 are

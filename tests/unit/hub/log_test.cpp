@@ -229,7 +229,7 @@ TEST_CASE_METHOD(Jobs, "Held writes are tried again once in an election timeout"
   const auto attempts_after = [this](unsigned timeouts) {
     for (unsigned tick = 0; tick < timeouts * options.election_timeout_ticks; ++tick)
       jobs.tick();
-    return ports.disk_jobs.size();
+    return ports.retries;
   };
   const Error full(Errc::out_of_space, "no space");
 

@@ -46,12 +46,19 @@ class FullLog final : public LogStorage {
   }
   Result<std::vector<Entry>> read(const LogRange&) override { return Errc::io_error; }
   Result<void> compact(GroupId, const SnapshotMeta& at, Index) override {
-    done.push_back("compacted at " + to_string(at.last.index));
-    return {};
+    if (compaction_outcome) done.push_back("compacted at " + to_string(at.last.index));
+    return compaction_outcome;
   }
+  Result<void> compaction_outcome;
   bool has_room = false;
   std::vector<std::string> done;
 };
+
+hub::LogMaintenance compaction_at(std::uint64_t index) {
+  hub::LogMaintenance maintenance;
+  maintenance.compact.push_back({{}, snapshot(1, index), Index{index}});
+  return maintenance;
+}
 
 /// A disk worker on a full log, and what it reports.
 struct FullBench {
@@ -60,7 +67,6 @@ struct FullBench {
     worker.when_drained([&] { done.set_value(); });
     done.get_future().wait();
   }
-  void compact(std::uint64_t index) { worker.compact(snapshot(1, index), Index{index}); }
 
   test::NullMetrics metrics;
   FullLog log;
@@ -73,12 +79,12 @@ struct FullBench {
              reports.push_back(std::to_string(report.batches.size()) +
                                (report.outcome ? " written" : " failed"));
            },
-       .compacted =
-           [this](Index keep_from, const Result<void>& outcome) {
-             reports.push_back("compacted " + to_string(keep_from) + (outcome ? "" : ": failed"));
-           },
        .is_full = [this](const Error& error) { reports.push_back("full: " + error.message()); },
-       .has_room = [this] { reports.emplace_back("room"); }}};
+       .has_room = [this] { reports.emplace_back("room"); },
+       .maintained =
+           [this](const hub::MaintenanceReport& report) {
+             reports.emplace_back(report.compacted ? "compacted" : "not compacted");
+           }}};
 };
 
 /// Fails in the way it is told to.
@@ -174,9 +180,10 @@ TEST_CASE("After a failed write the log is not touched any more", "[runtime]") {
       log,
       metrics,
       {.written = [&](const hub::WriteReport& report) { outcomes.push_back(report.outcome); },
-       .compacted = [&](Index, const Result<void>& outcome) { outcomes.push_back(outcome); },
        .is_full = [](const Error&) {},
-       .has_room = [] {}});
+       .has_room = [] {},
+       .maintained =
+           [&](const hub::MaintenanceReport& report) { outcomes.push_back(report.compacted); }});
   const auto drain = [&] {
     std::promise<void> done;
     worker.when_drained([&] { done.set_value(); });
@@ -186,7 +193,7 @@ TEST_CASE("After a failed write the log is not touched any more", "[runtime]") {
   worker.write(Batch().append(1, 2));
   drain();
   worker.write(Batch().append(1, 3));
-  worker.compact(snapshot(1, 1), Index{1});
+  worker.maintain(compaction_at(1));
   drain();
 
   REQUIRE(outcomes.size() == 3);
@@ -207,10 +214,10 @@ TEST_CASE("What finds no room is held, in order, and compactions pass it", "[run
   bench.drain();
   CHECK(bench.reports == std::vector<std::string>{"full: none", "full: none"});
 
-  bench.compact(1);
+  bench.worker.maintain(compaction_at(1));
   bench.drain();
   CHECK(bench.log.done == std::vector<std::string>{"compacted at 1"});
-  CHECK(bench.reports.back() == "full: none");
+  CHECK(bench.reports.back() == "compacted");
 
   bench.log.has_room = true;
   bench.worker.write(Batch().append(1, 4));
@@ -229,6 +236,21 @@ TEST_CASE("What finds no room is held, in order, and compactions pass it", "[run
   CHECK(bench.reports.size() == reported);
 }
 
+TEST_CASE("A failed compaction ends the use of the log, unless it only lacked room", "[runtime]") {
+  FullBench bench;
+  bench.log.has_room = true;
+  const bool lacks_room = GENERATE(true, false);
+  bench.log.compaction_outcome = lacks_room ? Errc::out_of_space : Errc::io_error;
+
+  bench.worker.maintain(compaction_at(1));
+  bench.worker.write(Batch().append(1, 2));
+  bench.drain();
+
+  CHECK(bench.reports ==
+        std::vector<std::string>{"not compacted", lacks_room ? "1 written" : "1 failed"});
+  CHECK(bench.log.done.size() == (lacks_room ? 1 : 0));
+}
+
 TEST_CASE("Writes that arrive during a compaction share the sync of those that wait for it",
           "[runtime]") {
   FullLog log;
@@ -243,17 +265,17 @@ TEST_CASE("Writes that arrive during a compaction share the sync of those that w
                                   [&](const hub::WriteReport& report) {
                                     writes_per_sync.push_back(report.batches.size());
                                     if (writes_per_sync.size() > 1) return;
-                                    worker.compact(snapshot(1, 1), Index{1});
+                                    worker.maintain(compaction_at(1));
                                     worker.write(Batch().append(1, 3));
                                   },
-                              .compacted =
-                                  [&](Index, const Result<void>&) {
+                              .is_full = [](const Error&) {},
+                              .has_room = [] {},
+                              .maintained =
+                                  [&](const hub::MaintenanceReport&) {
                                     worker.write(Batch().append(1, 4));
                                     worker.when_drained([&] { done.set_value(); });
                                     worker.write(Batch().append(1, 5));
-                                  },
-                              .is_full = [](const Error&) {},
-                              .has_room = [] {}});
+                                  }});
 
   worker.write(Batch().append(1, 2));
   done.get_future().wait();
