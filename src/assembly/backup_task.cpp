@@ -13,7 +13,7 @@
 
 #include "base/no_throw.hpp"
 #include "driver/recovery.hpp"
-#include "runtime/node_impl.hpp"
+#include "runtime/group.hpp"
 
 namespace raftkit {
 
@@ -132,8 +132,8 @@ void Node::back_up(std::string path,
                    BackupOptions options,
                    detail::Completion<Result<BackupInfo>> done) {
   const auto place = impl_->backups().add();
-  const auto drop = [group = std::weak_ptr(impl_), task = std::weak_ptr(place)] {
-    if (const auto node = group.lock()) node->backups().drop(task.lock());
+  const auto drop = [weak = std::weak_ptr(impl_), task = std::weak_ptr(place)] {
+    if (const auto group = weak.lock()) group->backups().drop(task.lock());
   };
   const auto answer =
       [drop, on = executor(), done = std::make_shared<decltype(done)>(std::move(done))](

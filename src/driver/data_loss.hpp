@@ -1,4 +1,4 @@
-// The durable record that a member has lost data, and the remedy for it.
+// The durable record that a member has lost data, and the remedies that errors name.
 #pragma once
 
 #include <cstdint>
@@ -23,11 +23,29 @@ inline constexpr PersistId kLossRecord{std::numeric_limits<std::uint64_t>::max()
          to_hex(registered.store.value) + ", not " + to_hex(found.value);
 }
 
-/// Returns how to replace a member. A host's data directory also holds its other groups.
-[[nodiscard]] inline std::string how_to_replace(bool is_hosted) {
-  return is_hosted ? "remove this replica from its group, erase it with Host::async_erase_group(), "
-                     "and add this host to the group again"
-                   : "remove it from the cluster and add it again with an empty data directory";
-}
+/// What errors tell the operator to do. A host's data directory also holds its other groups.
+struct Remedies {
+  const char* replace;        ///< the member has lost entries
+  const char* re_add;         ///< it has lost its data directory
+  const char* removed;        ///< follows the member's ID
+  const char* not_a_witness;  ///< the same; null: the core's own message is right
+};
+
+inline constexpr Remedies kNodeRemedies{
+    "remove it from the cluster and add it again with an empty data directory",
+    "remove the member from the cluster and add it again",
+    " was removed from the cluster. To bring it back, add it again and start it with an empty data "
+    "directory",
+    nullptr};
+inline constexpr const char* kReplaceReplica =
+    "remove this replica from its group, erase it with Host::async_erase_group(), and add this "
+    "host "
+    "to the group again";
+inline constexpr Remedies kHostRemedies{
+    kReplaceReplica,
+    kReplaceReplica,
+    " was removed from its group. Erase it with Host::async_erase_group()",
+    " was added as a witness, but was started as a data member. Start the group with "
+    "self.is_witness"};
 
 }  // namespace raftkit::driver

@@ -4,7 +4,6 @@
 
 #include "base/level.hpp"
 #include "base/random.hpp"
-#include "driver/data_loss.hpp"
 #include "driver/recovery.hpp"
 
 namespace raftkit::driver {
@@ -189,14 +188,12 @@ bool Driver::step(Envelope envelope) {
   const Error& error = stepped.error();
   if (error == Errc::corrupt_data && is_heartbeat) {
     // An append shows that other members have lost entries, and a heartbeat that this one has.
-    fail_for_good({error.code(),
-                   error.message() + ". It cannot continue: " + how_to_replace(options_.is_hosted)},
-                  kLostEntries);
-  } else if (error == Errc::is_witness && options_.is_hosted) {
-    fail({error.code(),
-          "member " + to_string(options_.raft.id) +
-              " was added as a witness, but was started as a data member. Start the group with "
-              "self.is_witness"});
+    fail_for_good(
+        {error.code(), error.message() + ". It cannot continue: " + options_.remedies->replace},
+        kLostEntries);
+  } else if (error == Errc::is_witness && options_.remedies->not_a_witness != nullptr) {
+    fail(
+        {error.code(), "member " + to_string(options_.raft.id) + options_.remedies->not_a_witness});
   } else if (error == Errc::invariant_violated || error == Errc::corrupt_data ||
              error == Errc::is_witness) {
     fail(error);

@@ -16,6 +16,7 @@
 #include "driver/applied_waits.hpp"
 #include "driver/comparisons.hpp"
 #include "driver/contacts.hpp"
+#include "driver/data_loss.hpp"
 #include "driver/failover.hpp"
 #include "driver/leader_handover.hpp"
 #include "driver/lease.hpp"
@@ -60,6 +61,7 @@ struct DriverOptions {
   /// The node is one of many groups on a host. It then publishes itself only if the membership says
   /// something else, and on a full disk it takes a snapshot only when the host asks for one.
   bool is_hosted = false;
+  const Remedies* remedies = &kNodeRemedies;
   std::uint32_t newest_version = 0;  ///< CommandVersions::newest
   std::optional<std::uint32_t> held_level = {};
   std::uint32_t digest_version = 0;
@@ -318,11 +320,7 @@ class Driver {
   std::vector<Transfer> transfers_;
   Publication publication_{*this, options_.self, proposals_, ports_};
 
-  LeaderHandover handover_{
-      {options_.raft.election_timeout_ticks, options_.stall_timeout_ticks, options_.is_hosted},
-      node_,
-      ports_,
-      contacts_.connected()};
+  LeaderHandover handover_{options_, node_, ports_, contacts_.connected()};
   MembershipRequests membership_requests_{*this, proposals_, contacts_, ports_};
   MembershipUpkeep upkeep_{*this, node_, contacts_, proposals_, ports_};
   ReplicaMoves moves_{*this};

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "core/quorum.hpp"
+#include "driver/driver.hpp"
 
 namespace raftkit::driver {
 
@@ -73,6 +74,17 @@ bool can_elect_with_witness(const RaftStatus& leader, const std::set<NodeId>& co
 
 }  // namespace
 
+LeaderHandover::LeaderHandover(const DriverOptions& options,
+                               RawNode& node,
+                               Ports& ports,
+                               const std::set<NodeId>& connected)
+    : options_(options),
+      node_(node),
+      ports_(ports),
+      connected_(connected),
+      log_(options.stall_timeout_ticks),
+      state_machine_(options.stall_timeout_ticks) {}
+
 void LeaderHandover::transfer_to(NodeId target) {
   ++transfers_[target];
   node_.transfer_leadership(target);
@@ -122,7 +134,7 @@ void LeaderHandover::tick(const View& view, const Writes& writes) {
   if (slow_ticks_ > 0) --slow_ticks_;
   if (is_leader && view.is_stopping) leave_before_stop();
   const bool leads = is_leader && view.takes_requests;
-  if (leads && view.is_log_full && view.now % options_.election_timeout_ticks == 0)
+  if (leads && view.is_log_full && view.now % options_.raft.election_timeout_ticks == 0)
     leave_full_disk();
   if (is_unsound_) update_hold_back();
   if (leads && is_unsound_) leave_damage(view.now);
@@ -197,12 +209,12 @@ void LeaderHandover::leave_damage(std::uint64_t now) {
   auto successors = possible_successors(node_.status(), connected_, false);
   if (successors.empty()) return;
   std::ranges::sort(successors);
-  next_unsound_attempt_ = now + 3 * std::uint64_t{options_.election_timeout_ticks};
+  next_unsound_attempt_ = now + 3 * std::uint64_t{options_.raft.election_timeout_ticks};
   node_.transfer_leadership(successors[unsound_attempts_++ % successors.size()]);
 }
 
 void LeaderHandover::leave_stall(const Writes& writes) {
-  const std::uint64_t timeout = options_.election_timeout_ticks;
+  const std::uint64_t timeout = options_.raft.election_timeout_ticks;
   // Node 1 hangs while it syncs the removal of node 4, which is then shut down. Nodes 2 and 3 have
   // applied the removal, and are a quorum without node 1.
   RaftStatus status = node_.status();
@@ -228,7 +240,7 @@ void LeaderHandover::leave_stall(const Writes& writes) {
 /// been on a follower's disk for an election timeout, but not on its own. (W11)
 void LeaderHandover::leave_slow_disk() {
   constexpr std::uint64_t slow_timeouts = 300;
-  const std::uint32_t timeout = options_.election_timeout_ticks;
+  const std::uint32_t timeout = options_.raft.election_timeout_ticks;
   const RaftStatus status = node_.status();
   if (status.stable >= lag_.goal) {
     if (lag_.ticks > 0) lag_.was_slow = std::exchange(lag_.ticks, 0) >= timeout;

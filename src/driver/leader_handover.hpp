@@ -15,6 +15,8 @@
 
 namespace raftkit::driver {
 
+struct DriverOptions;
+
 /// Moves the leadership away from a disk that is full, hung or slow, from a stalled or damaged
 /// state machine, and from a node that is stopping. A leader never steps down without a successor:
 /// if no other voter can be elected, the group is no better off without a leader.
@@ -22,11 +24,6 @@ namespace raftkit::driver {
 /// Owner: driver.
 class LeaderHandover {
  public:
-  struct Options {
-    std::uint32_t election_timeout_ticks = 0;
-    std::uint32_t stall_timeout_ticks = 0;
-    bool is_hosted = false;
-  };
   /// The driver's state at a tick.
   struct View {
     std::uint64_t now = 0;  ///< in ticks
@@ -38,8 +35,10 @@ class LeaderHandover {
     bool has_witness = false;
   };
 
-  LeaderHandover(Options options, RawNode& node, Ports& ports, const std::set<NodeId>& connected)
-      : options_(options), node_(node), ports_(ports), connected_(connected) {}
+  LeaderHandover(const DriverOptions& options,
+                 RawNode& node,
+                 Ports& ports,
+                 const std::set<NodeId>& connected);
 
   void on_written() { log_.on_progress(); }
   void on_applied() { state_machine_.on_progress(); }
@@ -87,13 +86,13 @@ class LeaderHandover {
   void leave_slow_disk();
   void hand_over(NodeId successor, StallReport::Part part, std::uint64_t waited_ticks);
 
-  Options options_;
+  const DriverOptions& options_;
   RawNode& node_;
   Ports& ports_;
   const std::set<NodeId>& connected_;
 
-  StallWatch log_{options_.stall_timeout_ticks};
-  StallWatch state_machine_{options_.stall_timeout_ticks};
+  StallWatch log_;
+  StallWatch state_machine_;
   std::map<NodeId, std::int64_t> transfers_;  // by target, since this node became the leader
   Attempts attempts_;
   Lag lag_;

@@ -6,6 +6,12 @@
 
 namespace raftkit::driver {
 
+namespace {
+
+void ignore_outcome(error_code /*code*/, const Proposed& /*proposed*/) {}
+
+}  // namespace
+
 void MembershipUpkeep::tick() {
   if (driver_.is_witness()) ask_for_conversion();
   if (driver_.now() % driver_.options().raft.election_timeout_ticks != 0) return;
@@ -29,8 +35,7 @@ void MembershipUpkeep::ask_for_conversion() {
   const MembershipChange change{
       .steps = {{MemberOperation::make_witness, {options.raft.id}, true}}};
   if (!options.is_hosted)
-    return proposals_.add({EntryType::membership, encode(change)},
-                          [](error_code, const Proposed&) {});
+    return proposals_.add({EntryType::membership, encode(change)}, ignore_outcome);
   // Queued proposals wait until the leader is connected. On a host, only the members that this
   // replica knows count as connected, and it knows none before its conversion. The tag has an
   // incarnation of its own, so that the answer is not taken for that of a queued proposal.
@@ -60,7 +65,8 @@ void MembershipUpkeep::record_urls() {
   const auto move = contacts_.next_move(*driver_.membership());
   if (!move || !driver_.soft_state().leader || driver_.is_witness()) return;
   const Member moved{.id = move->first, .peer_urls = move->second};
-  driver_.membership_requests().propose({.steps = {{MemberOperation::update, moved}}}, {});
+  driver_.membership_requests().propose({.steps = {{MemberOperation::update, moved}}},
+                                        ignore_outcome);
 }
 
 }  // namespace raftkit::driver

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/founders.hpp"
-#include "driver/data_loss.hpp"
 #include "driver/driver.hpp"
 #include "driver/era.hpp"
 
@@ -91,13 +90,7 @@ void Driver::on_rejected(const PeerReport& report) {
   // A host that only calls itself this member says nothing about the member's own connection.
   if (report.by != PeerReport::By::peer || !membership()->contains(report.peer)) return;
   if (report.error == Errc::peer_not_found && contacts_.dismissed(report.peer, *membership())) {
-    fail({Errc::removed,
-          "member " + to_string(options_.raft.id) +
-              (options_.is_hosted
-                   ? " was removed from its group. Erase it with Host::async_erase_group()"
-                   : " was removed from the cluster. To bring it back, add it again and start it "
-                     "with an "
-                     "empty data directory")});
+    fail({Errc::removed, "member " + to_string(options_.raft.id) + options_.remedies->removed});
   }
   if (report.error == Errc::store_mismatch) {
     fail_for_good(
@@ -106,8 +99,7 @@ void Driver::on_rejected(const PeerReport& report) {
              ". If that member runs on another host, give this one a name, addresses and a data "
              "directory of its own. Otherwise start it with its original data directory. If that "
              "is lost, " +
-             (options_.is_hosted ? how_to_replace(true)
-                                 : "remove the member from the cluster and add it again")},
+             options_.remedies->re_add},
         kLostDirectory);
   }
 }

@@ -13,12 +13,12 @@ namespace {
 
 constexpr std::size_t kReadBytes = std::size_t{4} << 20;
 
-Error does_not_fit(const std::string& what, bool is_hosted) {
+Error does_not_fit(const std::string& what, const Remedies& remedies) {
   return {Errc::corrupt_data,
           what +
               ". If a directory was deleted or replaced by an older copy, this member cannot "
               "continue: " +
-              how_to_replace(is_hosted)};
+              remedies.replace};
 }
 
 MembershipPtr after_all_entries(const InitialState& initial) {
@@ -45,7 +45,7 @@ Result<void> check_no_loss(const InitialState& initial, const RecoverOptions& op
                    (is_directory ? "it is registered with another data directory"
                                  : "acknowledged entries were lost from its log") +
                    ", so it must not vote. Start it with its original data, or " +
-                   how_to_replace(options.is_hosted));
+                   options.remedies->replace);
 }
 
 std::optional<Term> term_of(const LoadedLog& loaded, Index index) {
@@ -97,7 +97,7 @@ Result<Start> find_start(const LoadedLog& loaded,
   if (applied > loaded.last) {
     return does_not_fit("the state machine has applied index " + to_string(applied) +
                             ", but the log ends at " + to_string(loaded.last),
-                        options.is_hosted);
+                        *options.remedies);
   }
   if (options.damage)
     return Start{snapshot, {}, Error(Errc::corrupt_data, options.damage->message())};
@@ -132,7 +132,8 @@ Result<void> for_each_entry(
     auto entries = log.read({group, first, last, kReadBytes});
     if (!entries) return std::move(entries).error();
     if (entries->empty() || entries->front().id.index != first) {
-      return does_not_fit("the log has no entry " + to_string(first), group != GroupId{0});
+      return does_not_fit("the log has no entry " + to_string(first),
+                          group == GroupId{0} ? kNodeRemedies : kHostRemedies);
     }
     first = entries->back().id.index + 1;
     for (Entry& entry : *entries) {
@@ -233,7 +234,7 @@ Result<void> check_repairable(const Error& damage,
   if (options.may_repair && !options.role.is_witness &&
       (is_joining || std::ranges::any_of(members->all(), has_copy)))
     return {};
-  return does_not_fit(damage.message(), options.is_hosted);
+  return does_not_fit(damage.message(), *options.remedies);
 }
 
 Result<void> begin_after(LogStorage& log, GroupId group, const SnapshotMeta& snapshot) {
@@ -386,7 +387,7 @@ Result<Recovered> recover(LogStorage& log,
     return does_not_fit("the log begins after index " + to_string(found.base.index) +
                             ", but the state machine has applied only up to index " +
                             to_string(start->applied),
-                        options.is_hosted);
+                        *options.remedies);
   }
   recovered.applied_id = {*applied_term, start->applied};
   recovered.damage = start->damage;

@@ -15,7 +15,7 @@ struct RecoverOptions {
   StateMachineKind kind = StateMachineKind::in_memory;
   Index state_machine_applied;  ///< on_disk: what it says it includes
   core::WitnessRole role = {};
-  bool is_hosted = false;  ///< selects the remedy that errors name
+  const Remedies* remedies = &kNodeRemedies;
   StoreId store = {};
   bool is_forced = false;  ///< the operator accepts a loss of data
   /// A missing or damaged state is no error if the log names another data member.

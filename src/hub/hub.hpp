@@ -130,6 +130,7 @@ class Hub {
   // --- queries
 
   [[nodiscard]] HubStatus status() const;
+  [[nodiscard]] bool is_empty() const { return replicas_.empty(); }
   [[nodiscard]] std::size_t awake_groups() const { return context_.wake_queue.awake().size(); }
   [[nodiscard]] const std::optional<Error>& failure() const { return failure_; }
 

@@ -4,16 +4,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "runtime/group.hpp"
 #include "runtime/guarded_metrics.hpp"
-#include "runtime/node_impl.hpp"
 
 namespace raftkit::runtime {
 
 namespace {
-
-/// A single Node's disk and followers begin with a large burst while the strand still takes in the
-/// rest of it. On a host, the hub limits each group's share of a turn.
-constexpr std::size_t kWorkPerTurn = 256;
 
 /// Each turn costs a packet for each peer, and often a sync and two wake-ups. While several groups
 /// are busy, the executor therefore polls its sockets and runs callers' handlers a few more times.
@@ -44,18 +40,9 @@ Engine::Engine(boost::asio::any_io_executor executor, EngineOptions options, Eng
 
 // --- life
 
-Result<void> Engine::check() const {
-  if (transport_ == nullptr) {
-    return Error(Errc::invalid_argument,
-                 std::string(is_hosted() ? "HostParts" : "NodeParts") +
-                     "::transport returned a null pointer");
-  }
-  if (is_hosted() && shared_log_ == nullptr) {
-    return Error(Errc::not_supported,
-                 "HostParts::log does not implement SharedLog; the write-ahead log does");
-  }
-  if (is_hosted() && group_transport_ == nullptr)
-    return Error(Errc::not_supported, "HostParts::transport does not implement GroupTransport");
+Result<void> Engine::check(const std::string& parts) const {
+  if (transport_ == nullptr)
+    return Error(Errc::invalid_argument, parts + "::transport returned a null pointer");
   if (!disk_.started()) return disk_.started();
   if (!background_.started()) return background_.started();
   return apply_pool_.started();
@@ -67,7 +54,7 @@ Result<void> Engine::listen(Job first) {
   transport_->set_metrics(metrics_);
   if (auto listening = transport_->start(*this, options_.identity); !listening) return listening;
   loop_.post([self = shared_from_this(), first = std::move(first)]() mutable {
-    if (self->life_ != Life::running) return;  // closed before the executor ran
+    if (self->phase_ != Phase::running) return;  // closed before the executor ran
     first.work();
     self->next_tick_ = self->loop_.now();
     self->arm_tick();
@@ -77,7 +64,7 @@ Result<void> Engine::listen(Job first) {
 }
 
 void Engine::disconnect(std::function<void()> done) {
-  life_ = Life::disconnected;
+  phase_ = Phase::disconnected;
   ending_.emplace(executor_);
   tick_timer_.cancel();
   alarm_timer_.cancel();
@@ -93,39 +80,39 @@ void Engine::disconnect(std::function<void()> done) {
 void Engine::finish(Job last) {
   loop_.post([self = shared_from_this(), last = std::move(last)]() mutable {
     if (self->is_finished()) return;
-    self->life_ = Life::finished;
+    self->phase_ = Phase::finished;
     self->ending_.reset();
     last.work();
   });
 }
 
 void Engine::close() {
-  const auto nodes = groups();
+  const auto all = groups();
   if (!is_finished()) {
-    life_ = Life::finished;  // for what is still queued, should the executor run once more
+    phase_ = Phase::finished;  // for what is still queued, should the executor run once more
     ending_.reset();
-    for (const auto& node : nodes)
-      node->end_abruptly();
+    for (const auto& group : all)
+      group->end_abruptly();
   }
   // A handler that will never run may keep this object, but not what it stands on.
   transport_.reset();
   disk_.stop();
-  for (const auto& node : nodes)
-    node->leave_state_machine();
+  for (const auto& group : all)
+    group->leave_state_machine();
   apply_pool_.stop();
   background_.stop();
   log_.reset();
-  for (const auto& node : nodes)
-    node->close_snapshots();
+  for (const auto& group : all)
+    group->close_snapshots();
   const std::lock_guard lock(mutex_);
   groups_.clear();
 }
 
 // --- groups
 
-void Engine::adopt(GroupId group, std::shared_ptr<Group> node) {
+void Engine::adopt(const std::shared_ptr<Group>& group) {
   const std::lock_guard lock(mutex_);
-  groups_.emplace(group, std::move(node));
+  groups_.emplace(group->id(), group);
 }
 
 void Engine::release(GroupId group) {
@@ -136,19 +123,19 @@ void Engine::release(GroupId group) {
   listener_->on_stopped(group);
 }
 
-std::shared_ptr<Group> Engine::find(GroupId group) const {
+std::shared_ptr<Group> Engine::find(GroupId id) const {
   const std::lock_guard lock(mutex_);
-  const auto at = groups_.find(group);
+  const auto at = groups_.find(id);
   return at == groups_.end() ? nullptr : at->second;
 }
 
 std::vector<std::shared_ptr<Group>> Engine::groups() const {
   const std::lock_guard lock(mutex_);
-  std::vector<std::shared_ptr<Group>> nodes;
-  nodes.reserve(groups_.size());
-  for (const auto& [group, node] : groups_)
-    nodes.push_back(node);
-  return nodes;
+  std::vector<std::shared_ptr<Group>> all;
+  all.reserve(groups_.size());
+  for (const auto& [id, group] : groups_)
+    all.push_back(group);
+  return all;
 }
 
 // --- the clock
@@ -159,7 +146,7 @@ void Engine::arm_tick() {
   const std::chrono::steady_clock::duration pause = options_.heartbeat_interval;
   tick_timer_.wait_until(std::max(next_tick_, loop_.now() + pause / 4), [weak = weak_from_this()] {
     const auto self = weak.lock();
-    if (self != nullptr && self->life_ == Life::running) self->on_tick();
+    if (self != nullptr && self->phase_ == Phase::running) self->on_tick();
   });
 }
 
@@ -177,9 +164,9 @@ void Engine::on_tick() {
   hub_.tick();
   scrubber_.tick();
   apply_pool_.tick(options_.hub.election_timeout_ticks);
-  std::erase_if(asking_, [this](GroupId group) {
-    const auto node = find(group);
-    return node == nullptr || !node->tick_requests();
+  std::erase_if(asking_, [this](GroupId id) {
+    const auto group = find(id);
+    return group == nullptr || !group->tick_requests();
   });
   has_ticked_ = true;
   schedule_turn();
@@ -193,7 +180,7 @@ void Engine::in_strand(Job job) {
       std::size_t count = 0;
       for (Job& each : self->inbox_.take(burst)) {
         each.replica == nullptr ? each.work() : each.replica->request(std::move(each.work));
-        if (!self->is_hosted() && ++count % kWorkPerTurn == 0) self->turn();
+        if (++count % self->options_.jobs_per_turn == 0) self->turn();
       }
       if (self->gathers_input()) return self->schedule_turn();
       if (!self->is_turn_scheduled_) self->turn();
@@ -214,7 +201,7 @@ void Engine::post_turn(unsigned delays) {
 }
 
 void Engine::turn_soon() {
-  if (life_ != Life::running || std::exchange(is_turn_timed_, true)) return;
+  if (phase_ != Phase::running || std::exchange(is_turn_timed_, true)) return;
   turn_timer_.wait_until(loop_.now() + std::chrono::milliseconds(5), [weak = weak_from_this()] {
     const auto self = weak.lock();
     if (self == nullptr) return;
@@ -229,9 +216,10 @@ void Engine::turn() {
   const std::size_t awake = hub_.awake_groups();
   if (hub_.turn()) schedule_turn();
   if (tracer_ != nullptr) tracer_->after_turn(awake);
-  const bool is_due = std::exchange(is_apply_due_, false) || has_ticked_ || life_ != Life::running;
+  const bool is_due =
+      std::exchange(is_apply_due_, false) || has_ticked_ || phase_ != Phase::running;
   if (is_due ? apply_pool_.wake() : apply_pool_.wake_unless_only_commands()) turn_soon();
-  if (!std::exchange(has_ticked_, false) || life_ != Life::running) return;
+  if (!std::exchange(has_ticked_, false) || phase_ != Phase::running) return;
   if (listener_ != nullptr) listener_->on_tick();
   arm_tick();
 }

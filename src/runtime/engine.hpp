@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <limits>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -39,10 +40,12 @@ struct EngineOptions {
   std::size_t apply_threads = 1;
   std::chrono::microseconds worker_spin{};
   HealthOptions health = {};
+  std::size_t jobs_per_turn = std::numeric_limits<std::size_t>::max();
+  const driver::Remedies* remedies = &driver::kNodeRemedies;
 };
 
 struct EngineParts {
-  std::shared_ptr<LogStorage> log;  ///< a SharedLog if the hub is shared
+  std::shared_ptr<LogStorage> log;  ///< a SharedLog on a host
   TransportFactory transport;
   std::shared_ptr<LogSink> log_sink;     ///< may be null
   std::shared_ptr<MetricsSink> metrics;  ///< may be null
@@ -85,8 +88,8 @@ class Engine final : private hub::HostPorts,
 
   // --- life. check() and listen() run on the thread that creates the engine.
 
-  /// Errors: invalid_argument · not_supported · overloaded.
-  [[nodiscard]] Result<void> check() const;
+  /// `parts` names the caller's struct in errors. Errors: invalid_argument · overloaded.
+  [[nodiscard]] Result<void> check(const std::string& parts) const;
   void set_listener(EngineListener& listener) { listener_ = &listener; }
   /// Starts the transport. Then it runs `first` on the strand, and starts the clock.
   [[nodiscard]] Result<void> listen(Job first);
@@ -101,11 +104,11 @@ class Engine final : private hub::HostPorts,
 
   // --- groups
 
-  void adopt(GroupId group, std::shared_ptr<Group> node);
+  void adopt(const std::shared_ptr<Group>& group);
   /// On a host, lets go of a group that has stopped.
   void release(GroupId group);
   /// Any thread.
-  [[nodiscard]] std::shared_ptr<Group> find(GroupId group) const;
+  [[nodiscard]] std::shared_ptr<Group> find(GroupId id) const;
   [[nodiscard]] std::vector<std::shared_ptr<Group>> groups() const;
   /// Gives the group's unreplicated requests ticks until none is pending.
   void watch_requests(GroupId group) { asking_.insert(group); }
@@ -115,6 +118,9 @@ class Engine final : private hub::HostPorts,
   void send_snapshot(Envelope request,
                      std::unique_ptr<SnapshotSource> source,
                      std::function<void(const Result<void>&)> ended);
+  /// As in GroupTransport. Group 0 uses the calls of RequestTransport.
+  Result<void> send_request(GroupId group, NodeId to, std::uint64_t id, Bytes request);
+  Result<void> send_reply(GroupId group, NodeId to, std::uint64_t id, Result<Bytes> reply);
   /// Delivers a message as if the transport had. Any thread.
   void deliver(Envelope envelope);
 
@@ -135,7 +141,7 @@ class Engine final : private hub::HostPorts,
   // --- parts
 
   [[nodiscard]] bool is_hosted() const { return options_.hub.is_hosted; }
-  [[nodiscard]] bool is_finished() const { return life_ == Life::finished; }
+  [[nodiscard]] bool is_finished() const { return phase_ == Phase::finished; }
   [[nodiscard]] const EngineOptions& options() const { return options_; }
   [[nodiscard]] const boost::asio::any_io_executor& executor() const { return executor_; }
   [[nodiscard]] boost::asio::any_io_executor strand() const { return loop_.strand(); }
@@ -145,6 +151,7 @@ class Engine final : private hub::HostPorts,
   }
   [[nodiscard]] hub::Hub& hub() { return hub_; }
   [[nodiscard]] LogStorage& log() { return *log_; }
+  [[nodiscard]] SharedLog* shared_log() const { return shared_log_; }
   [[nodiscard]] LogSink& log_sink() const { return *log_sink_; }
   [[nodiscard]] MetricsSink& metrics() const { return *metrics_; }
   [[nodiscard]] ApplyPool& apply_pool() { return apply_pool_; }
@@ -155,7 +162,7 @@ class Engine final : private hub::HostPorts,
   [[nodiscard]] GroupTransport* group_transport() const { return group_transport_; }
 
  private:
-  enum class Life : std::uint8_t { running, disconnected, finished };
+  enum class Phase : std::uint8_t { running, disconnected, finished };
 
   // engine_ports.cpp: hub::HostPorts
   void send(std::span<Envelope> envelopes) override;
@@ -187,9 +194,14 @@ class Engine final : private hub::HostPorts,
   void on_drained(NodeId /*peer*/) override { schedule_turn(); }
   void on_group_request(GroupId group, NodeId from, std::uint64_t id, Bytes request) override;
   void on_group_reply(GroupId group, NodeId from, std::uint64_t id, Result<Bytes> reply) override;
-  void on_request(NodeId from, std::uint64_t id, Bytes request) override;
-  void on_reply(NodeId from, std::uint64_t id, Result<Bytes> reply) override;
-  void on_lost(NodeId peer) override;
+  void on_request(NodeId from, std::uint64_t id, Bytes request) override {
+    on_group_request({}, from, id, std::move(request));
+  }
+  void on_reply(NodeId from, std::uint64_t id, Result<Bytes> reply) override {
+    on_group_reply({}, from, id, std::move(reply));
+  }
+  void on_lost(NodeId peer) override { fail_requests({peer, PeerState::disconnected}); }
+  void fail_requests(const PeerReport& report);
 
   // engine_log.cpp
   void observe(const hub::HostEvent& event) override;
@@ -212,10 +224,10 @@ class Engine final : private hub::HostPorts,
   std::shared_ptr<LogSink> log_sink_;
   std::shared_ptr<MetricsSink> metrics_;
   std::shared_ptr<LogStorage> log_;
-  SharedLog* shared_log_;  // null unless the hub is shared
+  SharedLog* shared_log_;  // null for a single Node
   std::unique_ptr<Transport> transport_;
   RequestTransport* request_transport_;  // null if the transport carries no requests
-  GroupTransport* group_transport_;      // null unless the hub is shared
+  GroupTransport* group_transport_;      // null for a single Node
   hub::Hub hub_;
   EngineListener* listener_ = nullptr;
   Scrubber scrubber_{*this, options_.health, options_.heartbeat_interval};
@@ -233,7 +245,7 @@ class Engine final : private hub::HostPorts,
   bool is_apply_due_ = false;
   bool is_turn_scheduled_ = false;
   bool has_ticked_ = false;  // the next turn arms the timer again
-  Life life_ = Life::running;
+  Phase phase_ = Phase::running;
   /// While only threads are waited for, nothing else would keep the executor running.
   std::optional<boost::asio::executor_work_guard<boost::asio::any_io_executor>> ending_;
 

@@ -23,7 +23,6 @@ std::string first_of(const std::vector<GroupId>& groups) {
 void Engine::observe(const hub::HostEvent& event) {
   using Kind = hub::HostEvent::Kind;
   if (tracer_ != nullptr) tracer_->on_event(event);
-  if (!is_hosted()) return;
   switch (event.kind) {
     case Kind::log_full:
       return log_sink_->log(

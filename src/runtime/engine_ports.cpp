@@ -9,15 +9,15 @@ namespace raftkit::runtime {
 // --- the transport, which must not be called once it is stopped
 
 void Engine::send(std::span<Envelope> envelopes) {
-  if (life_ == Life::running) transport_->send(envelopes);
+  if (phase_ == Phase::running) transport_->send(envelopes);
 }
 
 void Engine::set_peers(std::vector<PeerAddress> peers) {
-  if (life_ == Life::running) transport_->set_peers(std::move(peers));
+  if (phase_ == Phase::running) transport_->set_peers(std::move(peers));
 }
 
 Result<std::string> Engine::normalize_peer_url(const std::string& url) const {
-  if (life_ != Life::running) return Errc::stopped;
+  if (phase_ != Phase::running) return Errc::stopped;
   return base::no_throw(Errc::invalid_argument,
                         [&] { return transport_->normalize_peer_url(url); });
 }
@@ -29,19 +29,20 @@ bool Engine::can_use(const std::vector<std::string>& peer_urls) const {
 }
 
 bool Engine::carries_groups(NodeId host) const {
-  return life_ == Life::running && is_hosted() && group_transport_->carries_groups(host);
+  return phase_ == Phase::running && group_transport_ != nullptr &&
+         group_transport_->carries_groups(host);
 }
 
 void Engine::queue_notices(NodeId host, Bytes notices) {
-  if (life_ == Life::running) group_transport_->queue_notices(host, std::move(notices));
+  if (phase_ == Phase::running) group_transport_->queue_notices(host, std::move(notices));
 }
 
 std::size_t Engine::queued_bytes(NodeId host) const {
-  return life_ == Life::running ? group_transport_->queued_bytes(host) : 0;
+  return phase_ == Phase::running ? group_transport_->queued_bytes(host) : 0;
 }
 
 void Engine::report_when_drained(NodeId host) {
-  if (life_ == Life::running) group_transport_->report_when_drained(host);
+  if (phase_ == Phase::running) group_transport_->report_when_drained(host);
 }
 
 void Engine::send_snapshot(Envelope request,
@@ -50,12 +51,22 @@ void Engine::send_snapshot(Envelope request,
   auto done = [weak = weak_from_this(), host = request.to, ended = std::move(ended)](
                   const Result<void>& outcome) {
     const auto self = weak.lock();
-    if (self == nullptr || self->life_ != Life::running) return;
+    if (self == nullptr || self->phase_ != Phase::running) return;
     ended(outcome);
     self->hub_.end_transfer(host, outcome);
     self->schedule_turn();
   };
   transport_->send_snapshot(std::move(request), std::move(source), std::move(done));
+}
+
+Result<void> Engine::send_request(GroupId group, NodeId to, std::uint64_t id, Bytes request) {
+  if (group == GroupId{0}) return request_transport_->send_request(to, id, std::move(request));
+  return group_transport_->send_group_request(group, to, id, std::move(request));
+}
+
+Result<void> Engine::send_reply(GroupId group, NodeId to, std::uint64_t id, Result<Bytes> reply) {
+  if (group == GroupId{0}) return request_transport_->send_reply(to, id, std::move(reply));
+  return group_transport_->send_group_reply(group, to, id, std::move(reply));
 }
 
 // --- the disk
@@ -68,7 +79,7 @@ void Engine::write(PersistBatch batch) {
 void Engine::maintain(hub::LogMaintenance maintenance) {
   if (tracer_ != nullptr) tracer_->on_maintenance(maintenance);
   // A host disconnects after its last group, and then only waits for the disk to become idle.
-  if (!is_hosted() || life_ == Life::running) disk_.maintain(std::move(maintenance));
+  if (phase_ == Phase::running || !hub_.is_empty()) disk_.maintain(std::move(maintenance));
 }
 
 void Engine::tell_hub(Work report) {
@@ -111,11 +122,11 @@ std::uint64_t Engine::now() const {
 }
 
 void Engine::set_alarm(std::uint32_t milliseconds) {
-  if (life_ != Life::running) return;
+  if (phase_ != Phase::running) return;
   alarm_timer_.wait_until(loop_.now() + std::chrono::milliseconds(milliseconds),
                           [weak = weak_from_this()] {
                             const auto self = weak.lock();
-                            if (self == nullptr || self->life_ != Life::running) return;
+                            if (self == nullptr || self->phase_ != Phase::running) return;
                             self->hub_.alarm();
                             self->schedule_turn();
                           });

@@ -1,12 +1,12 @@
-// The log sink of one group.
+// The log lines of one group.
 #pragma once
 
+#include <chrono>
 #include <optional>
-#include <string>
-#include <vector>
 
-#include "raftkit/log_sink.hpp"
-#include "raftkit/types.hpp"
+#include "raftkit/node.hpp"
+
+#include "driver/log_retention.hpp"
 
 namespace raftkit::runtime {
 
@@ -18,16 +18,24 @@ class GroupLog final : public LogSink {
   GroupLog(LogSink& sink, std::optional<GroupId> group) : sink_(sink), group_(group) {}
 
   [[nodiscard]] bool enabled(LogLevel level) const override { return sink_.enabled(map(level)); }
-  void write(const LogRecord& record) override {
-    if (!group_) return sink_.write(record);
-    std::vector<LogField> fields{{"group", std::to_string(group_->value)}};
-    fields.insert(fields.end(), record.fields.begin(), record.fields.end());
-    sink_.write({map(record.level), record.event, record.text, fields});
-  }
+  void write(const LogRecord& record) override;
+
+  void write_event(const Event& event);
+  void write_refused_candidate(NodeId candidate);
+  void write_stall(const driver::StallReport& report, std::chrono::milliseconds tick);
+  void write_health(const driver::HealthReport& report);
+  void write_reliance(const NodeStatus& now);
+  void write_failed_save(const SnapshotMeta& snapshot,
+                         const Error& error,
+                         const driver::LogRetention& retention);
 
  private:
   [[nodiscard]] LogLevel map(LogLevel level) const {
     return group_ && level == LogLevel::info ? LogLevel::debug : level;
+  }
+  /// The loss of a site concerns all groups of a host at once, and a metric shows it.
+  [[nodiscard]] LogLevel level_of_lost_site() const {
+    return group_ ? LogLevel::debug : LogLevel::warn;
   }
 
   LogSink& sink_;

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/no_throw.hpp"
-#include "runtime/host_impl.hpp"
+#include "runtime/group_manager.hpp"
 
 namespace raftkit {
 
@@ -129,7 +129,13 @@ GroupManager::GroupManager(std::shared_ptr<Engine> engine,
 }
 
 Result<void> GroupManager::start() {
-  if (auto whole = engine_->check(); !whole) return whole;
+  if (auto whole = engine_->check("HostParts"); !whole) return whole;
+  if (engine_->shared_log() == nullptr) {
+    return Error(Errc::not_supported,
+                 "HostParts::log does not implement SharedLog; the write-ahead log does");
+  }
+  if (engine_->group_transport() == nullptr)
+    return Error(Errc::not_supported, "HostParts::transport does not implement GroupTransport");
   const hub::Catalog& catalog = engine_->hub().catalog();
   const auto with_files = stores_->list();
   if (!with_files) return with_files.error();
@@ -181,11 +187,12 @@ std::vector<NodeStatus> GroupManager::replicas() const {
   const std::vector<FailedReplica> failed = status().failed;
   std::vector<NodeStatus> all;
   for (const GroupId group : stored_groups()) {
-    const auto node = engine_->find(group);
-    NodeStatus& status = all.emplace_back(node != nullptr ? node->status() : NodeStatus());
+    const auto running = engine_->find(group);
+    NodeStatus& status =
+        all.emplace_back(running != nullptr ? running->status().copy() : NodeStatus());
     status.group = group;
     const auto found = std::ranges::lower_bound(failed, group, {}, &FailedReplica::group);
-    if (node == nullptr && found != failed.end() && found->group == group)
+    if (running == nullptr && found != failed.end() && found->group == group)
       status.failure = found->error;
   }
   return all;
@@ -243,8 +250,8 @@ Subscription GroupManager::subscribe(boost::asio::any_io_executor on,
     const auto alive = weak.lock();
     if (alive == nullptr) return;
     observers_.add(weak);
-    for (const auto& node : engine_->groups())
-      alive->tell(node->status());
+    for (const auto& group : engine_->groups())
+      alive->tell(group->status().copy());
   });
   return Subscription(std::move(token));
 }
@@ -267,8 +274,8 @@ void GroupManager::on_failed() {
 void GroupManager::begin_stop() {
   if (is_closed_ || std::exchange(is_stopping_, true)) return;
   if (owner_) owner_->stop();
-  for (const auto& node : engine_->groups())
-    left_to_stop_.push_back(node->status().group);
+  for (const auto& group : engine_->groups())
+    left_to_stop_.push_back(group->id());
   go_on_stopping();
 }
 
@@ -283,10 +290,10 @@ void GroupManager::go_on_stopping() {
   if (!is_stopping_ || is_disconnected_) return;
   for (; !left_to_stop_.empty() && stopping_.size() < options_.max_waking;
        left_to_stop_.pop_back()) {
-    const auto node = engine_->find(left_to_stop_.back());
-    if (node == nullptr) continue;
+    const auto group = engine_->find(left_to_stop_.back());
+    if (group == nullptr) continue;
     stopping_.insert(left_to_stop_.back());
-    node->stop({});
+    group->stop({});
   }
   if (!stopping_.empty() || !starts_.empty() || !erasures_.empty()) return;
   if (owner_ && owner_->is_working()) return;

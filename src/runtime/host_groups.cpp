@@ -9,7 +9,7 @@
 #include "core/membership_changer.hpp"
 #include "driver/recovery.hpp"
 #include "hub/catalog.hpp"
-#include "runtime/host_impl.hpp"
+#include "runtime/group_manager.hpp"
 #include "runtime/snapshot_room.hpp"
 
 namespace raftkit::runtime {
@@ -235,15 +235,17 @@ void GroupManager::force(Start& start) {
 }
 
 void GroupManager::run(Start& start) {
-  auto node = Group::create(engine_,
-                            start.group,
-                            std::move(start.options.node),
-                            std::move(start.parts),
-                            start.recovered.value());
-  if (!node) return end_start(start, std::move(node).error());
-  (*node)->start();
-  on_status((*node)->status());
-  end_start(start, std::move(node));
+  // On a host, the voter with the highest rank campaigns at once.
+  start.options.node.shorten_first_wait = false;
+  auto group = Group::create(engine_,
+                             start.group,
+                             std::move(start.options.node),
+                             std::move(start.parts),
+                             start.recovered.value());
+  if (!group) return end_start(start, std::move(group).error());
+  (*group)->start();
+  on_status((*group)->status().copy());
+  end_start(start, std::move(group));
 }
 
 void GroupManager::end_start(Start& start, Result<std::shared_ptr<Group>> result) {

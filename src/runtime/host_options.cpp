@@ -4,7 +4,7 @@
 #include <string>
 
 #include "runtime/driver_options.hpp"
-#include "runtime/host_impl.hpp"
+#include "runtime/group_manager.hpp"
 
 namespace raftkit {
 
@@ -86,7 +86,8 @@ EngineOptions engine_options(const HostOptions& options) {
           .heartbeat_interval = options.heartbeat_interval,
           .apply_threads = options.apply_threads,
           .worker_spin = options.worker_spin,
-          .health = options.health};
+          .health = options.health,
+          .remedies = &driver::kHostRemedies};
 }
 
 Result<void> check_group_options(const NodeOptions& group, const HostOptions& host) {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/no_throw.hpp"
-#include "runtime/host_impl.hpp"
+#include "runtime/group_manager.hpp"
 
 namespace raftkit::runtime {
 

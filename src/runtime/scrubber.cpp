@@ -5,7 +5,7 @@
 
 #include "base/no_throw.hpp"
 #include "runtime/engine.hpp"
-#include "runtime/node_impl.hpp"
+#include "runtime/group.hpp"
 
 namespace raftkit::runtime {
 
@@ -26,7 +26,7 @@ void Scrubber::tick() {
   if (phase_ == Phase::resting && rest_ticks_ > 0 && --rest_ticks_ == 0)
     phase_ = Phase::reading_log;
   if (!steps_.empty()) {
-    if (const auto node = engine_.find(steps_.front())) node->step_scan(step_bytes_);
+    if (const auto group = engine_.find(steps_.front())) group->checks().step(step_bytes_);
     steps_.pop_front();
   } else if (phase_ == Phase::reading_log) {
     read_log();
@@ -57,14 +57,13 @@ void Scrubber::on_log_read(const Result<bool>& has_more) {
   phase_ = Phase::reading_log;
   if (has_more && *has_more) return;
   phase_ = Phase::checking_groups;
-  for (const auto& node : engine_.groups())
-    unvisited_.push_back(node->replica().group());
+  for (const auto& group : engine_.groups())
+    unvisited_.push_back(group->id());
   const auto suspicion = std::exchange(suspicion_, std::nullopt);
   if (!has_more && has_more.error() == Errc::corrupt_data) {
     if (on_log_damaged(has_more.error())) phase_ = Phase::shrinking_logs;
   } else if (suspicion) {
-    if (const auto node = engine_.find(suspicion->first))
-      node->replica().input().fail(suspicion->second);
+    if (const auto group = engine_.find(suspicion->first)) group->driver().fail(suspicion->second);
   } else if (!has_more) {
     engine_.log_sink().log(LogLevel::warn,
                            "log_not_checked",
@@ -107,9 +106,9 @@ void Scrubber::visit_groups() {
   const bool checks = !shrinks || (interval_ticks_ > 0 && retry_ticks_ >= interval_ticks_);
   for (std::size_t left = checks ? 1 : snapshots_per_tick; left > 0 && !unvisited_.empty();
        --left) {
-    const auto node = engine_.find(unvisited_.back());
-    if (node != nullptr && shrinks) node->replica().input().retention().drop_before();
-    if (node != nullptr && checks) node->check();
+    const auto group = engine_.find(unvisited_.back());
+    if (group != nullptr && shrinks) group->driver().retention().drop_before();
+    if (group != nullptr && checks) group->checks().take_turn();
     unvisited_.pop_back();
   }
   if (!unvisited_.empty()) return;

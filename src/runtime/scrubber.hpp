@@ -32,7 +32,7 @@ class Scrubber {
   /// A read of the log has met damage. The group fails with it if the log cannot find and repair
   /// that.
   void suspect_log(GroupId group, const Error& damage);
-  /// Calls Group::step_scan() when the rate allows it.
+  /// Calls StateChecks::step() when the rate allows it.
   void request_step(GroupId group) { steps_.push_back(group); }
 
  private:

@@ -8,7 +8,7 @@
 #include <boost/asio/bind_executor.hpp>
 
 #include "base/unique_function.hpp"
-#include "runtime/node_impl.hpp"
+#include "runtime/group.hpp"
 
 namespace raftkit {
 
@@ -46,7 +46,7 @@ class Session::Attempts : public std::enable_shared_from_this<Session::Attempts>
   /// Where requests go, and what they are stamped with.
   struct Way {
     Strand strand;
-    std::weak_ptr<runtime::Group> node;
+    std::weak_ptr<runtime::Group> group;
     std::shared_ptr<ClusterClock> clock;
     /// When the youngest attempt began that the session was used by for certain.
     std::shared_ptr<steady_clock::time_point> last_use;
@@ -65,8 +65,8 @@ class Session::Attempts : public std::enable_shared_from_this<Session::Attempts>
         timer_(way_.strand) {}
 
   void start() {
-    const auto node = way_.node.lock();
-    if (node == nullptr) return finish(Errc::stopped);
+    const auto group = way_.group.lock();
+    if (group == nullptr) return finish(Errc::stopped);
     if (call_ != nullptr && !call_->begin()) return finish(Errc::proposal_dropped);
     began_at_ = steady_clock::now();
     auto request = encode_session_request(make_(), way_.clock->now());
@@ -75,7 +75,7 @@ class Session::Attempts : public std::enable_shared_from_this<Session::Attempts>
         way_.strand, [self = shared_from_this()](error_code code, const ProposeResult& result) {
           self->on_outcome(code, result);
         });
-    node->propose(*std::move(request), {std::move(to_strand), node->executor()});
+    group->propose(*std::move(request), {std::move(to_strand), group->executor()});
   }
 
  private:

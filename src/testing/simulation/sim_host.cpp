@@ -22,7 +22,7 @@ SimHost::SimHost(SimWorld& world, NodeId id, Site site, Kind kind)
            {[this](GroupId each) -> SimGroup& { return group(each); },
             [this] { cut_compaction_short(); }}) {}
 
-SimHost::Life::Life(SimHost& host)
+SimHost::Run::Run(SimHost& host)
     : system(host.world_.clock,
              host.clock_,
              host.world_.random,
@@ -46,7 +46,7 @@ Member SimHost::describe(NodeId member) const {
 
 void SimHost::start() {
   if (kind_ != Kind::duplicate) world_.network.set_power(id_, true);
-  life_ = std::make_unique<Life>(*this);
+  run_ = std::make_unique<Run>(*this);
   if (!world_.is_level_held) is_upgraded = true;
   const bool was_damaged = log_.is_damaged();
   Result<void> started = log_.files().is_open() ? Result<void>() : log_.files().try_open();
@@ -59,7 +59,7 @@ void SimHost::start() {
   world_.marks.hit("damage: found at the start");
   for (const auto& [group, replica] : current_)
     replica->release();
-  life_.reset();
+  run_.reset();
 }
 
 void SimHost::make_engine(runtime::EngineOptions options) {
@@ -72,14 +72,14 @@ void SimHost::make_engine(runtime::EngineOptions options) {
                                             kind_ != Kind::duplicate,
                                             world_.settings.socket_bytes};
     auto made = std::make_unique<SimTransport>(around, process(), traffic());
-    life_->transport = made.get();
+    run_->transport = made.get();
     return made;
   };
   const std::shared_ptr<LogStorage> borrowed(std::shared_ptr<void>(), &log_);
-  life_->engine = std::make_shared<runtime::Engine>(
-      life_->system.executor(),
+  run_->engine = std::make_shared<runtime::Engine>(
+      run_->system.executor(),
       std::move(options),
-      runtime::EngineParts{borrowed, transport, nullptr, life_->metrics, &life_->system, this});
+      runtime::EngineParts{borrowed, transport, nullptr, run_->metrics, &run_->system, this});
 }
 
 Result<void> SimHost::start_node() {
@@ -98,7 +98,7 @@ Result<void> SimHost::start_node() {
 
   make_engine(runtime::engine_options(options.node));
   const auto started =
-      runtime::start_alone(life_->engine, options.node, *std::move(snapshots), machine);
+      runtime::start_alone(run_->engine, options.node, *std::move(snapshots), machine);
   return started ? Result<void>() : started.error();
 }
 
@@ -116,21 +116,21 @@ Result<void> SimHost::start_host() {
   engine.hub.requests_per_turn = small.requests_per_turn;
   engine.hub.max_move_bytes = small.max_move_bytes;
   make_engine(std::move(engine));
-  life_->manager =
-      std::make_shared<runtime::GroupManager>(life_->engine, options, *std::move(stores));
-  return life_->manager->start();
+  run_->manager =
+      std::make_shared<runtime::GroupManager>(run_->engine, options, *std::move(stores));
+  return run_->manager->start();
 }
 
 // --- ending
 
 void SimHost::stop() {
-  if (!is_up() || std::exchange(life_->is_stopping, true)) return;
+  if (!is_up() || std::exchange(run_->is_stopping, true)) return;
   if (is_node_) return current_.at({})->stop();
   world_.trace.note("stop", id_);
   const auto end = [this](error_code /*code*/) {
     process().post(SimTime(0), [this] { crash(SimNetwork::Farewell::close); });
   };
-  life_->manager->stop({end, life_->system.executor()});
+  run_->manager->stop({end, run_->system.executor()});
 }
 
 void SimHost::crash(SimNetwork::Farewell farewell) {
@@ -142,15 +142,15 @@ void SimHost::crash(SimNetwork::Farewell farewell) {
   transport().set_farewell(farewell);
   world_.marks.hit_if(transport().sends_snapshot(), "crash: snapshot on its way to a follower");
   for (const auto& [group, replica] : current_) {
-    world_.marks.hit_if(life_->system.is_busy({Task::Kind::save, group}),
+    world_.marks.hit_if(run_->system.is_busy({Task::Kind::save, group}),
                         "crash: a snapshot being saved");
-    world_.marks.hit_if(life_->system.is_busy({Task::Kind::restore, group}),
+    world_.marks.hit_if(run_->system.is_busy({Task::Kind::restore, group}),
                         "crash: a snapshot being restored");
   }
 
   // The jobs that are writing get part of the way. After that, no destructor may tidy up.
   log_.fail_after(world_.random.below(most_changes));
-  life_->system.finish_now(
+  run_->system.finish_now(
       [](Task task) { return task.kind == Task::Kind::log || task.kind == Task::Kind::save; });
   log_.files().disk().fail_after(0);
   for (const auto& [group, replica] : current_)
@@ -158,17 +158,17 @@ void SimHost::crash(SimNetwork::Farewell farewell) {
   end_process();
   for (const auto& [group, replica] : current_)
     replica->release();
-  life_.reset();
+  run_.reset();
   log_.crash();
 }
 
 void SimHost::end_process() {
   if (!is_up()) return;
-  life_->has_ended = true;
+  run_->has_ended = true;
   process().end();
-  if (life_->engine != nullptr)
-    life_->manager != nullptr ? life_->manager->close() : life_->engine->close();
-  life_->system.clear();
+  if (run_->engine != nullptr)
+    run_->manager != nullptr ? run_->manager->close() : run_->engine->close();
+  run_->system.clear();
 }
 
 void SimHost::require_disk_fault(const Error& error, Stage stage) {
@@ -216,8 +216,7 @@ void SimHost::start_group(SimReplica& replica) {
     post([&replica] { replica.release(); });
   };
   GroupOptions options = replica.prepare();
-  life_->manager->start_group(
-      replica.group().id, std::move(options), replica.state_machine(), done);
+  run_->manager->start_group(replica.group().id, std::move(options), replica.state_machine(), done);
 }
 
 void SimHost::start_erased(const ReplicaId& replica) {
@@ -225,7 +224,7 @@ void SimHost::start_erased(const ReplicaId& replica) {
   options.node.self = describe(replica.member);
   options.node.join = true;
   // SimLog fails the run if the replica gets as far as its first record.
-  life_->manager->start_group(
+  run_->manager->start_group(
       replica.group, std::move(options), witness_state_machine(), [this](const auto& started) {
         world_.marks.hit_if(!started && started.error() == Errc::removed,
                             "host: erased replica refused");
@@ -270,14 +269,14 @@ bool SimHost::hangs(Task task) const {
 }
 
 void SimHost::reach(SimMoment moment) {
-  auto trap = life_->traps.extract(moment);
+  auto trap = run_->traps.extract(moment);
   if (!trap.empty())
     process().post(between(world_.random, SimTime(0), disk_time()), std::move(trap.mapped()));
 }
 
 void SimHost::cut_compaction_short() {
   constexpr std::uint32_t most_changes = 10;  // that a compaction makes, as a rule
-  auto trap = life_->traps.extract(SimMoment::compacting);
+  auto trap = run_->traps.extract(SimMoment::compacting);
   if (trap.empty()) return;
   log_.fail_after(world_.random.below(most_changes));
   process().post(SimTime(0), std::move(trap.mapped()));
@@ -287,9 +286,9 @@ void SimHost::cut_compaction_short() {
 
 void SimHost::before_tick() {
   for (const auto& [group, replica] : current_) {
-    if (replica->is_up() && !is_node_ && !is_impostor()) replica->check_sleep(life_->last_tick);
+    if (replica->is_up() && !is_node_ && !is_impostor()) replica->check_sleep(run_->last_tick);
   }
-  life_->last_tick = world_.now();
+  run_->last_tick = world_.now();
 }
 
 void SimHost::after_turn(std::size_t awake_before) {
@@ -299,18 +298,18 @@ void SimHost::after_turn(std::size_t awake_before) {
           "waking: host ",
           id_,
           " wakes more groups from its queue than max_waking allows");
-  if (!hub.failure() || life_->is_stopping) return;
+  if (!hub.failure() || run_->is_stopping) return;
   require_disk_fault(*hub.failure(), Stage::running);
   stop();
 }
 
 void SimHost::on_maintenance(const hub::LogMaintenance& maintenance) {
   // The last maintenance has made the survey on which this one is based.
-  require(maintenance.move.empty() || !life_->was_full,
+  require(maintenance.move.empty() || !run_->was_full,
           "moves: host ",
           id_,
           " moves entries although its disk is full");
-  life_->was_full = engine().hub().status().log_full;
+  run_->was_full = engine().hub().status().log_full;
   if (!maintenance.move.empty()) reach(SimMoment::move);
   if (!maintenance.begin.empty()) reach(SimMoment::begin);
   if (!maintenance.erase.empty()) reach(SimMoment::erase);
@@ -319,7 +318,7 @@ void SimHost::on_maintenance(const hub::LogMaintenance& maintenance) {
 void SimHost::on_event(const hub::HostEvent& event) {
   using Event = hub::HostEvent::Kind;
   world_.trace.note("host event", id_, static_cast<std::uint64_t>(event.kind), event.peer.value);
-  if (event.kind == Event::log_has_room) life_->was_full = false;
+  if (event.kind == Event::log_has_room) run_->was_full = false;
   world_.marks.hit_if(event.kind == Event::log_has_room, "disk: full, and has room again");
   world_.marks.hit_if(event.kind == Event::log_held, "host: log is held");
   world_.marks.hit_if(event.kind == Event::disk_hung, "host: disk is hung");

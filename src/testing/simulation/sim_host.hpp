@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "runtime/host_impl.hpp"
+#include "runtime/group_manager.hpp"
 #include "testing/simulation/sim_log.hpp"
 #include "testing/simulation/sim_replica.hpp"
 #include "testing/simulation/sim_system.hpp"
@@ -102,16 +102,16 @@ class SimHost final : private runtime::EngineTracer {
   }
   // These need is_responsive(), and do nothing while the group is busy on this host.
   void start_group(SimReplica& replica);
-  void erase_group(GroupId group) { life_->manager->erase_group(group, {}); }
+  void erase_group(GroupId group) { run_->manager->erase_group(group, {}); }
   /// Tries to create a replica that was erased here, which must be refused.
   void start_erased(const ReplicaId& replica);
 
   // --- faults
 
   /// Calls `action` shortly after the next such moment, if this process sees one.
-  void when(SimMoment moment, SimAction action) { life_->traps[moment] = std::move(action); }
+  void when(SimMoment moment, SimAction action) { run_->traps[moment] = std::move(action); }
   void forget_traps() {
-    if (is_up()) life_->traps.clear();
+    if (is_up()) run_->traps.clear();
   }
   void reach(SimMoment moment);
 
@@ -123,9 +123,9 @@ class SimHost final : private runtime::EngineTracer {
   [[nodiscard]] bool runs_witnesses() const { return site_ == Site::third; }
   [[nodiscard]] bool is_node() const { return is_node_; }
   [[nodiscard]] bool is_impostor() const { return kind_ != Kind::genuine; }
-  [[nodiscard]] bool is_up() const { return life_ != nullptr && !life_->has_ended; }
+  [[nodiscard]] bool is_up() const { return run_ != nullptr && !run_->has_ended; }
   [[nodiscard]] bool is_responsive() const {
-    return is_up() && faults.paused == 0 && !life_->is_stopping;
+    return is_up() && faults.paused == 0 && !run_->is_stopping;
   }
   [[nodiscard]] Member describe(NodeId member) const;
   [[nodiscard]] SimGroup& group(GroupId id) {
@@ -141,12 +141,12 @@ class SimHost final : private runtime::EngineTracer {
 
   // --- the parts of the process; only while it is up
 
-  void post(SimAction handler) { life_->system.post(std::move(handler)); }
-  [[nodiscard]] SimProcess& process() const { return life_->system.process(); }
-  [[nodiscard]] runtime::Engine& engine() const { return *life_->engine; }
-  [[nodiscard]] SimTransport& transport() const { return *life_->transport; }
-  [[nodiscard]] SimTraffic& traffic() const { return life_->traffic; }
-  [[nodiscard]] const SimMetrics& metrics() const { return *life_->metrics; }
+  void post(SimAction handler) { run_->system.post(std::move(handler)); }
+  [[nodiscard]] SimProcess& process() const { return run_->system.process(); }
+  [[nodiscard]] runtime::Engine& engine() const { return *run_->engine; }
+  [[nodiscard]] SimTransport& transport() const { return *run_->transport; }
+  [[nodiscard]] SimTraffic& traffic() const { return run_->traffic; }
+  [[nodiscard]] const SimMetrics& metrics() const { return *run_->metrics; }
 
   Faults faults;
   bool is_upgraded = false;  ///< it does not run SimulationOptions::previous_release
@@ -155,8 +155,8 @@ class SimHost final : private runtime::EngineTracer {
   using Task = base::Scheduler::Task;
 
   /// What a crash ends.
-  struct Life {
-    explicit Life(SimHost& host);
+  struct Run {
+    explicit Run(SimHost& host);
 
     SimSystem system;
     SimTraffic traffic;
@@ -200,7 +200,7 @@ class SimHost final : private runtime::EngineTracer {
   SimLog log_;
   std::vector<std::unique_ptr<SimReplica>> replicas_;  // all that it has had, or was meant to have
   std::map<GroupId, SimReplica*> current_;             // the one that was started last
-  std::unique_ptr<Life> life_;
+  std::unique_ptr<Run> run_;
 };
 
 }  // namespace raftkit::testing

@@ -135,7 +135,10 @@ void SimReplica::read(std::function<void()> look, Done done) {
     if (!code) look();
     done(code);
   };
-  runtime_->read_index({std::move(handler), runtime_->executor()});
+  raftkit::detail::Completion<error_code, Index> answer(std::move(handler), runtime_->executor());
+  runtime_->ask([answer = std::move(answer)](driver::Driver& own) mutable {
+    own.read_index(std::move(answer));
+  });
 }
 
 void SimReplica::ask_driver(std::function<void(driver::Driver&, driver::ProposeHandler)> call,
@@ -146,11 +149,7 @@ void SimReplica::ask_driver(std::function<void(driver::Driver&, driver::ProposeH
     if (!code) checks().acknowledged_change(id_, proposed.index);
     if (done) done(code);
   };
-  hub::Replica* replica = &runtime_->replica();
-  host_.engine().in_strand(
-      {runtime_,
-       [replica, call = std::move(call), check] { call(replica->input(), check); },
-       replica});
+  runtime_->ask([call = std::move(call), check](driver::Driver& own) { call(own, check); });
 }
 
 void SimReplica::change_membership(const MembershipChange& change, Done done) {

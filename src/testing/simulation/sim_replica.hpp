@@ -9,7 +9,7 @@
 #include <string_view>
 #include <utility>
 
-#include "runtime/node_impl.hpp"
+#include "runtime/group.hpp"
 #include "testing/simulation/sim_member_files.hpp"
 #include "testing/simulation/sim_world.hpp"
 #include "testing/simulation/witness_checks.hpp"
@@ -59,11 +59,18 @@ class SimReplica final : public runtime::GroupTracer {
   void change_membership(const MembershipChange& change, Done done = {});
   void promote(NodeId learner);
   void compare() {
-    if (driver().comparisons().is_idle()) runtime_->compare({});
+    if (driver().comparisons().is_idle())
+      runtime_->ask([](driver::Driver& own) { own.comparisons().ask({}); });
   }
-  void repair(std::optional<NodeId> source) { runtime_->repair(source); }
-  void end_hold() { runtime_->hold_level({}); }
-  void transfer_leadership(NodeId target) { runtime_->transfer_leadership(target, {}); }
+  void repair(std::optional<NodeId> source) {
+    runtime_->ask([source](driver::Driver& own) { own.repairs().repair(source); });
+  }
+  void end_hold() {
+    runtime_->ask([](driver::Driver& own) { own.publication().hold_level({}); });
+  }
+  void transfer_leadership(NodeId target) {
+    runtime_->ask([target](driver::Driver& own) { own.transfer_leadership(target, {}); });
+  }
   /// Holds `source`, and passes it to `use` after `delay`, unless the replica ends first or this
   /// function is called again.
   void read_later(std::unique_ptr<SnapshotSource> source,

@@ -71,7 +71,7 @@ void FakeHost::boot(const hub::HubOptions& options) {
   alarm.reset();
   taken_.clear();
   is_full_ = false;
-  life = Life::running;
+  process = Process::running;
   hub = std::make_unique<hub::Hub>(options, hub::StoredLog{shared_log().catalog()}, *this, metrics);
 }
 
@@ -228,9 +228,10 @@ void Hubs::end(std::uint64_t host, std::uint64_t group) {
 }
 
 void Hubs::kill(std::uint64_t id) {
-  host(id).life = FakeHost::Life::dead;
+  host(id).process = FakeHost::Process::dead;
   for (const auto& [other, each] : hosts_) {
-    if (each->life == FakeHost::Life::dead || each->connected.erase(NodeId{id}) == 0) continue;
+    if (each->process == FakeHost::Process::dead || each->connected.erase(NodeId{id}) == 0)
+      continue;
     each->hub->on_peer({NodeId{id}, PeerState::disconnected});
     each->hub->on_peer({NodeId{id}, PeerState::refused});
   }
@@ -247,8 +248,8 @@ void Hubs::restart(std::uint64_t id) {
 
 FakeHost* Hubs::running(NodeId id) const {
   const auto at = hosts_.find(id);
-  return at != hosts_.end() && at->second->life == FakeHost::Life::running ? at->second.get()
-                                                                           : nullptr;
+  return at != hosts_.end() && at->second->process == FakeHost::Process::running ? at->second.get()
+                                                                                 : nullptr;
 }
 
 bool Hubs::connect(NodeId id, FakeHost& from) {
@@ -303,7 +304,7 @@ void Hubs::settle() {
   for (int round = 0; round < 10'000; ++round) {
     bool is_busy = false;
     for (const auto& [id, each] : hosts_) {
-      if (each->life != FakeHost::Life::running) continue;
+      if (each->process != FakeHost::Process::running) continue;
       is_busy = each->hub->turn() || is_busy;
       is_busy = connect(id, *each) || is_busy;
       is_busy = each->work() || is_busy;
@@ -321,7 +322,7 @@ void Hubs::tick(int count) {
     settle();
     for (const auto& [id, each] : hosts_) {
       each->clock += 100'000'000 / steps_per_tick;
-      if (each->life != FakeHost::Life::running) continue;
+      if (each->process != FakeHost::Process::running) continue;
       if (step % steps_per_tick == 0) each->hub->tick();
       if (!each->alarm || *each->alarm > each->clock) continue;
       each->alarm.reset();
@@ -343,7 +344,8 @@ bool Hubs::rest() {
   return within(20 * kTimeoutTicks, [this] {
     return std::ranges::all_of(hosts_, [](const auto& each) {
       const hub::HubStatus status = each.second->hub->status();
-      return each.second->life != FakeHost::Life::running || status.awake + status.waiting == 0;
+      return each.second->process != FakeHost::Process::running ||
+             status.awake + status.waiting == 0;
     });
   });
 }

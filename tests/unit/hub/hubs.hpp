@@ -58,7 +58,7 @@ class FakeReplica final : public hub::ReplicaPorts {
 /// A hub and its disk. The log survives a restart.
 class FakeHost final : public FakeHostPorts {
  public:
-  enum class Life : std::uint8_t { running, frozen, dead };
+  enum class Process : std::uint8_t { running, frozen, dead };
 
   /// Starts a new process with no group running.
   void boot(const hub::HubOptions& options);
@@ -68,7 +68,7 @@ class FakeHost final : public FakeHostPorts {
   void end(GroupId group);
   [[nodiscard]] SharedLog& shared_log() const { return dynamic_cast<SharedLog&>(*log); }
 
-  Life life = Life::running;
+  Process process = Process::running;
   StoreId store;
   std::unique_ptr<LogStorage> log = storage::make_memory_log_storage();
   NullMetrics metrics;
@@ -119,9 +119,9 @@ class Hubs {
   void kill(std::uint64_t id);
   /// The host keeps its connections, but gets neither ticks nor messages.
   // NOLINTNEXTLINE(readability-make-member-function-const): it changes a host
-  void freeze(std::uint64_t id) { host(id).life = FakeHost::Life::frozen; }
+  void freeze(std::uint64_t id) { host(id).process = FakeHost::Process::frozen; }
   // NOLINTNEXTLINE(readability-make-member-function-const): it changes a host
-  void thaw(std::uint64_t id) { host(id).life = FakeHost::Life::running; }
+  void thaw(std::uint64_t id) { host(id).process = FakeHost::Process::running; }
   /// Kills the host and starts it again with its stored groups.
   void restart(std::uint64_t id);
 

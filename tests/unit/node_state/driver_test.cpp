@@ -24,7 +24,7 @@ auto record_in(const AnswerPtr& answer) {
 
 AnswerPtr snapshot(DriverGroup& group, std::uint64_t id) {
   auto answer = std::make_shared<Answer>();
-  group.node(id).request_snapshot(record_in(answer));
+  group.node(id).retention().request_snapshot(record_in(answer));
   group.node(id).flush();
   return answer;
 }

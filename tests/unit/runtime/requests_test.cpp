@@ -8,8 +8,6 @@
 #include <boost/asio/io_context.hpp>
 #include <catch2/catch.hpp>
 
-#include "runtime/request_route.hpp"
-
 using raftkit::Bytes;
 using raftkit::Errc;
 using raftkit::error_code;
@@ -210,10 +208,12 @@ TEST_CASE("An embedder that answers nothing does not let others wait", "[runtime
 
 TEST_CASE("Over a transport that carries no requests a node asks only itself",
           "[runtime][requests]") {
-  World world([](NodeId, const Bytes& request, const auto& reply) { reply(request); });
-  const raftkit::hub::Peers peers;
-  raftkit::runtime::RequestRoute route({}, peers, nullptr, nullptr);
-  world.requests->use(route);
+  World world;
+  const auto echo = [](NodeId, const Bytes& request, const auto& reply) { reply(request); };
+  world.requests = std::make_unique<Requests>(
+      world.context.get_executor(),
+      world.context.get_executor(),
+      raftkit::runtime::RequestOptions{kSelf, 100, kTimeoutTicks, 10, 2, echo});
   world.ask(1, "me");
   world.ask(2);
   CHECK(world.happened() == Outcomes{words(2, Errc::not_supported), "1: me"});

@@ -13,7 +13,7 @@
 #include "raftkit/host.hpp"
 
 #include "runtime/engine.hpp"
-#include "runtime/node_impl.hpp"
+#include "runtime/group.hpp"
 #include "runtime/observers.hpp"
 #include "runtime/replica_owner.hpp"
 

@@ -1,0 +1,209 @@
+// The calls of Node that need more than the driver.
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <utility>
+
+#include "base/no_throw.hpp"
+#include "runtime/group.hpp"
+
+namespace raftkit::runtime {
+
+namespace {
+
+constexpr std::size_t kMostPendingCaptures = 16;
+
+using CaptureCompletion = detail::Completion<error_code, std::unique_ptr<SnapshotSource>>;
+
+/// Answers a caller of async_capture() exactly once, with `stopped` if the Node is destroyed before
+/// the job has run. Owner: one thread at a time.
+class PendingCapture {
+ public:
+  explicit PendingCapture(CaptureCompletion done) : done_(std::move(done)) {}
+  PendingCapture(const PendingCapture&) = delete;
+  PendingCapture& operator=(const PendingCapture&) = delete;
+  PendingCapture(PendingCapture&&) = delete;
+  PendingCapture& operator=(PendingCapture&&) = delete;
+  ~PendingCapture() { done_(Errc::stopped, nullptr); }
+
+  void answer(Result<std::unique_ptr<SnapshotSource>> source) {
+    if (!source) return done_(source.error().code(), nullptr);
+    done_({}, *std::move(source));
+  }
+
+ private:
+  CaptureCompletion done_;
+};
+
+}  // namespace
+
+void Group::propose(Bytes command,
+                    detail::Completion<error_code, ProposeResult> done,
+                    std::optional<Term> only_in) {
+  if (command.empty()) return done(Errc::invalid_argument, {});
+  if (command.size() > max_command_bytes_) return done(Errc::command_too_large, {});
+  driver::ProposalTerms terms{.only_in = only_in, .call = done.call()};
+  if (versions_.of) {
+    const auto version = base::no_throw(
+        Errc::invalid_argument, [&] { return Result<std::uint32_t>(versions_.of(command)); });
+    if (!version) return done(Errc::invalid_argument, {});
+    terms.version = *version;
+  }
+  ask([command = std::move(command), done = std::move(done), terms](driver::Driver& own) mutable {
+    auto handler = [done = std::move(done)](error_code code, driver::Proposed proposed) mutable {
+      done(code, {proposed.index, std::move(proposed.result)});
+    };
+    own.propose(std::move(command), std::move(handler), terms);
+  });
+}
+
+void Group::request(NodeId to, Bytes request, detail::Completion<error_code, Bytes> done) {
+  in_strand([this, to, request = std::move(request), done = std::move(done)]() mutable {
+    if (phase_ != Phase::running) return done(Errc::stopped, {});
+    requests_.get().ask(to, std::move(request), std::move(done));
+    engine_->watch_requests(id_);
+  });
+}
+
+bool Group::tick_requests() {
+  waiting_reads_.tick();
+  return requests_.tick() || waiting_reads_.count() > 0;
+}
+
+// --- the state
+
+void Group::report_damage(Error damage) {
+  ask([damage = std::move(damage)](driver::Driver& own) { own.repairs().report_damage(damage); });
+}
+
+void Group::read_state(const std::shared_ptr<StateRead>& read) {
+  ask([this, read](driver::Driver& own) {
+    own.read_index(
+        [this, read](error_code failed, Index) { failed ? read->end(failed) : queue_read(read); });
+  });
+}
+
+/// It lets a sleeping group sleep.
+void Group::read_local(const std::shared_ptr<StateRead>& read) {
+  if (is_witness_) return read->end(Errc::is_witness);
+  in_strand([this, read] {
+    const auto state = replica_->driver().state_to_capture();
+    state ? queue_read(read) : read->end(state.error().code());
+  });
+}
+
+void Group::queue_read(const std::shared_ptr<StateRead>& read) {
+  const driver::Driver& own = replica_->driver();
+  if (waiting_reads_.count() >= own.options().max_pending_reads) return read->end(Errc::overloaded);
+  waiting_reads_.add(read, own.options().request_timeout_ticks);
+  engine_->watch_requests(id_);
+  ReadPosition position{own.dispatched().last.index, {}};
+  // A follower that waits for its turn to wake may have lost its leader.
+  if (own.soft_state().leader && replica_->state() != hub::Replica::State::waiting)
+    position.lag =
+        std::max(status_.latest().leader_commit, position.applied).value - position.applied.value;
+  apply_.look([this, read, position](const Result<void>& state) {
+    const auto looked = read->carry_out(state, position);
+    if (!looked && looked.error() == Errc::damaged) report_damage(looked.error());
+  });
+}
+
+void Group::capture(CaptureCompletion done) {
+  if (is_witness_) return done(Errc::is_witness, nullptr);
+  ask([this, pending = std::make_shared<PendingCapture>(std::move(done))](driver::Driver& own) {
+    const auto meta = own.state_to_capture();
+    if (!meta) return pending->answer(meta.error());
+    if (pending_captures_ >= kMostPendingCaptures) return pending->answer(Errc::overloaded);
+    ++pending_captures_;
+    apply_.look([this, pending, at = *meta](const Result<void>& state) {
+      auto source = state ? capture_now(at)
+                          : Error(driver::is_damage(state.error()) ? Errc::damaged
+                                                                   : Errc::state_machine_failed);
+      in_strand([this] { --pending_captures_; });
+      pending->answer(std::move(source));
+    });
+  });
+}
+
+Result<std::unique_ptr<SnapshotSource>> Group::capture_now(const SnapshotMeta& meta) {
+  auto source = base::no_throw(Errc::state_machine_failed, [&] {
+    return base::not_null(
+        Errc::state_machine_failed, "StateMachine::capture", state_machine_.capture(meta));
+  });
+  if (!source && source.error() == Errc::damaged) report_damage(source.error());
+  // The caller gets only the error code.
+  if (!source) {
+    log_.log(LogLevel::warn,
+             "capture_failed",
+             "the state machine could not capture its state",
+             {{"index", to_string(meta.last.index)}, {"error", source.error().message()}});
+  }
+  return source;
+}
+
+// --- the members
+
+void Group::change_membership(const MembershipChange& change,
+                              detail::Completion<error_code, MembershipPtr> done) {
+  const std::size_t most = std::max(max_command_bytes_, kMaxMembershipBytes);
+  if (change.context.size() > max_command_bytes_ || encode(change).size() > most)
+    return done(Errc::command_too_large, nullptr);
+  ask([this, change, done = std::move(done)](driver::Driver& own) mutable {
+    for (const auto& [operation, member, must_be_member] : change.steps) {
+      const bool adds =
+          operation != MemberOperation::remove && operation != MemberOperation::update;
+      if (!adds || member.host == NodeId{0} || own.membership()->contains(member.id)) continue;
+      if (const auto placed = check_new_host(member.host); !placed)
+        return done(placed.error().code(), nullptr);
+    }
+    own.membership_requests().request_change(
+        change, [&own, done = std::move(done)](error_code code, const auto&) mutable {
+          done(code, code ? nullptr : own.membership());
+        });
+  });
+}
+
+Result<void> Group::check_new_host(NodeId host) const {
+  const hub::HostedReplica* hosted = replica_->hosted();
+  return hosted == nullptr ? Errc::not_supported : hosted->check_new_host(host);
+}
+
+void Group::add_member(Member member, detail::Completion<error_code, NodeId> done) {
+  // It would never be reached, and count as one that is down once it votes.
+  if (member.peer_urls.empty()) return done(make_error_code(Errc::invalid_argument), {});
+  // Only group 0 can have members that run on no host.
+  if (member.host == NodeId{0} && id_ != GroupId{0}) {
+    log_.log(LogLevel::warn,
+             "member_needs_host",
+             "a peer URL does not identify a host; pass the host's Member to async_add_learner() "
+             "or async_add_witness()");
+    return done(make_error_code(Errc::invalid_argument), {});
+  }
+  const NodeId id{engine_->draw_number() | 1U};
+  member.id = id;
+  const auto operation =
+      member.is_witness ? MemberOperation::make_witness : MemberOperation::make_learner;
+  change_membership({.steps = {{operation, std::move(member)}}},
+                    {[id, done = std::move(done)](error_code failed, const MembershipPtr&) mutable {
+                       done(failed, failed ? NodeId{} : id);
+                     },
+                     executor()});
+}
+
+void Group::move_replica(NodeId from, const Member& to, detail::Completion<error_code> done) {
+  if (to.id == NodeId{0} || to.id == from || to.peer_urls.empty())
+    return done(Errc::invalid_argument);
+  const driver::MoveRequest request{
+      from,
+      {.id = NodeId{engine_->draw_number()}, .peer_urls = to.peer_urls, .host = to.id},
+      done.call()};
+  ask([this, request, done = std::move(done)](driver::Driver& own) mutable {
+    const auto placed = check_new_host(request.to.host);
+    if (!placed && placed.error() != Errc::already_exists) return done(placed.error().code());
+    if (!engine_->can_use(request.to.peer_urls)) return done(Errc::invalid_argument);
+    own.moves().add(request, std::move(done));
+  });
+}
+
+}  // namespace raftkit::runtime

@@ -1,0 +1,195 @@
+#include "runtime/group_log.hpp"
+
+#include <string>
+#include <variant>
+#include <vector>
+
+namespace raftkit::runtime {
+
+namespace {
+
+std::string show(const std::optional<NodeId>& node) {
+  return node ? to_string(*node) : "none";
+}
+
+struct LogEvent {
+  LogSink& sink;
+
+  void operator()(const event::RoleChanged& e) const {
+    sink.log(LogLevel::info,
+             "role_changed",
+             e.reason,
+             {{"role", std::string(to_string(e.role))},
+              {"term", to_string(e.term)},
+              {"leader", show(e.leader)}});
+  }
+  void operator()(const event::VoteCast& e) const {
+    sink.log(e.pre_vote ? LogLevel::debug : LogLevel::info,
+             e.granted ? "vote_granted" : "vote_refused",
+             e.reason,
+             {{"candidate", to_string(e.candidate)},
+              {"term", to_string(e.term)},
+              {"pre_vote", e.pre_vote ? "true" : "false"}});
+  }
+  void operator()(const event::SuffixReplaced& e) const {
+    sink.log(LogLevel::info,
+             "suffix_replaced",
+             "uncommitted entries of an earlier leader were replaced",
+             {{"from", to_string(e.from)}, {"old_last", to_string(e.old_last)}});
+  }
+  void operator()(const event::SnapshotNeeded& e) const {
+    sink.log(LogLevel::info,
+             "snapshot_needed",
+             "a follower needs entries that were compacted away",
+             {{"peer", to_string(e.peer)}, {"snapshot", to_string(e.snapshot)}});
+  }
+  void operator()(const event::SnapshotAccepted& e) const {
+    sink.log(LogLevel::info,
+             "snapshot_accepted",
+             "the leader's snapshot replaces this log",
+             {{"last", to_string(e.last)}, {"from", to_string(e.from)}});
+  }
+  void operator()(const event::TransferStarted& e) const {
+    sink.log(LogLevel::info,
+             "transfer_started",
+             "transferring leadership",
+             {{"target", to_string(e.target)}});
+  }
+  void operator()(const event::TransferAborted& e) const {
+    sink.log(LogLevel::info, "transfer_ended", e.reason, {{"target", to_string(e.target)}});
+  }
+  void operator()(const event::MembershipChangeRefused& e) const {
+    sink.log(
+        LogLevel::warn, "membership_change_refused", e.reason, {{"entry", to_string(e.entry)}});
+  }
+  // The engine logs these two once for all groups.
+  void operator()(const event::LogFull& /*event*/) const {}
+  void operator()(const event::LogHasRoom& /*event*/) const {}
+  void operator()(const event::InvariantViolated& e) const {
+    sink.log(LogLevel::error, "invariant_violated", e.what, {{"id", e.id}});
+  }
+};
+
+}  // namespace
+
+void GroupLog::write(const LogRecord& record) {
+  if (!group_) return sink_.write(record);
+  std::vector<LogField> fields{{"group", std::to_string(group_->value)}};
+  fields.insert(fields.end(), record.fields.begin(), record.fields.end());
+  sink_.write({map(record.level), record.event, record.text, fields});
+}
+
+void GroupLog::write_event(const Event& event) {
+  std::visit(LogEvent{*this}, event);
+}
+
+/// Nothing else tells the operator why a majority is running and elects no leader.
+void GroupLog::write_refused_candidate(NodeId candidate) {
+  log(level_of_lost_site(),
+      "candidate_behind",
+      "this witness refuses its vote to a data member that lacks log entries; if no leader is "
+      "elected, bring back the data member that was the leader last",
+      {{"candidate", to_string(candidate)}});
+}
+
+void GroupLog::write_stall(const driver::StallReport& report, std::chrono::milliseconds tick) {
+  using Stage = driver::StallReport::Stage;
+  const bool is_log = report.part == driver::StallReport::Part::log;
+  const std::string part = is_log ? "the log's disk" : "the state machine";
+  const std::string waited =
+      std::to_string(report.ticks * static_cast<std::uint64_t>(tick.count()));
+  switch (report.stage) {
+    case Stage::began:
+      log(LogLevel::warn,
+          is_log ? "log_stalled" : "state_machine_stalled",
+          part + " makes no progress; check the disk of this member",
+          {{"waited_ms", waited}});
+      break;
+    case Stage::handing_over:
+      log(LogLevel::warn,
+          "leader_gives_way",
+          "this leader is transferring leadership because " + part + " has stalled",
+          {{"target", to_string(report.successor)}, {"waited_ms", waited}});
+      break;
+    case Stage::ended:
+      log(LogLevel::info, "stall_ended", part + " makes progress again", {{"waited_ms", waited}});
+      break;
+  }
+}
+
+void GroupLog::write_reliance(const NodeStatus& now) {
+  if (now.relies_on_witness) {
+    log(level_of_lost_site(),
+        "relies_on_witness",
+        "too few data members keep up, so writes are committed with the witness and may be "
+        "stored in one site only; bring the other data members back");
+  } else if (now.role == Role::leader) {
+    log(LogLevel::info, "data_members_in_step", "a quorum of data members holds all writes again");
+  }
+}
+
+void GroupLog::write_failed_save(const SnapshotMeta& snapshot,
+                                 const Error& error,
+                                 const driver::LogRetention& retention) {
+  if (error == Errc::not_supported) {
+    if (!retention.is_snapshot_awaited()) return;
+    return log(LogLevel::warn,
+               "snapshot_not_supported",
+               "a new member cannot catch up, because the state machine takes no snapshots; "
+               "implement capture() and restore(), and on disk also async_sync()");
+  }
+  log(LogLevel::warn,
+      "snapshot_not_saved",
+      "a snapshot could not be saved; the log grows until the next attempt succeeds",
+      {{"index", to_string(snapshot.last.index)}, {"error", error.message()}});
+}
+
+void GroupLog::write_health(const driver::HealthReport& report) {
+  using Kind = driver::HealthReport::Kind;
+  const auto say = [&](LogLevel level, const char* event, const char* text) {
+    log(level, event, text, {{"detail", report.detail}});
+  };
+  switch (report.kind) {
+    case Kind::damaged:
+      return say(LogLevel::error,
+                 "repair_started",
+                 "this replica has stopped serving, and asks the other members for their state");
+    case Kind::suspended:
+      return say(LogLevel::error,
+                 "replica_suspended",
+                 "this replica has stopped serving, and its log grows; copy its data if you want "
+                 "to examine them, and then repair it with SIGUSR2 or Node::repair()");
+    case Kind::no_source:
+      return say(LogLevel::error,
+                 "repair_waits",
+                 "no other member has sent its state; start a sound member of release 0.4.0 or "
+                 "later, or restore a backup if all copies are damaged");
+    case Kind::no_space:
+      return say(
+          LogLevel::error,
+          "repair_waits",
+          "the disk is full, and the log cannot shrink before the repair; free or add disk space");
+    case Kind::not_compared:
+      return say(LogLevel::warn,
+                 "member_not_compared",
+                 "a connected member gave no digest in time; it is slow, damaged, or runs another "
+                 "release");
+    case Kind::installing:
+      return say(LogLevel::info, "repair_installing", "installing the state of another member");
+    case Kind::repaired:
+      return log(LogLevel::info, "repaired", "this replica has a sound state, and serves again");
+    case Kind::refused:
+      return say(LogLevel::warn, "repair_refused", "the request for a repair is ignored");
+    case Kind::snapshot_damaged:
+      return say(LogLevel::error,
+                 "snapshot_damaged",
+                 "the stored snapshot is damaged, so a new one is being saved; check the disk");
+    case Kind::disputed:
+      return say(LogLevel::error,
+                 "digests_disputed",
+                 "the replicas differ, and no majority shows which are right; find the right one, "
+                 "and repair or replace the others");
+  }
+}
+
+}  // namespace raftkit::runtime

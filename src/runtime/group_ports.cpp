@@ -1,0 +1,117 @@
+// What the driver of a group asks for, and what its state machine reports.
+#include "base/no_throw.hpp"
+#include "core/vote_tally.hpp"
+#include "driver/replay.hpp"
+#include "runtime/group.hpp"
+
+namespace raftkit::runtime {
+
+// --- the log and the snapshot store
+
+void Group::read_entries(const FetchRequest& request) {
+  engine_->in_background([this, request] {
+    auto entries = base::no_throw(Errc::storage_failed, [&] {
+      return engine_->log().read({id_, request.first, request.last, request.max_bytes});
+    });
+    in_strand([this, id = request.id, entries = std::move(entries)]() mutable {
+      if (!entries && entries.error() == Errc::corrupt_data &&
+          engine_->options().health.max_repairs > 0) {
+        engine_->scrubber().suspect_log(id_, entries.error());
+        entries = Errc::unavailable;
+      }
+      replica_->fetched(id, std::move(entries));
+    });
+  });
+}
+
+void Group::drop_snapshot(EntryId last) {
+  engine_->in_background([this, last] {
+    const auto removed = base::no_throw(Errc::io_error, [&] { return snapshots_->remove(last); });
+    if (!removed) {
+      log_.log(LogLevel::warn,
+               "snapshot_remove_failed",
+               "an obsolete snapshot could not be removed",
+               {{"error", removed.error().message()}});
+    }
+  });
+}
+
+// --- the state machine
+
+void Group::apply(driver::ApplyBatch batch) {
+  applies_on_strand_ ? apply_.apply_here(std::move(batch)) : apply_.apply(std::move(batch));
+}
+
+void Group::on_applied(driver::ApplyBatch batch, Result<void> outcome) {
+  if (tracer_ != nullptr)
+    outcome ? tracer_->on_applied(batch) : tracer_->on_skipped(batch.last.index);
+  in_strand([this, batch = std::move(batch), outcome = std::move(outcome)]() mutable {
+    driver().applied(std::move(batch), outcome);
+  });
+}
+
+void Group::restore(const SnapshotMeta& snapshot) {
+  log_.log(LogLevel::info,
+           "snapshot_restore",
+           "restoring the state machine from a snapshot",
+           {{"index", to_string(snapshot.last.index)}});
+  apply_.restore(snapshot);
+}
+
+void Group::on_restored(SnapshotMeta snapshot, Result<void> outcome) {
+  if (tracer_ != nullptr)
+    outcome ? tracer_->on_restored(snapshot) : tracer_->on_skipped(snapshot.last.index);
+  in_strand([this, snapshot = std::move(snapshot), outcome = std::move(outcome)] {
+    driver().restored(snapshot, outcome);
+  });
+}
+
+void Group::on_saved(SnapshotMeta snapshot, Result<void> outcome) {
+  if (tracer_ != nullptr) tracer_->on_saved(snapshot, outcome);
+  in_strand([this, snapshot = std::move(snapshot), outcome = std::move(outcome)] {
+    if (!outcome) log_.write_failed_save(snapshot, outcome.error(), replica_->driver().retention());
+    driver().snapshot_saved(snapshot, outcome);
+  });
+}
+
+void Group::rebuild_state(const SnapshotMeta& snapshot, EntryId last) {
+  const auto catch_up = [this, snapshot, last](Result<void> outcome) {
+    const auto apply = [this](driver::ApplyBatch& batch) {
+      state_machine_.apply(batch.commands, batch.last, batch.results);
+      if (tracer_ != nullptr) tracer_->on_replayed(batch);
+    };
+    if (outcome) outcome = driver::replay(engine_->log(), id_, snapshot, last.index, apply);
+    if (tracer_ != nullptr && outcome) tracer_->on_rebuilt(last.index);
+    in_strand([this, snapshot, outcome] { driver().repairs().rebuilt(snapshot, outcome); });
+    return outcome;
+  };
+  apply_.restore(snapshot, catch_up);
+}
+
+// --- those who watch the group
+
+void Group::observe(const Event& event) {
+  if (tracer_ != nullptr) tracer_->on_event(event);
+  const auto* vote = std::get_if<event::VoteCast>(&event);
+  if (is_witness_ && vote != nullptr && vote->pre_vote && vote->reason == core::kCandidateIsBehind)
+    return log_.write_refused_candidate(vote->candidate);
+  log_.write_event(event);
+}
+
+void Group::observe_stall(const driver::StallReport& report) {
+  if (tracer_ != nullptr) tracer_->on_stall(report);
+  log_.write_stall(report, engine_->options().heartbeat_interval);
+}
+
+void Group::status_changed() {
+  if (tracer_ != nullptr) tracer_->on_status_changed();
+  status_.set_has_news(true);
+}
+
+void Group::flushed() {
+  if (tracer_ != nullptr) tracer_->on_flushed();
+  if (!replica_->driver().may_delay_apply()) engine_->hurry_apply();
+  status_.publish();
+}
+
+}  // namespace raftkit::runtime
