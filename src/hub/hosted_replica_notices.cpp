@@ -145,6 +145,13 @@ void HostedReplica::invite(const Peer& peer) {
 /// that does not list it therefore proves its removal. That holds only within one history: not for
 /// a group that was founded again or forced.
 void HostedReplica::on_inquiry(NodeId host, const Notice& notice) {
+  // Member 4 publishes itself before it has any data, and restarts. It knows no member to wake, and
+  // its leader may sleep, because it takes member 4 for one that would.
+  Peer* peer = peers_.find(notice.from);
+  if (peer != nullptr && notice.index == Index{0} && driver_->leads()) {
+    set_absent(*peer, false);
+    wake(WakeCause::peer);
+  }
   const Membership& members = *driver_->membership();
   // Groups of 0.3.0 have no digest, and two survivors that were both forced have the same era.
   const bool is_same_history = members.founding_digest != 0 &&

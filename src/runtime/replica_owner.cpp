@@ -165,7 +165,11 @@ void ReplicaOwner::end_start(GroupId group, Result<std::shared_ptr<Group>> start
     if (error == Errc::removed && !manager_.is_stored(group)) {
       // The factory may have made files for a replica that was erased.
       slot.orders.emplace(std::next(slot.orders.begin()));
-    } else if (error != Errc::stopped && error != Errc::not_caught_up) {
+    } else if (error == Errc::not_caught_up) {
+      // The leader's next invitation must start it, even if it has stopped or failed before.
+      slot.has_run = false;
+      manager_.failed_.erase(group);
+    } else if (error != Errc::stopped) {
       manager_.note_failure(group, error);
       engine_.log_sink().log(LogLevel::error,
                              "replica_not_started",
@@ -317,9 +321,10 @@ void ReplicaOwner::tick() {
   const std::uint64_t election_ticks = engine_.options().hub.election_timeout_ticks;
   if (now_ % election_ticks != 0) return;
   for (auto& [group, doubt] : doubts_) {
-    // A replica that does not run has no vote to give, and keeps no connection open. It must ask
-    // within the ten election timeouts for which the other hosts stay connected after its removal.
-    const std::uint64_t pause = find(group) == nullptr ? 3 * election_ticks : patience_ticks();
+    // A replica that is empty or does not run keeps no connection open. It must ask within the ten
+    // election timeouts for which the other hosts stay connected after its removal.
+    const bool is_urgent = find(group) == nullptr || doubt.inquiry.index == Index{0};
+    const std::uint64_t pause = is_urgent ? 3 * election_ticks : patience_ticks();
     if (now_ < doubt.since + pause) continue;
     doubt.since = now_;
     engine_.hub().inquire(doubt.inquiry);
