@@ -27,7 +27,7 @@ take_turns(0 "cluster/grpc_.*" src/transport examples/grpc)
 
 take_turns(1 "package/consumer" ${packaging} tests/consumer docs/embedding.md)
 take_turns(1 "tidy/headers" include)
-take_turns(1 "property/(cores|plans|quiet_hour|simulation|simulated_(hosts|witness|restores))" ${simulated} src/testing tests/property)
+take_turns(1 "property/(cores|plans|quiet_hour|simulation|simulated_(hosts|moves|witness|restores))" ${simulated} src/testing tests/property)
 take_turns(1 "cluster/(reconfigurations|late_member|runbooks|hosts)" src/assembly ${kv}/deploy docs)
 take_turns(1 "cluster/(differential|etcdctl_transcript|go_clients|gateway|clients)"
            ${kv}/gateway ${kv}/http ${kv}/json ${kv}/lease ${kv}/rpc ${kv}/server ${kv}/state_machine ${kv}/watch
@@ -64,7 +64,7 @@ set(RAFTKIT_LANE_asan ${RAFTKIT_LANE_tsan} "fuzz/(messages|requests|snapshot_str
 set(RAFTKIT_LANE_sequential
   "unit/(core|driver|hub|simulator|.*_example)" "conformance/.*"
   "property/(cores.*|plans.*|hooks|pinned_plans|quiet_hour|witness_model|simulation|simulation_files)"
-  "property/simulated_(hosts|restores|.*_brief)")
+  "property/simulated_(hosts|moves|restores|.*_brief)")
 
 # is_listed(<variable> <name> <pattern>...)
 function(is_listed variable name)

@@ -46,6 +46,9 @@ raftkit_test(property/simulation COMMAND $<TARGET_FILE:raftkit-sim> --first {see
 # Hosts with several groups.
 raftkit_test(property/simulated_hosts COMMAND $<TARGET_FILE:raftkit-sim> --groups --first {seed} --seeds ${simulation_seeds} --jobs 2)
 
+# Hosts that own their replicas, and moves between them.
+raftkit_test(property/simulated_moves COMMAND $<TARGET_FILE:raftkit-sim> --owned --first {seed} --seeds ${simulation_seeds} --jobs 2)
+
 # Two sites and a witness.
 raftkit_test(property/simulated_witness COMMAND $<TARGET_FILE:raftkit-sim> --witness --first {seed} --seeds 100 --jobs 2)
 
@@ -66,8 +69,10 @@ function(simulation_lanes name few fresh portions)
   endforeach()
 endfunction()
 simulation_lanes(simulation 10 600 1)
-simulation_lanes(simulated_hosts 15 1400 4 --groups)
-simulation_lanes(simulated_witness 30 1400 4 --witness)
+simulation_lanes(simulated_hosts 15 1000 3 --groups)
+simulation_lanes(simulated_moves 15 400 1 --owned)
+simulation_lanes(simulated_witness 30 1000 3 --witness)
+simulation_lanes(simulated_moves_with_witness 15 400 1 --owned --witness)
 simulation_lanes(simulated_damage 10 400 1 --damage)
 simulation_lanes(simulated_damage_on_hosts 10 400 1 --damage --groups)
 simulation_lanes(simulated_damage_with_witness 20 800 2 --damage --witness)
@@ -90,7 +95,7 @@ raftkit_test(property/simulation_files
 
 raftkit_busy_tests(property/cores property/plans property/simulation property/quiet_hour property/pinned_plans
                    property/simulation_files property/simulated_restores property/simulated_hosts property/hooks
-                   property/simulated_witness)
+                   property/simulated_moves property/simulated_witness)
 
 # Simulators with a core that is wrong on purpose: they show that a run like the one above fails when raftkit is broken.
 # A sanitizer would find nothing else there.

@@ -123,9 +123,10 @@ namespace {
 
 constexpr const char* kUsage =
     R"(usage: raftkit-sim --seed S [--nodes N] [--seconds T] [--rate R] [--verbose]
-                   [--until-event E] [--history FILE] [--html FILE] [--restore] [--groups] [--witness] [--damage]
+                   [--until-event E] [--history FILE] [--html FILE]
+                   [--restore] [--groups] [--owned] [--witness] [--damage]
        raftkit-sim --seeds N [--first S | --fresh] [--jobs J] [--nodes N] [--seconds T]
-                   [--rate R] [--restore] [--groups] [--witness] [--damage]
+                   [--rate R] [--restore] [--groups] [--owned] [--witness] [--damage]
        raftkit-sim --plan FILE-OR-DIRECTORY [--verbose] [--until-event E] [--history FILE] [--html FILE]
        raftkit-sim --seed S | --plan FILE --shrink FILE
        raftkit-sim --check FILE [--html FILE]
@@ -139,12 +140,14 @@ everything. A run follows from its seed.
   --fresh          begins with a seed that is drawn by chance, and says which
   --jobs J         runs at the same time (default: one per processor)
   --nodes N        machines at the beginning, 1 to 9 (default: 3, 4 or 5, by the seed)
-  --seconds T      simulated seconds of faults (default: 60, or 20 with --groups, --witness or --damage)
+  --seconds T      simulated seconds of faults (default: 60, or 20 with --groups, --owned, --witness
+                   or --damage)
   --rate R         operations that all clients together begin in a simulated second (default: as the
                    seed says)
   --restore        takes a backup during the run, and then runs a second cluster that starts from it;
                    in a plan, the line `restore` does the same
   --groups         simulates 3 to 5 hosts with 1 to 8 groups, instead of single nodes
+  --owned          as --groups, but the hosts own their replicas, and the operator moves them
   --damage         damages the states and snapshots of replicas, and requires their repair
   --witness        simulates groups in two sites with a witness, and prints for how long the loss
                    of a site stops writes
@@ -181,6 +184,7 @@ struct Arguments {
   bool groups = false;
   bool witness = false;
   bool damage = false;
+  bool owned = false;
   std::string history;
   std::string check;
   std::string html;
@@ -188,7 +192,7 @@ struct Arguments {
   std::string shrink;
 
   [[nodiscard]] std::uint64_t duration() const {
-    return seconds.value_or(groups || witness || damage ? 20 : 60);
+    return seconds.value_or(groups || owned || witness || damage ? 20 : 60);
   }
 };
 
@@ -232,6 +236,7 @@ void refuse_what_would_be_ignored(const std::vector<std::string>& given) {
         "--shrink"}},
       {"--shrink", {"--verbose", "--until-event", "--marks", "--history", "--html"}},
       {"--groups", {"--plan", "--check"}},
+      {"--owned", {"--plan", "--check"}},
       {"--witness", {"--plan", "--check"}},
       {"--damage", {"--plan", "--check", "--restore"}},
       {"--first", {"--fresh"}}};
@@ -279,6 +284,8 @@ Arguments parse(const std::vector<std::string>& words) {
       arguments.restore = true;
     } else if (option == "--groups") {
       arguments.groups = true;
+    } else if (option == "--owned") {
+      arguments.owned = true;
     } else if (option == "--witness") {
       arguments.witness = true;
     } else if (option == "--damage") {
@@ -327,9 +334,10 @@ testing::SimulationOptions options_for(const Arguments& arguments, std::uint64_t
   options.duration = std::chrono::seconds(arguments.duration());
   options.witness = arguments.witness;
   options.damage = arguments.damage;
+  options.owned = arguments.owned;
   if (options.witness && options.nodes == 4) options.nodes = 3;
   base::Random random(seed ^ 0x960);
-  if (arguments.groups || (arguments.witness && random.below(2) == 0))
+  if (arguments.groups || arguments.owned || (arguments.witness && random.below(2) == 0))
     options.groups = 1 + random.below(arguments.witness ? 3 : 8);
   options.operations_per_second = arguments.rate;
   // A log that grows keeps those who are cut off from being elected: that hides what else does.
@@ -367,6 +375,7 @@ std::string command_for(const Arguments& arguments, std::uint64_t seed) {
   std::string command = "raftkit-sim --seed " + std::to_string(seed);
   if (arguments.nodes > 0) command += " --nodes " + std::to_string(arguments.nodes);
   if (arguments.groups) command += " --groups";
+  if (arguments.owned) command += " --owned";
   if (arguments.witness) command += " --witness";
   if (arguments.damage) command += " --damage";
   if (arguments.seconds) command += " --seconds " + std::to_string(*arguments.seconds);

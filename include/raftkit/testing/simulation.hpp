@@ -96,8 +96,11 @@ enum class SimFault : std::uint8_t {
   spoil_state,  ///< a state fails its checksums
   lose_state,   ///< a state on disk, or the snapshot of one in memory, is deleted
   diverge,      ///< a state changes unnoticed, which only a digest shows
+  // These need SimulationOptions::owned.
+  move,  ///< a voter moves to another host, or the group gains one; some moves are called off
+  late_notice,  ///< earlier invitations, inquiries and dismissals arrive again
 };
-inline constexpr std::size_t kSimFaults = 64;
+inline constexpr std::size_t kSimFaults = 66;
 
 [[nodiscard]] std::string_view to_string(SimFault fault);
 
@@ -260,6 +263,9 @@ struct SimulationOptions {
   /// Damages one replica of a group at a time, often with a kill soon afterwards, and requires its
   /// repair. Disks are not lost then. Only for the built-in state machine, without a restore.
   bool damage = false;
+  /// The hosts own their replicas (HostParts::state_machine), so they start and erase them by
+  /// themselves, and the operator calls Node::async_move_replica(). Needs `groups`.
+  bool owned = false;
 };
 
 /// A random plan of the faults that fit the options' groups and witness.

@@ -22,7 +22,8 @@ struct FaultKind {
     replica,
     site,
     release,
-    state
+    state,
+    placement
   };
 
   std::string_view name;
@@ -35,6 +36,7 @@ struct FaultKind {
   [[nodiscard]] bool fits(const SimulationOptions& options) const {
     if (part == Part::release) return static_cast<bool>(options.previous_release);
     if (part == Part::state) return options.damage;
+    if (part == Part::placement) return options.owned;
     if (part == Part::identity && options.damage) return false;
     if (part == Part::replica) return options.groups > 0;
     return part != Part::none && part != (options.witness ? Part::identity : Part::site);

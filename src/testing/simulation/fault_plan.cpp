@@ -78,6 +78,8 @@ constexpr std::array<FaultKind, kSimFaults> kFaultKinds = {{
     {"spoil_state", Part::state, false, false},
     {"lose_state", Part::state, false, false},
     {"diverge", Part::state, false, false},
+    {"move", Part::placement, false, false},
+    {"late_notice", Part::placement, false, false},
 }};
 
 /// Few kinds at a time, since many at once hide what each of them does; three are sure to happen.
@@ -223,6 +225,23 @@ void add_damage(SimFaultPlan& plan, const SimulationOptions& options) {
   std::ranges::stable_sort(plan, {}, &SimFaultStep::at);
 }
 
+/// Every second move comes with a kill: in the middle of one of its steps, or soon after its start.
+void add_moves(SimFaultPlan& plan, const SimulationOptions& options) {
+  using F = SimFault;
+  base::Random random(options.seed ^ 0x3073);
+  const auto add = [&](milliseconds at, F kind) {
+    plan.push_back(draw_step(random, options, at, kind, milliseconds(50 + random.below(3000))));
+  };
+  for (milliseconds at(1500); at < options.duration; at += milliseconds(300 + random.below(2500))) {
+    add(at, F::move);
+    const milliseconds soon = at + milliseconds(random.below(800));
+    if (random.below(4) == 0) add(at, F::kill_amid);
+    if (random.below(4) == 0) add(soon, random.below(2) == 0 ? F::kill : F::kill_leader);
+    if (random.below(2) == 0) add(soon, F::late_notice);
+  }
+  std::ranges::stable_sort(plan, {}, &SimFaultStep::at);
+}
+
 void add_upgrade(SimFaultPlan& plan, const SimulationOptions& options) {
   constexpr std::uint32_t steps = 12;  // in each half
   constexpr milliseconds restart{300};
@@ -261,6 +280,7 @@ SimFaultPlan make_fault_plan(const SimulationOptions& options) {
   SimFaultPlan plan = draw_faults(options);
   if (options.previous_release) add_upgrade(plan, options);
   if (options.damage) add_damage(plan, options);
+  if (options.owned) add_moves(plan, options);
   return plan;
 }
 

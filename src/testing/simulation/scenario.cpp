@@ -68,8 +68,8 @@ class Reader {
       return expect(found->front(), scenario_.expected_faults);
     if (const auto found = match(line, "expect term #"))
       return expect(found->front(), scenario_.least_term);
-    if (line == "damage") {
-      scenario_.damage = true;
+    if (line == "damage" || line == "owned") {
+      (line == "damage" ? scenario_.damage : scenario_.owned) = true;
       return {};
     }
     if (line == "restore" || line == "witness") {
@@ -203,6 +203,7 @@ void SimScenario::apply_to(SimulationOptions& options) const {
   options.groups = groups;
   options.witness = witness;
   options.damage = damage;
+  options.owned = owned;
   options.duration = duration;
   options.faults = faults;
   options.operations_per_second = operations_per_second;
@@ -227,6 +228,7 @@ std::ostream& operator<<(std::ostream& out, const SimScenario& scenario) {
   if (scenario.groups > 0) out << "groups " << scenario.groups << '\n';
   if (scenario.witness) out << "witness\n";
   if (scenario.damage) out << "damage\n";
+  if (scenario.owned) out << "owned\n";
   if (scenario.back_up_and_restore) out << "restore\n";
   if (scenario.expected_faults) out << "expect " << *scenario.expected_faults << " faults\n";
   if (scenario.least_term) out << "expect term " << *scenario.least_term << '\n';

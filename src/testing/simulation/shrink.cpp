@@ -29,6 +29,8 @@ class Shrinker {
     best_.nodes = options.nodes;
     best_.groups = options.groups;
     best_.witness = options.witness;
+    best_.damage = options.damage;
+    best_.owned = options.owned;
     best_.duration = options.duration;
     best_.operations_per_second = options.operations_per_second;
     best_.back_up_and_restore = options.back_up_and_restore;

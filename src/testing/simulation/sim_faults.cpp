@@ -77,6 +77,8 @@ bool SimFaults::inject(const Target& target) {
       return strike_sites(target);
     case Part::state:
       return strike_state(target);
+    case Part::placement:
+      return strike_placement(target);
     case Part::release:
       return change_release(target);
     case Part::members:

@@ -20,6 +20,8 @@ class SimFaults {
   bool apply(const SimFaultStep& step);
   /// No fault ends or begins during `wait`, and those that last go on for that much longer.
   void hold(const std::function<void()>& wait);
+  /// Each notice about the placement of a replica arrives again, with this chance.
+  void repeat_notices(std::uint32_t percent);
   /// Ends all faults.
   void heal();
   /// After that: the host is down, mute or deaf until the next heal(), as `choice` says.
@@ -79,6 +81,7 @@ class SimFaults {
   bool strike_replica(const Target& target);
   bool strike_sites(const Target& target);
   bool strike_state(const Target& target);
+  bool strike_placement(const Target& target);
   /// Kills the host soon after its replica has stopped serving.
   void kill_during_repair(SimReplica& replica, SimTime lasts);
   bool transfer(const Target& target, SimReplica* by);

@@ -129,6 +129,24 @@ bool SimFaults::strike_replica(const Target& target) {
   }
 }
 
+// --- hosts that own their replicas
+
+bool SimFaults::strike_placement(const Target& target) {
+  victims_ = "a member in group " + std::to_string(target.in.id.value);
+  if (target.fault == SimFault::move) return operator_.move(target.in, target.a, target.b);
+  repeat_notices(target.b % 2 == 0 ? 100 : 25);
+  return !world_.notices.empty();
+}
+
+void SimFaults::repeat_notices(std::uint32_t percent) {
+  for (const SimNotice& sent : world_.notices) {
+    const SimHost& host = *world_.hosts.at(sent.to);
+    if (!host.is_responsive() || !chance(world_.random, percent)) continue;
+    world_.group(sent.notice.group).disturb();
+    host.traffic().deliver_again(sent);
+  }
+}
+
 // --- damage
 
 bool SimFaults::strike_state(const Target& target) {

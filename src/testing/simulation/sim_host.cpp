@@ -118,6 +118,7 @@ Result<void> SimHost::start_host() {
   make_engine(std::move(engine));
   run_->manager =
       std::make_shared<runtime::GroupManager>(run_->engine, options, *std::move(stores));
+  if (world_.options.owned) run_->owner = std::make_unique<SimOwner>(world_, *this, *run_->manager);
   return run_->manager->start();
 }
 
@@ -202,7 +203,13 @@ SimReplica* SimHost::find(GroupId group) const {
   return found != current_.end() && found->second->is_up() ? found->second : nullptr;
 }
 
+void SimHost::replace_current(SimReplica& replica) {
+  if (SimReplica* previous = std::exchange(current_[replica.group().id], &replica))
+    previous->release();
+}
+
 void SimHost::start_group(SimReplica& replica) {
+  if (world_.options.owned) return owner().look_after(replica.group());
   SimReplica*& current = current_[replica.group().id];
   if (current != nullptr && current->is_in_use()) return;
   current = &replica;
@@ -313,6 +320,9 @@ void SimHost::on_maintenance(const hub::LogMaintenance& maintenance) {
   if (!maintenance.move.empty()) reach(SimMoment::move);
   if (!maintenance.begin.empty()) reach(SimMoment::begin);
   if (!maintenance.erase.empty()) reach(SimMoment::erase);
+  for (const ReplicaId& replica : maintenance.erase) {
+    if (world_.options.owned) owner().check_erasure(replica);
+  }
 }
 
 void SimHost::on_event(const hub::HostEvent& event) {

@@ -9,6 +9,7 @@
 
 #include "runtime/group_manager.hpp"
 #include "testing/simulation/sim_log.hpp"
+#include "testing/simulation/sim_owner.hpp"
 #include "testing/simulation/sim_replica.hpp"
 #include "testing/simulation/sim_system.hpp"
 #include "testing/simulation/sim_traffic.hpp"
@@ -100,6 +101,8 @@ class SimHost final : private runtime::EngineTracer {
   SimGroup& branch_off(const SimGroup& branch) {
     return branches_.try_emplace(branch.id, branch).first->second;
   }
+  /// The host is about to start `replica`, and has let go of the group's previous one.
+  void replace_current(SimReplica& replica);
   // These need is_responsive(), and do nothing while the group is busy on this host.
   void start_group(SimReplica& replica);
   void erase_group(GroupId group) { run_->manager->erase_group(group, {}); }
@@ -133,6 +136,13 @@ class SimHost final : private runtime::EngineTracer {
   }
   /// Returns the group's replica if it is up, and otherwise null.
   [[nodiscard]] SimReplica* find(GroupId group) const;
+  /// Returns the group's replica that was started last, or null.
+  [[nodiscard]] SimReplica* current(GroupId group) const {
+    return current_.contains(group) ? current_.at(group) : nullptr;
+  }
+  [[nodiscard]] SimReplica& founder_of(const SimGroup& group) const {
+    return *group.replicas.at(hub::member_on(*group.first.membership, id_)->id);
+  }
   [[nodiscard]] SimLog& log() { return log_; }
   [[nodiscard]] SimLocalClock& clock() { return clock_; }
   [[nodiscard]] std::uint64_t own_milliseconds() const {
@@ -144,6 +154,8 @@ class SimHost final : private runtime::EngineTracer {
   void post(SimAction handler) { run_->system.post(std::move(handler)); }
   [[nodiscard]] SimProcess& process() const { return run_->system.process(); }
   [[nodiscard]] runtime::Engine& engine() const { return *run_->engine; }
+  /// Needs SimulationOptions::owned.
+  [[nodiscard]] SimOwner& owner() const { return *run_->owner; }
   [[nodiscard]] SimTransport& transport() const { return *run_->transport; }
   [[nodiscard]] SimTraffic& traffic() const { return run_->traffic; }
   [[nodiscard]] const SimMetrics& metrics() const { return *run_->metrics; }
@@ -164,6 +176,7 @@ class SimHost final : private runtime::EngineTracer {
     SimTransport* transport = nullptr;  // the engine owns it
     std::shared_ptr<runtime::Engine> engine;
     std::shared_ptr<runtime::GroupManager> manager;  // null in a single Node
+    std::unique_ptr<SimOwner> owner;
     std::map<SimMoment, SimAction> traps;
     SimTime last_tick{0};
     bool is_stopping = false;

@@ -25,7 +25,8 @@ void SimOperator::look_after(SimHost& host) {
   if (host.is_node() || !host.is_responsive()) return;
 
   for (auto& [id, group] : world_.groups)
-    look_after(host, group);
+    world_.options.owned ? host.owner().look_after(group) : look_after(host, group);
+  if (world_.options.owned) return;
   for (const ReplicaId& erased : host.log().erased()) {
     const bool is_gone =
         hub::member_on(world_.group(erased.group).membership(), host.id()) == nullptr &&
@@ -76,6 +77,10 @@ bool SimOperator::should_run(const SimReplica& replica) {
 // --- groups
 
 void SimOperator::look_after(SimGroup& group) {
+  if (const auto move = moves_.find(group.id); move != moves_.end()) {
+    move->second.look_after();
+    if (move->second.is_over()) moves_.erase(move);
+  }
   watch_steadiness(group);
   const std::vector<SimReplica*> serving = group.serving();
   if (serving.empty() || world_.now() < next_order_[group.id]) return;
@@ -89,7 +94,7 @@ void SimOperator::look_after(SimGroup& group) {
     if (world_.hosts.at(member.host_id())->faults.is_lost)
       replace(by, *group.replicas.at(member.id));
   }
-  if (lacks_witness(group) && group.settled_leader() != nullptr &&
+  if (lacks_witness(group) && !moves_.contains(group.id) && group.settled_leader() != nullptr &&
       !group.checks.has_pending_change())
     add_witness(by, world_.random.below(2));
 }
@@ -106,10 +111,15 @@ bool SimOperator::awaits_replacements() const {
 bool SimOperator::is_placed(const SimGroup& group) const {
   const auto is_left_over = [&](const auto& each) {
     SimHost& host = each.second->host();
-    return !group.membership().contains(each.first) && host.is_up() &&
-           host.log().member_of(group.id) == each.first;
+    if (group.membership().contains(each.first) || !host.is_up()) return false;
+    // An owner learns of a removal only from a host that it is connected with.
+    const auto can_tell = [&](const SimReplica* member) {
+      return host.traffic().is_connected(member->host().id());
+    };
+    return host.log().member_of(group.id) == each.first &&
+           (!world_.options.owned || std::ranges::any_of(group.serving(), can_tell));
   };
-  return !group.membership().is_joint() && !lacks_witness(group) &&
+  return !group.membership().is_joint() && !lacks_witness(group) && !moves_.contains(group.id) &&
          std::ranges::none_of(group.replicas, is_left_over);
 }
 

@@ -5,7 +5,7 @@
 #include <map>
 #include <set>
 
-#include "testing/simulation/sim_host.hpp"
+#include "testing/simulation/sim_move.hpp"
 
 namespace raftkit::testing {
 
@@ -24,6 +24,8 @@ class SimOperator {
   SimReplica* join(SimReplica& by, std::uint32_t choice);
   /// Asks `by` to remove or demote a voter. Returns false if none can be spared.
   bool reduce(SimReplica& by, MemberOperation operation, std::uint32_t choice);
+  /// Moves the voter that `voter` selects. Returns false if none can be moved now.
+  bool move(SimGroup& group, std::uint32_t voter, std::uint32_t choice);
   /// Returns whether all groups could do without what `host` stores, and would know it from an
   /// empty disk.
   [[nodiscard]] bool can_lose(const SimHost& host) const;
@@ -43,9 +45,11 @@ class SimOperator {
 
   void replace(SimReplica& by, const SimReplica& lost);
   SimReplica* add_witness(SimReplica& by, std::uint32_t choice);
+  [[nodiscard]] SimHost* free_host(const SimGroup& group, Site site);
   [[nodiscard]] SimReplica* new_replica(SimGroup& group, Site site);
   [[nodiscard]] bool lacks_witness(const SimGroup& group) const;
   [[nodiscard]] bool may_change(const SimGroup& group) const;
+  [[nodiscard]] bool may_move(const SimGroup& group) const;
   [[nodiscard]] bool may_reduce(std::size_t voters) const;
 
   SimWorld& world_;
@@ -54,6 +58,7 @@ class SimOperator {
   std::set<const SimReplica*> retired_;
   std::map<NodeId, SimHost*> successors_;  // of lost hosts
   std::map<GroupId, SimTime> next_order_;
+  std::map<GroupId, SimMove> moves_;
   SimTime last_reduction_ = -seconds(60);  // when a member was told to go
 };
 

@@ -28,7 +28,13 @@ std::vector<NodeId> voters_known_to(const SimReplica& replica) {
 
 /// A single Node cannot address members whose IDs differ from those of their hosts.
 bool SimOperator::may_change(const SimGroup& group) const {
-  return !awaits_replacements() && !group.is_damaged &&
+  // Only a leader can invite an owned witness, so the group must not come to need its vote.
+  const auto is_invited = [](const Member& each) {
+    return each.is_witness && each.store == StoreId{0};
+  };
+  if (world_.options.owned && std::ranges::any_of(group.membership().members, is_invited))
+    return false;
+  return !awaits_replacements() && !group.is_damaged && !moves_.contains(group.id) &&
          !(world_.has_hosts() && group.has_single_node());
 }
 
@@ -40,34 +46,45 @@ bool SimOperator::may_reduce(std::size_t voters) const {
          });
 }
 
-/// A single Node cannot come back after its removal, but a host can get a new replica. Each attempt
-/// there has a new ID, because an earlier one may still take effect.
-SimReplica* SimOperator::new_replica(SimGroup& group, Site site) {
+SimHost* SimOperator::free_host(const SimGroup& group, Site site) {
   for (const auto& [id, host] : world_.hosts) {
     // A damaged disk will be lost, and only the groups that it had then are sure to survive that.
+    // A host that owns its replicas must clear a removed one out of the way by itself.
     const bool is_free = !host->faults.is_lost && !host->log().is_damaged() &&
-                         !host->log().member_of(group.id) &&
+                         (world_.options.owned || !host->log().member_of(group.id)) &&
                          hub::member_on(group.membership(), id) == nullptr;
     if (!is_free || (world_.options.witness && host->site() != site)) continue;
-    if (!host->is_node()) return &host->add_replica(group, NodeId{next_member_++});
-    if (site == Site::third) return group.replicas.at(id);  // It still waits to be added.
+    // A single Node cannot come back after its removal, but a witness may still wait to be added.
+    if (!host->is_node() || site == Site::third) return host.get();
   }
   const std::size_t most = world_.has_hosts() ? world_.options.nodes + 2 : kMostHosts;
-  if (world_.hosts.size() >= most && site != Site::third) return nullptr;
-  SimHost& host = world_.add_host(site);
-  SimReplica& replica = host.add_replica(group, host.id());
-  look_after(host);
+  return world_.hosts.size() < most || site == Site::third ? &world_.add_host(site) : nullptr;
+}
+
+/// Each attempt on a host has a new ID, because an earlier one may still take effect. A leader
+/// invites only a member whose ID differs from that of its host.
+SimReplica* SimOperator::new_replica(SimGroup& group, Site site) {
+  const std::size_t hosts = world_.hosts.size();
+  SimHost* host = free_host(group, site);
+  if (host == nullptr) return nullptr;
+  const bool is_new = world_.hosts.size() > hosts;
+  if (!is_new && host->is_node()) return group.replicas.at(host->id());
+  SimReplica& replica = host->add_replica(
+      group, is_new && !world_.options.owned ? host->id() : NodeId{next_member_++});
+  if (is_new) look_after(*host);
   return &replica;
 }
 
 SimReplica* SimOperator::join(SimReplica& by, std::uint32_t choice) {
   if (!may_change(by.group())) return nullptr;
   const auto site = static_cast<Site>(choice / 512 % (world_.options.witness ? 3 : 2));
+  if (site == Site::third && world_.options.owned) return nullptr;  // It moves its witness.
   if (site == Site::third) return add_witness(by, choice);
   SimReplica* newcomer = new_replica(by.group(), site);
   if (newcomer == nullptr) return nullptr;
 
-  const bool learns = choice % 2 == 0;
+  // Only a leader can invite an owned replica, so the group must not need its vote to have one.
+  const bool learns = choice % 2 == 0 || world_.options.owned;
   MembershipChange change{
       .steps = {addition(learns ? MemberOperation::make_learner : MemberOperation::make_voter,
                          *newcomer)}};
@@ -100,6 +117,33 @@ bool SimOperator::reduce(SimReplica& by, MemberOperation operation, std::uint32_
   return true;
 }
 
+// --- moves
+
+bool SimOperator::may_move(const SimGroup& group) const {
+  return !moves_.contains(group.id) && !group.membership().is_joint() &&
+         !group.may_have_open_order();
+}
+
+bool SimOperator::move(SimGroup& group, std::uint32_t voter, std::uint32_t choice) {
+  if (!may_change(group) || !may_move(group)) return false;
+  const std::vector<NodeId>& voters = group.membership().voters;
+  const SimHost& from = group.replicas.at(voters[voter % voters.size()])->host();
+  // The others must be a quorum without a witness that moves.
+  if (from.runs_witnesses() && voters.size() < 3) return false;
+  const SimHost* to = free_host(group, from.site());
+  if (to == nullptr) return false;
+  const bool only_gains = choice % 8 == 0 && !from.runs_witnesses();
+  SimMove& move =
+      moves_.try_emplace(group.id, world_, group, only_gains ? nullptr : &from, *to).first->second;
+  // The removal may come after the promotion, and then costs a voter.
+  if (choice % 8 == 1 && may_reduce(voters.size())) {
+    last_reduction_ = world_.now();
+    move.plan_to_call_off();
+  }
+  move.look_after();
+  return true;
+}
+
 // --- witnesses
 
 bool SimOperator::lacks_witness(const SimGroup& group) const {
@@ -114,7 +158,7 @@ bool SimOperator::lacks_witness(const SimGroup& group) const {
 SimReplica* SimOperator::add_witness(SimReplica& by, std::uint32_t choice) {
   SimGroup& group = by.group();
   SimReplica* witness = new_replica(group, Site::third);
-  const bool learns = choice % 2 == 0 && lacks_witness(group);
+  const bool learns = choice % 2 == 0 && lacks_witness(group) && !world_.options.owned;
   MembershipChange change{
       .steps = {addition(learns ? MemberOperation::make_learner : MemberOperation::make_witness,
                          *witness)}};
@@ -162,6 +206,14 @@ void SimOperator::replace(SimReplica& by, const SimReplica& lost) {
                          : SimMarks::Mark("identity: member replaced whose disk was lost"));
   if (successor == nullptr || successor->faults.is_lost)
     successor = &world_.add_host(lost.host().site());
+  if (world_.options.owned) {
+    if (!may_move(group)) return;
+    if (group.membership().is_learner(lost.id()) ||
+        hub::member_on(group.membership(), successor->id()) != nullptr)
+      return by.change_membership({.steps = {removal(lost.id())}});
+    moves_.try_emplace(group.id, world_, group, &lost.host(), *successor);
+    return;
+  }
   if (!group.replicas.contains(successor->id())) successor->add_replica(group, successor->id());
 
   const auto role = group.membership().is_voter(lost.id()) ? MemberOperation::make_voter

@@ -225,11 +225,15 @@ void SimRecovery::lose_host() {
 void SimRecovery::force_new_group() {
   SimGroup& old = world_.group({});
   if (world_.is_cut_short() || old.has_single_node()) return;
-  SimReplica& survivor = *any_of(world_.random, old.serving());
+  std::vector<SimReplica*> serving = old.serving();
+  // An owned leader would hand over first, and the checks cannot take back the next one's entries.
+  if (options_.owned && serving.size() > 1) std::erase(serving, old.leader());
+  SimReplica& survivor = *any_of(world_.random, serving);
   SimHost& host = survivor.host();
   world_.trace.note("force", host.id());
   old.disturb();
   ++old.faults;
+  if (options_.owned) return force_owned(survivor);
 
   ++survivor.faults.down;
   survivor.end();
@@ -241,6 +245,30 @@ void SimRecovery::force_new_group() {
 
   if (survivor.is_up()) survivor.end();
   await_service(survivor, "a forced group does not serve after a restart");
+  world_.marks.hit("host: group forced");
+}
+
+/// The old group removes the survivor, and the forced one has removed all others. The replicas of
+/// each history then ask the other whether they are still members, and none may be erased for that.
+void SimRecovery::force_owned(SimReplica& survivor) {
+  SimGroup& old = survivor.group();
+  survivor.host().owner().force(old.id);
+  world_.await(seconds(10), "a replica does not stop", [&] { return &survivor.group() != &old; });
+  await_service(survivor, "a forced group does not serve");
+  world_.run_for(seconds(3));
+  for (SimReplica* other : old.serving()) {
+    if (other != &survivor)
+      other->change_membership({.steps = {{MemberOperation::remove, Member{survivor.id()}, true}}});
+  }
+  for (SimReplica* each : {&survivor, any_of(world_.random, old.members())}) {
+    ++each->faults.down;
+    each->stop();
+    world_.run_for(seconds(5));
+    faults_.repeat_notices(100);
+    world_.run_for(seconds(1));
+    --each->faults.down;
+    await_service(survivor, "a forced group does not serve after a restart");
+  }
   world_.marks.hit("host: group forced");
 }
 

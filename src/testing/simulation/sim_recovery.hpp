@@ -29,6 +29,7 @@ class SimRecovery {
   void compare_states(SimGroup& group);
   void check_idle();
   void lose_host();
+  void force_owned(SimReplica& survivor);
 
   SimWorld& world_;
   const SimulationOptions& options_;

@@ -2,6 +2,7 @@
 
 #include "base/level.hpp"
 #include "driver/recovery.hpp"
+#include "testing/simulation/lent_state_machine.hpp"
 #include "testing/simulation/sim_backup.hpp"
 #include "testing/simulation/sim_clients.hpp"
 #include "testing/simulation/sim_host.hpp"
@@ -41,10 +42,26 @@ GroupOptions SimReplica::prepare() {
     options.node.bootstrap = base::at_level(*group_->bootstrap, group_->first.membership->level);
   if (world_.settings.has_priorities)
     options.node.priority = static_cast<std::uint32_t>(host_.id().value);
-  if (is_founder() && group_->first.last != driver::kBootstrap &&
-      !host_.log().member_of(group_->id))
-    options.seed = [this] { return make_seed(); };
+  options.seed = seed();
   return options;
+}
+
+SeedFactory SimReplica::seed() {
+  if (!is_founder() || group_->first.last == driver::kBootstrap ||
+      host_.log().member_of(group_->id))
+    return {};
+  return [this] { return make_seed(); };
+}
+
+std::unique_ptr<StateMachine> SimReplica::lend_state_machine() {
+  return std::make_unique<LentStateMachine>(*machine_, [this] {
+    if (!host_.is_up()) return;  // A crash releases all replicas.
+    world_.guarded([this] {
+      require(!is_up(), "ownership: the state machine of ", id_, " is destroyed while it runs");
+      if (group_->clients != nullptr) group_->clients->require_answers_from(*this);
+    });
+    release();
+  });
 }
 
 void SimReplica::make_state_machine() {
@@ -66,8 +83,8 @@ void SimReplica::make_state_machine() {
 }
 
 Seed SimReplica::make_seed() {
-  const auto install = [this](StateMachine& machine, const SnapshotMeta& /*meta*/) {
-    if (!is_witness()) world_.guarded([&] { restore_backup(world_, machine); });
+  const auto install = [this](StateMachine& /*machine*/, const SnapshotMeta& /*meta*/) {
+    if (!is_witness()) world_.guarded([&] { restore_backup(world_, *machine_); });
     if (files_) files_->made_durable();
     return Result<std::string>(std::string());
   };
@@ -77,6 +94,7 @@ Seed SimReplica::make_seed() {
 void SimReplica::stop() {
   if (runtime_ == nullptr || std::exchange(is_stopping_, true)) return;
   note("stop");
+  if (world_.options.owned) return runtime_->stop({});
   const auto finish = [this] {
     if (group_->clients != nullptr) group_->clients->require_answers_from(*this);
     host_.is_node() ? host_.crash(SimNetwork::Farewell::close) : release();
@@ -87,6 +105,7 @@ void SimReplica::stop() {
 }
 
 void SimReplica::end() {
+  if (world_.options.owned) return stop();
   is_ending_ = true;
   runtime_->close();
   stop();
@@ -107,7 +126,8 @@ void SimReplica::release() {
   lists_ = nullptr;
   machine_.reset();
   if (files_) files_->end_crash();
-  has_skipped_ = is_stopping_ = is_ending_ = spoils_batch_ = has_spoiled_batch_ = false;
+  has_skipped_ = is_starting_ = is_stopping_ = is_ending_ = spoils_batch_ = has_spoiled_batch_ =
+      false;
   if (group_->clients != nullptr) group_->clients->node_crashed(host_.id());
 }
 
@@ -144,8 +164,13 @@ void SimReplica::read(std::function<void()> look, Done done) {
 void SimReplica::ask_driver(std::function<void(driver::Driver&, driver::ProposeHandler)> call,
                             Done done) {
   group_->disturb();
+  if (!group_->may_have_open_order()) group_->unconfirmed_orders = 0;
+  ++group_->unconfirmed_orders;
+  group_->last_order = world_.now();
   const auto check = [this, done = std::move(done)](error_code code,
                                                     const driver::Proposed& proposed) {
+    if (code != Errc::commit_unknown && group_->unconfirmed_orders > 0)
+      --group_->unconfirmed_orders;
     if (!code) checks().acknowledged_change(id_, proposed.index);
     if (done) done(code);
   };

@@ -35,9 +35,13 @@ class SimReplica final : public runtime::GroupTracer {
 
   /// Makes a new state machine, and returns the options to start with. release() must follow.
   [[nodiscard]] GroupOptions prepare();
+  /// For a host that owns its replicas. Its end stands for release().
+  [[nodiscard]] std::unique_ptr<StateMachine> lend_state_machine();
+  /// Returns what a founder begins with, unless its host stores it or it needs none.
+  [[nodiscard]] SeedFactory seed();
   /// Hands leadership over, finishes what was begun, and ends.
   void stop();
-  /// Ends at once, as a Node on a host does that is destroyed.
+  /// Ends at once, as a Node on a host does that is destroyed. An owned one can only stop.
   void end();
   /// The start has failed, perhaps after the log was read.
   void abandon() { is_ending_ = is_in_use_; }
@@ -58,6 +62,9 @@ class SimReplica final : public runtime::GroupTracer {
   void read(std::function<void()> look, Done done);
   void change_membership(const MembershipChange& change, Done done = {});
   void promote(NodeId learner);
+  void move_replica(NodeId from, const Member& to, Done done) {
+    runtime_->move_replica(from, to, {std::move(done), runtime_->executor()});
+  }
   void compare() {
     if (driver().comparisons().is_idle())
       runtime_->ask([](driver::Driver& own) { own.comparisons().ask({}); });
@@ -95,7 +102,11 @@ class SimReplica final : public runtime::GroupTracer {
   /// Returns whether it is between prepare() and release().
   [[nodiscard]] bool is_in_use() const { return is_in_use_; }
   [[nodiscard]] bool is_up() const {
-    return runtime_ != nullptr && !is_ending_ && state() != hub::Replica::State::ended;
+    return runtime_ != nullptr && !is_starting_ && !is_ending_ &&
+           state() != hub::Replica::State::ended;
+  }
+  [[nodiscard]] bool has_stopped() const {
+    return runtime_ != nullptr && !is_starting_ && !is_up();
   }
   /// Returns whether it has reported Errc::removed.
   [[nodiscard]] bool is_dismissed() const { return is_dismissed_; }
@@ -134,6 +145,7 @@ class SimReplica final : public runtime::GroupTracer {
   void on_status_changed() override;
   void on_flushed() override;
   void on_failed(const Error& error) override;
+  void note_newcomers(const PersistBatch& batch);
   [[nodiscard]] bool is_expected(const Error& error) const;
   [[nodiscard]] SimChecks& checks() const;
 
@@ -165,6 +177,7 @@ class SimReplica final : public runtime::GroupTracer {
   ListMachine* lists_ = nullptr;
   std::shared_ptr<SnapshotSource> being_read_;
   std::shared_ptr<runtime::Group> runtime_;
+  bool is_starting_ = false;  // It is owned, and its start may still fail.
   bool is_stopping_ = false;
   bool is_ending_ = false;
   bool spoils_batch_ = false;

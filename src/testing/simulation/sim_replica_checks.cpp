@@ -27,13 +27,28 @@ void SimReplica::on_recovered(runtime::Group& group, const driver::Recovered& re
   group_->history.is_up(host_.id());
   note("start", recovered.initial.applied.value, id_.value);
   runtime_ = group.shared_from_this();
+  is_starting_ = world_.options.owned;
   ticks_without_leader_ = ticks_of_silence_ = 0;
   awaits_first_restore_ = recovered.restore.has_value();
 }
 
+/// A move draws the ID of its new member by itself.
+void SimReplica::note_newcomers(const PersistBatch& batch) {
+  for (const Entry& entry : batch.append) {
+    if (entry.type != EntryType::membership) continue;
+    const auto change = decode_membership_change(entry.payload);
+    for (const auto& [operation, member, must_be_member] : change.value().steps) {
+      if (member.host != NodeId{0} && !group_->replicas.contains(member.id))
+        world_.hosts.at(member.host)->add_replica(*group_, member.id);
+    }
+  }
+}
+
 void SimReplica::on_write(PersistBatch& batch) {
+  if (world_.options.owned) note_newcomers(batch);
   witness_checks_.stores(batch);
   checks().wrote(id_, batch, driver().soft_state(), driver().membership());
+  if (world_.options.owned) group_->check_member_ids();
   group_->marks.wrote(id_, batch, driver());
   if (batch.sync_hard_state) host_.reach(SimMoment::vote);
   if (!batch.append.empty()) host_.reach(SimMoment::append);
@@ -134,6 +149,7 @@ void SimReplica::on_stall(const driver::StallReport& report) {
 }
 
 void SimReplica::on_status_changed() {
+  is_starting_ = false;
   if (!host_.is_up()) return;
   const MembershipPtr members = driver().status().membership;
   checks().members_changed(id_, members);

@@ -1,5 +1,6 @@
 #include "testing/simulation/sim_traffic.hpp"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -105,6 +106,9 @@ bool SimTraffic::sends_notices(NodeId host, const Bytes& notices) {
     world_.trace.note(
         "notice", host_.id(), host.value, static_cast<std::uint64_t>(notice.kind), notice.group);
     host_.group(notice.group).last_message = world_.now();
+    const SimNotice sent{host_.id(), host, notice};
+    const bool is_kept = world_.options.owned && notice.kind >= hub::NoticeKind::invite;
+    if (is_kept && std::ranges::count(world_.notices, sent) == 0) world_.notices.push_back(sent);
   }
   if (decoded->notices.empty() || notices_to_lose_ == 0) return true;
   --notices_to_lose_;
@@ -175,6 +179,20 @@ void SimTraffic::deliver_late_message(const SimReplica& replica) {
   if (late.empty() || hub::receiver_of(late.mapped()) == replica.id()) return;
   world_.marks.hit("host: message for an erased replica");
   deliver(std::move(late.mapped()), {});
+}
+
+/// The notice passes the numbering of the link, which would show that its sender is alive.
+void SimTraffic::deliver_again(const SimNotice& sent) {
+  runtime::Engine& engine = host_.engine();
+  const auto deliver = [&engine, sent] {
+    if (engine.is_finished()) return;
+    if (sent.notice.kind != hub::NoticeKind::inquire)
+      return engine.listener()->on_placement(sent.notice);
+    if (hub::Replica* replica = engine.hub().find(sent.notice.group))
+      replica->hosted()->on_inquiry(sent.from, sent.notice);
+  };
+  world_.marks.hit("owner: notice repeated");
+  engine.in_strand({nullptr, deliver});
 }
 
 void SimTraffic::on_peer(PeerReport report) {

@@ -42,6 +42,7 @@ class SimTraffic final : public TransportHandler {
   /// A heartbeat for the replica that this host had before `replica` arrives only now. Its commit
   /// index lies beyond the new replica's log.
   void deliver_late_message(const SimReplica& replica);
+  void deliver_again(const SimNotice& sent);
   /// Each of the next messages to other hosts that holds more than a beat is lost.
   void lose_notices(std::size_t messages) { notices_to_lose_ = messages; }
 

@@ -60,6 +60,24 @@ bool SimGroup::has_single_node() const {
   });
 }
 
+bool SimGroup::may_have_open_order() const {
+  constexpr SimTime longest_order = seconds(15);
+  return open_orders.use_count() > 1 || checks.has_pending_change() ||
+         (unconfirmed_orders > 0 && clock.now() < last_order + longest_order);
+}
+
+void SimGroup::check_member_ids() {
+  const ClusterOracle& oracle = checks.oracle();
+  for (; checked_ids < oracle.last_chosen(); checked_ids = checked_ids + 1) {
+    const Membership& after = *oracle.members_at(checked_ids + 1);
+    for (const Member& member : after.members)
+      require(!former_members.contains(member.id), "member IDs: ", member.id, " returns");
+    for (const Member& member : oracle.members_at(checked_ids)->members) {
+      if (!after.contains(member.id)) former_members.insert(member.id);
+    }
+  }
+}
+
 // --- the beginning
 
 /// A restored cluster has the settings of the first one, but new timings.
@@ -83,7 +101,7 @@ SimWorld::SimWorld(const SimulationOptions& given, const SimBackup* backup)
     add_host(place == witness ? Site::third : (is_first ? Site::first : Site::second));
   }
   // It has yet to be upgraded to a host.
-  if (has_hosts() && !options.witness && origin == nullptr && options.nodes > 1 &&
+  if (has_hosts() && !options.witness && !options.owned && origin == nullptr && options.nodes > 1 &&
       chance(random, 15))
     hosts.rbegin()->second->set_node(true);
 

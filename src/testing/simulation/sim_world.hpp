@@ -5,9 +5,11 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "hub/notices.hpp"
 #include "testing/simulation/sim_checks.hpp"
 #include "testing/simulation/sim_history.hpp"
 #include "testing/simulation/sim_marks.hpp"
@@ -47,6 +49,11 @@ struct SimGroup {
   /// Returns whether some member is a single Node, which neither sleeps nor knows about hosts.
   [[nodiscard]] bool has_single_node() const;
 
+  /// Returns whether a change that the operator has asked for may still take effect.
+  [[nodiscard]] bool may_have_open_order() const;
+  /// Checks that the entries that were committed since the last call bring no member ID back.
+  void check_member_ids();
+
   /// Something has happened that may cause an election.
   void disturb() {
     keeps_term = keeps_quiet = false;
@@ -61,6 +68,10 @@ struct SimGroup {
   bool has_sessions = false;
   /// Each request for a membership change holds a copy until it is answered.
   std::shared_ptr<char> open_orders = std::make_shared<char>();
+  std::uint32_t unconfirmed_orders = 0;  ///< Their outcome is not known.
+  SimTime last_order{0};
+  std::set<NodeId> former_members;
+  Index checked_ids = first.last.index;
   bool is_damaged = false;  ///< until all replicas are whole again; it counts in `faults`
   SimChecks checks;
   SimMarks marks;
@@ -75,6 +86,15 @@ struct SimGroup {
   bool keeps_quiet = false;  ///< no member may even ask for pre-votes
   bool was_in_step = false;  ///< when the newest fault began, which was then the only one
   SimTime last_message{0};   ///< other than a host's beat
+};
+
+/// An invitation, an inquiry or a dismissal that one host has sent to another.
+struct SimNotice {
+  NodeId from;
+  NodeId to;
+  hub::Notice notice;
+
+  friend bool operator==(const SimNotice&, const SimNotice&) = default;
 };
 
 /// Owner: the simulation.
@@ -135,6 +155,7 @@ class SimWorld {
   GroupId last_group;                                ///< whose checks ran last; a failure names it
   std::map<NodeId, std::unique_ptr<SimHost>> hosts;  ///< all that there have been
   std::vector<std::unique_ptr<SimHost>> impostors;
+  std::vector<SimNotice> notices;    ///< all that were sent between hosts that own their replicas
   std::uint64_t next_operation = 1;  ///< the number of a client's next command or read
 
   std::uint32_t faults = 0;       ///< of hosts and paths, that last

@@ -28,6 +28,7 @@ std::optional<std::string> find_missing_option(const SimulationOptions& options)
     return "previous_release needs member_state_machine";
   if (options.damage && (options.command || options.back_up_and_restore))
     return "damage cannot be combined with command or back_up_and_restore";
+  if (options.owned && options.groups == 0) return "owned needs groups";
   if (options.check_read && !options.read) return "check_read needs read";
   if (options.on_restore && !options.back_up_and_restore)
     return "on_restore needs back_up_and_restore";
