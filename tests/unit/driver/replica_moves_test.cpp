@@ -107,11 +107,31 @@ TEST_CASE("A move replaces its source when the target has caught up, however lon
   group.tick_all(kPatienceTicks);
   CHECK(moved->count == 0);
   CHECK(group.voters() == Ids{1, 2, 3});
+  CHECK(group.metrics().counters[CounterMetric::proposals_failed] < 5);  // One step runs at a time.
   group.resume(4, Port::network);
 
   CHECK_FALSE(group.outcome(moved));
   CHECK(group.voters() == Ids{1, 2, 4});
   CHECK_FALSE(group.outcome(group.move({.from = 3, .to = 4})));
+}
+
+TEST_CASE("A member that moves away need not see the end of the joint phase", "[driver][moves]") {
+  Group group;
+  group.alter(MemberOperation::make_learner, 4);
+  group.tick_all(2);
+  group.hold(1, Port::state_machine);
+
+  CHECK_FALSE(group.outcome(group.move({.by = 3, .from = 3, .to = 4})));
+
+  CHECK(group.node(3).membership()->is_joint());
+}
+
+TEST_CASE("Only so many moves wait at one member", "[driver][moves]") {
+  Group group;
+  for (int count = 0; count < 100; ++count)
+    REQUIRE(group.move({.from = 3, .to = 9})->count == 0);
+
+  CHECK(group.move({.from = 3, .to = 9})->code == Errc::overloaded);
 }
 
 TEST_CASE("A move keeps its source while the target does not run", "[driver][moves]") {
@@ -155,6 +175,8 @@ TEST_CASE("A move adds nothing unless its source is a voter, or it has none", "[
 
   CHECK(group.outcome(group.move({.from = 4, .to = 9})) == Errc::invalid_argument);
   CHECK(group.outcome(group.move({.from = 8, .to = 9})) == Errc::peer_not_found);
+  group.alter(MemberOperation::make_voter, 4);
+  group.tick_all(2);
   CHECK(group.member_on(9) == 0);
   group.move({.from = 0, .to = 9});
   CHECK(group.member_on(9) != 0);

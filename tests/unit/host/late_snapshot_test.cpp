@@ -5,7 +5,6 @@
 #include <string>
 #include <utility>
 
-#include <boost/asio/post.hpp>
 #include <catch2/catch.hpp>
 
 #include "support/printing.hpp"
@@ -36,10 +35,7 @@ struct Follower {
     REQUIRE(sink->commit());
   }
   void deliver(const Envelope& envelope) {
-    peers.tell(envelope.from,
-               {hub::NoticeKind::introduce, envelope.group, envelope.from, envelope.to});
-    boost::asio::post(peers.strand,
-                      [this, envelope] { peers.handler->on_message(envelope, StoreId{101}); });
+    peers.deliver(envelope);
     hosts.pass_ticks(3);
   }
 

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <span>
 #include <utility>
@@ -34,11 +35,23 @@ struct ManualPeers {
           host, StoreId{100 + host.value}, hub::encode({.notices = {notice}, .wants_beats = true}));
     });
   }
+  /// The sender is a founder, and introduces itself first.
+  void deliver(const Envelope& envelope) const {
+    tell(envelope.from,
+         {hub::NoticeKind::introduce,
+          envelope.group,
+          envelope.from,
+          envelope.to_member == NodeId{0} ? envelope.to : envelope.to_member});
+    boost::asio::post(strand, [this, envelope] {
+      handler->on_message(envelope, StoreId{100 + envelope.from.value});
+    });
+  }
 
   boost::asio::any_io_executor strand;
   TransportHandler* handler = nullptr;
   GroupHandler* groups = nullptr;
   std::vector<hub::Notice> sent;
+  std::map<NodeId, int> beats;  ///< Each host gets at least one in a tick.
 };
 
 class ManualTransport final : public Transport, public GroupTransport {
@@ -60,7 +73,8 @@ class ManualTransport final : public Transport, public GroupTransport {
 
   void set_group_handler(GroupHandler& handler) override { peers_.groups = &handler; }
   [[nodiscard]] bool carries_groups(NodeId /*peer*/) const override { return true; }
-  void queue_notices(NodeId /*to*/, Bytes notices) override {
+  void queue_notices(NodeId to, Bytes notices) override {
+    ++peers_.beats[to];
     const auto decoded = hub::decode_notices(notices);
     peers_.sent.insert(peers_.sent.end(), decoded->notices.begin(), decoded->notices.end());
   }

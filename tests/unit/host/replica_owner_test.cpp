@@ -87,6 +87,13 @@ class Owner {
   void dismiss(NodeId member, std::uint64_t index) {
     tell({NoticeKind::dismiss, kGroup, NodeId{1}, member, {}, Index{index}});
   }
+  /// Host 1 leads in term 2.
+  void lead(NodeId member, Message message = HeartbeatRequest{}) {
+    Envelope envelope{kGroup, NodeId{1}, NodeId{2}, Term{2}, std::move(message)};
+    envelope.to_member = member;
+    transport.deliver(envelope);
+    hosts.pass_ticks(1);
+  }
   /// Both other founders say that this one is no member.
   void refuse() {
     for (const NodeId other : {NodeId{1}, NodeId{3}})
@@ -259,6 +266,46 @@ TEST_CASE_METHOD(Owner, "Only the answer to its own inquiry erases a replica", "
 
   dismiss(kFounder, 1);
   CHECK(is_erased());
+  settle();
+  transport.sent.clear();
+  hosts.pass_ticks(5 * kTimeoutTicks);
+  CHECK(inquiries() == 0);
+}
+
+TEST_CASE_METHOD(Owner,
+                 "A replica that may be needed as a voter waits before it asks",
+                 "[host][owned]") {
+  transport.beats.clear();
+  REQUIRE_FALSE(start(among({1, 2, 3})));
+
+  REQUIRE(hosts.until([&] { return inquiries() > 0; }));
+
+  CHECK(transport.beats[NodeId{1}] >= 9 * kTimeoutTicks);
+}
+
+TEST_CASE_METHOD(Owner,
+                 "A replica asks although it has a leader only if it knows of its removal",
+                 "[host][owned]") {
+  SECTION("it has applied its removal") {
+    REQUIRE_FALSE(start(among({1, 2, 3})));
+    const MembershipChange removal{.steps = {{MemberOperation::remove, {kFounder}}}};
+    AppendRequest append{.previous = {Term{1}, Index{1}}, .commit = Index{2}};
+    append.entries.push_back({{Term{2}, Index{2}}, EntryType::membership, encode(removal)});
+    lead(kFounder, append);
+    for (int tick = 0; tick < 100 * kTimeoutTicks && inquiries() == 0; ++tick)
+      lead(kFounder);
+    CHECK((inquiries() > 0 && node()->status().leader));
+  }
+  SECTION("it still waits for its data") {
+    invite(kNewcomer);
+    REQUIRE(runs(kNewcomer));
+    while (!node()->status().leader)
+      lead(kNewcomer);
+    transport.sent.clear();
+    for (int tick = 0; tick < 5 * kTimeoutTicks; ++tick)
+      lead(kNewcomer);
+    CHECK(inquiries() == 0);
+  }
 }
 
 TEST_CASE_METHOD(Owner,
@@ -311,7 +358,9 @@ TEST_CASE_METHOD(Owner,
 
 TEST_CASE_METHOD(Owner, "The removal of a replica does not erase its successor", "[host][owned]") {
   REQUIRE_FALSE(start(among({1, 2, 3})));
-  hosts.disk(2).writes.shut();  // The stop waits for the disk.
+  hosts.disk(2).writes.shut();
+  lead(kFounder);  // The stop must wait until this term is written.
+  hosts.await([&] { return hosts.disk(2).writes.waiting() == 1; });
   const Reply<> erased = order_erasure();
   const Reply<> started = order_start({.added = Member{kNewcomer}});
 
@@ -361,7 +410,6 @@ TEST_CASE_METHOD(Owner,
   CHECK(start(again) == Errc::removed);
   CHECK(factory_calls == 1);
   CHECK(start({.added = Member{kNewcomer}}) == Errc::removed);
-  CHECK(hosts.until([&] { return hosts.disk(2).stores->list().value().empty(); }));
 
   SECTION("a new generation") {
     again.generation = 1;
@@ -371,6 +419,38 @@ TEST_CASE_METHOD(Owner,
   }
   REQUIRE_FALSE(start(again));
   CHECK(node()->status().id != kFounder);
+  CHECK_FALSE(start());
+}
+
+TEST_CASE_METHOD(Owner,
+                 "Only a start under an erased ID is followed by the removal of files",
+                 "[host][owned]") {
+  invite(kNewcomer);
+  REQUIRE((runs(kNewcomer) && !hosts.await(order_erasure())));
+  GroupStores& stores = *hosts.disk(2).stores;
+  const SnapshotMeta left{{Term{1}, Index{5}}, founding_membership({Hosts::member(1)})};
+  REQUIRE(stores.open(kGroup).value()->create(left).value()->commit());
+  const auto has_files = [&] { return !stores.open(kGroup).value()->list().value().empty(); };
+
+  is_factory_broken = true;
+  CHECK(start({.added = Member{NodeId{51}}}) == Errc::io_error);
+  CHECK(start() == Errc::removed);  // It comes after all orders that the failure has added.
+  CHECK(has_files());
+
+  is_factory_broken = false;
+  CHECK(start({.added = Member{kNewcomer}}) == Errc::removed);
+  CHECK(start() == Errc::removed);
+  CHECK_FALSE(has_files());
+}
+
+TEST_CASE_METHOD(Owner,
+                 "An order that the host's destruction overtakes is refused",
+                 "[host][owned]") {
+  const Reply<> started = order_start(among({1, 2, 3}));
+
+  hosts.host(2).reset();
+
+  CHECK(hosts.await(started) == Errc::stopped);
 }
 
 TEST_CASE_METHOD(Owner, "A host that is no founder makes no state machine", "[host][owned]") {
