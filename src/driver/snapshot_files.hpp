@@ -45,8 +45,6 @@ class SnapshotFiles {
   /// Records a saved snapshot. Returns false if a leader's snapshot has superseded it.
   [[nodiscard]] bool saved(const SnapshotMeta& snapshot);
   [[nodiscard]] bool is_saving() const { return saving_.has_value(); }
-  /// Returns the newest snapshot saved since the start, unless a leader's has superseded it.
-  [[nodiscard]] const std::optional<SnapshotMeta>& newest() const { return newest_; }
   void compacting(EntryId file) { compacting_.push_back(file); }
   void compacted();
 

@@ -333,6 +333,8 @@ def layouts_for(patch):
     expected = read_header(patch)["Expect"]
     if re.match(r"P\d", expected):
         return [SITES, HOSTS]
+    if re.match(r"O\d", expected):
+        return [["--owned"]]
     if expected.startswith("Repair"):
         return [["--damage"]]
     if expected.startswith("S"):
