@@ -93,6 +93,7 @@ void Hub::end_compactions(const std::vector<LogCompaction>& compactions,
     Replica* replica = find(compaction.group);
     if (replica == nullptr) continue;
     Result<void> outcome = report.compacted;
+    if (!outcome && outcome.error() == Errc::out_of_space) outcome = {};  // A later one is held.
     if (has_group(report.not_compacted, compaction.group)) {
       outcome = Error(Errc::invariant_violated,
                       "the log cannot be compacted at " + to_string(compaction.snapshot.last));

@@ -55,11 +55,11 @@ void LogJobs::submit() {
     ports_.wake_disk();
   }
   if (running_) return;
-  if (!are_compactions_held_) next_.maintenance.compact = std::exchange(compactions_, {});
-  if (next_.maintenance.is_empty()) return;
   // While an application starts thousands of groups, each sync is made worth its while.
   const std::size_t begins = next_.maintenance.begin.size();
   if (are_begins_held_ && begins > 0 && begins < kFullBatchOfBegins) return;
+  if (!are_compactions_held_) next_.maintenance.compact = std::exchange(compactions_, {});
+  if (next_.maintenance.is_empty()) return;
   are_begins_held_ = are_begins_held_ || begins >= kManyBegins;
   running_ = std::exchange(next_, {});
   ports_.maintain(running_->maintenance);
@@ -71,11 +71,12 @@ void LogJobs::tick() {
   are_begins_held_ = false;
   waited_ticks_ = pending_writes_ > 0 && !full_ ? waited_ticks_ + 1 : 0;
   full_ticks_ = full_ ? full_ticks_ + 1 : 0;
-  if (now_ % options_.election_timeout_ticks == 0) retry();
+  if (now_ % options_.election_timeout_ticks != 0) return;
+  // Held compactions get the room that has come back first. The writes follow their report.
+  if (!std::exchange(are_compactions_held_, false)) retry();
 }
 
 void LogJobs::retry() {
-  are_compactions_held_ = false;
   if (full_ && !std::exchange(is_retrying_, true)) ports_.try_held();
 }
 
@@ -89,18 +90,24 @@ std::vector<LogCompaction> LogJobs::on_maintained(const MaintenanceReport& repor
   Batch batch = *std::move(running_);
   running_.reset();
   std::vector<LogCompaction> ended = std::move(batch.maintenance.compact);
+  if (full_ && (!ended.empty() || !batch.maintenance.erase.empty())) retry();
   if (!report.compacted && report.compacted.error() == Errc::out_of_space) {
-    compactions_.insert(compactions_.begin(), ended.begin(), ended.end());
-    ended.clear();
+    const auto held = ended.begin() + report.compacted_before_error;
+    compactions_.insert(compactions_.begin(), held, ended.end());
+    ended.erase(held, ended.end());
     are_compactions_held_ = true;
+    if (!std::exchange(lacks_room_to_compact_, true))
+      ports_.observe({HostEvent::Kind::compaction_held, {}, report.compacted.error().message()});
+  } else if (!ended.empty()) {
+    lacks_room_to_compact_ = false;
   }
+  if (!batch.maintenance.erase.empty()) are_compactions_held_ = false;
   // A held compaction must not reach the log after its group was erased or started again.
   std::sort(batch.maintenance.release.begin(), batch.maintenance.release.end());
   std::erase_if(compactions_, [&](const LogCompaction& each) {
     return std::binary_search(
         batch.maintenance.release.begin(), batch.maintenance.release.end(), each.group);
   });
-  if (full_ && (!ended.empty() || !batch.maintenance.erase.empty())) retry();
   answer_all(batch.released, {});
   answer_all(batch.erased, report.erased);
   answer_all(batch.begun, report.begun);

@@ -83,7 +83,8 @@ class LogJobs {
   Batch next_;
   std::optional<Batch> running_;
   std::vector<LogCompaction> compactions_;  // that are not submitted yet
-  bool are_compactions_held_ = false;       // the last ones found no disk space
+  bool are_compactions_held_ = false;       // until the next attempt
+  bool lacks_room_to_compact_ = false;      // The last attempt has found no disk space.
 };
 
 }  // namespace raftkit::hub

@@ -22,10 +22,11 @@ MaintenanceReport carry_out(const LogMaintenance& maintenance,
     for (const LogCompaction& each : maintenance.compact) {
       report.compacted =
           attempt(true, [&] { return log.compact({}, each.snapshot, each.keep_from); });
-      if (report.compacted) continue;
-      if (report.compacted.error() != Errc::out_of_space) health = report.compacted;
-      break;
+      if (!report.compacted) break;
+      ++report.compacted_before_error;
     }
+    if (!report.compacted && report.compacted.error() != Errc::out_of_space)
+      health = report.compacted;
     return report;
   }
   report.erased =

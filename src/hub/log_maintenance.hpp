@@ -1,6 +1,7 @@
 // The work on the log other than the groups' writes.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -30,7 +31,8 @@ struct LogMaintenance {
 struct MaintenanceReport {
   Result<void> erased;
   Result<void> compacted;
-  std::vector<GroupId> not_compacted;  ///< groups whose compaction was invalid
+  std::ptrdiff_t compacted_before_error = 0;  ///< Only a single Node's log compacts one by one.
+  std::vector<GroupId> not_compacted;         ///< groups whose compaction was invalid
   Result<void> moved;
   Result<void> begun;
   std::optional<std::vector<LogHolder>> oldest;

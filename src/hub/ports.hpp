@@ -27,6 +27,7 @@ struct HostEvent {
     peer_heard,
     founders_differ,  ///< `peer` has founded `group` with another list
     member_differs,   ///< `peer` expects the member `detail` of `group` here
+    compaction_held,
   };
 
   Kind kind = Kind::log_full;

@@ -47,7 +47,7 @@ void DiskWorker::maintain(hub::LogMaintenance maintenance) {
       std::erase_if(writes_, [group](const PersistBatch& held) { return held.group == group; });
     auto report = hub::carry_out(maintenance, log_, shared_, health_);
     for (const std::size_t count : {maintenance.erase.size(),
-                                    maintenance.compact.size(),
+                                    report.compacted ? maintenance.compact.size() : 0,
                                     maintenance.move.size(),
                                     maintenance.begin.size()}) {
       if (count > 0) metrics_.add(CounterMetric::log_syncs, 1);

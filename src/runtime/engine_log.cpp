@@ -30,7 +30,13 @@ void Engine::observe(const hub::HostEvent& event) {
           "log_full",
           "no disk space for the log: proposals are refused until disk space is freed",
           {{"error", event.detail}});
+    case Kind::compaction_held:
+      return log_sink_->log(LogLevel::warn,
+                            "log_not_compacted",
+                            "no disk space to compact the log, so snapshots wait; free disk space",
+                            {{"error", event.detail}});
     case Kind::log_has_room:
+      if (phase_ != Phase::running || hub_.failure()) return;  // The held writes were given up.
       return log_sink_->log(LogLevel::info, "log_has_room", "the log has disk space again");
     case Kind::log_held: {
       const hub::HubStatus status = hub_.status();

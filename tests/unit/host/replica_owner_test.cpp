@@ -54,7 +54,7 @@ class Owner {
   void settle() { hosts.pass_ticks(kTimeoutTicks); }
 
   Reply<> order_start(ReplicaOptions options = {}) {
-    const Reply<> started;
+    Reply<> started;
     host_->async_start_replica(kGroup, std::move(options), started);
     return started;
   }
@@ -62,7 +62,7 @@ class Owner {
     return hosts.await(order_start(std::move(options)));
   }
   Reply<> order_erasure() {
-    const Reply<> erased;
+    Reply<> erased;
     host_->async_erase_group(kGroup, erased);
     return erased;
   }
@@ -289,7 +289,7 @@ TEST_CASE_METHOD(Owner,
   SECTION("it has applied its removal") {
     REQUIRE_FALSE(start(among({1, 2, 3})));
     const MembershipChange removal{.steps = {{MemberOperation::remove, {kFounder}}}};
-    AppendRequest append{.previous = {Term{1}, Index{1}}, .commit = Index{2}};
+    AppendRequest append{{Term{1}, Index{1}}, Index{2}, {}};
     append.entries.push_back({{Term{2}, Index{2}}, EntryType::membership, encode(removal)});
     lead(kFounder, append);
     for (int tick = 0; tick < 100 * kTimeoutTicks && inquiries() == 0; ++tick)

@@ -199,7 +199,7 @@ void Hubs::run(FakeHost& host, GroupId group) {
   auto recovered = value_or_throw(
       driver::recover(*host.log, *snapshots, {group, StateMachineKind::in_memory, {}, role}));
   auto ports = std::make_unique<FakeReplica>(*host.log);
-  ports->replica = value_or_throw(host.hub->add(group, options, std::move(recovered), *ports));
+  ports->replica = value_or_throw(host.hub->add(group, options, recovered, *ports));
   ports->replica->start();
   host.groups[group] = std::move(ports);
 }

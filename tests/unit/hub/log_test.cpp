@@ -264,6 +264,30 @@ TEST_CASE_METHOD(Jobs, "A held compaction is retried unless its group has stoppe
   CHECK(ports.maintenances.at(2).compact.front().group == kTwo);
 }
 
+TEST_CASE_METHOD(Jobs,
+                 "Only the compactions that lacked room are held, and come before held writes",
+                 "[hub][log]") {
+  hub::MaintenanceReport full;
+  full.compacted = Errc::out_of_space;
+  full.compacted_before_error = 1;
+  jobs.compact({kOne, {}, Index{5}});
+  jobs.compact({kOne, {}, Index{9}});
+  jobs.submit();
+  CHECK(jobs.on_maintained(full).size() == 1);
+
+  jobs.set_full(Error(Errc::out_of_space));
+  for (int tick = 0; tick < 10; ++tick)
+    jobs.tick();
+  jobs.submit();
+  CHECK(ports.retries == 0);
+  CHECK(ports.maintenances.at(1).compact.at(0).keep_from == Index{9});
+  full.compacted_before_error = 0;
+
+  CHECK(jobs.on_maintained(full).empty());
+  CHECK(ports.retries == 1);
+  CHECK(ports.count(hub::HostEvent::Kind::compaction_held) == 1);
+}
+
 TEST_CASE_METHOD(Jobs, "After a large batch of new groups the next waits a tick", "[hub][log]") {
   for (int batch = 0; batch < 2; ++batch) {
     for (int count = 0; count < 16; ++count)
@@ -271,12 +295,15 @@ TEST_CASE_METHOD(Jobs, "After a large batch of new groups the next waits a tick"
     jobs.submit();
     static_cast<void>(jobs.on_maintained({}));
   }
+  jobs.compact({kOne, {}, Index{5}});
+  jobs.submit();
   CHECK(ports.maintenances.size() == 1);
 
   jobs.tick();
   jobs.submit();
 
-  CHECK(ports.maintenances.size() == 2);
+  REQUIRE(ports.maintenances.size() == 2);
+  CHECK(ports.maintenances.back().compact.size() == 1);
 }
 
 TEST_CASE_METHOD(Jobs, "Writes in bulk wake the disk only when they are many", "[hub][log]") {
