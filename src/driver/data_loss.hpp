@@ -14,7 +14,12 @@ namespace raftkit::driver {
 /// never vote again. It stores one of these IDs as its vote, which every LogStorage can keep, and
 /// recover() refuses such a log. On disk: never reuse a value.
 inline constexpr NodeId kLostEntries{std::numeric_limits<std::uint64_t>::max()};
-inline constexpr NodeId kLostDirectory{kLostEntries.value - 1};
+/// The member ran with another Member::store than its own log names. It may start with that one.
+inline constexpr NodeId kWrongStore{kLostEntries.value - 1};
+/// The others know the member by another data directory, whatever this log says.
+inline constexpr NodeId kLostDirectory{kLostEntries.value - 2};
+/// The others have lost entries that this member holds, and their leader would overwrite them.
+inline constexpr NodeId kOnlyCopy{kLostEntries.value - 3};
 /// The ID of the write that stores it.
 inline constexpr PersistId kLossRecord{std::numeric_limits<std::uint64_t>::max()};
 

@@ -52,6 +52,7 @@ Driver::Driver(const DriverOptions& options,
       lease_(options.lease_nanoseconds),
       promise_(options.raft.election_timeout_ticks,
                recovered.initial.hard_state.term > kBootstrap.term),
+      publication_(*this, options_.self, recovered.store, proposals_, ports),
       repairs_(
           *this, recovered, {ports, metrics, outgoing_, snapshot_sends_, handover_, comparisons_}) {
   writes_.note_changes(recovered.initial.entries, recovered.initial.hard_state.commit);
@@ -191,11 +192,12 @@ bool Driver::step(Envelope envelope) {
     fail_for_good(
         {error.code(), error.message() + ". It cannot continue: " + options_.remedies->replace},
         kLostEntries);
+  } else if (error == Errc::corrupt_data) {
+    fail_for_good(error, kOnlyCopy);
   } else if (error == Errc::is_witness && options_.remedies->not_a_witness != nullptr) {
     fail(
         {error.code(), "member " + to_string(options_.raft.id) + options_.remedies->not_a_witness});
-  } else if (error == Errc::invariant_violated || error == Errc::corrupt_data ||
-             error == Errc::is_witness) {
+  } else if (error == Errc::invariant_violated || error == Errc::is_witness) {
     fail(error);
   }
   return false;

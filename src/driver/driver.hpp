@@ -76,6 +76,7 @@ struct Recovered {
   std::optional<SnapshotMeta> restore;  ///< the state machine must be brought to this first
   std::size_t applied_bytes = 0;        ///< of the entries between the snapshot and initial.applied
   std::optional<Error> damage = {};     ///< the state machine does not hold initial.applied
+  StoreId store = {};                   ///< with which the log registers this member; 0: with none
 };
 
 using TransferHandler = base::UniqueFunction<void(error_code)>;
@@ -318,7 +319,7 @@ class Driver {
   Lease lease_;
   Promise promise_;
   std::vector<Transfer> transfers_;
-  Publication publication_{*this, options_.self, proposals_, ports_};
+  Publication publication_;
 
   LeaderHandover handover_{options_, node_, ports_, contacts_.connected()};
   MembershipRequests membership_requests_{*this, proposals_, contacts_, ports_};

@@ -93,14 +93,12 @@ void Driver::on_rejected(const PeerReport& report) {
     fail({Errc::removed, "member " + to_string(options_.raft.id) + options_.remedies->removed});
   }
   if (report.error == Errc::store_mismatch) {
-    fail_for_good(
-        {Errc::store_mismatch,
-         report.error.message() +
-             ". If that member runs on another host, give this one a name, addresses and a data "
-             "directory of its own. Otherwise start it with its original data directory. If that "
-             "is lost, " +
-             options_.remedies->re_add},
-        kLostDirectory);
+    publication_.disown(
+        report.error.message() +
+        ". If that member runs on another host, give this one a name, addresses and a data "
+        "directory of its own. Otherwise start it with its original data directory. If that "
+        "is lost, " +
+        options_.remedies->re_add);
   }
 }
 

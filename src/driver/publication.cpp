@@ -1,6 +1,7 @@
 #include "driver/publication.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/level.hpp"
 #include "core/membership_changer.hpp"
@@ -71,13 +72,18 @@ bool Publication::maybe_skip() {
 
 void Publication::on_applied() {
   const Member* known = driver_.membership()->find(self_.id);
-  if (known != nullptr && known->store != self_.store) {
-    return driver_.fail_for_good({Errc::store_mismatch, describe_mismatch(*known, self_.store)},
-                                 kLostDirectory);
-  }
+  if (known != nullptr && known->store != self_.store)
+    return disown(describe_mismatch(*known, self_.store));
   done_at_ = driver_.now();
   check_level();
   ports_.own().status_changed();
+}
+
+/// Members 1 and 2 lose their disks, found the group again, and publish their new directories.
+/// Their own logs must not acquit them after member 3 has told them of their loss.
+void Publication::disown(std::string why) {
+  driver_.fail_for_good({Errc::store_mismatch, std::move(why)},
+                        has_wrong_store_ ? kWrongStore : kLostDirectory);
 }
 
 }  // namespace raftkit::driver

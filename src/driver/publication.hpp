@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "driver/ports.hpp"
 #include "driver/proposals.hpp"
@@ -16,13 +17,20 @@ class Driver;
 class Publication {
  public:
   /// `self` is DriverOptions::self, whose level this object sets.
-  Publication(Driver& driver, Member& self, Proposals& proposals, Ports& ports)
-      : driver_(driver), self_(self), proposals_(proposals), ports_(ports) {}
+  /// `registered` is Recovered::store.
+  Publication(Driver& driver, Member& self, StoreId registered, Proposals& proposals, Ports& ports)
+      : driver_(driver),
+        self_(self),
+        proposals_(proposals),
+        ports_(ports),
+        has_wrong_store_(registered != StoreId{0} && registered != self.store) {}
 
   /// As Node::hold_level().
   void hold_level(std::optional<std::uint32_t> level);
   /// Publishes the member again if the group has another level on record for it.
   void check_level();
+  /// The group knows this member by another data directory. Stops it, and records why.
+  void disown(std::string why);
   /// Proposes the description if it is due, and admits the proposals that the level allows.
   void flush();
 
@@ -40,6 +48,7 @@ class Publication {
   Member& self_;
   Proposals& proposals_;
   Ports& ports_;
+  bool has_wrong_store_;  // The log is the member's own, and only the option is wrong.
   Stage stage_ = Stage::due;
   std::uint64_t done_at_ = 0;  // in ticks
 };

@@ -30,20 +30,29 @@ MembershipPtr after_all_entries(const InitialState& initial) {
   return members;
 }
 
-Result<void> check_no_loss(const InitialState& initial, const RecoverOptions& options) {
-  const NodeId vote = initial.hard_state.voted_for.value_or(NodeId{});
-  if ((vote != kLostEntries && vote != kLostDirectory) || initial.membership->contains(vote))
-    return {};
-  const bool is_directory = vote == kLostDirectory;
-  // The log was intact, and the earlier run had a wrong Member::store.
+StoreId registered_store(const InitialState& initial, NodeId member) {
   const MembershipPtr members = after_all_entries(initial);
-  const Member* self = members->find(options.role.id);
-  if (is_directory && self != nullptr && self->store != StoreId{0} && self->store == options.store)
+  const Member* self = members->find(member);
+  return self == nullptr ? StoreId{0} : self->store;
+}
+
+Result<void> check_no_loss(const Recovered& recovered, const RecoverOptions& options) {
+  const NodeId vote = recovered.initial.hard_state.voted_for.value_or(NodeId{});
+  if (vote < kOnlyCopy || recovered.initial.membership->contains(vote)) return {};
+  if (vote == kWrongStore && recovered.store != StoreId{0} && recovered.store == options.store)
     return {};
-  return Error(is_directory ? Errc::store_mismatch : Errc::corrupt_data,
-               std::string("an earlier run of this member found that ") +
-                   (is_directory ? "it is registered with another data directory"
-                                 : "acknowledged entries were lost from its log") +
+  const std::string found = "an earlier run of this member found that ";
+  if (vote == kOnlyCopy) {
+    return Error(Errc::corrupt_data,
+                 found +
+                     "other members have lost committed entries, so their leader would overwrite "
+                     "them here. Keep this data directory, which may hold the only copy: export "
+                     "it, or force a new cluster from it");
+  }
+  return Error(vote == kLostEntries ? Errc::corrupt_data : Errc::store_mismatch,
+               found +
+                   (vote == kLostEntries ? "acknowledged entries were lost from its log"
+                                         : "it is registered with another data directory") +
                    ", so it must not vote. Start it with its original data, or " +
                    options.remedies->replace);
 }
@@ -376,7 +385,8 @@ Result<Recovered> recover(LogStorage& log,
     return {};
   };
   walked = for_each_entry(log, options.group, first_in_memory, found.last, keep);
-  if (walked && !options.is_forced) walked = check_no_loss(initial, options);
+  recovered.store = registered_store(initial, options.role.id);
+  if (walked && !options.is_forced) walked = check_no_loss(recovered, options);
   if (walked) walked = check_published_role(initial, options.role);
   if (walked && start->damage) walked = check_repairable(*start->damage, initial, options);
   if (!walked) return std::move(walked).error();

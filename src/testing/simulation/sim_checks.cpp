@@ -232,7 +232,8 @@ void SimChecks::became_durable(NodeId node, const PersistBatch& batch) {
     }
   }
   const auto& hard = batch.hard_state;
-  if (hard && hard->voted_for && hard->voted_for != driver::kLostDirectory)
+  if (hard && hard->voted_for && hard->voted_for != driver::kLostDirectory &&
+      hard->voted_for != driver::kWrongStore)
     oracle_.voted(node, hard->term, *hard->voted_for);
 }
 

@@ -354,3 +354,59 @@ TEST_CASE("The membership is as of the applied index", "[driver]") {
   CHECK(at_2->initial.membership->find(NodeId{2})->name == "early");
   CHECK(at_3->initial.membership->find(NodeId{2})->name == "late");
 }
+
+TEST_CASE("A member's own log acquits it only of a mistyped data directory", "[driver]") {
+  const bool was_mistyped = GENERATE(false, true);
+  World world;
+  const Member self{.id = NodeId{1}, .store = StoreId{7}};
+  PersistBatch published;
+  published.append.push_back({{Term{1}, Index{2}}, EntryType::member_update, encode(self)});
+  world.write(published);
+  const auto recover = [&] {
+    return driver::recover(
+        *world.log,
+        *world.snapshots,
+        {.group = {}, .state_machine_applied = {}, .role = {self.id}, .store = self.store});
+  };
+  driver::DriverOptions options;
+  options.raft.id = self.id;
+  options.self = self;
+  if (was_mistyped) options.self.store = StoreId{8};
+  FakePorts ports;
+  NullMetrics metrics;
+  const auto refused = driver::Driver::create(options, recover().value(), ports, metrics).value();
+  refused->start();
+
+  refused->on_peer(
+      {NodeId{2}, PeerState::rejected, Error(Errc::store_mismatch), PeerReport::By::peer});
+  world.write(ports.writes.back());
+
+  CHECK(recover().has_value() == was_mistyped);
+}
+
+TEST_CASE("A member that holds the only copy of committed entries starts only by force",
+          "[driver]") {
+  World world;
+  world.append(Term{1}, Index{2}, Index{3});
+  world.set_hard_state({Term{1}, std::nullopt, Index{3}});
+  driver::DriverOptions options;
+  options.raft.id = options.self.id = NodeId{1};
+  FakePorts ports;
+  NullMetrics metrics;
+  const auto holder =
+      driver::Driver::create(
+          options, world.recover(StateMachineKind::in_memory).value(), ports, metrics)
+          .value();
+  holder->start();
+
+  holder->receive(
+      {{}, NodeId{2}, NodeId{1}, Term{2}, AppendRequest{{Term{2}, Index{3}}, Index{3}, {}}});
+  world.write(ports.writes.back());
+
+  const auto again = world.recover(StateMachineKind::in_memory);
+  REQUIRE_FALSE(again);
+  CHECK_THAT(again.error().message(), Catch::Contains("the only copy"));
+  world.write(
+      *driver::plan_to_survive(*world.log, {}, options.self, driver::Fence::by_era).value());
+  CHECK(world.recover(StateMachineKind::in_memory));
+}
