@@ -583,13 +583,16 @@ class Node {
   /// A data member is replaced only when the new one has caught up, however long that takes. A
   /// witness is replaced at once, by a witness. After any error or crash, the move may be partly
   /// done. The same call on any data member continues it, or succeeds if it is over. To call a move
-  /// off, remove its learner. NodeOptions::promote_learners must be the same on all members.
+  /// off, remove its learner, or move the replica to another host. A call with other URLs corrects
+  /// those of a new replica that has never run. NodeOptions::promote_learners must be the same on
+  /// all members.
   ///
-  /// Errors: peer_not_found (neither host has a replica) · already_exists (both have a voter; with
-  /// promote_learners, that of `from` is removed instead) · invalid_argument (`from` has a learner)
-  /// · not_supported (a member runs on no Host) · after NodeOptions::request_timeout without
-  /// progress: not_caught_up (the new replica does not run), peer_unreachable (the group cannot
-  /// spare the witness now), and those of async_change_membership().
+  /// Errors: peer_not_found (neither host has a replica, or the move was called off) ·
+  /// already_exists (both have a voter; with promote_learners, that of `from` is removed instead) ·
+  /// invalid_argument (`from` has a learner) · not_supported (a member runs on no Host) · after
+  /// NodeOptions::request_timeout without progress: not_caught_up (the new replica does not run),
+  /// peer_unreachable (the group cannot spare the witness now), and those of
+  /// async_change_membership().
   template <class CompletionToken>
   auto async_move_replica(NodeId from, const Member& to, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(

@@ -26,12 +26,12 @@ using NormalizeUrl = std::function<Result<std::string>(const std::string&)>;
                                            const MembershipChange& change,
                                            const NormalizeUrl& normalize);
 
-/// The context of a change whose first step promotes a learner in place of a voter.
+/// The context of a change that is void unless its first step is about a learner.
 inline constexpr std::string_view kSwapContext = "raftkit/swap";
 
 /// Returns whether another change has come before one of `proposals`: it would give a member
-/// exactly the URL or the host of another one, or swap a voter for a member that is no longer a
-/// learner.
+/// exactly the URL or the host of another one, or its context is kSwapContext and its learner
+/// is one no longer.
 [[nodiscard]] bool is_overtaken_change(const Membership& membership,
                                        const SmallVector<Proposal, 1>& proposals);
 

@@ -8,6 +8,7 @@
 #include "base/random.hpp"
 #include "core/quorum.hpp"
 #include "driver/driver.hpp"
+#include "driver/peer_urls.hpp"
 
 namespace raftkit::driver {
 
@@ -20,6 +21,22 @@ const Member* replica_on(const Membership& membership, NodeId host) {
 
 MemberStep removal_of(const Member& member) {
   return {MemberOperation::remove, {member.id}, true};
+}
+
+/// The last 24 bits of a newcomer's ID are a checksum of the others and of the host that it is to
+/// replace. Every release keeps an ID, whereas an older one would drop a new field of Member.
+NodeId marked_as_successor(NodeId id, NodeId from) {
+  constexpr std::uint64_t mask = (1U << 24U) - 1;
+  const std::uint64_t drawn = id.value & ~mask;
+  return NodeId{drawn | (base::Random(drawn ^ base::Random(from.value).next()).next() & mask) | 1U};
+}
+
+/// Returns the learner that an unfinished move from the host `from` has added, or null.
+const Member* successor_of(const Membership& membership, NodeId from) {
+  const auto found = std::ranges::find_if(membership.members, [&](const Member& each) {
+    return membership.is_learner(each.id) && marked_as_successor(each.id, from) == each.id;
+  });
+  return from == NodeId{0} || found == membership.members.end() ? nullptr : &*found;
 }
 
 }  // namespace
@@ -61,6 +78,11 @@ void ReplicaMoves::take_step(Move& move) {
   move.has_seen_newcomer = true;
   if (source != nullptr && (source->is_witness || target->is_witness))
     return finish(move, Errc::already_exists);
+  if (target->store == StoreId{0} && !move.has_placed &&
+      !std::ranges::is_permutation(target->peer_urls, move.to.peer_urls)) {
+    const Member corrected{.id = target->id, .peer_urls = move.to.peer_urls};
+    return place(move, {.steps = {{MemberOperation::update, corrected}}});
+  }
   if (members->is_learner(target->id)) return promote(move, target->id, source);
   // A witness is a voter before it runs.
   if (target->store == StoreId{0}) return end_step(move, Errc::not_caught_up);
@@ -72,12 +94,14 @@ void ReplicaMoves::take_step(Move& move) {
 }
 
 void ReplicaMoves::add_newcomer(Move& move, const Member* source) {
-  // Removing the learner is how an operator calls a move off.
-  if (move.has_seen_newcomer || (source == nullptr && move.from != NodeId{0}))
+  // Removing the learner calls a move off. A later move from the same host does that, too.
+  const Member* earlier = successor_of(*driver_.membership(), move.from);
+  const bool is_called_off = move.has_seen_newcomer || (move.has_placed && earlier != nullptr);
+  if (is_called_off || (source == nullptr && earlier == nullptr && move.from != NodeId{0}))
     return finish(move, Errc::peer_not_found);
   // An attempt with an unknown outcome may have been added and removed since, and no ID may come
   // back.
-  move.to.id = NodeId{base::Random(move.to.id.value).next() | 1U};
+  move.to.id = marked_as_successor(NodeId{base::Random(move.to.id.value).next()}, move.from);
   const bool is_witness = source != nullptr && source->is_witness;
   // Only a leader can invite the new witness, so the group must not need its vote to have one.
   const auto stays = [&](NodeId voter) {
@@ -95,7 +119,19 @@ void ReplicaMoves::add_newcomer(Move& move, const Member* source) {
       !driver_.is_connected(source->id) &&
       std::ranges::find_first_of(source->peer_urls, move.to.peer_urls) != source->peer_urls.end();
   if (is_witness || takes_address) change.steps.push_back(removal_of(*source));
-  driver_.membership_requests().request_change(std::move(change), after_change(move));
+  if (earlier != nullptr) {
+    change.steps.insert(change.steps.begin(), removal_of(*earlier));
+    change.context = Bytes::copy_of(kSwapContext);  // It may be promoted meanwhile.
+  }
+  place(move, std::move(change));
+}
+
+void ReplicaMoves::place(Move& move, MembershipChange change) {
+  auto handler = [this, &move](error_code code, const Proposed& proposed) {
+    move.has_placed = move.has_placed || !code;
+    after_change(move)(code, proposed);
+  };
+  driver_.membership_requests().request_change(std::move(change), handler);
 }
 
 void ReplicaMoves::promote(Move& move, NodeId learner, const Member* source) {

@@ -38,12 +38,14 @@ class ReplicaMoves {
     std::uint64_t last_progress = 0;  // in ticks
     bool is_busy = false;             // a handler refers to it
     bool has_seen_newcomer = false;
+    bool has_placed = false;  // It has added the newcomer or set its address, and does so no more.
   };
 
   void begin_step(Move& move);
   void take_step(Move& move);
   void add_newcomer(Move& move, const Member* source);
   void promote(Move& move, NodeId learner, const Member* source);
+  void place(Move& move, MembershipChange change);
   [[nodiscard]] ProposeHandler after_change(Move& move);
   /// Ends a step. The next tick begins another one, unless `code` ends the move.
   void end_step(Move& move, error_code code);

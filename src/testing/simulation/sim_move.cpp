@@ -50,7 +50,7 @@ void SimMove::call(SimReplica& by) {
   by.move_replica(from_, to_.describe(to_.id()), done);
 }
 
-/// The leader may promote other learners meanwhile.
+/// The leader may promote other learners meanwhile, and the move removes one that it replaces.
 void SimMove::check_voters() const {
   const Membership& members = group_.membership();
   std::set<NodeId> asked{to_.id()};
@@ -64,7 +64,7 @@ void SimMove::check_voters() const {
   const Member* target = hub::member_on(members, to_.id());
   world_.last_group = group_.id;
   require(found == asked && target->is_witness == to_.runs_witnesses() &&
-              members.members.size() ==
+              members.members.size() <=
                   before_.members.size() + (from_ == NodeId{0} || members.is_joint() ? 1 : 0),
           "moves: the move from host ",
           from_,

@@ -203,6 +203,61 @@ TEST_CASE("A move whose learner is removed brings no member ID back", "[driver][
   }
 }
 
+TEST_CASE("The last call of a move decides the address of a target that has not run",
+          "[driver][moves]") {
+  Group group;
+  group.move({.by = 1, .from = 3, .to = 9, .at = 8});
+  const NodeId learner{group.member_on(9)};
+
+  group.outcome(group.move({.by = 2, .from = 3, .to = 9}));
+
+  REQUIRE(group.node(1).membership()->is_learner(learner));
+  CHECK(group.node(1).membership()->find(learner)->peer_urls == urls_of(9));
+}
+
+TEST_CASE("A move does not change the address of a target that has run", "[driver][moves]") {
+  Group group;
+  const raftkit::Member learner{.id = NodeId{4}, .peer_urls = urls_of(4)};
+  group.request_change(1, {.steps = {{MemberOperation::make_learner, learner}}});
+  group.tick_all(4);
+
+  CHECK_FALSE(group.outcome(group.move({.from = 3, .to = 4, .at = 8})));
+
+  CHECK(group.node(1).membership()->find(NodeId{4})->peer_urls == urls_of(4));
+}
+
+TEST_CASE("A move to another host calls off the unfinished one from the same host",
+          "[driver][moves]") {
+  Group group;
+  const bool has_taken_address = GENERATE(false, true);
+  if (has_taken_address) group.disconnect(3);
+  const auto first = group.move({.by = 1, .from = 3, .to = 8, .at = has_taken_address ? 3U : 8U});
+  group.tick_all(GENERATE(0, 2));
+  group.move({.by = 1, .from = 2, .to = 7});
+  REQUIRE(group.member_on(8) != 0);
+
+  group.move({.by = 2, .from = 3, .to = 9});
+
+  CHECK(group.outcome(first) == Errc::peer_not_found);
+  CHECK(group.member_on(8) == 0);
+  CHECK((group.member_on(9) != 0 && group.member_on(7) != 0));
+}
+
+TEST_CASE("A move removes no learner that has been promoted meanwhile", "[driver][moves]") {
+  Group group;
+  group.move({.by = 1, .from = 3, .to = 8});
+  const std::uint64_t learner = group.member_on(8);
+  // Member 2 decides on its step, and keeps the proposal until its leader is connected again.
+  group.node(2).on_peer({NodeId{1}, PeerState::disconnected});
+  group.move({.by = 2, .from = 3, .to = 9});
+  group.alter(MemberOperation::make_voter, learner);
+
+  group.node(2).on_peer({NodeId{1}, PeerState::connected});
+  group.tick_all(4);
+
+  CHECK(group.node(1).membership()->is_voter(NodeId{learner}));
+}
+
 TEST_CASE("A move takes no step after its caller has given up", "[driver][moves]") {
   struct Call final : detail::Call {
     bool begin() override { return true; }
