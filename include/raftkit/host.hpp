@@ -108,6 +108,12 @@ struct GroupOptions {
   /// Everything in its log is then committed. The group ignores its old replicas from then on, but
   /// these can still serve old data until they are erased.
   bool force_new_group = false;
+  /// The Membership::level at which a new group begins, so that its first command already has it,
+  /// even while a founder is down. All founders need the same number, or they refuse each other,
+  /// and so does a replica that joins with `bootstrap` set. It must exceed neither
+  /// CommandVersions::newest nor NodeOptions::held_level. A stored replica ignores it, and a seed
+  /// has a level of its own.
+  std::uint32_t level = 0;
 };
 
 /// How a replica begins on a host that owns its replicas. With the defaults, a stored one starts
@@ -120,6 +126,7 @@ struct ReplicaOptions {
   /// The `id` and `is_witness` of a member that was added. It is needed only under a leader of
   /// raftkit 0.3.0, which tells no host of its new member.
   std::optional<Member> added = {};
+  std::uint32_t level = 0;  ///< as in GroupOptions
 };
 
 /// A stored replica that has stopped with an error, or could not start.

@@ -1,4 +1,5 @@
 // How a host starts and erases its groups. Whatever blocks runs on a worker.
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -67,6 +68,22 @@ Result<void> resolve_new(GroupId group, GroupOptions& options, NodeId host) {
   return {};
 }
 
+/// Founders at different levels would apply the same entries differently, so their digests differ.
+Result<MembershipPtr> at_first_level(Membership founders,
+                                     const GroupOptions& options,
+                                     const GroupParts& parts) {
+  const std::uint32_t most =
+      std::min(parts.versions.newest, options.node.held_level.value_or(options.level));
+  if (options.level > most && !options.node.self.is_witness) {
+    return Error(Errc::invalid_option,
+                 "level = " + std::to_string(options.level) + ": must be at most " +
+                     std::to_string(most) +
+                     ", which the state machine's newest version and held_level allow");
+  }
+  founders.founding_digest ^= base::Random(options.level).next() << 1U;
+  return base::at_level(std::move(founders), options.level);
+}
+
 /// Returns the snapshot after which the log of a new replica begins. A founder gets its final
 /// member ID and the seed's data here.
 Result<SnapshotMeta> prepare_beginning(GroupOptions& options, GroupParts& parts, NodeId host) {
@@ -94,6 +111,11 @@ Result<SnapshotMeta> prepare_beginning(GroupOptions& options, GroupParts& parts,
   }
   beginning.membership =
       base::with_founders(*hub::derive_founders(beginning.membership, options.generation, digest));
+  if (options.level > 0 && !options.seed) {
+    auto raised = at_first_level(*beginning.membership, options, parts);
+    if (!raised) return std::move(raised).error();
+    beginning.membership = *std::move(raised);
+  }
   if (node.join) return beginning;
   node.self.id = hub::member_on(*beginning.membership, host)->id;
   if (!options.seed || parts.kind != StateMachineKind::in_memory) return beginning;

@@ -110,8 +110,11 @@ void ReplicaOwner::begin_start(GroupId group, Slot& slot) {
 
 Result<void> ReplicaOwner::prepare(GroupId group, Preparation& start, Replica& replica) const {
   const ReplicaOptions& given = start.given;
-  start.options = {
-      node_options_of(manager_.options()), given.seed, given.generation, given.force_new_group};
+  start.options = {node_options_of(manager_.options()),
+                   given.seed,
+                   given.generation,
+                   given.force_new_group,
+                   given.level};
   NodeOptions& node = start.options.node;
   node.promote_learners = false;
   std::optional<bool> is_witness;
