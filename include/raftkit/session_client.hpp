@@ -24,7 +24,8 @@ namespace raftkit {
 struct SessionClientOptions {
   SessionOptions session = {};
   /// How long an operation goes on proposing; from 0 to 30 days. The last attempt is waited for:
-  /// see NodeOptions::request_timeout.
+  /// see NodeOptions::request_timeout. A command that has its place in the log is not repeated in
+  /// the same term, however slowly it reaches the other members.
   std::chrono::milliseconds retry_for{30'000};
 
   /// Errors: invalid_option, naming the field, the value and the bound.

@@ -165,7 +165,7 @@ void Driver::tick() {
   for (const NodeId peer : snapshot_sends_.take_due(now_))
     node_.report_snapshot(peer, SnapshotOutcome::failed);
   const bool has_leader = soft_state().leader.has_value();
-  proposals_.tick(has_leader);
+  proposals_.tick(has_leader, term());
   reads_.tick(has_leader);
   settle_transfers();
   membership_requests_.tick_resignations();

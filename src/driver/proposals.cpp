@@ -31,7 +31,9 @@ void Proposals::add(Proposal proposal, ProposeHandler handler, const ProposalTer
   }
   ++pending_;
   pending_bytes_ += bytes;
-  enqueue({std::move(proposal), {std::move(handler), bytes, now_ + limits_.timeout_ticks}, terms});
+  enqueue({std::move(proposal),
+           {std::move(handler), bytes, now_ + limits_.timeout_ticks, now_ + terms.patience_ticks},
+           terms});
 }
 
 void Proposals::enqueue(Queued queued) {
@@ -243,7 +245,7 @@ void Proposals::on_skipped(Index to) {
   }
 }
 
-void Proposals::tick(bool has_leader) {
+void Proposals::tick(bool has_leader, Term term) {
   ++now_;
   const auto expire = [&](Queued& queued) {
     const bool is_abandoned = queued.terms.call != nullptr && queued.terms.call->has_ended();
@@ -255,16 +257,24 @@ void Proposals::tick(bool has_leader) {
   erase_over(above_level_, expire);
   erase_over(forwarded_, [&](auto& item) {
     // Those answered keep their place: the leader's answer counts from the first of the batch.
+    // The batch may also be lost, so it gets only the time that a thin link needs for it.
+    constexpr std::size_t thin_link_bytes_per_tick = 16 << 10;
+    const std::uint64_t travel = item.second.bytes / thin_link_bytes_per_tick;
     bool is_over = true;
     for (Queued& queued : item.second.batch) {
-      if (queued.waiter.deadline <= now_) answer(queued.waiter, Errc::commit_unknown);
+      const Waiter& waiter = queued.waiter;
+      if (now_ >=
+          std::max(waiter.deadline, std::min(waiter.deadline + travel, waiter.patient_until)))
+        answer(queued.waiter, Errc::commit_unknown);
       if (queued.waiter.handler) is_over = false;
     }
     if (is_over) forwarded_bytes_ -= item.second.bytes;
     return is_over;
   });
   erase_over(placed_, [&](auto& item) {
-    if (item.second.waiter.deadline > now_) return false;
+    const Waiter& waiter = item.second.waiter;
+    if (waiter.deadline > now_ || (waiter.patient_until > now_ && item.second.term == term))
+      return false;
     answer(item.second.waiter, Errc::commit_unknown);
     return true;
   });

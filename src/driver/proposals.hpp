@@ -34,6 +34,9 @@ struct ProposalTerms {
   std::optional<Term> only_in = {};
   std::uint32_t version = 0;  ///< the level that the group must have
   detail::CallPtr call = {};  ///< if set, it must not have been interrupted
+  /// For a caller that would repeat the proposal after a timeout. For so long, the proposal does
+  /// not time out while it is on its way, because a copy could only queue up behind it.
+  std::uint32_t patience_ticks = 0;
 };
 
 /// Each proposal is answered exactly once: with its result; as dropped, when it certainly never
@@ -84,8 +87,8 @@ class Proposals {
   void on_skipped(Index to);
 
   /// One tick passed: answers those whose time is up. `has_leader` tells why the queued ones
-  /// waited.
-  void tick(bool has_leader);
+  /// waited, and `term` whether the placed ones are still on their way.
+  void tick(bool has_leader, Term term);
 
   /// Answers those that nobody has appended or passed on.
   void refuse_queued(Errc reason);
@@ -107,6 +110,7 @@ class Proposals {
     ProposeHandler handler;
     std::size_t bytes = 0;  // that count as pending
     std::uint64_t deadline = 0;
+    std::uint64_t patient_until = 0;
     bool is_placed = false;
   };
   struct Queued {

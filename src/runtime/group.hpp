@@ -90,9 +90,11 @@ class Group final : private hub::ReplicaPorts,
   }
 
   // group_calls.cpp: the calls of Node that need more than the driver.
+  /// driver::ProposalTerms explains the last two.
   void propose(Bytes command,
                detail::Completion<error_code, ProposeResult> done,
-               std::optional<Term> only_in = {});
+               std::optional<Term> only_in = {},
+               std::chrono::milliseconds patience = {});
   void read_state(const std::shared_ptr<StateRead>& read);
   void read_local(const std::shared_ptr<StateRead>& read);
   void capture(detail::Completion<error_code, std::unique_ptr<SnapshotSource>> done);

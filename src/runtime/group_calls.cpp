@@ -40,10 +40,14 @@ class PendingCapture {
 
 void Group::propose(Bytes command,
                     detail::Completion<error_code, ProposeResult> done,
-                    std::optional<Term> only_in) {
+                    std::optional<Term> only_in,
+                    std::chrono::milliseconds patience) {
   if (command.empty()) return done(Errc::invalid_argument, {});
   if (command.size() > max_command_bytes_) return done(Errc::command_too_large, {});
   driver::ProposalTerms terms{.only_in = only_in, .call = done.call()};
+  if (patience.count() > 0)
+    terms.patience_ticks =
+        static_cast<std::uint32_t>(patience / engine_->options().heartbeat_interval);
   if (versions_.of) {
     const auto version = base::no_throw(
         Errc::invalid_argument, [&] { return Result<std::uint32_t>(versions_.of(command)); });

@@ -75,7 +75,8 @@ class Session::Attempts : public std::enable_shared_from_this<Session::Attempts>
         way_.strand, [self = shared_from_this()](error_code code, const ProposeResult& result) {
           self->on_outcome(code, result);
         });
-    group->propose(*std::move(request), {std::move(to_strand), group->executor()});
+    const auto left = std::chrono::duration_cast<milliseconds>(give_up_at_ - began_at_);
+    group->propose(*std::move(request), {std::move(to_strand), group->executor()}, {}, left);
   }
 
  private:

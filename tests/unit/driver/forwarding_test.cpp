@@ -104,6 +104,46 @@ TEST_CASE("A refused proposal is offered to a new leader at once", "[driver]") {
   CHECK(answer->result == "did a");
 }
 
+TEST_CASE("A patient proposal does not time out while it is on its way", "[driver]") {
+  constexpr int timeout = 70;
+  DriverGroup group(
+      {.tune = [](driver::DriverOptions& options) { options.raft.check_quorum = false; }});
+  group.elect(1);
+  group.tick_all(2);
+  std::optional<error_code> outcome;
+  const auto propose = [&](std::uint64_t id, std::size_t bytes) {
+    group.node(id).propose(Bytes::copy_of(std::string(bytes, 'x')),
+                           [&](error_code code, const driver::Proposed&) { outcome = code; },
+                           {.patience_ticks = 4 * timeout});
+    group.settle();
+  };
+  const auto ticks_until_outcome = [&] {
+    int ticks = 0;
+    for (; !outcome && ticks < 10 * timeout; ++ticks)
+      group.tick_all();
+    return ticks;
+  };
+  group.hold(2, DriverGroup::Port::disk);
+  group.hold(3, DriverGroup::Port::disk);
+
+  SECTION("it has its place in the log, for as long as its caller is patient") {
+    propose(GENERATE(1U, 2U), 1);
+    CHECK(ticks_until_outcome() == 4 * timeout);
+  }
+  SECTION("a new term may have dropped it") {
+    propose(1, 1);
+    group.node(1).receive({{}, NodeId{2}, NodeId{1}, Term{9}, HeartbeatResponse{}});
+    CHECK(ticks_until_outcome() == timeout);
+  }
+  SECTION("it is forwarded, and may be lost") {
+    const std::size_t bytes = GENERATE(1U, 1U << 20U);
+    group.hold(2, DriverGroup::Port::network);
+    propose(2, bytes);
+    CHECK(ticks_until_outcome() == timeout + (bytes > 1 ? 64 : 0));
+  }
+  CHECK(outcome == make_error_code(Errc::commit_unknown));
+}
+
 TEST_CASE("What is forwarded and not answered has a limit", "[driver]") {
   DriverGroup group({});
   group.elect(1);
