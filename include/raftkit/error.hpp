@@ -63,6 +63,8 @@ enum class Errc {
   malformed = 64,          ///< bytes that are not what they should be; the connection is closed
   message_too_large = 65,  ///< a frame over the limit
   peer_unreachable = 66,   ///< no connection, or it broke
+  history_mismatch = 67,   ///< the other node has committed entries that this one lacks
+  duplicate_member = 68,   ///< another process runs as this member, at the member's address
 };
 
 /// The category of `Errc`; its name is "raftkit".

@@ -21,6 +21,16 @@ inline constexpr std::string_view kClientUrlsAttribute = "client_urls";
 /// is absent for 0.
 inline constexpr std::string_view kMaxLevelAttribute = "raftkit_max_level";
 
+/// The options of a member that the others depend on. raftkit fills them in when the member
+/// publishes itself. They are 0 for a release before 0.5.0.
+struct MemberSettings {
+  std::uint64_t max_payload_bytes = 0;  ///< the largest command that it can receive; 0: any
+  /// For so long after a heartbeat it supports no other leader. 0 without NodeOptions::lease_reads.
+  std::uint64_t promise_milliseconds = 0;
+
+  friend bool operator==(const MemberSettings&, const MemberSettings&) = default;
+};
+
 /// What the cluster knows about one member. Name, store and attributes are empty until the member
 /// has published itself through the log, which it does at each start.
 struct Member {
@@ -35,10 +45,16 @@ struct Member {
   /// A witness votes, but stores no commands, has no state machine and never leads. It is set in a
   /// founding membership or by MemberOperation::make_witness, and is never cleared.
   bool is_witness = false;
+  MemberSettings settings = {};
 
   [[nodiscard]] NodeId host_id() const { return host == NodeId{0} ? id : host; }
 
-  friend bool operator==(const Member&, const Member&) = default;
+  /// Does not compare `settings`, which the snapshots of older releases lack.
+  friend bool operator==(const Member& left, const Member& right) {
+    return left.id == right.id && left.name == right.name && left.peer_urls == right.peer_urls &&
+           left.store == right.store && left.attributes == right.attributes &&
+           left.host == right.host && left.is_witness == right.is_witness;
+  }
 };
 
 /// Who takes part. All lists ascending, without repetition.
@@ -62,6 +78,9 @@ struct Membership {
   /// It rises at the entry after which all data members, learners included, allow a higher one. It
   /// never falls.
   std::uint32_t level = 0;
+  /// The marks of the latest leaders (RaftOptions::mark_seed), in a format of raftkit's own.
+  /// Members compare them to notice that they hold different histories.
+  Bytes lineage = {};
 
   [[nodiscard]] bool is_joint() const { return !voters_outgoing.empty(); }
   /// In either half.

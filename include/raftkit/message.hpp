@@ -185,6 +185,10 @@ struct Envelope {
   /// different (Member::host). Otherwise 0. Only a GroupTransport has to carry them.
   NodeId from_member;
   NodeId to_member;
+  /// What the sender tells the receiver about its options, its history and its health. It is mostly
+  /// empty, and otherwise has some hundred bytes. If a transport drops it, the members cannot check
+  /// each other.
+  Bytes report;
 
   friend bool operator==(const Envelope&, const Envelope&) = default;
 };

@@ -201,6 +201,15 @@ struct FollowerProgress {
   Index match;  ///< the member has stored the leader's log durably up to here; 0: not known yet
   ProgressState state = ProgressState::probe;
   bool connected = false;  ///< the leader has a connection to the member
+  /// What the member has last reported as applied; 0 if it runs a release before 0.5.0.
+  Index applied = {};
+  /// Why the member does not work, as it has last reported:
+  /// - damaged: Its state is not sound.
+  /// - out_of_space: Its disk is full.
+  /// - timed_out: Its log or its state machine is stalled.
+  /// - history_mismatch: It holds other entries than the leader, which ignores it.
+  /// - Any other code: It has failed with that error, or the snapshots that it needs do.
+  error_code problem = {};
 };
 
 struct NodeStatus {
@@ -235,6 +244,10 @@ struct NodeStatus {
   ReplicaHealth health = ReplicaHealth::sound;
   /// The latest that this node has seen since its start, or null.
   std::shared_ptr<const DigestComparison> comparison = {};
+  /// The leader, which may be this node, cannot commit, because too few of the voters that it
+  /// reaches can write. The others try to replace it. Subscribers are not called when only this
+  /// changes.
+  bool leader_blocked = false;
 };
 
 /// A subscription ends with this object. Thread-safe to destroy; a call that has begun may still be

@@ -95,6 +95,10 @@ struct RaftOptions {
   /// applied. It must be the same at every start. A snapshot for a witness must be sent without its
   /// content.
   bool is_witness = false;
+  /// Unless this is 0, a leader's first entry is not empty, but a *mark* of type member_update,
+  /// which extends Membership::lineage. Draw the number at random for each start, so that a term
+  /// that is led twice gets two marks. raftkit::Node does that.
+  std::uint64_t mark_seed = 0;
 
   /// Errors: invalid_option, naming the field and the value.
   [[nodiscard]] Result<void> validate() const;

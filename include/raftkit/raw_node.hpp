@@ -49,9 +49,11 @@ class RawNode {
   /// (`send_after`). Errors: peer_not_found (the sender is no member, and only members may say
   /// that: ignored) · those of propose() for a ProposeRequest · no_leader for a ReadIndexRequest ·
   /// not_supported for ProposeResponse, which is not the core's · malformed (it contradicts itself:
-  /// ignored) · and three after which this node must stop, which only members can cause:
-  /// corrupt_data (the leader knows entries to be durable here that are not), is_witness (the
-  /// leader treats this data member as a witness) and invariant_violated (two leaders in one term).
+  /// ignored) · history_mismatch (the sender has committed entries that this leader lacks, or is a
+  /// second leader of this term: ignored) · and three after which this node must stop, which only
+  /// members can cause: corrupt_data (the leader knows entries to be durable here that are not),
+  /// is_witness (the leader treats this data member as a witness) and invariant_violated (two
+  /// leaders in one term).
   Result<void> step(Envelope&& envelope);
 
   /// Appends on a leader, passes on to the leader on a follower (with `tag`, which the leader's
@@ -97,6 +99,8 @@ class RawNode {
   /// A follower forgets whom it follows, so that it may support a new candidate at once. Does
   /// nothing if there are leases.
   void forget_leader();
+  /// As forget_leader(), even with leases. The leader must have given its lease up for this term.
+  void release_leader();
   /// Replaces RaftOptions::priority.
   void set_priority(std::uint32_t priority);
 
@@ -150,6 +154,8 @@ class RawNode {
   [[nodiscard]] Term term() const;
   /// RaftStatus::relies_on_witness, without the cost of a whole status.
   [[nodiscard]] bool relies_on_witness() const;
+  /// Returns Membership::lineage as of the end of the log.
+  [[nodiscard]] Bytes lineage() const;
   /// Empty unless poisoned: which invariant, and the values.
   [[nodiscard]] const std::string& violation() const;
 

@@ -61,6 +61,8 @@ enum class Idempotent : std::uint8_t { no, yes };
     case Errc::protocol_mismatch:
     case Errc::malformed:
     case Errc::message_too_large:
+    case Errc::history_mismatch:
+    case Errc::duplicate_member:
       return false;
   }
   return false;

@@ -46,6 +46,8 @@ const char* sentence(Errc code) {
     case Errc::malformed: return "malformed data";
     case Errc::message_too_large: return "the message is too large";
     case Errc::peer_unreachable: return "the peer cannot be reached";
+    case Errc::history_mismatch: return "the members have committed different entries";
+    case Errc::duplicate_member: return "another process runs as this member";
   }
   // clang-format on
   return "unknown raftkit error";

@@ -12,6 +12,8 @@
 #include "raftkit/membership.hpp"
 #include "raftkit/result.hpp"
 
+#include "base/random.hpp"
+
 namespace raftkit::base {
 
 [[nodiscard]] inline std::uint32_t max_level_of(const Member& member) {
@@ -43,6 +45,12 @@ inline void raise_level(Membership& membership) {
 [[nodiscard]] inline MembershipPtr at_level(Membership founders, std::uint32_t level) {
   founders.level = level;
   return std::make_shared<const Membership>(std::move(founders));
+}
+
+/// Founders at different levels would apply the same entries differently, so their digests differ.
+[[nodiscard]] inline MembershipPtr founded_at_level(Membership founders, std::uint32_t level) {
+  if (level > 0) founders.founding_digest ^= Random(level).next() << 1U;
+  return at_level(std::move(founders), level);
 }
 
 /// Checks that a state machine whose newest version is `newest` can follow. Errors: not_supported.

@@ -27,6 +27,8 @@ std::string encoded(const Member& member) {
   }
   writer.varint(6, member.host.value);
   writer.varint(7, member.is_witness ? 1 : 0);
+  writer.varint(8, member.settings.max_payload_bytes);
+  writer.varint(9, member.settings.promise_milliseconds);
   return writer.bytes();
 }
 
@@ -64,6 +66,12 @@ Result<Member> member_from(std::string_view bytes) {
         break;
       case 7:
         member.is_witness = reader.number() != 0;
+        break;
+      case 8:
+        member.settings.max_payload_bytes = reader.number();
+        break;
+      case 9:
+        member.settings.promise_milliseconds = reader.number();
         break;
       default:
         break;  // from a newer version
@@ -151,6 +159,7 @@ Bytes encode(const Membership& membership) {
     writer.always_varint(7, node.value);
   writer.varint(8, membership.founding_digest);
   writer.varint(9, membership.level);
+  writer.text(10, membership.lineage.view());
   return Bytes::copy_of(writer.bytes());
 }
 
@@ -192,6 +201,9 @@ Result<Membership> decode_membership(const Bytes& bytes) {
         break;
       case 9:
         membership.level = static_cast<std::uint32_t>(reader.number());
+        break;
+      case 10:
+        membership.lineage = Bytes::copy_of(reader.text());
         break;
       default:
         break;  // from a newer version

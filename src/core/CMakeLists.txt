@@ -1,6 +1,6 @@
 raftkit_layer(core
   COMPONENT core
-  SOURCES election.cpp follower.cpp leader.cpp log.cpp membership.cpp membership_changer.cpp progress.cpp
+  SOURCES election.cpp follower.cpp leader.cpp lineage.cpp log.cpp membership.cpp membership_changer.cpp progress.cpp
           raft.cpp raft_options.cpp raw_node.cpp ready.cpp reliance.cpp replication.cpp tracker.cpp witness_role.cpp
           witnesses.cpp
   PUBLIC raftkit::base)

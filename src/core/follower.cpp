@@ -25,6 +25,12 @@ bool is_well_formed(const AppendRequest& request, Term leader_term) {
 }  // namespace
 
 Result<void> Raft::step_from_leader(Envelope& envelope) {
+  // Some voter has forgotten its vote. The entries of the two leaders have the same IDs.
+  if (options_.mark_seed != 0 && leader().value_or(envelope.from) != envelope.from) {
+    return Error(Errc::history_mismatch,
+                 "it leads term " + to_string(ballot_.term) + ", and so does member " +
+                     to_string(*leader()));
+  }
   follow(envelope.from);
   if (!fits_role(envelope.message)) return on_other_role(envelope.from);
   if (auto* append = std::get_if<AppendRequest>(&envelope.message))
@@ -53,12 +59,16 @@ Result<void> Raft::on_append(const Envelope& envelope, AppendRequest& request) {
   if (!is_well_formed(request, envelope.term)) return Errc::malformed;
   const NodeId from = envelope.from;
   const EntryId& previous = request.previous;
+  if (previous.index <= log_.commit() && contradicts_log(previous))
+    return lost_elsewhere(from, previous);
   if (previous.index < log_.commit()) {
+    for (const Entry& entry : request.entries) {
+      if (entry.id.index <= log_.commit() && contradicts_log(entry.id))
+        return lost_elsewhere(from, entry.id);
+    }
     compose<AppendResponse>(from).index = log_.commit();
     return {};
   }
-  if (previous.index == log_.commit() && !log_.matches(previous))
-    return lost_elsewhere(from, previous);
   // While the state machine is far behind, this node takes no entries. It reports no gap or
   // conflict either, or the leader would send them again for each heartbeat and each read.
   const bool needs_entries = !request.entries.empty() || !log_.matches(previous);

@@ -46,6 +46,8 @@ class Log {
   [[nodiscard]] EntryId commit_id() const { return {term_at(commit_), commit_}; }
   [[nodiscard]] Index applied() const { return applied_; }
   [[nodiscard]] Index stable() const { return stable_; }
+  /// Returns an index after which all entries are of type normal.
+  [[nodiscard]] Index commands_after() const { return commands_after_; }
   [[nodiscard]] bool has_pending_snapshot() const { return pending_snapshot_.has_value(); }
 
   /// Terms are known from the base to the last entry.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/assert.hpp"
+#include "core/lineage.hpp"
 #include "core/membership_changer.hpp"
 #include "core/raft.hpp"
 
@@ -92,6 +93,29 @@ void Raft::switch_membership(MembershipPtr membership, std::span<const NodeId> r
     return;
   }
   follow_new_quorum(*self);
+}
+
+/// Committing an entry of the new term commits all before it. [thesis §3.6.2, §6.4]
+void Raft::append_first_entries(Leader& self) {
+  SmallVector<Proposal, 1> first;
+  // A witness that this leader still takes for a learner rejects only a normal entry. (W3)
+  const auto is_converted = [this](const Member& each) {
+    return each.is_witness && membership_->is_learner(each.id);
+  };
+  if (options_.mark_seed == 0 || std::ranges::any_of(membership_to_come()->members, is_converted))
+    first.push_back({});
+  if (options_.mark_seed != 0) first.push_back(make_mark(options_.mark_seed, ballot_.term));
+  append_own(self, {first.data(), first.size()});
+}
+
+Bytes Raft::lineage() const {
+  Bytes marks = membership_->lineage;
+  for (Index index = std::max(std::max(in_effect_, log_.applied()) + 1, log_.first());
+       index <= std::min(log_.last(), log_.commands_after());
+       ++index) {
+    if (const auto mark = mark_of(log_.unapplied(index))) marks = extend_lineage(marks, *mark);
+  }
+  return marks;
 }
 
 void Raft::note_pending_change(Leader& self) {

@@ -5,6 +5,7 @@
 #include <iterator>
 
 #include "base/level.hpp"
+#include "core/lineage.hpp"
 #include "core/quorum.hpp"
 
 namespace raftkit::core {
@@ -153,6 +154,11 @@ class Changer {
 
 /// What a member publishes about itself.
 MembershipPtr after_update(const MembershipPtr& before, const Entry& entry) {
+  if (const auto mark = mark_of(entry)) {
+    auto after = std::make_shared<Membership>(*before);
+    after->lineage = extend_lineage(before->lineage, *mark);
+    return after;
+  }
   const auto update = decode_member(entry.payload);
   const Member* known = update ? before->find(update->id) : nullptr;
   if (known == nullptr) return before;
@@ -166,6 +172,7 @@ MembershipPtr after_update(const MembershipPtr& before, const Entry& entry) {
   Member& member = after->members[static_cast<std::size_t>(known - before->members.data())];
   member.name = update->name;
   member.store = update->store;
+  member.settings = update->settings;
   member.attributes = update->attributes;  // its peer URLs change only through a membership change
   base::raise_level(*after);
   return after;
@@ -245,8 +252,13 @@ Result<void> check(const Membership& membership) {
 }
 
 Result<void> check_growth(const Membership& before, const Membership& after) {
-  const std::size_t bytes = encode(after).size();
-  if (bytes <= kMaxMembershipBytes || bytes <= encode(before).size()) return {};
+  // The lineage grows without this check, so its room is set aside.
+  const auto bytes_of = [](const Membership& each) {
+    return encode(each).size() - each.lineage.size() +
+           (each.lineage.empty() ? 0 : kMaxLineageBytes);
+  };
+  const std::size_t bytes = bytes_of(after);
+  if (bytes <= kMaxMembershipBytes || bytes <= bytes_of(before)) return {};
   return Error(Errc::command_too_large,
                "the encoded membership would have " + std::to_string(bytes) +
                    " bytes, but the limit is " + std::to_string(kMaxMembershipBytes));

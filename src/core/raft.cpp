@@ -120,9 +120,7 @@ void Raft::become_leader() {
   note_pending_change(self);
   expect_first_answers(self);
   role_changed("won the election");
-  // Committing an entry of the new term commits all before it. [thesis §3.6.2, §6.4]
-  Proposal empty;
-  append_own(self, {&empty, 1});
+  append_first_entries(self);
 }
 
 void Raft::tick() {
@@ -202,9 +200,15 @@ Raft::TermCheck Raft::check_term(const Envelope& envelope) {
       (answer->granted || answer->outranks)) {
     return TermCheck::proceed;  // it carries the term we asked about, which nobody is in yet
   }
+  // Otherwise a candidate with a shorter log and a shorter timeout could keep this node from ever
+  // campaigning. A vote that is granted restarts the timer. [thesis §3.4]
+  const bool keeps_waiting = std::holds_alternative<VoteRequest>(envelope.message) &&
+                             role() == Role::follower && !leader();
+  const std::uint32_t waited = keeps_waiting ? timer_.elapsed : 0;
   const bool from_leader = is_from_leader(envelope.message);
   become_follower(
       envelope.term, from_leader ? std::optional(envelope.from) : std::nullopt, "higher term seen");
+  timer_.elapsed = waited;
   return TermCheck::proceed;
 }
 
@@ -285,7 +289,10 @@ void Raft::transfer_leadership(NodeId target) {
 
 void Raft::forget_leader() {
   // A lease rests on the promise not to support anybody else for an election timeout.
-  if (options_.lease_reads != LeaseReads::off) return;
+  if (options_.lease_reads == LeaseReads::off) release_leader();
+}
+
+void Raft::release_leader() {
   if (auto* follower = std::get_if<Follower>(&state_); follower != nullptr && follower->leader) {
     follower->leader.reset();
     role_changed("leader forgotten");

@@ -37,6 +37,7 @@ class Raft {
   void campaign();
   void transfer_leadership(NodeId target);
   void forget_leader();
+  void release_leader();
   void set_priority(std::uint32_t priority) { options_.priority = priority; }
   void report_unreachable(NodeId peer);
   void report_disconnected(NodeId peer);
@@ -58,6 +59,7 @@ class Raft {
   }
   void take_ready(Ready& ready);
   [[nodiscard]] RaftStatus status() const;
+  [[nodiscard]] Bytes lineage() const;
   [[nodiscard]] SoftState soft_state() const { return {leader(), role()}; }
   [[nodiscard]] Term term() const { return ballot_.term; }
   [[nodiscard]] bool relies_on_witness() const {
@@ -151,6 +153,9 @@ class Raft {
   Result<void> step_from_leader(Envelope& envelope);
   void follow(NodeId leader);
   Result<void> on_append(const Envelope& envelope, AppendRequest& request);
+  [[nodiscard]] bool contradicts_log(const EntryId& id) const {
+    return log_.knows_term_at(id.index) && log_.term_at(id.index) != id.term;
+  }
   [[nodiscard]] Result<void> lost_elsewhere(NodeId from, const EntryId& previous);
   Result<void> on_heartbeat(NodeId from, const HeartbeatRequest& request);
   Result<void> on_snapshot(NodeId from, const SnapshotMeta& snapshot);
@@ -160,6 +165,7 @@ class Raft {
   [[nodiscard]] bool awaits_membership() const;
   [[nodiscard]] MembershipPtr membership_to_come() const;
   void switch_membership(MembershipPtr membership, std::span<const NodeId> renewed);
+  void append_first_entries(Leader& self);
   void note_pending_change(Leader& self);
   void name_successor(Leader& self);
   void follow_new_quorum(Leader& self);

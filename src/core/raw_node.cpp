@@ -102,6 +102,10 @@ void RawNode::forget_leader() {
   impl_->guarded([&] { impl_->raft.forget_leader(); });
 }
 
+void RawNode::release_leader() {
+  impl_->guarded([&] { impl_->raft.release_leader(); });
+}
+
 void RawNode::report_unreachable(NodeId peer) {
   impl_->guarded([&] { impl_->raft.report_unreachable(peer); });
 }
@@ -176,6 +180,10 @@ Term RawNode::term() const {
 
 bool RawNode::relies_on_witness() const {
   return impl_->raft.relies_on_witness();
+}
+
+Bytes RawNode::lineage() const {
+  return impl_->raft.lineage();
 }
 
 const std::string& RawNode::violation() const {

@@ -82,8 +82,11 @@ bool Raft::send_snapshot(Progress& progress) {
 Result<void> Raft::on_append_response(Leader& self,
                                       Progress& progress,
                                       const AppendResponse& response) {
-  if (response.index > log_.last())
-    return Errc::malformed;  // nobody can agree with what is not here
+  if (response.index > log_.last()) {
+    return Error(Errc::history_mismatch,
+                 "it has committed index " + to_string(response.index) +
+                     ", but this leader's log ends at " + to_string(log_.last()));
+  }
   progress.set_recently_active(true);
   progress.silent_ticks = 0;
   if (response.rejection) {

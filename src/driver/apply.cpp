@@ -46,7 +46,10 @@ bool Driver::dispatch_batch(std::span<Entry> entries) {
     dispatched_.membership = std::move(after);
   }
   dispatched_.last = batch.last;
-  if (membership() != before) failover_.on_members_changed(*before);
+  if (membership() != before) {
+    failover_.on_members_changed(*before);
+    reports_.on_members_changed();
+  }
   if (!batch.own.empty()) publication_.check_level();
   announce(membership());
   newly_dispatched_bytes_ += bytes;

@@ -50,4 +50,12 @@ bool Contacts::dismissed(NodeId peer, const Membership& membership) {
   return was_member_ && told > others / 2;
 }
 
+bool Contacts::is_duplicate(NodeId peer, const Member& self, const Membership& membership) {
+  const Member* recorded = membership.find(self_);
+  const bool is_elsewhere =
+      recorded != nullptr && !self.peer_urls.empty() &&
+      std::ranges::find_first_of(self.peer_urls, recorded->peer_urls) == self.peer_urls.end();
+  return is_elsewhere || dismissed(peer, membership);
+}
+
 }  // namespace raftkit::driver

@@ -56,6 +56,10 @@ class Contacts {
   /// voters do so, which means that they have removed this node.
   [[nodiscard]] bool dismissed(NodeId peer, const Membership& membership);
 
+  /// Records that `peer` has found another process at this member's address. Returns true if that
+  /// is not only because `peer` has missed a move.
+  [[nodiscard]] bool is_duplicate(NodeId peer, const Member& self, const Membership& membership);
+
  private:
   struct Move {
     std::vector<std::string> from;

@@ -20,6 +20,11 @@ inline constexpr NodeId kWrongStore{kLostEntries.value - 1};
 inline constexpr NodeId kLostDirectory{kLostEntries.value - 2};
 /// The others have lost entries that this member holds, and their leader would overwrite them.
 inline constexpr NodeId kOnlyCopy{kLostEntries.value - 3};
+/// Another process answers at the member's address, so this data directory is a copy.
+inline constexpr NodeId kDuplicate{kLostEntries.value - 4};
+/// The lowest of these IDs.
+inline constexpr NodeId kFirstVerdict = kDuplicate;
+
 /// The ID of the write that stores it.
 inline constexpr PersistId kLossRecord{std::numeric_limits<std::uint64_t>::max()};
 
@@ -27,6 +32,13 @@ inline constexpr PersistId kLossRecord{std::numeric_limits<std::uint64_t>::max()
   return "member " + to_string(registered.id) + " is registered with data directory ID " +
          to_hex(registered.store.value) + ", not " + to_hex(found.value);
 }
+
+inline constexpr const char* kKeepOnlyCopy =
+    ". Keep this data directory, which may hold the only copy: export it, or force a new cluster "
+    "from it";
+inline constexpr const char* kDropDuplicate =
+    ". Delete this data directory and add this machine as a new member, or force a new cluster "
+    "from it";
 
 /// What errors tell the operator to do. A host's data directory also holds its other groups.
 struct Remedies {

@@ -17,6 +17,7 @@ Result<std::unique_ptr<Driver>> Driver::create(const DriverOptions& options,
   RaftOptions raft = options.raft;
   raft.hand_over_on_removal = true;
   raft.is_witness = options.self.is_witness;
+  raft.mark_seed = base::Random(options.incarnation ^ raft.id.value).next() | 1U;
   auto node = RawNode::create(raft, recovered.initial);
   if (!node) return std::move(node).error();
   return std::unique_ptr<Driver>(new Driver(options, recovered, *std::move(node), ports, metrics));
@@ -52,11 +53,15 @@ Driver::Driver(const DriverOptions& options,
       lease_(options.lease_nanoseconds),
       promise_(options.raft.election_timeout_ticks,
                recovered.initial.hard_state.term > kBootstrap.term),
+      history_checks_(*this, node_, ports, recovered.snapshot.last.index),
       publication_(*this, options_.self, recovered.store, proposals_, ports),
       repairs_(
           *this, recovered, {ports, metrics, outgoing_, snapshot_sends_, handover_, comparisons_}) {
   writes_.note_changes(recovered.initial.entries, recovered.initial.hard_state.commit);
   publication_.hold_level(options.held_level);
+  payload_limits_.review();
+  if (recovered.promise_milliseconds > options.self.settings.promise_milliseconds)
+    promise_.inherit(ports.now() + recovered.promise_milliseconds * 1'000'000);
 }
 
 void Driver::start() {
@@ -110,12 +115,12 @@ void Driver::wait_applied(Index index, std::uint64_t timeout_ticks, AppliedWaits
 void Driver::begin_stop(base::UniqueFunction<void()> done, HandOver hand_over) {
   if (!life_.begin_stop()) return;
   const auto target = leads() ? handover_.best_successor() : std::nullopt;
-  if (life_.failure() || !target || hand_over == HandOver::skip) {
+  if (life_.failure() || (!target && !life_.lingers(now_)) || hand_over == HandOver::skip) {
     done();
     return;
   }
   life_.hand_over(std::move(done), now_ + options_.raft.election_timeout_ticks);
-  handover_.transfer_to(*target);
+  if (target) handover_.transfer_to(*target);
 }
 
 void Driver::end_stop() {
@@ -149,8 +154,9 @@ void Driver::tick() {
   // campaign for the next, for ever.
   const bool is_voting = state.role != Role::leader && writes_.durable_term() < node_.term();
   // Without room for entries it would be of no use as a leader.
-  const bool may_campaign = !is_voting && !is_log_full();
-  if (state.role == Role::leader || may_campaign) node_.tick();
+  const bool may_campaign = !is_voting && !is_log_full() && !promise_.is_inherited(ports_);
+  const bool is_stretched = state.leader && now_ % reports_.stretch() != 0;
+  if (state.role == Role::leader || (may_campaign && !is_stretched)) node_.tick();
   retention_.tick();
   handover_.tick({.now = now_,
                   .takes_requests = takes_requests(),
@@ -160,6 +166,7 @@ void Driver::tick() {
                   .is_applying = applied_ < dispatched_.last.index,
                   .has_witness = membership()->has_witness()},
                  writes_);
+  if (!life_.is_over()) reports_.tick();
   failover_.tick();
   upkeep_.tick();
   for (const NodeId peer : snapshot_sends_.take_due(now_))
@@ -183,6 +190,7 @@ void Driver::alarm() {
 
 bool Driver::step(Envelope envelope) {
   const bool is_heartbeat = std::holds_alternative<HeartbeatRequest>(envelope.message);
+  const NodeId from = envelope.from;
   const auto stepped = node_.step(std::move(envelope));
   if (stepped) return true;
   // Anything else is noise: a message from a node that is no member, or one that came too late.
@@ -193,7 +201,9 @@ bool Driver::step(Envelope envelope) {
         {error.code(), error.message() + ". It cannot continue: " + options_.remedies->replace},
         kLostEntries);
   } else if (error == Errc::corrupt_data) {
-    fail_for_good(error, kOnlyCopy);
+    fail_for_good({error.code(), error.message() + kKeepOnlyCopy}, kOnlyCopy);
+  } else if (error == Errc::history_mismatch) {
+    reports_.on_proof_of_loss(from, error.message());
   } else if (error == Errc::is_witness && options_.remedies->not_a_witness != nullptr) {
     fail(
         {error.code(), "member " + to_string(options_.raft.id) + options_.remedies->not_a_witness});
@@ -210,10 +220,14 @@ void Driver::receive(Envelope envelope, StoreId store) {
   if (store != StoreId{0} && is_another(envelope.from, store)) return;
   if (is_fenced(envelope.from, envelope.term)) return;
   metrics_.add(CounterMetric::messages_received, 1);
-  if (lease_.is_used() && promise_.refuses(envelope, term(), now_)) return;
+  if (!reports_.admit(envelope) || withholds(envelope)) return;
   if (repairs_.receive(envelope)) return;
-  if (const auto* append = std::get_if<AppendRequest>(&envelope.message))
+  if (const auto* append = std::get_if<AppendRequest>(&envelope.message)) {
     heard_commit_ = std::max(heard_commit_, append->commit);
+    // With this hint the leader goes back beyond the first entry of its log. (S5)
+    if (history_checks_.needs_snapshot())
+      return answer(envelope, AppendResponse{append->previous.index, AppendResponse::Rejection{}});
+  }
   // Each would only add to what is held.
   const bool needs_room = std::holds_alternative<AppendRequest>(envelope.message) ||
                           std::holds_alternative<TimeoutNow>(envelope.message);
@@ -230,28 +244,47 @@ void Driver::receive(Envelope envelope, StoreId store) {
   } else {
     if (const auto* snapshot = std::get_if<SnapshotRequest>(&envelope.message)) {
       retention_.files().received(snapshot->snapshot.last);
+      history_checks_.on_snapshot(snapshot->snapshot.last.index);
       metrics_.add(CounterMetric::snapshots_received, 1);
     }
     if (std::holds_alternative<ReadIndexRequest>(envelope.message)) check_lease();
-    const bool is_heartbeat =
-        std::holds_alternative<HeartbeatRequest>(envelope.message) && envelope.term >= node_.term();
-    const bool is_taken = step(std::move(envelope));
-    if (is_heartbeat && is_taken) promise_.renew(now_);
+    if (const auto* vote = std::get_if<VoteRequest>(&envelope.message))
+      failover_.on_vote_request(envelope, *vote);
+    const bool is_heartbeat = std::holds_alternative<HeartbeatRequest>(envelope.message);
+    const bool is_stale = is_heartbeat && envelope.term < node_.term();
+    // The core counts on its campaigns to depose that leader, but voters with check_quorum ignore
+    // them.
+    if (is_stale && !options_.raft.pre_vote && !options_.raft.check_quorum)
+      answer(envelope, AppendResponse{});
+    if (step(std::move(envelope)) && is_heartbeat && !is_stale) promise_.renew(now_);
   }
+}
+
+bool Driver::withholds(const Envelope& envelope) {
+  if (reports_.knows_replaceable_leader() && failover_.defies_leader()) {
+    if (Promise::concerns(envelope, term())) node_.release_leader();
+    if (!failover_.is_challenging() || envelope.term != term()) return false;
+    // Each heartbeat would end the pre-vote. But the leader must not lose its quorum over that.
+    const auto* heartbeat = std::get_if<HeartbeatRequest>(&envelope.message);
+    if (heartbeat != nullptr) answer(envelope, HeartbeatResponse{heartbeat->read_round});
+    return heartbeat != nullptr || std::holds_alternative<AppendRequest>(envelope.message);
+  }
+  return Promise::concerns(envelope, term()) &&
+         ((lease_.is_used() && promise_.binds(now_)) || promise_.is_inherited(ports_));
 }
 
 void Driver::on_forwarded(const Envelope& envelope, ProposeRequest& request) {
   if (!proposals_.is_new(envelope.from, request.tag)) return;
   ProposeResponse response{request.tag, std::nullopt};
-  if (leads() && !refusal() && membership_requests_.are_still_valid(request.proposals)) {
+  const auto fits = [this](const Proposal& each) { return proposals_.fits(each.payload); };
+  if (leads() && !refusal() && std::ranges::all_of(request.proposals, fits) &&
+      membership_requests_.are_still_valid(request.proposals)) {
     // Answered before the entries themselves are sent, so that their sender knows where to expect
     // them.
     const auto outcome = node_.propose(std::move(request.proposals));
     if (outcome) response.first = outcome->first;
   }
-  std::vector<Envelope> answer;
-  answer.push_back({envelope.group, options_.raft.id, envelope.from, node_.term(), response});
-  send_now(answer);
+  answer(envelope, response);
 }
 
 void Driver::persisted(PersistId id, const Result<void>& outcome) {
@@ -296,6 +329,8 @@ void Driver::complete_next_write() {
   node_.persisted(write.id);
   if (write.restore) {
     dispatched_ = *std::move(write.restore);
+    reports_.on_members_changed();
+    publication_.check_level();
     retention_.files().installed(dispatched_.last);
     repairs_.on_installed(dispatched_.last.index);
     ports_.own().restore(dispatched_);
@@ -317,7 +352,8 @@ void Driver::fetched(FetchId id, Result<std::vector<Entry>> entries) {
 void Driver::snapshot_sent(NodeId peer, const Result<void>& outcome) {
   if (life_.is_over()) return;
   retention_.schedule().transfer_ended(peer);
-  if (!outcome) return snapshot_sends_.failed(peer, now_);  // the core hears of it after the pause
+  // The core hears of a failure after the pause.
+  if (!outcome) return snapshot_sends_.failed(peer, now_, code_of(outcome.error()));
   snapshot_sends_.succeeded(peer);
   metrics_.add(CounterMetric::snapshots_sent, 1);
   node_.report_snapshot(peer, SnapshotOutcome::sent);
@@ -325,6 +361,7 @@ void Driver::snapshot_sent(NodeId peer, const Result<void>& outcome) {
 
 void Driver::fail(Error error) {
   if (life_.failure()) return;
+  if (!life_.has_ended()) reports_.send_last_report(error);
   life_.fail(std::move(error));
   writes_.drop_withheld();
   ports_.own().failed(*life_.failure());
@@ -333,6 +370,7 @@ void Driver::fail(Error error) {
 void Driver::fail_for_good(Error error, NodeId record) {
   constexpr std::uint64_t timeouts_for_the_disk = 5;
   if (life_.is_over()) return;
+  reports_.send_last_report(error);
   life_.fail(std::move(error));
   life_.hide_failure(now_ + timeouts_for_the_disk * options_.raft.election_timeout_ticks);
   writes_.drop_withheld();
@@ -417,6 +455,13 @@ void Driver::carry_out(Ready& ready) {
 void Driver::on_soft_state(const SoftState& state) {
   seen_.term = node_.term();
   lease_.revoke();
+  reports_.renew();
+  // Proposals of distant followers are still on their way, and must be refused.
+  if (std::exchange(seen_.leads, state.role == Role::leader) && !seen_.leads) {
+    const std::uint32_t tick = options_.tick_milliseconds;
+    if (const std::uint32_t time = 2 * reports_.round_trip_milliseconds(); time > 0)
+      life_.linger(now_ + time / tick + 2);
+  }
   upkeep_.on_leader_changed();
   // An answer to an old round would come from a leader that is none any more, or never.
   reads_.restart_rounds();
@@ -465,7 +510,7 @@ bool Driver::is_idle() const {
                         applied_ < dispatched_.last.index || retention_.is_busy() ||
                         snapshot_sends_.is_busy();
   const bool has_timers = !failover_.is_idle() || handover_.is_stalled() || !is_sound() ||
-                          (contacts_.has_move() && !is_witness());
+                          life_.lingers(now_) || (contacts_.has_move() && !is_witness());
   return life_.takes_requests() && !has_callers() && !has_work && !has_timers;
 }
 

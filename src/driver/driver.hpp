@@ -18,6 +18,7 @@
 #include "driver/contacts.hpp"
 #include "driver/data_loss.hpp"
 #include "driver/failover.hpp"
+#include "driver/history_checks.hpp"
 #include "driver/leader_handover.hpp"
 #include "driver/lease.hpp"
 #include "driver/life.hpp"
@@ -25,12 +26,14 @@
 #include "driver/membership_requests.hpp"
 #include "driver/membership_upkeep.hpp"
 #include "driver/outgoing.hpp"
+#include "driver/payload_limits.hpp"
 #include "driver/ports.hpp"
 #include "driver/proposals.hpp"
 #include "driver/publication.hpp"
 #include "driver/reads.hpp"
 #include "driver/repairs.hpp"
 #include "driver/replica_moves.hpp"
+#include "driver/report_exchange.hpp"
 #include "driver/snapshot_sends.hpp"
 #include "driver/strangers.hpp"
 #include "driver/writes.hpp"
@@ -66,6 +69,7 @@ struct DriverOptions {
   std::optional<std::uint32_t> held_level = {};
   std::uint32_t digest_version = 0;
   std::uint32_t max_repairs = 0;
+  std::uint32_t tick_milliseconds = 100;
 };
 
 /// What the driver wakes up with, made by recover().
@@ -77,6 +81,7 @@ struct Recovered {
   std::size_t applied_bytes = 0;        ///< of the entries between the snapshot and initial.applied
   std::optional<Error> damage = {};     ///< the state machine does not hold initial.applied
   StoreId store = {};                   ///< with which the log registers this member; 0: with none
+  std::uint64_t promise_milliseconds = 0;  ///< the longest that an earlier run may have made
 };
 
 using TransferHandler = base::UniqueFunction<void(error_code)>;
@@ -160,6 +165,10 @@ class Driver {
   [[nodiscard]] MembershipRequests& membership_requests() { return membership_requests_; }
   [[nodiscard]] ReplicaMoves& moves() { return moves_; }
   [[nodiscard]] Publication& publication() { return publication_; }
+  [[nodiscard]] ReportExchange& reports() { return reports_; }
+  [[nodiscard]] const ReportExchange& reports() const { return reports_; }
+  [[nodiscard]] PayloadLimits& payload_limits() { return payload_limits_; }
+  [[nodiscard]] const PayloadLimits& payload_limits() const { return payload_limits_; }
   [[nodiscard]] Failover& failover() { return failover_; }
   [[nodiscard]] const LeaderHandover& handover() const { return handover_; }
   [[nodiscard]] LogRetention& retention() { return retention_; }
@@ -243,6 +252,7 @@ class Driver {
     std::optional<NodeId> leader;
     std::size_t pending_proposals = 0;
     bool relies_on_witness = false;
+    bool leads = false;
   };
 
   Driver(const DriverOptions& options,
@@ -259,10 +269,14 @@ class Driver {
   void complete_next_write();
   /// Whether the core took it in.
   bool step(Envelope envelope);
+  /// Returns whether the message is not for the core, because of a promise or a blocked leader.
+  [[nodiscard]] bool withholds(const Envelope& envelope);
   void on_forwarded(const Envelope& envelope, ProposeRequest& request);
   /// For the reads that come next. A process that was stopped meanwhile finds its lease over.
   void check_lease() {
-    if (lease_.is_used()) node_.hold_lease(lease_.is_held(ports_.now()));
+    if (!lease_.is_used()) return;
+    lease_.limit_to(handover_.was_blocked() ? 0 : reports_.shortest_lease());
+    node_.hold_lease(lease_.is_held(ports_.now()));
   }
   void reveal_failure();
   void report_requests();
@@ -274,6 +288,7 @@ class Driver {
   void settle_strangers();
   void on_rejected(const PeerReport& report);
   void send_now(std::vector<Envelope>& envelopes);
+  void answer(const Envelope& request, Message response);
   void send_due();
   void send_outgoing(Outgoing::Urgency least);
   void send_after_write(std::vector<Envelope>& envelopes);
@@ -315,13 +330,16 @@ class Driver {
   LogRetention retention_;
   SnapshotSends snapshot_sends_;
 
-  Failover failover_{*this, node_, proposals_, ports_};
   Lease lease_;
   Promise promise_;
+  HistoryChecks history_checks_;
+  ReportExchange reports_{*this, history_checks_, snapshot_sends_, ports_};
+  PayloadLimits payload_limits_{*this, proposals_, outgoing_, ports_};
+  Failover failover_{*this, node_, promise_, proposals_, ports_};
   std::vector<Transfer> transfers_;
   Publication publication_;
 
-  LeaderHandover handover_{options_, node_, ports_, contacts_.connected()};
+  LeaderHandover handover_{options_, node_, ports_, contacts_.connected(), reports_};
   MembershipRequests membership_requests_{*this, proposals_, contacts_, ports_};
   MembershipUpkeep upkeep_{*this, node_, contacts_, proposals_, ports_};
   ReplicaMoves moves_{*this};

@@ -2,13 +2,16 @@
 
 #include <algorithm>
 
+#include "core/quorum.hpp"
 #include "driver/driver.hpp"
 
 namespace raftkit::driver {
 
-Failover::Failover(Driver& driver, RawNode& node, Proposals& proposals, Ports& ports)
+Failover::Failover(
+    Driver& driver, RawNode& node, const Promise& promise, Proposals& proposals, Ports& ports)
     : driver_(driver),
       node_(node),
+      promise_(promise),
       proposals_(proposals),
       ports_(ports),
       random_(driver.options().raft.seed ^ driver.options().raft.id.value) {}
@@ -24,6 +27,7 @@ void Failover::on_peer(const PeerReport& report) {
 
 void Failover::on_leader(std::optional<NodeId> leader) {
   if (leader) campaigns_left_ = 0;
+  if (leader) last_leader_ = leader;
   if (lost_leader_ != leader) lost_leader_.reset();
 }
 
@@ -43,6 +47,7 @@ bool Failover::follows_departed_leader() const {
 
 void Failover::tick() {
   constexpr std::uint64_t hand_over_ticks = 3;
+  challenge_blocked_leader();
   if (!departure_) return;
   const NodeId leader = departure_->leader;
   const std::uint64_t elapsed = driver_.now() - departure_->at;
@@ -54,36 +59,106 @@ void Failover::tick() {
   if (!follows_departed_leader()) departure_.reset();
 }
 
+// --- a blocked leader
+
+/// A promise from before the start may have been made to a later leader.
+bool Failover::defies_leader() const {
+  const DriverOptions& options = driver_.options();
+  return !driver_.leads() && driver_.now() > options.raft.election_timeout_ticks &&
+         !promise_.is_inherited(ports_) &&
+         driver_.reports().health_of(options.self.id).condition != Condition::cannot_write;
+}
+
+bool Failover::is_challenging() const {
+  return challenged_at_ != 0 && node_.soft_state().role == Role::pre_candidate &&
+         driver_.now() < challenged_at_ + driver_.options().raft.election_timeout_ticks;
+}
+
+void Failover::challenge_blocked_leader() {
+  if (!driver_.reports().knows_replaceable_leader()) {
+    challenged_at_ = 0;
+    return;
+  }
+  // Without pre-votes, a campaign would depose the leader even if no other one can be elected.
+  const RaftOptions& options = driver_.options().raft;
+  const Membership& members = *driver_.membership();
+  if (!options.pre_vote || !members.is_voter(options.id) || driver_.is_witness() ||
+      !node_.soft_state().leader || !driver_.reports().health_of(options.id).works() ||
+      !defies_leader())
+    return;
+  const bool is_paused =
+      challenged_at_ != 0 &&
+      driver_.now() < challenged_at_ + 2 * std::uint64_t{options.election_timeout_ticks};
+  // Reads wait during a challenge, so it must have a chance.
+  const auto could_vote = [&](NodeId voter) {
+    return voter == options.id ||
+           (voter != node_.soft_state().leader && driver_.is_connected(voter));
+  };
+  if (is_paused || !core::is_quorum(members, could_vote)) return;
+  if (random_.below(options.election_timeout_ticks) != 0) return;
+  challenged_at_ = driver_.now();
+  node_.campaign();
+}
+
 // --- campaigning
 
 void Failover::replace_leader() {
   if (driver_.options().lease_nanoseconds > 0) return;
   abandon_leader();
   campaigns_left_ = kCampaigns;
-  set_alarm();
+  set_alarm(0);
 }
 
 void Failover::campaign_early(FirstCampaign first) {
   if (driver_.options().lease_nanoseconds > 0 || node_.soft_state().leader) return;
   campaigns_left_ = kCampaigns;
-  first == FirstCampaign::now ? driver_.alarm() : set_alarm();
+  first == FirstCampaign::now ? driver_.alarm() : set_alarm(0);
 }
 
 void Failover::alarm() {
   const SoftState state = node_.soft_state();
   if (state.leader || state.role == Role::leader || campaigns_left_ == 0) return;
   if (driver_.is_log_full() || driver_.handover().is_stalled() || !driver_.is_sound()) return;
+  if (promise_.is_inherited(ports_)) return;
   --campaigns_left_;
   // The others may not have noticed yet, or campaigned at the same moment: then once more. But an
   // election that runs needs the time that two writes take.
-  if (state.role != Role::candidate) node_.campaign();
-  set_alarm();
+  if (state.role != Role::candidate || split_term_ == node_.term()) node_.campaign();
+  set_alarm(1U << (kCampaigns - campaigns_left_ - 1));
 }
 
-void Failover::set_alarm() {
-  const std::uint32_t jitter = std::max(1U, driver_.options().failover_jitter_milliseconds);
-  const std::uint32_t attempt = kCampaigns - campaigns_left_;
-  ports_.set_alarm((attempt == 0 ? 1 : jitter << attempt) + random_.below(jitter));
+void Failover::on_vote_request(const Envelope& envelope, const VoteRequest& request) {
+  if (campaigns_left_ == 0 || envelope.term < node_.term()) return;
+  const RaftStatus status = node_.status();
+  if (status.role == Role::candidate && request.kind != VoteKind::pre_vote &&
+      envelope.term == status.term) {
+    if (std::exchange(split_term_, status.term) != status.term) set_alarm(1);
+  } else if (status.role == Role::follower && request.last.index >= status.last) {
+    set_alarm(1);
+  }
+}
+
+/// A slot is long enough for a pre-vote and for the request that follows it.
+void Failover::set_alarm(std::uint32_t rounds) {
+  const DriverOptions& options = driver_.options();
+  const std::uint32_t least = std::max(1U, options.failover_jitter_milliseconds);
+  const std::uint32_t timeout = options.tick_milliseconds * options.raft.election_timeout_ticks;
+  const std::uint32_t slot =
+      least + std::min(3 * driver_.reports().round_trip_milliseconds(), timeout);
+  const auto place_of = [this](NodeId voter) {
+    return base::Random(voter.value ^ node_.term().value).next();
+  };
+  std::uint32_t rivals = 0;
+  std::uint32_t ahead = 0;
+  for (const NodeId voter : driver_.membership()->voters) {
+    if (voter == last_leader_ || !driver_.is_connected(voter) ||
+        driver_.membership()->is_witness(voter))
+      continue;
+    ++rivals;
+    if (place_of(voter) < place_of(options.self.id)) ++ahead;
+  }
+  ports_.set_alarm(1 + (rounds * std::max(rivals + 1, 2U) + ahead) * slot +
+                   random_.below(least / 4 + 1));
 }
 
 }  // namespace raftkit::driver

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "base/random.hpp"
+#include "driver/lease.hpp"
 #include "driver/ports.hpp"
 #include "driver/proposals.hpp"
 
@@ -14,15 +15,16 @@ class Driver;
 
 /// If the connection to the leader breaks and its host refuses a new one, the leader's process has
 /// exited. Its followers then need not wait for an election timeout. They campaign a few times,
-/// after short random delays that grow, and then fall back to the election timeout. With leases
-/// each voter has promised to wait, so nothing happens early.
+/// one after another, and then fall back to the election timeout. With leases each voter has
+/// promised to wait, so nothing happens early. Followers also try to replace a blocked leader (C6).
 ///
 /// Owner: driver.
 class Failover {
  public:
   enum class FirstCampaign : std::uint8_t { now, after_jitter };
 
-  Failover(Driver& driver, RawNode& node, Proposals& proposals, Ports& ports);
+  Failover(
+      Driver& driver, RawNode& node, const Promise& promise, Proposals& proposals, Ports& ports);
 
   /// The leader is known to be gone, so the node may vote for another at once.
   void abandon_leader() { node_.forget_leader(); }
@@ -33,6 +35,11 @@ class Failover {
   void on_leader(std::optional<NodeId> leader);
   /// `before` is the membership without the entries that were just dispatched.
   void on_members_changed(const Membership& before);
+  void on_vote_request(const Envelope& envelope, const VoteRequest& request);
+  /// Returns whether this member would help to replace its leader, if that is blocked.
+  [[nodiscard]] bool defies_leader() const;
+  /// Returns whether it is asking for pre-votes against a blocked leader.
+  [[nodiscard]] bool is_challenging() const;
   void tick();
   void alarm();
 
@@ -49,16 +56,22 @@ class Failover {
   static constexpr std::uint32_t kCampaigns = 5;
 
   void replace_leader();
-  void set_alarm();
+  void challenge_blocked_leader();
+  /// Sets the alarm for this member's slot, after so many rounds in which each voter has one.
+  void set_alarm(std::uint32_t rounds);
 
   Driver& driver_;
   RawNode& node_;
+  const Promise& promise_;
   Proposals& proposals_;
   Ports& ports_;
   base::Random random_;
   std::optional<NodeId> lost_leader_;  // until it is back, or another node leads
   std::optional<Departure> departure_;
+  std::optional<NodeId> last_leader_;
   std::uint32_t campaigns_left_ = 0;
+  Term split_term_;                  // in which this candidate has heard of a rival
+  std::uint64_t challenged_at_ = 0;  // in ticks; 0: no blocked leader is being challenged
 };
 
 }  // namespace raftkit::driver

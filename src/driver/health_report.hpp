@@ -1,4 +1,4 @@
-// The errors that count as damage, and the steps of a repair that the operator is told of.
+// The errors that count as damage, and what the operator is told of repairs and of other members.
 #pragma once
 
 #include <cstdint>
@@ -31,10 +31,17 @@ struct HealthReport {
     repaired,
     refused,
     snapshot_damaged,
-    disputed
+    disputed,
+    peer_failed,
+    peer_differs,
+    other_founders,
+    rare_heartbeats,
+    entry_too_large,
+    leader_blocked
   };
   Kind kind = Kind::damaged;
   std::string detail = {};
+  NodeId peer = {};  ///< of the kinds that are about another member
 };
 
 }  // namespace raftkit::driver

@@ -77,11 +77,13 @@ bool can_elect_with_witness(const RaftStatus& leader, const std::set<NodeId>& co
 LeaderHandover::LeaderHandover(const DriverOptions& options,
                                RawNode& node,
                                Ports& ports,
-                               const std::set<NodeId>& connected)
+                               const std::set<NodeId>& connected,
+                               const ReportExchange& reports)
     : options_(options),
       node_(node),
       ports_(ports),
       connected_(connected),
+      reports_(reports),
       log_(options.stall_timeout_ticks),
       state_machine_(options.stall_timeout_ticks) {}
 
@@ -111,6 +113,7 @@ std::optional<NodeId> LeaderHandover::best_successor(const Membership* after) co
     const bool may_lead =
         progress.node != status.id && is_there && status.membership->is_voter(progress.node);
     if ((after != nullptr && !after->is_voter(progress.node)) || progress.witness) continue;
+    if (!reports_.health_of(progress.node).works()) continue;
     if (may_lead && (best == nullptr || is_better(progress, *best))) best = &progress;
   }
   return best == nullptr ? std::nullopt : std::optional(best->node);
@@ -121,7 +124,8 @@ std::optional<NodeId> LeaderHandover::successor_among(const std::set<NodeId>& wr
   const auto can_write = [&](NodeId member) { return writable.contains(member); };
   if (!core::is_quorum(*status.membership, can_write)) return std::nullopt;
   std::erase_if(status.progress, [&](const ProgressStatus& each) {
-    return !status.membership->is_voter(each.node) || each.witness || !can_write(each.node);
+    return !status.membership->is_voter(each.node) || each.witness || !can_write(each.node) ||
+           !reports_.health_of(each.node).has_state();
   });
   const auto best = std::ranges::max_element(
       status.progress, {}, [this](const ProgressStatus& each) { return rank(each); });
@@ -139,6 +143,7 @@ void LeaderHandover::tick(const View& view, const Writes& writes) {
   if (is_unsound_) update_hold_back();
   if (leads && is_unsound_) leave_damage(view.now);
   watch_workers(view, writes);
+  watch_quorum();
   if (leads && (log_.is_late() || state_machine_.is_late())) {
     leave_stall(writes);
   } else {
@@ -166,6 +171,40 @@ void LeaderHandover::watch_workers(const View& view, const Writes& writes) {
     ports_.own().observe_stall(*report);
     ports_.own().status_changed();
   }
+}
+
+std::vector<NodeId> LeaderHandover::working(std::vector<NodeId> members) const {
+  std::erase_if(members, [this](NodeId each) { return !reports_.health_of(each).works(); });
+  return members;
+}
+
+/// The disk of node 1 hangs, and its link to node 3 is cut. It sees no quorum that could elect a
+/// successor, although nodes 2 and 3 are one.
+void LeaderHandover::watch_quorum() {
+  const std::uint32_t before = std::exchange(blocked_ticks_, 0);
+  if (node_.soft_state().role != Role::leader || !reports_.knows_one_that_cannot_write()) return;
+  const RaftStatus status = node_.status();
+  const auto is_heard = [&](NodeId voter) {
+    const auto member = std::ranges::find(status.progress, voter, &ProgressStatus::node);
+    return voter == status.id ||
+           (member != status.progress.end() && is_responding(*member, connected_));
+  };
+  const auto can_write = [this](NodeId voter) {
+    return reports_.health_of(voter).condition != Condition::cannot_write;
+  };
+  const auto helps = [&](NodeId voter) { return is_heard(voter) && can_write(voter); };
+  if (core::is_quorum(*status.membership, helps)) return;
+  may_have_successor_ = core::is_quorum(*status.membership, [&](NodeId voter) {
+    return voter != status.id && (!is_heard(voter) || can_write(voter));
+  });
+  blocked_ticks_ = std::min(before + 1, options_.raft.election_timeout_ticks);
+  if (!is_blocked() || before == blocked_ticks_) return;
+  blocked_in_ = status.term;
+  ports_.own().observe_health({HealthReport::Kind::leader_blocked, {}, status.id});
+}
+
+bool LeaderHandover::is_blocked() const {
+  return blocked_ticks_ == options_.raft.election_timeout_ticks;
 }
 
 /// A stop waits for the disk and the state machine, which may hang. Meanwhile the leader refuses
@@ -203,10 +242,10 @@ void LeaderHandover::update_hold_back() {
   node_.hold_back(is_stalled() || (is_unsound_ && node_.soft_state().leader));
 }
 
-/// The others may be damaged too, and decline, so each gets its turn.
+/// Members of an older release may be damaged too, and decline, so each gets its turn.
 void LeaderHandover::leave_damage(std::uint64_t now) {
   if (now < next_unsound_attempt_) return;
-  auto successors = possible_successors(node_.status(), connected_, false);
+  auto successors = working(possible_successors(node_.status(), connected_, false));
   if (successors.empty()) return;
   std::ranges::sort(successors);
   next_unsound_attempt_ = now + 3 * std::uint64_t{options_.raft.election_timeout_ticks};
@@ -219,7 +258,7 @@ void LeaderHandover::leave_stall(const Writes& writes) {
   // applied the removal, and are a quorum without node 1.
   RaftStatus status = node_.status();
   if (auto next = writes.membership_being_synced()) status.membership = std::move(next);
-  const auto successors = possible_successors(status, connected_, log_.is_late());
+  const auto successors = working(possible_successors(status, connected_, log_.is_late()));
   // When all disks are slow alike, the others are ahead for a moment now and then.
   attempts_.electable_ticks = successors.empty() ? 0 : attempts_.electable_ticks + 1;
   if (attempts_.pause_ticks > 0) --attempts_.pause_ticks;
@@ -249,7 +288,7 @@ void LeaderHandover::leave_slow_disk() {
     if (status.stable >= lag_.goal) return;
   }
   if (++lag_.ticks != timeout || !lag_.was_slow || status.transfer_target) return;
-  const auto successors = possible_successors(status, connected_, true);
+  const auto successors = working(possible_successors(status, connected_, true));
   if (successors.empty()) return;
   slow_ticks_ = slow_timeouts * timeout;
   hand_over(successors.front(), StallReport::Part::log, timeout);

@@ -16,6 +16,7 @@
 namespace raftkit::driver {
 
 struct DriverOptions;
+class ReportExchange;
 
 /// Moves the leadership away from a disk that is full, hung or slow, from a stalled or damaged
 /// state machine, and from a node that is stopping. A leader never steps down without a successor:
@@ -38,7 +39,8 @@ class LeaderHandover {
   LeaderHandover(const DriverOptions& options,
                  RawNode& node,
                  Ports& ports,
-                 const std::set<NodeId>& connected);
+                 const std::set<NodeId>& connected,
+                 const ReportExchange& reports);
 
   void on_written() { log_.on_progress(); }
   void on_applied() { state_machine_.on_progress(); }
@@ -53,12 +55,19 @@ class LeaderHandover {
   /// Returns the voter that should replace a leader whose host has a full or hung disk, if any.
   /// `writable` are the other members that are available, and whose hosts can write.
   [[nodiscard]] std::optional<NodeId> successor_among(const std::set<NodeId>& writable) const;
-  /// The leader cannot see the state machines of the others. If a long command keeps all of them
-  /// busy, each successor declines and the leader stays.
+  /// The leader learns of a stall only when it has lasted for the stall timeout. If a long command
+  /// keeps all state machines busy, each successor declines before that, and the leader stays.
   [[nodiscard]] bool declines_to_lead() const {
     return is_unsound_ || log_.is_stalled() || state_machine_.is_late();
   }
   [[nodiscard]] bool is_stalled() const { return log_.is_stalled() || state_machine_.is_stalled(); }
+  [[nodiscard]] bool is_log_stalled() const { return log_.is_stalled(); }
+  /// Returns whether this leader cannot commit, because too few voters can write (C5).
+  [[nodiscard]] bool is_blocked() const;
+  /// Returns whether it is blocked, and the others may be a quorum that can write (C6).
+  [[nodiscard]] bool is_replaceable() const { return is_blocked() && may_have_successor_; }
+  /// Returns whether it has been blocked since this node became the leader.
+  [[nodiscard]] bool was_blocked() const { return blocked_in_ == node_.term(); }
   /// Returns whether this member has recently handed over because its disk was slow.
   [[nodiscard]] bool was_too_slow() const { return slow_ticks_ > 0; }
 
@@ -78,6 +87,8 @@ class LeaderHandover {
 
   [[nodiscard]] std::pair<std::int64_t, Index> rank(const ProgressStatus& voter) const;
   void watch_workers(const View& view, const Writes& writes);
+  void watch_quorum();
+  [[nodiscard]] std::vector<NodeId> working(std::vector<NodeId> members) const;
   void update_hold_back();
   void leave_before_stop();
   void leave_full_disk();
@@ -90,13 +101,16 @@ class LeaderHandover {
   RawNode& node_;
   Ports& ports_;
   const std::set<NodeId>& connected_;
-
+  const ReportExchange& reports_;
   StallWatch log_;
   StallWatch state_machine_;
   std::map<NodeId, std::int64_t> transfers_;  // by target, since this node became the leader
   Attempts attempts_;
   Lag lag_;
-  std::uint64_t slow_ticks_ = 0;  // for which was_too_slow() still holds
+  std::uint64_t slow_ticks_ = 0;     // for which was_too_slow() still holds
+  std::uint32_t blocked_ticks_ = 0;  // up to an election timeout
+  std::optional<Term> blocked_in_;
+  bool may_have_successor_ = false;
   bool is_unsound_ = false;
   std::uint32_t unsound_attempts_ = 0;
   std::uint64_t next_unsound_attempt_ = 0;  // in ticks

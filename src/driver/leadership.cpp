@@ -13,6 +13,8 @@ void Driver::transfer_leadership(std::optional<NodeId> target, TransferHandler h
   if (!target) target = handover_.best_successor();
   if (!target) return handler(Errc::transfer_aborted);
   if (!membership()->is_voter(*target)) return handler(Errc::peer_not_found);
+  // It would decline, and proposals would wait for an election timeout.
+  if (!reports_.health_of(*target).works()) return handler(Errc::transfer_aborted);
   handover_.transfer_to(*target);
   transfers_.push_back({options_.raft.id,
                         target,

@@ -5,9 +5,12 @@
 #include <cstdint>
 #include <list>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "raftkit/message.hpp"
+
+#include "driver/ports.hpp"
 
 namespace raftkit::driver {
 
@@ -45,13 +48,18 @@ class Lease {
       since_ = rounds_.front().sent;
   }
 
+  /// The voters allow only so much. What they have confirmed before may rest on other promises.
+  void limit_to(std::uint64_t length) {
+    if (std::exchange(limit_, std::min(length, length_)) != std::min(length, length_)) revoke();
+  }
+
   /// Leader, term or members are others: what was sent before counts no more.
   void revoke() {
     rounds_.clear();
     since_.reset();
   }
 
-  [[nodiscard]] bool is_held(std::uint64_t now) const { return since_ && now - *since_ < length_; }
+  [[nodiscard]] bool is_held(std::uint64_t now) const { return since_ && now - *since_ < limit_; }
 
  private:
   struct Round {
@@ -60,6 +68,7 @@ class Lease {
   };
 
   std::uint64_t length_;
+  std::uint64_t limit_ = length_;
   std::list<Round> rounds_;  // sent and not confirmed, ascending
   std::optional<std::uint64_t> since_;
 };
@@ -76,16 +85,25 @@ class Promise {
       : ticks_(std::uint64_t{election_timeout_ticks} + 1), until_(was_made ? ticks_ : 0) {}
 
   void renew(std::uint64_t now) { until_ = now + ticks_; }
+  /// An earlier process of this node has promised more than this one does, until that time of the
+  /// clock in nanoseconds.
+  void inherit(std::uint64_t until) { inherited_until_ = until; }
+
   /// The core refuses a request of an earlier term than `term` itself, and may say so.
-  [[nodiscard]] bool refuses(const Envelope& envelope, Term term, std::uint64_t now) const {
+  [[nodiscard]] static bool concerns(const Envelope& envelope, Term term) {
     const auto* request = std::get_if<VoteRequest>(&envelope.message);
-    return request != nullptr && request->kind != VoteKind::transfer && envelope.term >= term &&
-           now < until_;
+    return request != nullptr && request->kind != VoteKind::transfer && envelope.term >= term;
+  }
+  [[nodiscard]] bool binds(std::uint64_t now) const { return now < until_; }
+  /// While this holds, the node must not campaign either.
+  [[nodiscard]] bool is_inherited(const Ports& clock) const {
+    return inherited_until_ != 0 && clock.now() < inherited_until_;
   }
 
  private:
   std::uint64_t ticks_;  // one more than the timeout: the first may pass at once
   std::uint64_t until_;
+  std::uint64_t inherited_until_ = 0;
 };
 
 }  // namespace raftkit::driver

@@ -30,8 +30,12 @@ class Life {
     handed_over_ = std::move(done);
     deadline_ = deadline;
   }
+  /// The node has lost the leadership, and a stop does not end before `until`.
+  void linger(std::uint64_t until) { lingers_until_ = until; }
+  [[nodiscard]] bool lingers(std::uint64_t now) const { return now < lingers_until_; }
   void tick(bool is_leader, std::uint64_t now) {
-    if (phase_ == Phase::stopping && (!is_leader || now >= deadline_)) handed_over_();
+    if (phase_ == Phase::stopping && ((!is_leader && !lingers(now)) || now >= deadline_))
+      handed_over_();
   }
   void end() { phase_ = Phase::over; }
   /// Calls the callback of hand_over() if it is still pending.
@@ -66,7 +70,8 @@ class Life {
   bool is_started_ = false;
   Phase phase_ = Phase::running;
   base::UniqueFunction<void()> handed_over_;
-  std::uint64_t deadline_ = 0;  // in ticks
+  std::uint64_t deadline_ = 0;       // in ticks
+  std::uint64_t lingers_until_ = 0;  // in ticks
   std::optional<Error> failure_;
   std::uint64_t hidden_until_ = 0;  // in ticks; 0: the failure is not hidden
 };

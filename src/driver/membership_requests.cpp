@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/membership_changer.hpp"
+#include "core/quorum.hpp"
 #include "driver/driver.hpp"
 #include "driver/erase.hpp"
 #include "driver/peer_urls.hpp"
@@ -48,6 +49,7 @@ void MembershipRequests::propose(const MembershipChange& change, ProposeHandler 
     valid = changed ? core::check_growth(members, changed->membership) : changed.error();
   }
   if (valid) valid = check_witness_support(change);
+  if (valid) valid = check_copies(change);
   if (!valid) return proposals_.refuse(std::move(handler), valid.error().code());
   proposals_.add({EntryType::membership, encode(change)}, std::move(handler));
 }
@@ -67,12 +69,41 @@ Result<void> MembershipRequests::check_witness_support(const MembershipChange& c
   return {};
 }
 
+/// Nodes 2 and 3 are fetching their states from node 1, and an operator removes node 1. (C3)
+Result<void> MembershipRequests::check_copies(const MembershipChange& change) const {
+  if (!driver_.leads() || change.steps.empty()) return {};
+  const auto changed = core::change_membership(*driver_.membership(), change);
+  if (!changed) return {};
+  const auto can_vote = [this](NodeId voter) {
+    return driver_.reports().health_of(voter).condition != Condition::failed;
+  };
+  const bool shrinks = changed->membership.voters.size() < driver_.membership()->voters.size();
+  if (shrinks && !core::is_quorum(changed->membership, can_vote)) return Errc::not_caught_up;
+
+  bool loses_copy = false;
+  bool leaves_unsound = false;
+  for (const ProgressStatus& member : driver_.status().progress) {
+    if (member.witness) continue;
+    const bool stays = member.learner
+                           ? changed->membership.contains(member.node)
+                           : std::ranges::binary_search(changed->membership.voters, member.node);
+    const bool has_state = driver_.reports().health_of(member.node).has_state();
+    const bool is_copy =
+        has_state && member.match > Index{0} &&
+        (member.node == driver_.options().self.id || driver_.is_connected(member.node));
+    if (stays && is_copy) return {};
+    loses_copy = loses_copy || is_copy;
+    leaves_unsound = leaves_unsound || (stays && !has_state);
+  }
+  return loses_copy && leaves_unsound ? Errc::not_caught_up : Result<void>();
+}
+
 /// The sender has checked the URLs, but another change may have come first.
 bool MembershipRequests::are_still_valid(const SmallVector<Proposal, 1>& proposals) const {
   const auto is_supported = [this](const Proposal& proposal) {
     if (proposal.type != EntryType::membership) return true;
     const auto change = decode_membership_change(proposal.payload);
-    return !change || check_witness_support(*change).has_value();
+    return !change || (check_witness_support(*change) && check_copies(*change));
   };
   return !is_overtaken_change(*driver_.membership(), proposals) &&
          std::all_of(proposals.begin(), proposals.end(), is_supported);
@@ -154,7 +185,8 @@ void MembershipRequests::promote(NodeId learner,
       return propose_promotion(learner, std::move(done), replaced);
     if (promotions_.size() >= most_promotions)
       return proposals_.refuse(std::move(done), Errc::overloaded);
-    promotions_.push_back({learner, std::move(done), commit, driver_.now(), replaced});
+    promotions_.push_back(
+        {learner, std::move(done), commit, driver_.now(), replaced, driver_.applied_index()});
     driver_.ask_for_progress(learner);
   });
 }
@@ -183,8 +215,13 @@ void MembershipRequests::tick_promotions() {
     }
     const std::uint64_t waited = driver_.now() - each.began;
     const bool is_absent = waited >= 2 * round && !driver_.is_connected(each.learner);
-    if (is_absent || waited >= driver_.options().request_timeout_ticks) {
-      proposals_.refuse(std::move(each.handler), Errc::not_caught_up);
+    const ReportExchange::Known* known = driver_.reports().find(each.learner);
+    const MemberHealth health = known == nullptr ? MemberHealth{} : known->health;
+    // An older report may be about a failure that has been mended since.
+    const bool is_hopeless =
+        health.is_hopeless() && known != nullptr && known->heard_at > each.began;
+    if (is_hopeless || is_absent || waited >= driver_.options().request_timeout_ticks) {
+      proposals_.refuse(std::move(each.handler), health.refusal());
       return true;
     }
     if (waited % round == 0) each.goal = std::max(each.goal, driver_.status().commit);
@@ -200,6 +237,7 @@ void MembershipRequests::tick_promotions() {
 void MembershipRequests::note_progress(const Envelope& envelope) {
   const auto is_sender = [&](const Promotion& each) { return each.learner == envelope.from; };
   if (std::none_of(promotions_.begin(), promotions_.end(), is_sender)) return;
+  const ReportExchange::Known* known = driver_.reports().find(envelope.from);
   Index reached;
   if (const auto* answer = std::get_if<VoteResponse>(&envelope.message))
     reached = answer->commit.index;
@@ -208,6 +246,8 @@ void MembershipRequests::note_progress(const Envelope& envelope) {
   }
   erase_over(promotions_, [&](Promotion& each) {
     if (!is_sender(each) || reached < each.goal) return false;
+    if (known != nullptr && (envelope.report.empty() || !known->health.works_up_to(each.applied)))
+      return false;
     propose_promotion(each.learner, std::move(each.handler), each.replaced);
     return true;
   });

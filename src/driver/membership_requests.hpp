@@ -31,7 +31,8 @@ class MembershipRequests {
   /// cannot use a URL) · already_exists (another member has it).
   void request_change(MembershipChange change, ProposeHandler handler);
   /// Makes a voter of a learner once it has caught up, and removes `replaced` in the same change.
-  /// Errors: those of propose() · peer_not_found · not_caught_up.
+  /// Errors: those of propose() · peer_not_found · not_caught_up · the error that the learner
+  /// reports.
   void promote(NodeId learner, ProposeHandler handler, std::optional<NodeId> replaced = {});
   /// Errors: those of request_change() · peer_not_found.
   void remove(NodeId member, ProposeHandler handler);
@@ -57,12 +58,15 @@ class MembershipRequests {
     Index goal;
     std::uint64_t began = 0;  // in ticks
     std::optional<NodeId> replaced;
+    Index applied;  // by this node when the wait began
   };
 
   template <class Next>
   void when_up_to_date(ProposeHandler handler, Next next);
   /// Errors: not_supported · peer_unreachable.
   [[nodiscard]] Result<void> check_witness_support(const MembershipChange& change) const;
+  /// Errors: not_caught_up.
+  [[nodiscard]] Result<void> check_copies(const MembershipChange& change) const;
   void hand_over_and_change(MembershipChange change, ProposeHandler handler);
   void propose_promotion(NodeId learner, ProposeHandler handler, std::optional<NodeId> replaced);
 

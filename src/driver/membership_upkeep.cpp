@@ -48,12 +48,15 @@ void MembershipUpkeep::promote_learners() {
   if (!driver_.leads() || driver_.refusal()) return;
   const RaftStatus status = node_.status();
   const auto goal = std::exchange(promotion_goal_, status.commit);
+  const Index applied = std::exchange(applied_goal_, driver_.applied_index());
   if (!goal || status.membership->is_joint()) return;
   for (const ProgressStatus& progress : status.progress) {
     // One that died with a complete log would hold up the others all the same.
     const bool is_there =
         progress.state == ProgressState::replicate && driver_.is_connected(progress.node);
     if (!progress.learner || !is_there || progress.match < *goal) continue;
+    const ReportExchange::Known* known = driver_.reports().find(progress.node);
+    if (known != nullptr && !known->health.works_up_to(applied)) continue;
     return static_cast<void>(node_.propose_membership_change(
         {.steps = {{MemberOperation::make_voter, {progress.node}, true}}}));
   }

@@ -83,6 +83,8 @@ void Driver::on_peer(const PeerReport& report) {
       node_.report_unreachable(report.peer);
       break;
   }
+  if (report.state == PeerState::connected || report.state == PeerState::disconnected)
+    reports_.on_connection(report.peer);
   failover_.on_peer(report);
 }
 
@@ -92,6 +94,9 @@ void Driver::on_rejected(const PeerReport& report) {
   if (report.error == Errc::peer_not_found && contacts_.dismissed(report.peer, *membership())) {
     fail({Errc::removed, "member " + to_string(options_.raft.id) + options_.remedies->removed});
   }
+  if (report.error == Errc::duplicate_member &&
+      contacts_.is_duplicate(report.peer, options_.self, *membership()))
+    fail_for_good({report.error.code(), report.error.message() + kDropDuplicate}, kDuplicate);
   if (report.error == Errc::store_mismatch) {
     publication_.disown(
         report.error.message() +
@@ -131,10 +136,19 @@ void Driver::send_now(std::vector<Envelope>& envelopes) {
       ports_.send_snapshot(std::move(envelope), dispatched_);
     } else if (writes_.must_wait(envelope)) {
       writes_.withhold(std::move(envelope));
+    } else if (payload_limits_.concerns(envelope)) {
+      payload_limits_.send(std::move(envelope));
     } else {
       outgoing_.add(std::move(envelope));
     }
   }
+}
+
+void Driver::answer(const Envelope& request, Message response) {
+  std::vector<Envelope> envelopes;
+  envelopes.emplace_back(
+      request.group, options_.raft.id, request.from, node_.term(), std::move(response));
+  send_now(envelopes);
 }
 
 /// A leader hears from the learner anyway. Any other node sends it a pre-vote request of a past
@@ -142,6 +156,7 @@ void Driver::send_now(std::vector<Envelope>& envelopes) {
 /// carries their commit index. So the check needs no help from the leader or the transport. Only
 /// 0.2.0 with lease reads drops the request: its promotion has to be asked of the leader.
 void Driver::ask_for_progress(NodeId learner) {
+  reports_.ask(learner);
   if (soft_state().role != Role::follower || !soft_state().leader) return;
   const Term past{node_.term().value - 1};
   std::vector<Envelope> question;
@@ -160,6 +175,7 @@ void Driver::send_outgoing(Outgoing::Urgency least) {
   auto ready = outgoing_.take(least);
   if (ready.empty() || life_.failure()) return;
   metrics_.add(CounterMetric::messages_sent, ready.size());
+  reports_.attach(ready);
   ports_.send(ready);
 }
 
@@ -171,6 +187,7 @@ void Driver::send_after_write(std::vector<Envelope>& envelopes) {
   const std::span<Envelope> to_peers(envelopes.begin(), own);
   if (!to_peers.empty()) {
     metrics_.add(CounterMetric::messages_sent, to_peers.size());
+    reports_.attach(to_peers);
     ports_.send(to_peers);
   }
   for (auto at = own; at != envelopes.end(); ++at)

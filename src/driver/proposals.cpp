@@ -81,9 +81,13 @@ std::vector<Proposals::Queued> Proposals::take_batch() {
     bytes += size_of(queue_.front().proposal);
     // What is about members travels alone, so that nothing else is refused with it.
     const bool is_change = queue_.front().proposal.type != EntryType::normal;
-    if (!batch.empty() && (is_change || bytes > limits_.batch_bytes)) break;
+    if (!batch.empty() && (is_change || bytes > std::min(limits_.batch_bytes, payload_limit_)))
+      break;
     Queued& next = queue_.front();
-    if (next.terms.call == nullptr || next.terms.call->begin()) {
+    if (!fits(next.proposal.payload)) {
+      answer(next.waiter, Errc::command_too_large);
+      bytes = 0;
+    } else if (next.terms.call == nullptr || next.terms.call->begin()) {
       batch.push_back(std::move(next));
     } else {
       answer(next.waiter, Errc::proposal_dropped);

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <list>
 #include <map>
 #include <optional>
@@ -62,6 +63,10 @@ class Proposals {
   void set_level(std::uint32_t level);
   [[nodiscard]] bool awaits_level() const { return !above_level_.empty(); }
   void refuse_above_level(Errc reason);
+  /// Larger proposals are answered with command_too_large, and no batch is larger.
+  void set_payload_limit(std::size_t bytes) { payload_limit_ = bytes; }
+  [[nodiscard]] bool fits(const Bytes& payload) const { return payload.size() <= payload_limit_; }
+
   /// Answers one that is not even taken.
   void refuse(ProposeHandler handler, error_code code);
 
@@ -147,6 +152,7 @@ class Proposals {
   std::list<Queued> queue_;
   std::list<Queued> above_level_;
   std::uint32_t level_ = 0;
+  std::size_t payload_limit_ = std::numeric_limits<std::size_t>::max();
   std::optional<Term> oldest_only_in_;  // at most the least `only_in` in the queue, if it has any
   std::map<std::uint64_t, Forwarded> forwarded_;  // by sequence
   std::size_t forwarded_bytes_ = 0;

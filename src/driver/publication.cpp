@@ -20,7 +20,8 @@ void Publication::hold_level(std::optional<std::uint32_t> level) {
 void Publication::check_level() {
   const Member* known = driver_.membership()->find(self_.id);
   if (!is_done() || known == nullptr || known->store != self_.store) return;
-  if (base::max_level_of(*known) != base::max_level_of(self_)) stage_ = Stage::due;
+  if (base::max_level_of(*known) != base::max_level_of(self_) || known->settings != self_.settings)
+    stage_ = Stage::due;
 }
 
 /// The level seems too low while the node replays its log, and while founders are starting. A
@@ -63,7 +64,7 @@ bool Publication::maybe_skip() {
   if (!driver_.has_dispatched_this_term()) return true;
   const Member* known = driver_.membership()->find(self_.id);
   if (known == nullptr || known->store != self_.store || known->name != self_.name ||
-      known->attributes != self_.attributes)
+      known->attributes != self_.attributes || known->settings != self_.settings)
     return false;
   stage_ = Stage::done;
   ports_.own().status_changed();

@@ -27,7 +27,7 @@ class Publication {
 
   /// As Node::hold_level().
   void hold_level(std::optional<std::uint32_t> level);
-  /// Publishes the member again if the group has another level on record for it.
+  /// Publishes the member again if the group has another level or other settings on record for it.
   void check_level();
   /// The group knows this member by another data directory. Stops it, and records why.
   void disown(std::string why);

@@ -30,24 +30,32 @@ MembershipPtr after_all_entries(const InitialState& initial) {
   return members;
 }
 
-StoreId registered_store(const InitialState& initial, NodeId member) {
-  const MembershipPtr members = after_all_entries(initial);
-  const Member* self = members->find(member);
-  return self == nullptr ? StoreId{0} : self->store;
+/// Notes what the member has published about itself in earlier runs.
+void note_publication(Recovered& recovered, NodeId member) {
+  const MembershipPtr newest = after_all_entries(recovered.initial);
+  for (const Member* self : {recovered.initial.membership->find(member), newest->find(member)}) {
+    if (self == nullptr) continue;
+    recovered.store = self->store;
+    recovered.promise_milliseconds =
+        std::max(recovered.promise_milliseconds, self->settings.promise_milliseconds);
+  }
 }
 
 Result<void> check_no_loss(const Recovered& recovered, const RecoverOptions& options) {
   const NodeId vote = recovered.initial.hard_state.voted_for.value_or(NodeId{});
-  if (vote < kOnlyCopy || recovered.initial.membership->contains(vote)) return {};
+  if (vote < kFirstVerdict || recovered.initial.membership->contains(vote)) return {};
   if (vote == kWrongStore && recovered.store != StoreId{0} && recovered.store == options.store)
     return {};
   const std::string found = "an earlier run of this member found that ";
+  if (vote == kDuplicate)
+    return Error(Errc::duplicate_member,
+                 found + "another process runs as this member" + kDropDuplicate);
   if (vote == kOnlyCopy) {
-    return Error(Errc::corrupt_data,
-                 found +
-                     "other members have lost committed entries, so their leader would overwrite "
-                     "them here. Keep this data directory, which may hold the only copy: export "
-                     "it, or force a new cluster from it");
+    return Error(
+        Errc::corrupt_data,
+        found +
+            "other members have lost committed entries, so their leader would overwrite them here" +
+            kKeepOnlyCopy);
   }
   return Error(vote == kLostEntries ? Errc::corrupt_data : Errc::store_mismatch,
                found +
@@ -385,7 +393,7 @@ Result<Recovered> recover(LogStorage& log,
     return {};
   };
   walked = for_each_entry(log, options.group, first_in_memory, found.last, keep);
-  recovered.store = registered_store(initial, options.role.id);
+  note_publication(recovered, options.role.id);
   if (walked && !options.is_forced) walked = check_no_loss(recovered, options);
   if (walked) walked = check_published_role(initial, options.role);
   if (walked && start->damage) walked = check_repairable(*start->damage, initial, options);

@@ -45,7 +45,8 @@ void ReplicaMoves::add(MoveRequest request, Handler handler) {
   constexpr std::size_t most_moves = 100;
   if (const auto refused = driver_.refusal_of_callers()) return handler(*refused);
   if (moves_.size() >= most_moves) return handler(Errc::overloaded);
-  begin_step(moves_.emplace_back(Move{std::move(request), std::move(handler), driver_.now()}));
+  begin_step(moves_.emplace_back(
+      Move{std::move(request), std::move(handler), driver_.now(), driver_.now()}));
 }
 
 void ReplicaMoves::tick() {
@@ -88,7 +89,13 @@ void ReplicaMoves::take_step(Move& move) {
   if (target->store == StoreId{0}) return end_step(move, Errc::not_caught_up);
   if (source == nullptr) return finish(move, {});
   // Unless the leader has promoted the learner by itself, this move would only lose a replica.
-  if (!driver_.options().promote_learners) return finish(move, Errc::already_exists);
+  if (!driver_.options().promote_learners &&
+      marked_as_successor(target->id, move.from) != target->id)
+    return finish(move, Errc::already_exists);
+  const bool is_there = target->id == driver_.options().self.id || driver_.is_connected(target->id);
+  driver_.ask_for_progress(target->id);
+  const MemberHealth health = driver_.reports().health_of(target->id);
+  if (!health.works() || !is_there) return end_step(move, health.refusal());
   driver_.membership_requests().request_change({.steps = {removal_of(*source)}},
                                                after_change(move));
 }
@@ -136,8 +143,14 @@ void ReplicaMoves::place(Move& move, MembershipChange change) {
 
 void ReplicaMoves::promote(Move& move, NodeId learner, const Member* source) {
   auto handler = [this, &move, learner](error_code code, const Proposed& proposed) {
-    // A snapshot may take any time.
-    if (code == Errc::not_caught_up && driver_.is_connected(learner)) return end_step(move, {});
+    const ReportExchange::Known* known = driver_.reports().find(learner);
+    if (code && known != nullptr && code == known->health.error && known->health.is_hopeless() &&
+        known->heard_at > move.began)
+      return finish(move, code);
+    // A snapshot may take any time. An older release does not say whether it gets one.
+    const bool progresses = known == nullptr || known->progressed_at > move.last_progress;
+    if (code == Errc::not_caught_up && driver_.is_connected(learner) && progresses)
+      return end_step(move, {});
     after_change(move)(code, proposed);
   };
   driver_.membership_requests().promote(

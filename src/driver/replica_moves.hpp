@@ -35,6 +35,7 @@ class ReplicaMoves {
  private:
   struct Move : MoveRequest {
     Handler handler;                  // empty once it is answered
+    std::uint64_t began = 0;          // in ticks
     std::uint64_t last_progress = 0;  // in ticks
     bool is_busy = false;             // a handler refers to it
     bool has_seen_newcomer = false;

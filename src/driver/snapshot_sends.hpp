@@ -2,11 +2,13 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <vector>
 
+#include "raftkit/error.hpp"
 #include "raftkit/types.hpp"
 
 namespace raftkit::driver {
@@ -30,8 +32,16 @@ class SnapshotSends {
 
   void succeeded(NodeId peer) { sends_.erase(peer); }
 
-  void failed(NodeId peer, std::uint64_t now) {
+  void failed(NodeId peer, std::uint64_t now, Errc error = Errc::peer_unreachable) {
+    // With these errors, the transfer only came at a bad moment.
+    constexpr std::array passing = {Errc::not_leader,
+                                    Errc::overloaded,
+                                    Errc::invalid_argument,
+                                    Errc::already_exists,
+                                    Errc::unavailable,
+                                    Errc::stopped};
     Send& send = sends_[peer];
+    send.error = std::ranges::count(passing, error) > 0 ? Errc{} : error;
     send.is_running = false;
     send.paused_until = now + (std::uint64_t{pause_ticks_} << send.failures);
     send.failures = std::min(send.failures + 1, kMaxDoublings);
@@ -41,6 +51,18 @@ class SnapshotSends {
   void connected(NodeId peer) {
     const auto at = sends_.find(peer);
     if (at != sends_.end() && at->second.paused_until) at->second.paused_until = 0;
+  }
+
+  [[nodiscard]] bool is_running(NodeId peer) const {
+    const auto at = sends_.find(peer);
+    return at != sends_.end() && at->second.is_running;
+  }
+
+  /// During the pause after the third failure in a row, or a later one, returns its error.
+  [[nodiscard]] Errc lasting_error(NodeId peer) const {
+    const auto at = sends_.find(peer);
+    const bool lasts = at != sends_.end() && at->second.paused_until && at->second.failures >= 3;
+    return lasts ? at->second.error : Errc{};
   }
 
   /// Whether a transfer or a pause is running.
@@ -65,6 +87,7 @@ class SnapshotSends {
   struct Send {
     bool is_running = false;
     std::uint32_t failures = 0;
+    Errc error = {};                            // of the last failure
     std::optional<std::uint64_t> paused_until;  // in ticks
   };
   static constexpr std::uint32_t kMaxDoublings = 5;

@@ -30,7 +30,9 @@ void HostedReplica::begin_stop(base::UniqueFunction<void()> done) {
 
 void HostedReplica::end_stop() {
   if (has_ended_) return;
-  notify_all(NoticeKind::absent);
+  const auto& failure = driver_->life().failure();
+  const bool has_failed = failure && *failure != Errc::removed;
+  notify_all(NoticeKind::absent, {}, has_failed ? driver::code_of(*failure) : Errc{});
   sleep_.enter(State::ended);
   Replica::end_stop();
   context_.memory.update(held_bytes_, 0);

@@ -57,7 +57,7 @@ class HostedReplica final : public Replica {
   void wake_as_follower(NodeId leader, WakeCause cause);
 
   // hosted_replica_notices.cpp
-  void notify_all(NoticeKind kind, Index index = {});
+  void notify_all(NoticeKind kind, Index index = {}, Errc error = {});
   void introduce();
   void on_sleep(const Notice& notice);
   void on_wake(const Notice& notice);

@@ -19,9 +19,9 @@ void HostedReplica::notify(NodeId member, NoticeKind kind, Index index, Errc err
   context_.links.notify(peers_.host_of(member), notice);
 }
 
-void HostedReplica::notify_all(NoticeKind kind, Index index) {
+void HostedReplica::notify_all(NoticeKind kind, Index index, Errc error) {
   for (const Peer& peer : peers_.all())
-    notify(peer.member, kind, index);
+    notify(peer.member, kind, index, error);
 }
 
 /// Wakes a leader that this replica has missed. The answers also tell a replica that it was
@@ -29,10 +29,11 @@ void HostedReplica::notify_all(NoticeKind kind, Index index) {
 void HostedReplica::introduce() {
   next_introduction_ = context_.now + context_.options.election_timeout_ticks;
   // Before it is added, the others would refuse it, and it could later take that for its removal.
-  if (!driver_->has_been_member()) return;
-  notify_all(NoticeKind::introduce, driver_->knows_up_to());
+  // But a member that has called it may need its vote to elect a leader.
+  const NoticeKind kind = driver_->has_been_member() ? NoticeKind::introduce : NoticeKind::wake;
+  if (kind == NoticeKind::introduce) notify_all(kind, driver_->knows_up_to());
   for (const NodeId stranger : peers_.strangers())
-    notify(stranger, NoticeKind::introduce, driver_->knows_up_to());
+    notify(stranger, kind, driver_->knows_up_to());
 }
 
 void HostedReplica::on_notice(NodeId host, StoreId store, const Notice& notice) {
@@ -48,7 +49,9 @@ void HostedReplica::on_notice(NodeId host, StoreId store, const Notice& notice) 
     case NoticeKind::wake:
       return on_wake(notice);
     case NoticeKind::absent:
-      if (peer != nullptr) on_absent(*peer);
+      if (peer == nullptr) return;
+      if (notice.error != Errc{}) input().reports().on_failed(notice.from, notice.error);
+      on_absent(*peer);
       return;
     case NoticeKind::claim:
       return balancer_.on_claim(notice);

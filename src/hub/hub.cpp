@@ -138,11 +138,22 @@ Replica* Hub::find_or_deny(NodeId host, const Notice& notice) {
   if (replica != nullptr && replica->member() == notice.to) return replica;
   const bool is_answer = notice.kind == NoticeKind::absent || notice.kind == NoticeKind::refused ||
                          notice.kind == NoticeKind::welcome;
-  if (!is_answer && catalog_.member_of(notice.group) == notice.to)
+  const auto stored = catalog_.member_of(notice.group);
+  const bool may_be_created = !stored && notice.kind == NoticeKind::introduce &&
+                              !catalog_.is_erased({notice.group, notice.to}) &&
+                              early_callers_.size() < context_.options.max_groups;
+  if (!is_answer && (stored == notice.to || may_be_created))
     early_callers_[notice.group][host] = notice.from;
   if (!is_answer && denied_.size() < most_denied &&
       denied_.emplace(notice.group, notice.from).second) {
-    context_.links.notify(host, {NoticeKind::absent, notice.group, notice.to, notice.from});
+    context_.links.notify(host,
+                          {NoticeKind::absent,
+                           notice.group,
+                           notice.to,
+                           notice.from,
+                           {},
+                           {},
+                           context_.ports.failure_of({notice.group, notice.to})});
     if (replica != nullptr && replica->hosted() != nullptr)
       replica->hosted()->founding().on_called_as(notice.to, host);
   }

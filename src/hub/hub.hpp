@@ -164,9 +164,8 @@ class Hub {
   std::map<GroupId, Replica*> replicas_;  // until remove() has completed
   std::size_t removing_ = 0;
   std::vector<GroupId> flushing_;
-  // By group and host, the members that have called a stored replica that was not running. A leader
-  // sleeps on the answer `absent`. If it joined while the replica was away, the replica could not
-  // tell it of its start.
+  // By group and host, the members that have called a replica that was not running. They sleep on
+  // the answer `absent`. A replica that does not know them yet could not tell them of its start.
   std::map<GroupId, std::map<NodeId, NodeId>> early_callers_;
   std::set<std::pair<GroupId, NodeId>> denied_;  // members told `absent` in this election timeout
   bool is_hung_ = false;

@@ -9,6 +9,7 @@ namespace {
 
 constexpr std::size_t kMostHosts = 4'096;
 constexpr std::uint64_t kTimeoutsToKeepUnused = 10;
+constexpr std::uint64_t kBeatsToMiss = 4;
 
 }  // namespace
 
@@ -129,6 +130,8 @@ Links::Arrival Links::on_notices(NodeId host, const Notices& notices) {
   if (!link.heard_since) ports_.observe({HostEvent::Kind::peer_heard, host});
   if (!is_same_process) link.heard_since = now_;
   link.heard_at = now_;
+  link.beat_ticks = (std::uint64_t{notices.beat_milliseconds} + options_.tick_milliseconds - 1) /
+                    options_.tick_milliseconds;
   link.epoch = notices.epoch;
   link.expected_number = notices.number + 1;
   link.wants_beats = notices.wants_beats;
@@ -148,7 +151,9 @@ std::vector<NodeId> Links::tick() {
     if (link.users == 0 && link.keep_until <= now_) is_announced_ = false;
     if (link.users > 0 || link.wants_beats) link.is_beat_due = has_output_ = true;
     if (!link.heard_since) set_ticket_of(host, 0);
-    if (!link.heard_since || now_ - link.heard_at < options_.election_timeout_ticks) continue;
+    const std::uint64_t patience =
+        std::max<std::uint64_t>(options_.election_timeout_ticks, kBeatsToMiss * link.beat_ticks);
+    if (!link.heard_since || now_ - link.heard_at < patience) continue;
     link.heard_since.reset();
     link.wants_beats = false;
     if (link.users > 0) ports_.observe({HostEvent::Kind::peer_silent, host});
@@ -221,7 +226,8 @@ void Links::send(NodeId host, Link& link) {
                           cannot_write_,
                           Notices::kVersion,
                           tickets_.asked_of(host),
-                          tickets_.granted_to(host)};
+                          tickets_.granted_to(host),
+                          options_.tick_milliseconds};
     if (link.connection && link.carries_groups) ports_.queue_notices(host, encode(notices));
   } while (!rest.empty());
 }

@@ -20,8 +20,8 @@
 namespace raftkit::hub {
 
 /// One failure detector for all groups. Every tick this host sends each other host a numbered beat,
-/// from the strand that runs the groups. A host is *heard* until an election timeout passes without
-/// a beat, or until its port refuses a connection.
+/// from the strand that runs the groups. A host is *heard* until an election timeout, or four of
+/// its own intervals if that is more, pass without a beat, or until its port refuses a connection.
 ///
 /// Owner: hub.
 class Links {
@@ -100,6 +100,7 @@ class Links {
 
     std::optional<std::uint64_t> heard_since;
     std::uint64_t heard_at = 0;
+    std::uint64_t beat_ticks = 1;  // between its beats
     std::uint64_t epoch = 0;
     std::uint64_t expected_number = 0;
     bool wants_beats = false;

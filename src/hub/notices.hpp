@@ -21,7 +21,8 @@ enum class NoticeKind : std::uint8_t {
   introduce = 3,
   /// Answers `introduce`: the sender does not accept that replica, because of `error`.
   refused = 4,
-  /// The member that `from` names does not run on the sending host. That is not a removal.
+  /// The member that `from` names does not run on the sending host. That is not a removal. If it
+  /// has failed, `error` says why.
   absent = 5,
   /// The sender outranks its leader and asks to take over.
   claim = 6,
@@ -70,6 +71,7 @@ struct Notices {
   std::uint32_t version = 0;         ///< kVersion of the sender
   std::uint64_t ticket = 0;          ///< the sender wants to send a snapshot; see SnapshotTickets
   std::uint64_t granted_ticket = 0;  ///< the receiver may send one
+  std::uint32_t beat_milliseconds = 0;  ///< the sender's heartbeat interval; 0 up to 0.4.0
 
   friend bool operator==(const Notices&, const Notices&) = default;
 };

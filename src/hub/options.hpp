@@ -19,6 +19,7 @@ struct HubOptions {
   /// Drawn at each start, so that other hosts notice the restart.
   std::uint64_t epoch = 0;
   std::uint32_t election_timeout_ticks = 10;
+  std::uint32_t tick_milliseconds = 100;
 
   std::uint64_t max_log_bytes = std::numeric_limits<std::uint64_t>::max();
   std::size_t max_held_bytes = std::numeric_limits<std::size_t>::max();

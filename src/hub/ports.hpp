@@ -68,6 +68,8 @@ class HostPorts : public base::Interface {
 
   /// Another host has sent `invite` or `dismiss`. Only a host that owns its replicas acts on them.
   virtual void on_placement(const Notice& /*notice*/) {}
+  /// Returns why that replica has failed or could not start, or 0.
+  [[nodiscard]] virtual Errc failure_of(const ReplicaId& /*replica*/) const { return {}; }
   virtual void observe(const HostEvent& event) = 0;
   /// The log has failed. All groups fail after this call.
   virtual void failed(const Error& error) = 0;

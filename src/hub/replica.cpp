@@ -101,8 +101,11 @@ void Replica::on_report(const PeerReport& report) {
       report_connection(peer);
       continue;
     }
-    // Only single Nodes refuse a member when it connects, and they know only group 0.
-    if (report.state == PeerState::rejected && group_ != GroupId{0}) continue;
+    // Only single Nodes refuse a member when it connects, and they know only group 0. A copy
+    // of a host is refused as a whole.
+    if (report.state == PeerState::rejected && group_ != GroupId{0} &&
+        report.error != Errc::duplicate_member)
+      continue;
     // Sleeping followers must not all campaign at once. They wake from the queue.
     if (report.state == PeerState::refused && state() != State::awake) continue;
     if (report.state == PeerState::connecting || report.state == PeerState::disconnected)

@@ -64,6 +64,8 @@ class EngineListener : public base::Interface {
   virtual void on_failed() = 0;
   /// As in hub::HostPorts.
   virtual void on_placement(const hub::Notice& notice) = 0;
+  /// As in hub::HostPorts.
+  [[nodiscard]] virtual Errc failure_of(const ReplicaId& replica) const = 0;
 };
 
 /// Makes no decisions of its own. Owner: its strand, unless a method says otherwise; worker threads
@@ -179,6 +181,9 @@ class Engine final : private hub::HostPorts,
   void set_alarm(std::uint32_t milliseconds) override;
   void failed(const Error& error) override;
   void on_placement(const hub::Notice& notice) override { listener_->on_placement(notice); }
+  [[nodiscard]] Errc failure_of(const ReplicaId& replica) const override {
+    return listener_ == nullptr ? Errc{} : listener_->failure_of(replica);
+  }
   [[nodiscard]] DiskWorker::Reports disk_reports();
   /// Passes a worker's report to the hub. Any thread.
   void tell_hub(Work report);

@@ -18,8 +18,10 @@ namespace {
 void fit_to_transport(NodeOptions& options, Engine& engine, GroupId group) {
   constexpr std::size_t envelope_bytes = 1024;
   const std::size_t carried = engine.max_message_bytes();
+  options.self.settings = {};
   if (carried == 0) return;
   const std::size_t most = carried - std::min(envelope_bytes, carried / 2);
+  options.self.settings.max_payload_bytes = most;
   for (const auto& [name, limit] : {std::pair("max_command_bytes", &options.max_command_bytes),
                                     std::pair("max_append_bytes", &options.max_append_bytes)}) {
     if (*limit <= most) continue;

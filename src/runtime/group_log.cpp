@@ -189,7 +189,44 @@ void GroupLog::write_health(const driver::HealthReport& report) {
                  "digests_disputed",
                  "the replicas differ, and no majority shows which are right; find the right one, "
                  "and repair or replace the others");
+    default:
+      return write_about_peer(report);
   }
+}
+
+void GroupLog::write_about_peer(const driver::HealthReport& report) {
+  using Kind = driver::HealthReport::Kind;
+  const auto say = [&](Kind kind, LogLevel level, const char* event, const char* text) {
+    if (kind == report.kind)
+      log(level, event, text, {{"peer", to_string(report.peer)}, {"detail", report.detail}});
+  };
+  say(Kind::peer_failed,
+      LogLevel::warn,
+      "peer_failed",
+      "another member has stopped after an error");
+  say(Kind::peer_differs,
+      LogLevel::error,
+      "peer_differs",
+      "this member ignores a peer that has another history; keep the data directories of both");
+  say(Kind::other_founders,
+      LogLevel::warn,
+      "bootstrap_ignored",
+      "this member's `bootstrap` does not list the group's founders, so it waits for a snapshot");
+  say(Kind::rare_heartbeats,
+      LogLevel::warn,
+      "heartbeats_too_rare",
+      "the leader sends heartbeats so rarely that this member stretches its election timeout; give "
+      "all members the same timing");
+  say(Kind::entry_too_large,
+      LogLevel::error,
+      "entry_too_large",
+      "an entry is too large to be sent to a follower, which waits for a snapshot; raise "
+      "max_command_bytes, or the transport's max_message_bytes");
+  say(Kind::leader_blocked,
+      LogLevel::warn,
+      "leader_blocked",
+      "this leader cannot commit, because too few of the voters that it reaches can write; the "
+      "others may replace it");
 }
 
 }  // namespace raftkit::runtime

@@ -51,12 +51,18 @@ void GroupRequests::stop() {
 Result<void> GroupRequests::send_request(NodeId to, std::uint64_t id, Bytes request) {
   const hub::Peer* peer = group_.replica().peers().find(to);
   if (peer == nullptr) return Errc::peer_not_found;
+  if (request.size() > limit_of(to)) return Errc::message_too_large;
   return group_.engine().send_request(group_.id(), peer->host.node, id, std::move(request));
 }
 
 Result<void> GroupRequests::send_reply(NodeId to, std::uint64_t id, Result<Bytes> reply) {
   const NodeId host = group_.replica().peers().host_of(to);
+  if (reply && reply->size() > limit_of(to)) reply = Errc::message_too_large;
   return group_.engine().send_reply(group_.id(), host, id, std::move(reply));
+}
+
+std::size_t GroupRequests::limit_of(NodeId member) const {
+  return group_.replica().driver().payload_limits().limit_of(member);
 }
 
 NodeId GroupRequests::member_on(NodeId host) const {

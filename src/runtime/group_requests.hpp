@@ -37,6 +37,7 @@ class GroupRequests final : private RequestTransport {
   Result<void> send_request(NodeId to, std::uint64_t id, Bytes request) override;
   Result<void> send_reply(NodeId to, std::uint64_t id, Result<Bytes> reply) override;
   /// Returns the group's member on `host`, or `host` itself if there is none.
+  [[nodiscard]] std::size_t limit_of(NodeId member) const;
   [[nodiscard]] NodeId member_on(NodeId host) const;
 
   Group& group_;

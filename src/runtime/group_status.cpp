@@ -28,7 +28,8 @@ void GroupStatus::publish() {
                  .relies_on_witness = raft.relies_on_witness,
                  .leader_commit = std::max(raft.commit, driver.heard_commit()),
                  .health = driver.repairs().health(),
-                 .comparison = driver.comparisons().latest()};
+                 .comparison = driver.comparisons().latest(),
+                 .leader_blocked = driver.reports().knows_blocked_leader()};
   group_.transfers().set_wants_state(driver.repairs().wants_state());
   if (driver.life().has_ended() || now.failure) {
     now.role = Role::follower;
@@ -44,8 +45,14 @@ void GroupStatus::publish() {
   }
   now.followers.reserve(raft.progress.size());
   for (const ProgressStatus& each : raft.progress) {
-    if (now.role == Role::leader && each.node != raft.id)
-      now.followers.push_back({each.node, each.match, each.state, driver.is_connected(each.node)});
+    if (now.role != Role::leader || each.node == raft.id) continue;
+    const driver::MemberHealth health = driver.reports().health_of(each.node);
+    now.followers.push_back({each.node,
+                             each.match,
+                             each.state,
+                             driver.is_connected(each.node),
+                             health.applied,
+                             health.works() ? error_code() : make_error_code(health.error)});
   }
   {
     const std::lock_guard lock(mutex_);

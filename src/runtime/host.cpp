@@ -166,6 +166,13 @@ void GroupManager::on_placement(const hub::Notice& notice) {
   if (owner_) in_strand([this, notice] { owner_->on_placement(notice); });
 }
 
+Errc GroupManager::failure_of(const ReplicaId& replica) const {
+  if (engine_->hub().catalog().member_of(replica.group) != replica.member)
+    return owner_ ? owner_->failure_of(replica) : Errc{};
+  const auto failed = failed_.find(replica.group);
+  return failed == failed_.end() ? Errc{} : driver::code_of(failed->second.error);
+}
+
 void GroupManager::on_tick() {
   if (owner_) owner_->tick();
   publish_status();

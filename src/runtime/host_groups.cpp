@@ -68,7 +68,6 @@ Result<void> resolve_new(GroupId group, GroupOptions& options, NodeId host) {
   return {};
 }
 
-/// Founders at different levels would apply the same entries differently, so their digests differ.
 Result<MembershipPtr> at_first_level(Membership founders,
                                      const GroupOptions& options,
                                      const GroupParts& parts) {
@@ -80,8 +79,7 @@ Result<MembershipPtr> at_first_level(Membership founders,
                      std::to_string(most) +
                      ", which the state machine's newest version and held_level allow");
   }
-  founders.founding_digest ^= base::Random(options.level).next() << 1U;
-  return base::at_level(std::move(founders), options.level);
+  return base::founded_at_level(std::move(founders), options.level);
 }
 
 /// Returns the snapshot after which the log of a new replica begins. A founder gets its final

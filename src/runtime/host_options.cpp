@@ -71,23 +71,25 @@ NodeOptions node_options_of(const HostOptions& host) {
 EngineOptions engine_options(const HostOptions& options) {
   const Member& self = options.self;
   const auto ticks = options.election_timeout / options.heartbeat_interval;
-  return {.hub = {.self = self.id,
-                  .is_hosted = true,
-                  .epoch = draw_number(),
-                  .election_timeout_ticks = static_cast<std::uint32_t>(ticks),
-                  .max_log_bytes = options.max_log_bytes,
-                  .max_held_bytes = options.max_held_bytes,
-                  .max_groups = options.max_groups,
-                  .max_waking = options.max_waking,
-                  .max_snapshots = options.max_snapshots,
-                  .balance_leaders = options.balance_leaders,
-                  .rank = options.rank},
-          .identity = {options.cluster, self.id, self.store, self.name, self.peer_urls},
-          .heartbeat_interval = options.heartbeat_interval,
-          .apply_threads = options.apply_threads,
-          .worker_spin = options.worker_spin,
-          .health = options.health,
-          .remedies = &driver::kHostRemedies};
+  return {
+      .hub = {.self = self.id,
+              .is_hosted = true,
+              .epoch = draw_number(),
+              .election_timeout_ticks = static_cast<std::uint32_t>(ticks),
+              .tick_milliseconds = static_cast<std::uint32_t>(options.heartbeat_interval.count()),
+              .max_log_bytes = options.max_log_bytes,
+              .max_held_bytes = options.max_held_bytes,
+              .max_groups = options.max_groups,
+              .max_waking = options.max_waking,
+              .max_snapshots = options.max_snapshots,
+              .balance_leaders = options.balance_leaders,
+              .rank = options.rank},
+      .identity = {options.cluster, self.id, self.store, self.name, self.peer_urls},
+      .heartbeat_interval = options.heartbeat_interval,
+      .apply_threads = options.apply_threads,
+      .worker_spin = options.worker_spin,
+      .health = options.health,
+      .remedies = &driver::kHostRemedies};
 }
 
 Result<void> check_group_options(const NodeOptions& group, const HostOptions& host) {

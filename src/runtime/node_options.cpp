@@ -166,6 +166,9 @@ driver::DriverOptions driver_options(const NodeOptions& given,
   options.raft.log_window_bytes = given.log_window_bytes;
   options.raft.entry_memory_bytes = kEntryMemoryBytes;
   options.self = given.self;
+  options.self.settings.promise_milliseconds =
+      given.lease_reads ? static_cast<std::uint64_t>(given.election_timeout.count()) : 0;
+  options.tick_milliseconds = static_cast<std::uint32_t>(given.heartbeat_interval.count());
   options.kind = kind;
   options.held_level = given.held_level;
   options.incarnation = incarnation;

@@ -14,6 +14,12 @@ std::shared_ptr<Node> ReplicaOwner::find(GroupId group) const {
   return found == running_.end() ? nullptr : found->second;
 }
 
+Errc ReplicaOwner::failure_of(const ReplicaId& replica) const {
+  const auto found = not_created_.find(replica.group);
+  const bool is_its = found != not_created_.end() && found->second.first == replica.member;
+  return is_its ? found->second.second : Errc{};
+}
+
 // --- orders
 
 void ReplicaOwner::add(GroupId group, Order order) {
@@ -174,6 +180,8 @@ void ReplicaOwner::end_start(GroupId group, Result<std::shared_ptr<Group>> start
       manager_.failed_.erase(group);
     } else if (error != Errc::stopped) {
       manager_.note_failure(group, error);
+      if (const auto& added = slot.orders.front().start->added)
+        not_created_.insert_or_assign(group, std::pair(added->id, driver::code_of(error)));
       engine_.log_sink().log(LogLevel::error,
                              "replica_not_started",
                              error.message(),
@@ -183,6 +191,7 @@ void ReplicaOwner::end_start(GroupId group, Result<std::shared_ptr<Group>> start
   }
   slot.replica->node = std::unique_ptr<Node>(new Node(*std::move(started)));
   slot.has_run = true;
+  not_created_.erase(group);
   slot.replica->is_lent = true;
   {
     const std::lock_guard lock(mutex_);

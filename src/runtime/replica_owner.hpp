@@ -42,6 +42,8 @@ class ReplicaOwner {
   void on_status(const NodeStatus& status);
   void on_stopped(GroupId group);
   void on_placement(const hub::Notice& notice);
+  /// Returns why a replica that the group has added could not be created, or 0.
+  [[nodiscard]] Errc failure_of(const ReplicaId& replica) const;
   /// Refuses all orders that have not begun, now and later.
   void stop();
   /// Destroys the state machines, after Engine::close().
@@ -103,6 +105,7 @@ class ReplicaOwner {
   std::map<GroupId, std::uint64_t>
       stopped_;  // replicas that are yet to be destroyed, and since when
   std::map<GroupId, Doubt> doubts_;
+  std::map<GroupId, std::pair<NodeId, Errc>> not_created_;
   std::uint64_t now_ = 0;  // in ticks
   std::size_t jobs_ = 0;
   bool is_stopping_ = false;

@@ -8,7 +8,7 @@ namespace raftkit::transport {
 
 namespace {
 
-constexpr std::array<std::pair<std::string_view, Errc>, 19> kNames = {{
+constexpr std::array<std::pair<std::string_view, Errc>, 20> kNames = {{
     {"overloaded", Errc::overloaded},
     {"timed_out", Errc::timed_out},
     {"stopped", Errc::stopped},
@@ -28,6 +28,7 @@ constexpr std::array<std::pair<std::string_view, Errc>, 19> kNames = {{
     {"protocol_mismatch", Errc::protocol_mismatch},
     {"malformed", Errc::malformed},
     {"message_too_large", Errc::message_too_large},
+    {"duplicate_member", Errc::duplicate_member},
 }};
 
 }  // namespace

@@ -237,6 +237,7 @@ Result<Envelope> Decoder::decode(const ReceivedMessage& received) {
                     *std::move(message)};
   envelope.from_member = NodeId{head->from_member()};
   envelope.to_member = NodeId{head->to_member()};
+  if (!head->report().empty()) envelope.report = Bytes::copy_of(head->report());
   return envelope;
 }
 

@@ -174,6 +174,7 @@ Result<void> Encoder::encode(Envelope envelope, EncodedMessage& encoded) {
   out->set_term(envelope.term.value);
   out->set_from_member(envelope.from_member.value);
   out->set_to_member(envelope.to_member.value);
+  if (!envelope.report.empty()) out->set_report(envelope.report.data(), envelope.report.size());
   std::visit(Filler{*out, encoded}, envelope.message);
   (void)out->AppendToString(&encoded.head);  // fails only beyond 2 GiB
   scratch_->arena.Reset();

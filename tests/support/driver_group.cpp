@@ -124,6 +124,7 @@ bool DriverGroup::deliver(std::uint64_t id) {
   for (auto sent = std::exchange(member.ports.sent, {}); !sent.empty(); sent.pop_front()) {
     busy = true;
     if (!members_.contains(sent.front().to.value)) continue;  // It does not run.
+    if (is_lost(sent.front())) continue;
     Member& receiver = *members_.at(sent.front().to.value);
     if (!receiver.held.contains(Port::network)) receiver.driver->receive(std::move(sent.front()));
   }

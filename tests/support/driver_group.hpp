@@ -130,6 +130,9 @@ class DriverGroup {
   void hold(std::uint64_t id, Port port) { members_.at(id)->held.insert(port); }
   void resume(std::uint64_t id, Port port) { members_.at(id)->held.erase(port); }
 
+  /// The network drops the messages for which this holds.
+  std::function<bool(const Envelope&)> is_lost = [](const Envelope&) { return false; };
+
   /// Lets everything happen that is not held, until nothing does any more.
   void settle();
   void tick(std::uint64_t id, int count = 1);

@@ -35,7 +35,7 @@ void async_poll_progress(Replica& replica,
       std::make_shared<ProgressPoll>(ProgressPoll{std::move(done), members.size() + 1});
   for (const raftkit::NodeId member : members) {
     if (member == self.id) {
-      if (can_write(self)) state->present[member] = self.applied;
+      if (is_of_use(self)) state->present[member] = self.applied;
       state->count_reply();
       continue;
     }
@@ -57,7 +57,7 @@ raftkit::Bytes answer_progress_poll(const Replica& replica) {
   ProgressAnswer answer;
   const raftkit::NodeStatus status = replica.status();
   answer.set_applied(status.applied.value);
-  answer.set_cannot_write(!can_write(status));
+  answer.set_cannot_write(!is_of_use(status));
   return encode(answer);
 }
 

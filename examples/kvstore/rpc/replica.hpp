@@ -15,6 +15,11 @@ namespace kvstore {
   return !status.log_full && !status.stalled;
 }
 
+/// Whether a change of the members may count on this member.
+[[nodiscard]] inline bool is_of_use(const raftkit::NodeStatus& status) {
+  return can_write(status) && status.health == raftkit::ReplicaHealth::sound;
+}
+
 /// In production a raftkit::Node; tests put their own in front of the services. Thread-safe.
 class Replica {
  public:

@@ -24,6 +24,8 @@ constexpr const char* kNonce = "X-Raftkit-Nonce";
 constexpr const char* kProgram = "X-Raftkit-Program";
 constexpr const char* kWitnesses = "X-Raftkit-Witnesses";
 constexpr const char* kFounders = "X-Raftkit-Founders";
+constexpr const char* kProcess = "X-Raftkit-Process";
+constexpr const char* kIdleTimeout = "X-Raftkit-Idle-Timeout";
 constexpr const char* kKnowsUpTo = "X-Raftkit-Knows-Up-To";
 constexpr const char* kPeerUrls = "X-PeerURLs";
 constexpr const char* kRecorded = "X-Raftkit-Recorded";
@@ -91,7 +93,8 @@ Result<std::vector<std::string>> read_urls(const HttpRequest& request, const cha
 
 unsigned status_of(const Error& why) {
   if (why == Errc::peer_not_found) return 404;
-  if (why == Errc::already_exists || why == Errc::store_mismatch) return 409;
+  if (why == Errc::already_exists || why == Errc::store_mismatch || why == Errc::duplicate_member)
+    return 409;
   if (why == Errc::malformed) return 400;
   if (why == Errc::overloaded || why == Errc::stopped) return 503;
   return 412;
@@ -147,6 +150,7 @@ HttpRequest to_request(const Hello& hello, const std::string& host) {
            {kProgram, std::to_string(hello.program_version)},
            {kWitnesses, hello.predates_witnesses ? "0" : "1"},
            {kFounders, to_hex(hello.founding_digest)},
+           {kProcess, to_hex(hello.process)},
            {kKnowsUpTo, to_hex(hello.knows_up_to.value)},
            {kPeerUrls, joined(hello.peer_urls)},
            {kRecorded, hello.are_urls_recorded ? "1" : "0"},
@@ -174,6 +178,7 @@ Result<Hello> read_hello(const HttpRequest& request) {
   hello.program_version = reader.optional_number(kProgram);
   hello.predates_witnesses = request.headers.find(kWitnesses) != "1";
   if (!request.headers.find(kFounders).empty()) hello.founding_digest = reader.id(kFounders);
+  if (!request.headers.find(kProcess).empty()) hello.process = reader.id(kProcess);
   hello.knows_up_to = Index{reader.id(kKnowsUpTo)};
   if (auto read = reader.result(); !read) return std::move(read).error();
   auto peer_urls = read_urls(request, kPeerUrls);
@@ -222,7 +227,9 @@ HttpResponse to_response(const Welcome& welcome) {
            {kVersion, std::to_string(welcome.version)},
            {kNonce, to_hex(welcome.nonce)},
            {kProgram, std::to_string(welcome.program_version)},
-           {kWitnesses, welcome.predates_witnesses ? "0" : "1"}},
+           {kWitnesses, welcome.predates_witnesses ? "0" : "1"},
+           {kProcess, to_hex(welcome.process)},
+           {kIdleTimeout, std::to_string(welcome.idle_timeout_milliseconds)}},
           ""};
 }
 
@@ -252,8 +259,10 @@ Result<Welcome> read_welcome(const HttpResponse& response, const Hello& hello) {
   welcome.store = StoreId{reader.id(kStore)};
   welcome.version = reader.versions(kVersion).max;
   welcome.nonce = reader.id(kNonce);
+  welcome.idle_timeout_milliseconds = reader.optional_number(kIdleTimeout);
   welcome.program_version = reader.optional_number(kProgram);
   welcome.predates_witnesses = response.headers.find(kWitnesses) != "1";
+  if (!response.headers.find(kProcess).empty()) welcome.process = reader.id(kProcess);
   if (auto read = reader.result(); !read) return std::move(read).error();
 
   if (welcome.cluster != hello.cluster) {

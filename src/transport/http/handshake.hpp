@@ -11,14 +11,16 @@
 //   X-Raftkit-Nonce: 5eed                   drawn for this connection
 //   X-Raftkit-Program: 4                    the embedder's version, in decimal; may be missing
 //   X-Raftkit-Witnesses: 1                  the caller knows witnesses; missing up to version 0.2.0
+//   X-Raftkit-Process: 77a1                 drawn at the start; missing up to version 0.4.0
 //   X-Raftkit-Knows-Up-To: 2a               how far the caller's knowledge of the members goes
 //   X-PeerURLs: http://10.0.0.1:2380        where the caller is reached, separated by commas
 //   X-Raftkit-Recorded: 1                   X-PeerURLs come from the membership; may be missing
 //   X-Raftkit-Fallback: http://a:2380       if so, the URLs that the caller was started with
 //
 // The answer is 101 with the same headers of the other side (but for the last four, and
-// X-Raftkit-Version: the one chosen), after which the caller sends frames; or a 4xx with
-// X-Raftkit-Error, the name of an error code, and a sentence that names both values.
+// X-Raftkit-Version: the one chosen), and X-Raftkit-Idle-Timeout in milliseconds, after which the
+// caller sends frames; or a 4xx with X-Raftkit-Error, the name of an error code, and a sentence
+// that names both values.
 #pragma once
 
 #include <cstdint>
@@ -55,6 +57,7 @@ struct Hello {
   std::uint32_t program_version = 0;
   bool predates_witnesses = false;
   std::uint64_t founding_digest = 0;  ///< as in Introduction
+  std::uint64_t process = 0;          ///< tells two processes of one member apart; 0: not said
 
   /// `version`: the one that check() has chosen.
   [[nodiscard]] Introduction introduction(std::uint32_t version = kSupportedVersions.max) const {
@@ -79,6 +82,9 @@ struct Welcome {
   std::uint64_t nonce = 0;
   std::uint32_t program_version = 0;
   bool predates_witnesses = false;
+  std::uint64_t process = 0;  ///< as in Hello
+  /// It closes a connection that is idle for so long. 0: not said.
+  std::uint32_t idle_timeout_milliseconds = 0;
 
   [[nodiscard]] Introduction introduction() const {
     return {from, store, {}, {}, version >= kGroupVersion, predates_witnesses};

@@ -35,6 +35,11 @@ class PeerDriver : public std::enable_shared_from_this<PeerDriver> {
     link_.peer_reconnected(Clock::now());
     drive();
   }
+  [[nodiscard]] Result<void> admit_process(std::uint64_t process) {
+    auto admitted = link_.admit_process(process, Clock::now());
+    if (!admitted) drive();
+    return admitted;
+  }
   /// Nothing follows, not even a report. To be called before destruction.
   void close();
 

@@ -76,11 +76,13 @@ void PeerLink::opened(TimePoint now) {
   if (std::holds_alternative<Dialing>(state_)) state_ = ShakingHands{now + options_.dial_timeout};
 }
 
-void PeerLink::established(TimePoint now, std::uint32_t version) {
+void PeerLink::established(TimePoint now, std::uint32_t version, std::uint64_t process) {
   if (!std::holds_alternative<Dialing>(state_) && !std::holds_alternative<ShakingHands>(state_))
     return;
   state_ = Established{now};
   version_ = version;
+  process_ = process;
+  is_checking_ = false;
   calls_back_.reset();
   report(PeerState::connected);
 }
@@ -97,6 +99,7 @@ void PeerLink::failed(PeerState why, Error error, TimePoint now, PeerReport::By 
       established != nullptr && now - established->since >= options_.stable_after;
   if (established == nullptr) {
     url_ = (url_ + 1) % urls_.size();
+    is_checking_ = false;
     if (calls_back_) ++*calls_back_;
   } else if (!is_at_its_address()) {
     url_ = 0;  // perhaps it has come back, or its address has been corrected
@@ -127,6 +130,32 @@ void PeerLink::peer_reconnected(TimePoint now) {
   failed(
       PeerState::disconnected, Error(Errc::peer_unreachable, "the peer has connected anew"), now);
   hang_up_ = true;
+}
+
+/// A process never returns. So if A answers a call that began after B had called, and B calls
+/// again, then both have run at the same time.
+Result<void> PeerLink::admit_process(std::uint64_t process, TimePoint now) {
+  constexpr std::size_t most_callers = 8;
+  const std::string member = "member " + to_string(address_.node);
+  const Error try_again(Errc::overloaded,
+                        "checking whether another process still runs as " + member);
+  if (process == 0 || process == process_) return {};
+  if (is_checking_) return try_again;
+  if (!std::holds_alternative<Established>(state_) || process_ == 0 || !is_at_its_address())
+    return {};
+  if (std::ranges::count(earlier_callers_, process) > 0) {
+    return Error(
+        Errc::duplicate_member,
+        "two processes run as " + member + ", and the one at " + url() + " keeps its place");
+  }
+  if (earlier_callers_.size() == most_callers) earlier_callers_.erase(earlier_callers_.begin());
+  earlier_callers_.push_back(process);
+  failed(PeerState::disconnected,
+         Error(Errc::peer_unreachable, "another process calls as this peer"),
+         now);
+  state_ = Waiting{now};
+  hang_up_ = is_checking_ = true;
+  return try_again;
 }
 
 void PeerLink::address_failed() {

@@ -77,8 +77,10 @@ class PeerLink {
   // What happened.
 
   void opened(TimePoint now);  ///< connected; the handshake begins
-  /// The handshake succeeded, and chose this version of the protocol.
-  void established(TimePoint now, std::uint32_t version = kSupportedVersions.max);
+  /// The handshake succeeded, and chose this version of the protocol. `process` has answered it.
+  void established(TimePoint now,
+                   std::uint32_t version = kSupportedVersions.max,
+                   std::uint64_t process = 0);
   /// The attempt, or the connection, ended. `why` is disconnected, refused or rejected, then `by`
   /// whom.
   void failed(PeerState why, Error error, TimePoint now, PeerReport::By by = PeerReport::By::us);
@@ -88,6 +90,10 @@ class PeerLink {
   /// The peer has replaced a connection to us whose end we had not seen. Its host may have vanished
   /// with our connection, too.
   void peer_reconnected(TimePoint now);
+  /// `process` calls as this peer. If another process has answered at the peer's address, the link
+  /// calls there again to see whether that one still runs. Errors: overloaded (the caller must try
+  /// again) · duplicate_member.
+  [[nodiscard]] Result<void> admit_process(std::uint64_t process, TimePoint now);
   /// No URL of the peer's address has answered although the peer is connected at another one. If
   /// the peer has announced a move, this reports it.
   void address_failed();
@@ -197,6 +203,10 @@ class PeerLink {
   bool hang_up_ = false;
   std::uint32_t version_ = 0;  ///< of the protocol, on the last connection
 
+  std::uint64_t process_ = 0;  ///< that has answered on the last connection
+  /// Processes that have called before the present connection, or attempt, began.
+  std::vector<std::uint64_t> earlier_callers_;
+  bool is_checking_ = false;  ///< the present attempt shows who runs at the address
   std::array<Queue, 2> queues_;
   bool dropping_ = false;
   std::size_t dropped_ = 0;

@@ -20,10 +20,14 @@ constexpr std::size_t kMaxRemembered = 64;
 
 }  // namespace
 
-Inbound::Inbound(TcpContextPtr context, SnapshotTransfers& transfers, OnCalled on_called)
+Inbound::Inbound(TcpContextPtr context,
+                 SnapshotTransfers& transfers,
+                 OnCalled on_called,
+                 AdmitProcess admit_process)
     : context_(std::move(context)),
       transfers_(transfers),
       on_called_(std::move(on_called)),
+      admit_process_(std::move(admit_process)),
       listener_(std::make_shared<Listener>(
           context_, [this](Stream stream) { on_accept(std::move(stream)); })) {}
 
@@ -185,12 +189,20 @@ Result<Welcome> Inbound::admit(const Hello& hello, const Stream& stream) {
   if (auto admitted = context_->handler->admit(caller); !admitted)
     return std::move(admitted).error();
   if (auto owned = check_certificate(stream, hello.from); !owned) return std::move(owned).error();
+  if (auto alone = admit_process_(hello); !alone) {
+    return Error(
+        alone.error().code(),
+        alone.error().message() + "; the caller is at " + remote_name(stream.lowest_layer()));
+  }
   return Welcome{context_->identity.cluster,
                  context_->identity.node,
                  context_->identity.store,
                  *version,
                  context_->random.next(),
-                 context_->options.program_version};
+                 context_->options.program_version,
+                 false,
+                 context_->process,
+                 static_cast<std::uint32_t>(context_->options.idle_timeout.count())};
 }
 
 void Inbound::refused(const Hello& hello, const Error& why) {

@@ -26,8 +26,13 @@ class Inbound {
   /// This peer has just opened a connection; where it may be reached, and whether its previous
   /// connection was still open.
   using OnCalled = std::function<void(NodeId, const CallbackUrls&, bool replaces)>;
+  /// As PeerLink::admit_process().
+  using AdmitProcess = std::function<Result<void>(const Hello&)>;
 
-  Inbound(TcpContextPtr context, SnapshotTransfers& transfers, OnCalled on_called);
+  Inbound(TcpContextPtr context,
+          SnapshotTransfers& transfers,
+          OnCalled on_called,
+          AdmitProcess admit_process);
   ~Inbound() { close(); }
   Inbound(const Inbound&) = delete;
   Inbound& operator=(const Inbound&) = delete;
@@ -69,6 +74,7 @@ class Inbound {
   TcpContextPtr context_;
   SnapshotTransfers& transfers_;
   OnCalled on_called_;
+  AdmitProcess admit_process_;
   std::shared_ptr<Listener> listener_;
   Pending pending_;  ///< oldest first
   std::map<NodeId, std::shared_ptr<InboundStream>> streams_;

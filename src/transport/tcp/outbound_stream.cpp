@@ -28,7 +28,9 @@ OutboundStream::OutboundStream(
       last_progress_(Clock::now()),
       timer_(context_->executor) {}
 
-void OutboundStream::start() {
+void OutboundStream::start(std::chrono::milliseconds peers_idle_timeout) {
+  const auto own = context_->options.idle_timeout;
+  longest_silence_ = peers_idle_timeout.count() > 0 ? std::min(own, peers_idle_timeout) : own;
   watch_for_end();
   tick();
 }
@@ -114,7 +116,7 @@ void OutboundStream::watch_for_end() {
 }
 
 void OutboundStream::tick() {
-  timer_.expires_at(next_beat(Clock::duration(context_->options.idle_timeout) / 4));
+  timer_.expires_at(next_beat(longest_silence_ / 4));
   timer_.async_wait([self = shared_from_this()](boost::system::error_code ec) {
     if (ec || self->owner_ == nullptr) return;
     const auto now = Clock::now();
@@ -127,7 +129,7 @@ void OutboundStream::tick() {
       return self->broken(
           Error(Errc::timed_out, "write timeout: the peer has stopped reading data"));
     self->measure_round_trip();
-    if (idle >= idle_timeout / 8) self->ping();
+    if (idle >= self->longest_silence_ / 8) self->ping();
     self->tick();
   });
 }

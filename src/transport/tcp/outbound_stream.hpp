@@ -32,7 +32,8 @@ class OutboundStream : public std::enable_shared_from_this<OutboundStream> {
   OutboundStream(
       TcpContextPtr context, Stream stream, NodeId peer, wire::ConnectionSeed seed, Owner& owner);
 
-  void start();
+  /// The peer closes a connection that is idle for `peers_idle_timeout`; 0: it has not said.
+  void start(std::chrono::milliseconds peers_idle_timeout);
   /// The owner has messages, perhaps.
   void flush();
   /// Shows that we live, unless something is being written anyway.
@@ -60,6 +61,7 @@ class OutboundStream : public std::enable_shared_from_this<OutboundStream> {
   bool writing_ = false;
   bool is_ping_due_ = false;
   Clock::time_point last_progress_;
+  Clock::duration longest_silence_{};  ///< that both ends allow
 
   asio::steady_timer timer_;
   std::array<std::byte, 1> unexpected_{};

@@ -13,6 +13,7 @@ Hello hello_to(TcpContext& context, NodeId peer, StreamKind kind) {
     hello.founding_digest = base::founding_digest_for(membership, peer);
   }
   context.own_urls.advertise(hello);
+  hello.process = context.process;
   hello.versions = context.versions();
   hello.program_version = context.options.program_version;
   return hello;

@@ -41,6 +41,8 @@ struct TcpContext : TransportContext {
   std::shared_ptr<Tls> tls;  ///< from start() on
   base::Random random;
   Resolver resolver;
+  /// Hello::process. It does not follow from `options.seed`, which a copy of the machine shares.
+  std::uint64_t process = 0;
   std::map<NodeId, std::vector<std::string>> host_urls;  ///< of a host's peers, from set_peers()
 };
 

@@ -119,8 +119,8 @@ void TcpPeer::on_answer(const Hello& hello, HttpExchange exchange) {
   }
   stream_ = std::make_shared<OutboundStream>(
       tcp_, std::move(exchange.stream), hello.to, seed_of(hello, *welcome), *this);
-  stream_->start();
-  own_link().established(Clock::now(), welcome->version);
+  stream_->start(Milliseconds(welcome->idle_timeout_milliseconds));
+  own_link().established(Clock::now(), welcome->version, welcome->process);
   program_ = program_of(*welcome);
   // It asks us nothing before it has heard from us: a reply would find no way.
   if (program_.protocol_version >= kExchangeVersion) stream_->ping();

@@ -45,10 +45,16 @@ class TcpTransport final : public Transport, public RequestTransport, public Gro
                    std::make_unique<TcpSnapshotConnector>(
                        context, [this](NodeId peer) { return url_of(peer); })),
         inbound_(
-            context, transfers_, [this](NodeId peer, const CallbackUrls& callback, bool replaces) {
+            context,
+            transfers_,
+            [this](NodeId peer, const CallbackUrls& callback, bool replaces) {
               if (PeerDriver* driver = replaces ? peers_.driver(peer) : nullptr)
                 driver->peer_reconnected();
               on_called(peer, callback);
+            },
+            [this](const Hello& hello) {
+              PeerDriver* driver = peers_.driver(hello.from);
+              return driver == nullptr ? Result<void>() : driver->admit_process(hello.process);
             }) {}
 
   ~TcpTransport() override { close(); }
@@ -63,6 +69,7 @@ class TcpTransport final : public Transport, public RequestTransport, public Gro
     if (!tls) return tls.error();
     context_->tls = *std::move(tls);
     context_->identity = std::move(identity);
+    context_->process = seed_from_system() | 1U;
     context_->own_urls = OwnUrls(context_->identity, context_->options.announces_move);
     context_->handler = &handler;  // first: calls may come as soon as somebody listens
     auto listening = inbound_.start();

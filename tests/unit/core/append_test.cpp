@@ -127,7 +127,7 @@ TEST_CASE("An append behind the commit index is acknowledged with the commit ind
           "[core][append]") {
   CoreBench bench({.term = 2, .log = {2, 2, 2}, .commit = 3});
 
-  REQUIRE(bench.receive(2, 2, append_of(at(1, 2), {2})));
+  REQUIRE(bench.receive(2, 2, append_of(at(1, 1), {2})));
   bench.run();
 
   CHECK(bench.take_sent<AppendResponse>() == std::vector{agreed(3)});

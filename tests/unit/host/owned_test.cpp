@@ -1,4 +1,5 @@
 // Hosts that own their replicas, and moves between them.
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <cstddef>
@@ -91,6 +92,24 @@ TEST_CASE("A host restarts its replicas with their roles", "[host][owned]") {
   CHECK(&hosts.at(3)->state_machine() == &witness_state_machine());
   CHECK(hosts.host(3)->replicas().at(0).id == NodeId{3});
   CHECK(hosts.start(3, 8, hosts.founder(3, {3})) == Errc::invalid_argument);
+}
+
+TEST_CASE("A move ends with the error of a target that cannot start, and keeps the source",
+          "[host][owned]") {
+  Owners hosts;
+  hosts.is_broken = true;
+
+  CHECK(hosts.until(
+      [&] { return hosts.try_move(1, 3, Hosts::member(4)) == Errc::state_machine_failed; }));
+
+  CHECK((hosts.voters(1) == 3 && hosts.takes_part(3)));
+  const auto followers = hosts.at(hosts.at(1)->status().leader.value().value)->status().followers;
+  CHECK(std::ranges::count(followers,
+                           make_error_code(Errc::state_machine_failed),
+                           &FollowerProgress::problem) == 1);
+  hosts.is_broken = false;
+  CHECK((hosts.moves(1, 3, Hosts::member(5)) && hosts.gets_data(5) && hosts.is_erased(3)));
+  CHECK(hosts.at(1)->status().membership->learners.empty());
 }
 
 TEST_CASE("A replica that cannot start is listed, and can be started or replaced",

@@ -483,4 +483,38 @@ TEST_CASE("A peer's new connection ends an old one to it, but not a young one",
   CHECK(fixture.dial() == "http://a:1");
 }
 
+TEST_CASE("A second process is refused only if the first one still answers", "[transport][link]") {
+  constexpr std::uint64_t first = 11;
+  constexpr std::uint64_t second = 22;
+  Fixture fixture;
+  const auto answer_as = [&](std::uint64_t process) {
+    REQUIRE_FALSE(fixture.dial().empty());
+    fixture.link.established(fixture.now, kSupportedVersions.max, process);
+  };
+  const auto admit = [&](std::uint64_t process) {
+    const auto admitted = fixture.link.admit_process(process, fixture.now);
+    return admitted ? error_code() : admitted.error().code();
+  };
+  answer_as(first);
+  CHECK((!admit(first) && !admit(0)));
+
+  CHECK(admit(second) == Errc::overloaded);
+  CHECK(admit(second) == Errc::overloaded);
+  REQUIRE(fixture.hangs_up());
+
+  SECTION("it does") {
+    answer_as(first);
+    CHECK((admit(second) == Errc::duplicate_member && !admit(first)));
+  }
+  SECTION("the member has restarted") {
+    answer_as(second);
+    CHECK_FALSE(admit(second));
+  }
+  SECTION("the member has moved") {
+    REQUIRE_FALSE(fixture.dial().empty());
+    fixture.fail();
+    CHECK_FALSE(admit(second));
+  }
+}
+
 }  // namespace peer_link_test

@@ -222,12 +222,35 @@ TEST_CASE("A connection without traffic stays, because its ends say that they li
   auto options = tcp_options();
   options.idle_timeout = std::chrono::milliseconds{200};
   TcpFixture fixture(options);
-  const auto one = fixture.node(1);
   const auto two = fixture.node(2);
+  fixture.network.options.idle_timeout = std::chrono::milliseconds{GENERATE(200, 60'000)};
+  const auto one = fixture.node(1);
   one->set_peers({two.get()});
   one->await_connected(*two);
   std::this_thread::sleep_for(std::chrono::milliseconds{600});
   CHECK(one->reports().size() == 2);  // connecting, connected
+}
+
+TEST_CASE("A second process of a member is refused, and the first one keeps its place",
+          "[transport][tcp]") {
+  TcpFixture fixture;
+  TcpFixture elsewhere;
+  const auto original = fixture.node(1);
+  const auto two = fixture.node(2);
+  const auto copy = elsewhere.node(1);
+  original->set_peers({two.get()});
+  two->set_peers({original.get()});
+  two->await_connected(*original);
+  original->await_connected(*two);
+
+  copy->set_peers({two.get()});
+
+  copy->await("the refusal", [&] {
+    return copy->was_reported(
+        *two, PeerState::rejected, Errc::duplicate_member, PeerReport::By::peer);
+  });
+  CHECK(original->state_of(*two) == PeerState::connected);
+  two->await_connected(*original);
 }
 
 TEST_CASE("A listener that never answers counts as not connected", "[transport][tcp]") {

@@ -1,0 +1,114 @@
+#include "driver/history_checks.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "base/founders.hpp"
+#include "base/random.hpp"
+#include "driver/driver.hpp"
+
+namespace raftkit::driver {
+
+core::History HistoryChecks::history() const {
+  return {node_.lineage(), since_, node_.status().commit};
+}
+
+const MembersDigest& HistoryChecks::members() {
+  members_.to = driver_.dispatched().last.index;
+  if (digested_ == driver_.membership()) return members_;
+  digested_ = driver_.membership();
+  members_ = {0, members_.to, members_.to};
+  if (!digested_->contains(driver_.options().self.id)) return members_;
+  for (const auto* list : {&digested_->voters, &digested_->voters_outgoing, &digested_->learners}) {
+    for (const NodeId member : *list)
+      members_.digest = base::Random(members_.digest ^ member.value).next();
+    members_.digest = base::Random(members_.digest).next() | 1U;
+  }
+  return members_;
+}
+
+std::optional<std::string> HistoryChecks::compare_histories(const MemberReport& report) const {
+  if (report.lacks_entries && report.term == driver_.term())
+    return "it has committed more entries than the leader's log holds, so some members have lost "
+           "acknowledged entries";
+  if (!report.history) return std::nullopt;
+  constexpr Index whole_log{std::numeric_limits<std::uint64_t>::max()};
+  core::History own = history();
+  core::History other = *report.history;
+  // A leader holds all that was committed up to its term. [thesis §3.6.3]
+  if (driver_.leads() && driver_.term() >= report.term) own.settled = whole_log;
+  if (report.leads && report.term >= driver_.term()) other.settled = whole_log;
+  const auto mark = core::find_difference(own, other);
+  if (!mark) return std::nullopt;
+  return "only one of the two logs has the entry with which a leader began term " +
+         to_string(mark->entry.term) + " at index " + to_string(mark->entry.index) +
+         ", so some members have lost acknowledged entries, e.g. by a restore from older images";
+}
+
+std::optional<std::string> HistoryChecks::compare_members(const MemberReport& report) {
+  const MembersDigest& own = members();
+  const MembersDigest& other = report.members;
+  const Index common = std::max(own.from, other.from);
+  if (own.digest == 0 || other.digest == 0 || own.digest == other.digest ||
+      common > std::min(own.to, other.to))
+    return std::nullopt;
+  return "the two count different members at index " + to_string(common) +
+         ", because one was started with a `bootstrap` that does not list the group's founders";
+}
+
+bool HistoryChecks::has_joined_with_other_founders(const MemberReport& report) const {
+  const Membership& members = *driver_.membership();
+  return members.founding_digest != 0 && members.founding_digest != report.founding_digest &&
+         !base::is_founder(members, driver_.options().self.id);
+}
+
+/// Node 3 returns to an image in which its log ends with the entries of a deposed leader. The
+/// heartbeat relies on the later acknowledgements of node 3, and would commit those entries.
+bool HistoryChecks::finds_own_loss(NodeId peer, const MemberReport& report, Index commit) {
+  if (!report.history || report.term < driver_.term() || !driver_.membership()->contains(peer))
+    return false;
+  core::History own = history();
+  if (commit <= own.settled || commit > node_.status().last)
+    return false;  // The core sees the latter.
+  own.settled = commit;
+  if (!core::find_difference(own, *report.history)) return false;
+  driver_.fail_for_good(
+      {Errc::corrupt_data,
+       "this member has acknowledged index " + to_string(commit) +
+           " to the leader, but its log has other entries: acknowledged entries were lost, e.g. by "
+           "restoring the data directory. It cannot continue: " +
+           driver_.options().remedies->replace},
+      kLostEntries);
+  return true;
+}
+
+std::optional<std::string> HistoryChecks::judge(NodeId peer, const MemberReport& report) {
+  if (report.leads && report.founding_digest != 0 && has_joined_with_other_founders(report) &&
+      !std::exchange(has_other_founders_, true) && needs_snapshot())
+    ports_.own().observe_health({HealthReport::Kind::other_founders, {}, peer});
+
+  const auto in_history = compare_histories(report);
+  const auto difference = in_history ? in_history : compare_members(report);
+  // A stranger may say anything.
+  const bool is_left_behind = difference && report.leads && report.history &&
+                              core::has_settled_mark(*report.history, report.term) &&
+                              driver_.membership()->contains(peer) &&
+                              driver_.soft_state().leader.value_or(peer) == peer;
+  if (!is_left_behind) return difference;
+  const std::string what =
+      "this member differs from the leader " + to_string(peer) + ": " + *difference;
+  // With other members, the leader's quorum need not be one here.
+  if (in_history && report.members.digest == members().digest) {
+    driver_.fail_for_good(
+        {Errc::corrupt_data, what + ". The others lack what was committed here" + kKeepOnlyCopy},
+        kOnlyCopy);
+  } else if (!in_history && has_joined_with_other_founders(report) &&
+             base::is_founder(*driver_.membership(), peer)) {
+    driver_.fail({Errc::cluster_mismatch,
+                  what + ". It cannot continue: " + driver_.options().remedies->replace});
+  }
+  return difference;
+}
+
+}  // namespace raftkit::driver
