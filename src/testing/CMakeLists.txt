@@ -20,6 +20,7 @@ raftkit_layer(testing
           simulation/sim_log.cpp simulation/sim_log_faults.cpp simulation/sim_marks.cpp simulation/sim_member_files.cpp
           simulation/sim_network.cpp simulation/sim_operator.cpp simulation/sim_operator_changes.cpp
           simulation/sim_progress.cpp simulation/sim_recovery.cpp simulation/sim_replica.cpp
+          simulation/sim_images.cpp
           simulation/sim_replica_checks.cpp simulation/sim_quiescence.cpp simulation/sim_session_clients.cpp
           simulation/sim_settings.cpp simulation/sim_states.cpp simulation/sim_system.cpp simulation/sim_traffic.cpp
           simulation/sim_transfer.cpp simulation/sim_transport.cpp simulation/sim_world.cpp simulation/simulation.cpp

@@ -124,9 +124,9 @@ namespace {
 constexpr const char* kUsage =
     R"(usage: raftkit-sim --seed S [--nodes N] [--seconds T] [--rate R] [--verbose]
                    [--until-event E] [--history FILE] [--html FILE]
-                   [--restore] [--groups] [--owned] [--witness] [--damage]
+                   [--restore] [--groups] [--owned] [--witness] [--damage] [--unequal]
        raftkit-sim --seeds N [--first S | --fresh] [--jobs J] [--nodes N] [--seconds T]
-                   [--rate R] [--restore] [--groups] [--owned] [--witness] [--damage]
+                   [--rate R] [--restore] [--groups] [--owned] [--witness] [--damage] [--unequal]
        raftkit-sim --plan FILE-OR-DIRECTORY [--verbose] [--until-event E] [--history FILE] [--html FILE]
        raftkit-sim --seed S | --plan FILE --shrink FILE
        raftkit-sim --check FILE [--html FILE]
@@ -140,14 +140,16 @@ everything. A run follows from its seed.
   --fresh          begins with a seed that is drawn by chance, and says which
   --jobs J         runs at the same time (default: one per processor)
   --nodes N        machines at the beginning, 1 to 9 (default: 3, 4 or 5, by the seed)
-  --seconds T      simulated seconds of faults (default: 60, or 20 with --groups, --owned, --witness
-                   or --damage)
+  --seconds T      simulated seconds of faults (default: 60, or 20 with --groups, --owned, --witness,
+                   --damage or --unequal)
   --rate R         operations that all clients together begin in a simulated second (default: as the
                    seed says)
   --restore        takes a backup during the run, and then runs a second cluster that starts from it;
                    in a plan, the line `restore` does the same
   --groups         simulates 3 to 5 hosts with 1 to 8 groups, instead of single nodes
   --owned          as --groups, but the hosts own their replicas, and the operator moves them
+  --unequal        gives the machines different options and distances; at the end, disks return to
+                   older images, are wiped or are cloned
   --damage         damages the states and snapshots of replicas, and requires their repair
   --witness        simulates groups in two sites with a witness, and prints for how long the loss
                    of a site stops writes
@@ -185,6 +187,7 @@ struct Arguments {
   bool witness = false;
   bool damage = false;
   bool owned = false;
+  bool unequal = false;
   std::string history;
   std::string check;
   std::string html;
@@ -192,7 +195,7 @@ struct Arguments {
   std::string shrink;
 
   [[nodiscard]] std::uint64_t duration() const {
-    return seconds.value_or(groups || owned || witness || damage ? 20 : 60);
+    return seconds.value_or(groups || owned || witness || damage || unequal ? 20 : 60);
   }
 };
 
@@ -237,6 +240,7 @@ void refuse_what_would_be_ignored(const std::vector<std::string>& given) {
       {"--shrink", {"--verbose", "--until-event", "--marks", "--history", "--html"}},
       {"--groups", {"--plan", "--check"}},
       {"--owned", {"--plan", "--check"}},
+      {"--unequal", {"--plan", "--check"}},
       {"--witness", {"--plan", "--check"}},
       {"--damage", {"--plan", "--check", "--restore"}},
       {"--first", {"--fresh"}}};
@@ -284,6 +288,8 @@ Arguments parse(const std::vector<std::string>& words) {
       arguments.restore = true;
     } else if (option == "--groups") {
       arguments.groups = true;
+    } else if (option == "--unequal") {
+      arguments.unequal = true;
     } else if (option == "--owned") {
       arguments.owned = true;
     } else if (option == "--witness") {
@@ -335,6 +341,7 @@ testing::SimulationOptions options_for(const Arguments& arguments, std::uint64_t
   options.witness = arguments.witness;
   options.damage = arguments.damage;
   options.owned = arguments.owned;
+  options.unequal = arguments.unequal;
   if (options.witness && options.nodes == 4) options.nodes = 3;
   base::Random random(seed ^ 0x960);
   if (arguments.groups || arguments.owned || (arguments.witness && random.below(2) == 0))
@@ -376,6 +383,7 @@ std::string command_for(const Arguments& arguments, std::uint64_t seed) {
   if (arguments.nodes > 0) command += " --nodes " + std::to_string(arguments.nodes);
   if (arguments.groups) command += " --groups";
   if (arguments.owned) command += " --owned";
+  if (arguments.unequal) command += " --unequal";
   if (arguments.witness) command += " --witness";
   if (arguments.damage) command += " --damage";
   if (arguments.seconds) command += " --seconds " + std::to_string(*arguments.seconds);

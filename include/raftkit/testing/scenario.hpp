@@ -35,11 +35,12 @@ struct SimScenario {
   std::optional<std::uint64_t> operations_per_second = std::nullopt;
   /// The line `restore` sets it. apply_to() turns the option on, but never off.
   bool back_up_and_restore = false;
-  /// As in SimulationOptions. The lines are `groups 4`, `witness`, `damage` and `owned`.
+  /// As in SimulationOptions. The lines are `groups 4`, `witness`, `damage`, `owned` and `unequal`.
   std::size_t groups = 0;
   bool witness = false;
   bool damage = false;
   bool owned = false;
+  bool unequal = false;
 
   /// Puts it into `options`, whose other fields stay.
   void apply_to(SimulationOptions& options) const;

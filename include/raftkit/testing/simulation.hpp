@@ -99,8 +99,10 @@ enum class SimFault : std::uint8_t {
   // These need SimulationOptions::owned.
   move,  ///< a voter moves to another host, or the group gains one; some moves are called off
   late_notice,  ///< earlier invitations, inquiries and dismissals arrive again
+  // This needs SimulationOptions::unequal.
+  failed_restore,  ///< restore() of the built-in state machines throws on one machine
 };
-inline constexpr std::size_t kSimFaults = 66;
+inline constexpr std::size_t kSimFaults = 67;
 
 [[nodiscard]] std::string_view to_string(SimFault fault);
 
@@ -266,6 +268,12 @@ struct SimulationOptions {
   /// The hosts own their replicas (HostParts::state_machine), so they start and erase them by
   /// themselves, and the operator calls Node::async_move_replica(). Needs `groups`.
   bool owned = false;
+  /// The machines have different timeouts, leases and size limits, and draw them anew at each
+  /// start. Some links take 150 ms, and some members join with a wrong `bootstrap`. With the
+  /// built-in state machine, and unless `owned` or `damage` is set, most runs end with disks that
+  /// return to older images, are wiped or are cloned. No two members may then serve different
+  /// histories.
+  bool unequal = false;
 };
 
 /// A random plan of the faults that fit the options' groups and witness.

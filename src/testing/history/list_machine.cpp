@@ -108,6 +108,8 @@ Result<std::unique_ptr<SnapshotSource>> ListMachine::capture(const SnapshotMeta&
 
 Result<std::unique_ptr<SnapshotSink>> ListMachine::restore(const SnapshotMeta& meta) {
   return make_snapshot_sink([this, index = meta.last.index](std::string content) -> Result<void> {
+    if (restore_faults_ != nullptr && *restore_faults_ > 0)
+      throw std::runtime_error(kInjectedFault);
     if (content.size() != sizeof state_.lists + (has_digest_ ? sizeof state_.deviation : 0))
       return Errc::corrupt_data;
     std::memcpy(state_.lists.data(), content.data(), sizeof state_.lists);

@@ -69,6 +69,9 @@ class ListMachine final : public StateMachine {
   [[nodiscard]] StateMachineKind kind() const override;
   [[nodiscard]] Result<Index> applied_index() override;
   [[nodiscard]] std::uint32_t digest_version() const override { return has_digest_ ? 1 : 0; }
+  [[nodiscard]] CommandVersions command_versions() const override {
+    return {.newest = newest_version_};
+  }
   void async_sync(std::function<void(Result<Index>)> done) override;
   [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override;
   [[nodiscard]] Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& meta) override;
@@ -78,6 +81,9 @@ class ListMachine final : public StateMachine {
   void diverge();
   /// While this is set, apply() throws kInjectedFault.
   void set_failing(bool is_failing) { is_failing_ = is_failing; }
+  /// While `faults`, which must outlive this, is not 0, a restore throws kInjectedFault.
+  void fail_restores_while(const std::uint32_t& faults) { restore_faults_ = &faults; }
+  void set_newest_version(std::uint32_t version) { newest_version_ = version; }
   static constexpr const char* kInjectedFault = "an injected fault";
 
   [[nodiscard]] const State& state() const { return state_; }
@@ -88,6 +94,8 @@ class ListMachine final : public StateMachine {
   bool has_digest_;
   State state_;
   bool is_failing_ = false;
+  const std::uint32_t* restore_faults_ = nullptr;
+  std::uint32_t newest_version_ = 0;
 };
 
 }  // namespace raftkit::testing

@@ -23,7 +23,8 @@ struct FaultKind {
     site,
     release,
     state,
-    placement
+    placement,
+    machine
   };
 
   std::string_view name;
@@ -36,6 +37,7 @@ struct FaultKind {
   [[nodiscard]] bool fits(const SimulationOptions& options) const {
     if (part == Part::release) return static_cast<bool>(options.previous_release);
     if (part == Part::state) return options.damage;
+    if (part == Part::machine) return options.unequal && !options.command;
     if (part == Part::placement) return options.owned;
     if (part == Part::identity && options.damage) return false;
     if (part == Part::replica) return options.groups > 0;

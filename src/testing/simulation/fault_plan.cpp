@@ -80,6 +80,7 @@ constexpr std::array<FaultKind, kSimFaults> kFaultKinds = {{
     {"diverge", Part::state, false, false},
     {"move", Part::placement, false, false},
     {"late_notice", Part::placement, false, false},
+    {"failed_restore", Part::machine, true, false},
 }};
 
 /// Few kinds at a time, since many at once hide what each of them does; three are sure to happen.
@@ -242,6 +243,31 @@ void add_moves(SimFaultPlan& plan, const SimulationOptions& options) {
   std::ranges::stable_sort(plan, {}, &SimFaultStep::at);
 }
 
+/// A machine cannot restore while members join, and a hung leader has a cut link, too.
+void add_double_faults(SimFaultPlan& plan, const SimulationOptions& options) {
+  using F = SimFault;
+  base::Random random(options.seed ^ 0xd0b1e);
+  const auto draw_time = [&] {
+    return milliseconds(1000 + random.below(static_cast<std::uint32_t>(options.duration.count())));
+  };
+  const auto add = [&](milliseconds at, F kind, milliseconds lasts) {
+    plan.push_back(draw_step(random, options, std::min(at, options.duration), kind, lasts));
+  };
+  if (cuts_paths_in_turn(options.seed)) return;
+  for (std::uint32_t count = random.below(4); count > 0; --count) {
+    const milliseconds at = draw_time();
+    add(at, random.below(2) == 0 ? F::join : F::stop, milliseconds(random.below(2000)));
+    add(at, F::failed_restore, milliseconds(random.below(6000)));
+  }
+  if (random.below(3) == 0) {
+    const milliseconds at = draw_time();
+    add(at, F::cut_link, seconds(3));
+    add(at + seconds(2), F::hung_leader, seconds(1));
+    add(at + seconds(2), F::check_progress, {});
+  }
+  std::ranges::stable_sort(plan, {}, &SimFaultStep::at);
+}
+
 void add_upgrade(SimFaultPlan& plan, const SimulationOptions& options) {
   constexpr std::uint32_t steps = 12;  // in each half
   constexpr milliseconds restart{300};
@@ -280,6 +306,7 @@ SimFaultPlan make_fault_plan(const SimulationOptions& options) {
   SimFaultPlan plan = draw_faults(options);
   if (options.previous_release) add_upgrade(plan, options);
   if (options.damage) add_damage(plan, options);
+  if (options.unequal) add_double_faults(plan, options);
   if (options.owned) add_moves(plan, options);
   return plan;
 }

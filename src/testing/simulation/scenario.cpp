@@ -68,6 +68,10 @@ class Reader {
       return expect(found->front(), scenario_.expected_faults);
     if (const auto found = match(line, "expect term #"))
       return expect(found->front(), scenario_.least_term);
+    if (line == "unequal") {
+      scenario_.unequal = true;
+      return {};
+    }
     if (line == "damage" || line == "owned") {
       (line == "damage" ? scenario_.damage : scenario_.owned) = true;
       return {};
@@ -204,6 +208,7 @@ void SimScenario::apply_to(SimulationOptions& options) const {
   options.witness = witness;
   options.damage = damage;
   options.owned = owned;
+  options.unequal = unequal;
   options.duration = duration;
   options.faults = faults;
   options.operations_per_second = operations_per_second;
@@ -229,6 +234,7 @@ std::ostream& operator<<(std::ostream& out, const SimScenario& scenario) {
   if (scenario.witness) out << "witness\n";
   if (scenario.damage) out << "damage\n";
   if (scenario.owned) out << "owned\n";
+  if (scenario.unequal) out << "unequal\n";
   if (scenario.back_up_and_restore) out << "restore\n";
   if (scenario.expected_faults) out << "expect " << *scenario.expected_faults << " faults\n";
   if (scenario.least_term) out << "expect term " << *scenario.least_term << '\n';

@@ -51,6 +51,7 @@ void SimChecks::added(NodeId node, const SnapshotMeta& beginning) {
 }
 
 void SimChecks::let_in(NodeId node, const Introduction& peer) {
+  if (is_off_) return;
   const auto known = known_store(node, peer.node);
   require(!known || *known == peer.store,
           "identity: ",
@@ -88,6 +89,7 @@ bool SimChecks::has_pending_change() const {
 }
 
 void SimChecks::started(NodeId id, const driver::Recovered& recovered) {
+  if (is_off_) return;
   Node& node = at(id);
   node.written = node.durable;
   ++node.life;
@@ -117,7 +119,10 @@ void SimChecks::started(NodeId id, const driver::Recovered& recovered) {
           ", and ",
           node.durable.hard.commit,
           " was durable");
-  require(*recovered.initial.membership == *oracle_.members_at(recovered.initial.applied),
+  const bool is_misinformed =
+      node.other_founders != nullptr && recovered.initial.applied <= driver::kBootstrap.index;
+  require(is_misinformed ||
+              *recovered.initial.membership == *oracle_.members_at(recovered.initial.applied),
           "membership: node ",
           id,
           " restarts with a membership that differs from the one at its applied index ",
@@ -155,6 +160,7 @@ void SimChecks::wrote(NodeId id,
                       const PersistBatch& batch,
                       const SoftState& state,
                       const MembershipPtr& members) {
+  if (is_off_) return;
   Node& node = at(id);
   require(!batch.truncate_from || state.role != Role::leader,
           "leader append-only: ",
@@ -213,8 +219,11 @@ void SimChecks::commit(NodeId id, Node& node, const HardState& hard, const SoftS
 }
 
 void SimChecks::members_changed(NodeId node, const MembershipPtr& members) {
+  if (is_off_) return;
   auto& known = at(node).members;
   if (known.back() == members) return;
+  const MembershipPtr& told = at(node).other_founders;
+  if (told != nullptr && told->members == members->members) return;
   require(oracle_.was_chosen(*members),
           "membership: ",
           node,
@@ -223,6 +232,7 @@ void SimChecks::members_changed(NodeId node, const MembershipPtr& members) {
 }
 
 void SimChecks::became_durable(NodeId node, const PersistBatch& batch) {
+  if (is_off_) return;
   if (at(node).is_witness) {
     at(node).durable.apply(filled(node, batch), installed(batch));
   } else {
@@ -232,12 +242,13 @@ void SimChecks::became_durable(NodeId node, const PersistBatch& batch) {
     }
   }
   const auto& hard = batch.hard_state;
-  if (hard && hard->voted_for && hard->voted_for != driver::kLostDirectory &&
-      hard->voted_for != driver::kWrongStore)
+  if (hard && hard->voted_for &&
+      (hard->voted_for < driver::kFirstVerdict || hard->voted_for == driver::kLostEntries))
     oracle_.voted(node, hard->term, *hard->voted_for);
 }
 
 void SimChecks::compacted(NodeId id, const SnapshotMeta& snapshot, Index keep_from) {
+  if (is_off_) return;
   Node& node = at(id);
   require(snapshot.last.index <= node.applied,
           "compaction: ",
@@ -255,6 +266,7 @@ void SimChecks::compacted(NodeId id, const SnapshotMeta& snapshot, Index keep_fr
 }
 
 void SimChecks::sent(NodeId id, const Envelope& envelope) {
+  if (is_off_) return;
   const Node& node = at(id);
   const HardState& hard = node.durable.hard;
   require(envelope.term <= hard.term || is_pre_vote(envelope.message),
@@ -314,6 +326,7 @@ void SimChecks::check_acknowledgement(NodeId id, const Node& node, const Envelop
 }
 
 void SimChecks::leads(NodeId id, Term term) {
+  if (is_off_) return;
   Node& node = at(id);
   if (node.leads != term) oracle_.elected(id, term, node.members);
   node.leads = term;
@@ -321,6 +334,7 @@ void SimChecks::leads(NodeId id, Term term) {
 }
 
 void SimChecks::applied(NodeId id, const driver::ApplyBatch& batch) {
+  if (is_off_) return;
   Node& node = at(id);
   require(node.durable.covers(batch.last),
           "apply: ",
@@ -360,6 +374,7 @@ void SimChecks::applied(NodeId id, const driver::ApplyBatch& batch) {
 }
 
 void SimChecks::answered(NodeId id, const driver::ApplyBatch& batch) {
+  if (is_off_) return;
   for (std::size_t i = 0; i < batch.commands.size(); ++i)
     check_result(id, batch.commands[i], batch.results[i]);
 }
@@ -452,6 +467,7 @@ void SimChecks::check_list(Index index, const Bytes& payload, const Bytes& resul
 }
 
 void SimChecks::restored(NodeId id, const SnapshotMeta& snapshot) {
+  if (is_off_) return;
   Node& node = at(id);
   if (snapshot.last.index < node.applied) return;
   node.applied = snapshot.last.index;
@@ -477,6 +493,7 @@ ListValue SimChecks::value_at(std::uint8_t key, Index index) const {
 }
 
 void SimChecks::holds(NodeId node, Index index, const Lists& lists) const {
+  if (is_off_) return;
   for (std::size_t key = 0; key < lists.size(); ++key) {
     require(lists[key] == value_at(static_cast<std::uint8_t>(key), index),
             "snapshots: the state of ",

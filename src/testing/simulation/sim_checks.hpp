@@ -45,6 +45,12 @@ class SimChecks {
   void added(NodeId node, const SnapshotMeta& beginning);
   /// The checks read each hollow entry of this node as the entry that it stands for.
   void runs_as_witness(NodeId node) { at(node).is_witness = true; }
+  /// The node joins with `founders`, which are not those of the group.
+  void has_other_founders(NodeId node, MembershipPtr founders) {
+    at(node).other_founders = std::move(founders);
+  }
+  /// From now on, nothing that a node does is recorded or checked.
+  void switch_off() { is_off_ = true; }
   void let_in(NodeId node, const Introduction& peer);
   [[nodiscard]] bool has_let_in(NodeId node, NodeId peer, StoreId store) const {
     return let_in_.contains({node, peer, store});
@@ -104,6 +110,7 @@ class SimChecks {
     LogImage durable;  // what a crash leaves
     LogImage written;  // with all writes that were handed out
     bool is_witness = false;
+    MembershipPtr other_founders;
     std::uint64_t life = 0;
     Term leads;  // the term that it leads, if it does
     Index commit;
@@ -130,6 +137,7 @@ class SimChecks {
 
   SnapshotMeta bootstrap_;
   Workload workload_ = Workload::lists;
+  bool is_off_ = false;
   bool keeps_commands_ = false;
   std::vector<Command> commands_;
   bool expects_witnesses_ = false;

@@ -58,7 +58,8 @@ void SimCluster::begin(const SimFaultPlan& plan) {
   // Of two voters either can end the leadership. Hosts move their leaders.
   const bool are_faults_mild = std::ranges::all_of(plan, cuts_paths) &&
                                world_.settings.are_leaders_stable() && options_.nodes > 2;
-  if (!world_.has_hosts() && !options_.witness && (plan.empty() || are_faults_mild))
+  if (!world_.has_hosts() && !options_.witness && !options_.unequal &&
+      (plan.empty() || are_faults_mild))
     check_leaders();
 }
 
@@ -121,8 +122,8 @@ void SimCluster::apply(const SimFaultStep& step) {
 bool SimCluster::promises_short_gap() const {
   const SimSettings& settings = world_.settings;
   const NodeOptions usual;
-  return settings.node.pre_vote && !settings.has_priorities && settings.has_ample_memory() &&
-         settings.node.election_timeout == usual.election_timeout &&
+  return !options_.unequal && settings.node.pre_vote && !settings.has_priorities &&
+         settings.has_ample_memory() && settings.node.election_timeout == usual.election_timeout &&
          settings.node.max_pending_bytes == usual.max_pending_bytes &&
          std::ranges::all_of(world_.groups,
                              [](const auto& each) { return each.second.was_in_step; }) &&
@@ -177,6 +178,11 @@ void SimCluster::finish() {
   }
   if (options_.seed % 4 == 0) recovery.force_new_group();
   if (options_.damage && options_.seed % 4 == 2) damage_all_copies(world_, world_.group({}));
+  if (options_.damage && options_.seed % 4 == 3) remove_last_copy(world_, world_.group({}));
+  const bool takes_images =
+      options_.unequal && !options_.command && !options_.owned && !options_.damage;
+  if (takes_images && options_.seed % 4 != 0 && !faults_.has_left_model() && !world_.is_cut_short())
+    images_.run();
 }
 
 /// Compares the embedder's reads and states with a replay of the log.

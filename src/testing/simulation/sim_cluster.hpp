@@ -7,6 +7,7 @@
 
 #include "testing/simulation/sim_clients.hpp"
 #include "testing/simulation/sim_faults.hpp"
+#include "testing/simulation/sim_images.hpp"
 
 namespace raftkit::testing {
 
@@ -41,6 +42,7 @@ class SimCluster {
   SimWorld world_;
   SimOperator operator_{world_};
   SimFaults faults_{world_, operator_};
+  SimImages images_{world_, faults_};
   std::deque<SimClients> clients_;
   std::optional<SimBackup> backup_;
   std::optional<std::size_t> most_leaders_;  // that there may have been; none: not settled yet

@@ -123,4 +123,28 @@ void damage_all_copies(SimWorld& world, SimGroup& group) {
   world.run_for(seconds(1));
 }
 
+void remove_last_copy(SimWorld& world, SimGroup& group) {
+  std::vector<SimReplica*> others = group.serving();
+  SimReplica* const sound = group.settled_leader();
+  if (sound == nullptr || others.size() < 2 || world.is_cut_short() ||
+      group.members().size() != group.membership().members.size())
+    return;
+  std::erase(others, sound);
+  ++group.faults;
+  group.disturb();
+  for (SimReplica* each : others) {
+    each->lists()->spoil();
+    ++each->faults.stuck_restores;
+  }
+  world.await(seconds(60), "damage to all other copies is not noticed", [&] {
+    sound->compare();
+    return std::ranges::none_of(
+        others, [](const SimReplica* each) { return each->is_up() && each->driver().is_sound(); });
+  });
+  world.run_for(seconds(1));
+  sound->change_membership({.steps = {{MemberOperation::remove, Member{sound->id()}, true}}});
+  world.run_for(seconds(5));
+  require(group.membership().contains(sound->id()), "last copy: the only sound member is removed");
+}
+
 }  // namespace raftkit::testing

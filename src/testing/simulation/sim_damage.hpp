@@ -14,4 +14,8 @@ void tend_damage(SimGroup& group);
 /// Spoils all copies, and requires that none serves. The group is of no use afterwards.
 void damage_all_copies(SimWorld& world, SimGroup& group);
 
+/// Damages all copies but one, keeps their repairs from ending, and asks for the removal of that
+/// one, which must be refused. This comes last.
+void remove_last_copy(SimWorld& world, SimGroup& group);
+
 }  // namespace raftkit::testing

@@ -70,6 +70,7 @@ bool SimFaults::inject(const Target& target) {
     case Part::process:
       return strike_process(target);
     case Part::disk:
+    case Part::machine:
       return strike_disk(target);
     case Part::identity:
       return strike_identity(target);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/founders.hpp"
+#include "base/level.hpp"
 #include "driver/recovery.hpp"
 #include "testing/simulation/sim_faults.hpp"
 
@@ -119,6 +120,11 @@ bool SimFaults::strike_disk(const Target& target) {
       count(target.b % 2 == 0 ? host.faults.hung_disk : target.in.leader()->faults.blocked,
             target.lasts);
       return true;
+    case SimFault::failed_restore:
+      // The newest machine is the one that needs a snapshot.
+      count((target.b % 2 == 0 ? host : *world_.hosts.rbegin()->second).faults.failed_restore,
+            target.lasts);
+      return true;
     case SimFault::broken_disk:
       if (has_files) log.fail_after(target.b % 100);
       return has_files;
@@ -178,7 +184,8 @@ void SimFaults::start_impostor(const SimHost& host, SimHost::Kind kind, SimTime 
       std::make_unique<SimHost>(world_, host.id(), host.site(), kind));
   std::vector<SimReplica*> replicas;
   for (const auto& [id, group] : world_.groups) {
-    const MembershipPtr founders = base::with_founders(*group.bootstrap);
+    const MembershipPtr founders = base::founded_at_level(*base::with_founders(*group.bootstrap),
+                                                          world_.settings.founding_level);
     SimGroup& own = impostor.branch_off({world_.clock, id, {driver::kBootstrap, founders}});
     own.bootstrap = group.bootstrap;
     // A group that it founds alone knows no member that could refuse it.

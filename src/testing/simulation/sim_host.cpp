@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "driver/recovery.hpp"
+#include "testing/simulation/sim_images.hpp"
 
 namespace raftkit::testing {
 
@@ -15,6 +16,7 @@ SimHost::SimHost(SimWorld& world, NodeId id, Site site, Kind kind)
       kind_(kind),
       is_node_(!world.has_hosts()),
       store_{is_impostor() ? 2000 + world.impostors.size() : 1000 + id.value},
+      options_{world.settings.node, 0},
       clock_(world.clock),
       log_(world,
            id,
@@ -48,6 +50,7 @@ void SimHost::start() {
   if (kind_ != Kind::duplicate) world_.network.set_power(id_, true);
   run_ = std::make_unique<Run>(*this);
   if (!world_.is_level_held) is_upgraded = true;
+  if (world_.options.unequal) choose_options();
   const bool was_damaged = log_.is_damaged();
   Result<void> started = log_.files().is_open() ? Result<void>() : log_.files().try_open();
   if (started) started = is_node_ ? start_node() : start_host();
@@ -56,10 +59,45 @@ void SimHost::start() {
   end_process();
   if (is_node_) replicas_.front()->abandon();
   require_disk_fault(started.error(), Stage::starting);
-  world_.marks.hit("damage: found at the start");
+  world_.marks.hit_if(world_.images == nullptr, "damage: found at the start");
   for (const auto& [group, replica] : current_)
     replica->release();
   run_.reset();
+}
+
+/// A limit is not lowered while an entry might need this member for its commit.
+void SimHost::choose_options() {
+  const std::size_t before = options_.max_message_bytes;
+  options_ = choose_machine_options(world_.settings, world_.random);
+  const auto is_settled = [](const auto& each) {
+    const SimGroup& group = each.second;
+    return group.membership().voters.size() > 2 &&
+           std::ranges::all_of(group.replicas, [&](const auto& replica) {
+             return group.checks.written_log(replica.first).last() <=
+                    group.checks.oracle().last_chosen();
+           });
+  };
+  if (world_.options.command || world_.images != nullptr ||
+      !std::ranges::all_of(world_.groups, is_settled))
+    options_.max_message_bytes = before == 0 ? MachineOptions{}.max_message_bytes
+                                             : std::max(before, options_.max_message_bytes);
+  if (before != 0 && before != options_.max_message_bytes) has_changed_limit_ = true;
+}
+
+SimHost::Image SimHost::take_image() const {
+  Image image{store_, log_.take_image()};
+  for (const auto& [group, replica] : current_)
+    image.states[group] = replica->stored_state();
+  return image;
+}
+
+void SimHost::restore(const Image& image) {
+  store_ = image.store;
+  log_.restore(image.log);
+  for (const auto& replica : replicas_) {
+    const auto state = image.states.find(replica->group().id);
+    replica->stored_state() = state == image.states.end() ? ListMachine::Disk{} : state->second;
+  }
 }
 
 void SimHost::make_engine(runtime::EngineOptions options) {
@@ -70,7 +108,8 @@ void SimHost::make_engine(runtime::EngineOptions options) {
                                             world_.marks,
                                             world_.settings.link,
                                             kind_ != Kind::duplicate,
-                                            world_.settings.socket_bytes};
+                                            world_.settings.socket_bytes,
+                                            options_.max_message_bytes};
     auto made = std::make_unique<SimTransport>(around, process(), traffic());
     run_->transport = made.get();
     return made;
@@ -107,6 +146,8 @@ Result<void> SimHost::start_host() {
   if (!stores) return stores.error();
   HostOptions options = world_.settings.host;
   options.self = describe(id_);
+  options.heartbeat_interval = options_.node.heartbeat_interval;
+  options.election_timeout = options_.node.election_timeout;
 
   runtime::EngineOptions engine = runtime::engine_options(options);
   const hub::HubOptions& small = world_.settings.hub;
@@ -173,6 +214,7 @@ void SimHost::end_process() {
 }
 
 void SimHost::require_disk_fault(const Error& error, Stage stage) {
+  if (world_.images != nullptr && SimImages::is_verdict(error)) return;
   // The runtime turns exceptions into errors, also those of the checks.
   constexpr std::string_view thrown = "exception: ";
   const std::string message = error.message();
@@ -227,7 +269,7 @@ void SimHost::start_group(SimReplica& replica) {
 }
 
 void SimHost::start_erased(const ReplicaId& replica) {
-  GroupOptions options{.node = world_.settings.node};
+  GroupOptions options{.node = options_.node};
   options.node.self = describe(replica.member);
   options.node.join = true;
   // SimLog fails the run if the replica gets as far as its first record.
@@ -272,7 +314,9 @@ SimTime SimHost::begin(Task task) {
 
 bool SimHost::hangs(Task task) const {
   if (task.kind == Task::Kind::log) return faults.hung_disk > 0;
-  return task.is_of(task.group) && current_.at(task.group)->faults.blocked > 0;
+  if (!task.is_of(task.group)) return false;
+  const SimReplica::Faults& its = current_.at(task.group)->faults;
+  return its.blocked > 0 || (task.kind == Task::Kind::restore && its.stuck_restores > 0);
 }
 
 void SimHost::reach(SimMoment moment) {

@@ -68,6 +68,7 @@ class SimHost final : private runtime::EngineTracer {
     std::uint32_t paused = 0;
     std::uint32_t hung_disk = 0;
     std::uint32_t full_disk = 0;
+    std::uint32_t failed_restore = 0;
     std::uint32_t slow_disk = 0;      ///< a write takes up to `slowest_write`
     std::uint32_t crawling_disk = 0;  ///< every write takes more than an election timeout
     SimTime slowest_write{0};
@@ -93,6 +94,15 @@ class SimHost final : private runtime::EngineTracer {
   void set_node(bool is_node) { is_node_ = is_node; }
   /// Fails the run unless a fault of the disk explains `error`, and otherwise reacts to that fault.
   void require_disk_fault(const Error& error, Stage stage);
+
+  /// What the disk of a host that is down holds.
+  struct Image {
+    StoreId store;
+    SimLog::Image log = {};
+    std::map<GroupId, ListMachine::Disk> states = {};
+  };
+  [[nodiscard]] Image take_image() const;
+  void restore(const Image& image);
 
   // --- groups
 
@@ -130,6 +140,8 @@ class SimHost final : private runtime::EngineTracer {
   [[nodiscard]] bool is_responsive() const {
     return is_up() && faults.paused == 0 && !run_->is_stopping;
   }
+  [[nodiscard]] const MachineOptions& options() const { return options_; }
+  [[nodiscard]] bool has_changed_limit() const { return has_changed_limit_; }
   [[nodiscard]] Member describe(NodeId member) const;
   [[nodiscard]] SimGroup& group(GroupId id) {
     return branches_.contains(id) ? branches_.at(id) : world_.group(id);
@@ -193,6 +205,7 @@ class SimHost final : private runtime::EngineTracer {
   void on_maintenance(const hub::LogMaintenance& maintenance) override;
   void on_event(const hub::HostEvent& event) override;
 
+  void choose_options();
   void make_engine(runtime::EngineOptions options);
   [[nodiscard]] Result<void> start_node();
   [[nodiscard]] Result<void> start_host();
@@ -208,6 +221,8 @@ class SimHost final : private runtime::EngineTracer {
   Kind kind_;
   bool is_node_;
   StoreId store_;
+  MachineOptions options_;
+  bool has_changed_limit_ = false;
   SimLocalClock clock_;
   std::map<GroupId, SimGroup> branches_;
   SimLog log_;

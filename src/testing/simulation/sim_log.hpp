@@ -30,6 +30,22 @@ class SimLog final : public LogStorage, public SharedLog {
     std::function<void()> before_compaction;
   };
 
+  using Change = std::variant<PersistBatch, LogCompaction>;
+  struct Model {
+    NodeId member;
+    storage::MemoryLog durable = {};
+    storage::MemoryLog written = {};
+    std::vector<Change> unsynced = {};
+    bool is_skipped = false;      // since a bad batch, until the group is loaded again
+    bool may_be_missing = false;  // its begin() or erase() has failed
+  };
+  /// What the last crash has left.
+  struct Image {
+    DiskImage files;
+    std::map<GroupId, Model> models;
+    std::set<ReplicaId> erased;
+  };
+
   SimLog(SimWorld& world, NodeId host, SimLogKind kind, Hooks hooks)
       : world_(world), host_(host), hooks_(std::move(hooks)), files_(kind) {}
 
@@ -67,6 +83,8 @@ class SimLog final : public LogStorage, public SharedLog {
   /// Damages what the last crash has left. Returns false if there is nothing of the kind.
   bool damage(DiskDamage kind, DamageScope scope, std::uint64_t seed);
 
+  [[nodiscard]] Image take_image() const { return {files_.image(), models_, erased_}; }
+  void restore(const Image& image);
   [[nodiscard]] bool is_failing() const { return is_failing_; }
   [[nodiscard]] bool is_full() const { return is_full_; }
   /// Returns whether there is damage that has not been proven harmless.
@@ -75,16 +93,6 @@ class SimLog final : public LogStorage, public SharedLog {
   [[nodiscard]] bool is_excused(const Error& error) const;
 
  private:
-  using Change = std::variant<PersistBatch, LogCompaction>;
-  struct Model {
-    NodeId member;
-    storage::MemoryLog durable = {};
-    storage::MemoryLog written = {};
-    std::vector<Change> unsynced = {};
-    bool is_skipped = false;      // since a bad batch, until the group is loaded again
-    bool may_be_missing = false;  // its begin() or erase() has failed
-  };
-
   [[nodiscard]] SharedLog& shared() { return dynamic_cast<SharedLog&>(files_.log()); }
   [[nodiscard]] Result<void> outcome_in_memory() const;
   /// Checks the outcome of a change. Returns whether the change may have reached the disk.

@@ -62,6 +62,12 @@ void SimLog::crash() {
   if (files_.is_open() && !damage_) try_damage();
 }
 
+void SimLog::restore(const Image& image) {
+  files_.restore(image.files);
+  models_ = image.models;
+  erased_ = image.erased;
+}
+
 void SimLog::recover_catalog() {
   const LogCatalog found = catalog();
   std::erase_if(models_, [&](const auto& each) {

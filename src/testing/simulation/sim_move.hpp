@@ -18,6 +18,10 @@ class SimMove {
   /// The operator will remove the move's learner as soon as there is one.
   void plan_to_call_off() { is_to_be_called_off_ = true; }
   void look_after();
+  /// Returns whether all calls have failed, and have left a learner on the target.
+  [[nodiscard]] bool is_stuck() const;
+  /// The operator chooses another target.
+  void redirect(const SimHost& to);
   /// Returns whether the move has ended, and no call of it is left.
   [[nodiscard]] bool is_over() const { return stage_ == Stage::over; }
 
@@ -30,7 +34,8 @@ class SimMove {
   SimWorld& world_;
   SimGroup& group_;
   NodeId from_;
-  const SimHost& to_;
+  const SimHost* to_;
+  std::set<NodeId> abandoned_;  // earlier targets
   Membership before_;
   Stage stage_ = Stage::moving;
   bool is_to_be_called_off_ = false;

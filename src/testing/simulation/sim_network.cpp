@@ -28,7 +28,8 @@ SimTime SimNetwork::delay(NodeId from, NodeId to) {
   const SimTime extra = distance_ + (found == paths_.end() ? SimTime(0) : found->second.extra);
   SimTime time = between(random_, microseconds(100), milliseconds(1));
   if (extra > SimTime(0)) time += between(random_, SimTime(0), extra);
-  return time;
+  const auto [west, east] = std::minmax({from.value % 3, to.value % 3});
+  return time + span_ * static_cast<int>(east - west) / 2;
 }
 
 void SimNetwork::heal(NodeId from, NodeId to) {

@@ -80,6 +80,8 @@ class SimNetwork {
   }
   /// Adds up to this time on every path. It is no fault.
   void set_distance(SimTime distance) { distance_ = distance; }
+  /// Puts the machines into three regions, by their IDs. The furthest are this time apart.
+  void set_span(SimTime span) { span_ = span; }
   /// The next bytes on it arrive with one bit turned over.
   void corrupt(NodeId from, NodeId to) { path(from, to).is_corrupting = true; }
   /// The next record of a snapshot, on whatever path, arrives with one bit turned over. False: that
@@ -161,6 +163,7 @@ class SimNetwork {
   std::map<std::pair<NodeId, NodeId>, Path> paths_;
   std::set<NodeId> powerless_;
   SimTime distance_{0};
+  SimTime span_{0};
   std::optional<std::uint32_t> bit_of_next_record_;
   SimTime next_garbling_{0};  // not before
   std::vector<std::weak_ptr<SimStream>> streams_;

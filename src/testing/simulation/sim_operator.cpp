@@ -78,6 +78,10 @@ bool SimOperator::should_run(const SimReplica& replica) {
 
 void SimOperator::look_after(SimGroup& group) {
   if (const auto move = moves_.find(group.id); move != moves_.end()) {
+    const bool redirects =
+        world_.options.unequal && !world_.options.witness && move->second.is_stuck();
+    if (const SimHost* to = redirects ? free_host(group, Site::first) : nullptr)
+      move->second.redirect(*to);
     move->second.look_after();
     if (move->second.is_over()) moves_.erase(move);
   }

@@ -84,7 +84,8 @@ SimReplica* SimOperator::join(SimReplica& by, std::uint32_t choice) {
   if (newcomer == nullptr) return nullptr;
 
   // Only a leader can invite an owned replica, so the group must not need its vote to have one.
-  const bool learns = choice % 2 == 0 || world_.options.owned;
+  // Nor must it need a member whose limit it does not know yet.
+  const bool learns = choice % 2 == 0 || world_.options.owned || world_.settings.has_unequal_limits;
   MembershipChange change{
       .steps = {addition(learns ? MemberOperation::make_learner : MemberOperation::make_voter,
                          *newcomer)}};

@@ -34,7 +34,13 @@ void SimOwner::look_after(const SimGroup& group) {
     const bool is_founder = hub::member_on(*group.bootstrap, host_.id()) != nullptr;
     const bool was_erased = host_.engine().hub().catalog().has_erased(group.id);
     if (is_founder && (!was_erased || chance(world_.random, 5)))
-      order_start(group.id, {group.bootstrap->members, host_.founder_of(group).seed()});
+      order_start(group.id,
+                  {group.bootstrap->members,
+                   host_.founder_of(group).seed(),
+                   0,
+                   false,
+                   {},
+                   world_.settings.founding_level});
     return;
   }
   const std::vector<FailedReplica> failed = manager_.status().failed;

@@ -17,8 +17,8 @@ using Replicas = std::vector<SimReplica*>;
 
 bool has_healthy_disk(SimHost& host) {
   const SimHost::Faults& faults = host.faults;
-  return faults.hung_disk + faults.slow_disk + faults.crawling_disk == 0 && !host.log().is_full() &&
-         !host.log().is_failing() && !host.log().is_damaged();
+  return faults.hung_disk + faults.slow_disk + faults.crawling_disk + faults.failed_restore == 0 &&
+         !host.log().is_full() && !host.log().is_failing() && !host.log().is_damaged();
 }
 
 bool is_quorum_of(const Membership& membership, const Replicas& replicas) {
@@ -74,6 +74,7 @@ class ProgressWatch {
     };
     return replica.is_up() && replica.driver().takes_requests() && replica.driver().is_sound() &&
            host.is_responsive() && has_healthy_disk(host) &&
+           replica.last_too_large <= group_.checks.oracle().last_chosen() &&
            std::ranges::none_of(world_.groups, blocks);
   }
 
@@ -161,6 +162,11 @@ class ProgressWatch {
       return !each->is_up() || !each->host().is_responsive() ||
              world_.network.is_cut(leader->host().id(), each->host().id()) ||
              world_.network.is_cut(each->host().id(), leader->host().id());
+    });
+    // But it is replaced if too many of them cannot write. (C5)
+    std::erase_if(heard, [this](const SimReplica* each) {
+      return world_.settings.node.pre_vote && each->host().faults.hung_disk > 0 &&
+             each->driver().handover().is_log_stalled();
     });
     if (!is_quorum_of(*leader->driver().membership(), heard)) return false;
     std::erase_if(heard, [this](const SimReplica* each) { return !is_healthy(*each); });

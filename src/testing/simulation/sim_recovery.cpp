@@ -161,7 +161,8 @@ void SimRecovery::converge() {
   if (world_.is_cut_short()) return;
   if (world_.has_hosts()) return lose_host();
   check_idle();
-  if (!options_.damage) check_limits(world_);  // Comparisons take a share of the limits.
+  // Comparisons take a share of the limits, and a small message limit refuses the largest commands.
+  if (!options_.damage && !options_.unequal) check_limits(world_);
 }
 
 void SimRecovery::compare_states(SimGroup& group) {
@@ -201,7 +202,7 @@ void SimRecovery::check_idle() {
   const std::uint64_t before = world_.clock.events();
   world_.run_for(ticks * world_.settings.node.heartbeat_interval);
   const std::uint64_t events = world_.clock.events() - before;
-  require(events <= most * ticks * world_.hosts.size(),
+  require(events <= (options_.unequal ? 2 : 1) * most * ticks * world_.hosts.size(),
           "no spin: ",
           events,
           " events in ",

@@ -20,10 +20,19 @@ SimReplica::SimReplica(SimWorld& world, SimHost& host, SimGroup& group, NodeId m
   if (knows_founders())
     beginning = {is_founder() ? group.first.last : driver::kBootstrap, group.first.membership};
   group.checks.added(member, beginning);
+  if (told_founders() != group.bootstrap) group.checks.has_other_founders(member, told_founders());
   if (is_witness()) group.checks.runs_as_witness(member);
   if (world.options.command && !is_witness() && !host.is_impostor())
     files_.emplace(
         world.options, ReplicaId{group.id, member}, [&host] { return host.own_milliseconds(); });
+}
+
+MembershipPtr SimReplica::told_founders() const {
+  if (!world_.options.unequal || is_founder() || !knows_founders() || id_.value % 4 != 0 ||
+      group_->bootstrap == nullptr)
+    return group_->bootstrap;
+  return founding_membership(
+      {*std::ranges::find(group_->bootstrap->members, false, &Member::is_witness)});
 }
 
 // --- life
@@ -33,13 +42,16 @@ GroupOptions SimReplica::prepare() {
   witness_checks_ = {*group_, id_, is_witness()};
   if (!is_witness()) make_state_machine();
 
-  GroupOptions options{.node = world_.settings.node, .force_new_group = is_forced_};
+  GroupOptions options{.node = host_.options().node,
+                       .force_new_group = is_forced_,
+                       .level = world_.settings.founding_level};
   options.node.self = host_.describe(is_founder() ? host_.id() : id_);
   options.node.seed = world_.random.next();
   options.node.join = !is_founder();
   if (world_.is_level_held) options.node.held_level = world_.previous_version;
   if (knows_founders())
-    options.node.bootstrap = base::at_level(*group_->bootstrap, group_->first.membership->level);
+    options.node.bootstrap =
+        base::at_level(*told_founders(), options.level > 0 ? 0 : group_->first.membership->level);
   if (world_.settings.has_priorities)
     options.node.priority = static_cast<std::uint32_t>(host_.id().value);
   options.seed = seed();
@@ -73,6 +85,8 @@ void SimReplica::make_state_machine() {
   if (std::exchange(faults.loses_state, false)) list_disk_ = {};
   auto lists = std::make_unique<ListMachine>(
       group_->is_on_disk ? &list_disk_ : nullptr, world_.random.next(), world_.options.damage);
+  lists->fail_restores_while(host_.faults.failed_restore);
+  lists->set_newest_version(world_.settings.founding_level);
   lists_ = lists.get();
   machine_ = std::move(lists);
   if (!group_->has_sessions) return;

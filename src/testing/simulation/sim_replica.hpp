@@ -25,8 +25,9 @@ class SimReplica final : public runtime::GroupTracer {
   /// The numbers of the faults that last.
   struct Faults {
     std::uint32_t down = 0;
-    std::uint32_t blocked = 0;  ///< no call of the state machine returns
-    bool loses_state = false;   ///< before the next start
+    std::uint32_t blocked = 0;         ///< no call of the state machine returns
+    std::uint32_t stuck_restores = 0;  ///< no restore returns
+    bool loses_state = false;          ///< before the next start
   };
 
   SimReplica(SimWorld& world, SimHost& host, SimGroup& group, NodeId member);
@@ -55,8 +56,8 @@ class SimReplica final : public runtime::GroupTracer {
   // --- requests; only while it is up. They are never answered if the process ends first.
 
   template <class Handler>
-  void propose(const Bytes& command, Handler handler) {
-    runtime_->propose(command, {std::move(handler), runtime_->executor()});
+  void propose(const Bytes& command, Handler handler, milliseconds patience = {}) {
+    runtime_->propose(command, {std::move(handler), runtime_->executor()}, {}, patience);
   }
   /// Calls `look` when the state machine may be read, and then `done`.
   void read(std::function<void()> look, Done done);
@@ -120,6 +121,7 @@ class SimReplica final : public runtime::GroupTracer {
   }
   /// Returns null unless the state machine is the built-in one.
   [[nodiscard]] ListMachine* lists() const { return lists_; }
+  [[nodiscard]] ListMachine::Disk& stored_state() { return list_disk_; }
   [[nodiscard]] const WitnessChecks& witness_checks() const { return witness_checks_; }
   /// Returns when it last applied an entry that may have changed the members.
   [[nodiscard]] SimTime members_changed_at() const { return members_changed_at_; }
@@ -129,6 +131,7 @@ class SimReplica final : public runtime::GroupTracer {
   [[nodiscard]] std::string describe() const;
 
   Faults faults;
+  Index last_too_large;  ///< of the entries that it cannot receive, and its leader could not know
 
  private:
   // sim_replica_checks.cpp: runtime::GroupTracer
@@ -145,6 +148,8 @@ class SimReplica final : public runtime::GroupTracer {
   void on_status_changed() override;
   void on_flushed() override;
   void on_failed(const Error& error) override;
+  void check_promotions(const PersistBatch& batch) const;
+  void check_sizes(const PersistBatch& batch) const;
   void note_newcomers(const PersistBatch& batch);
   [[nodiscard]] bool is_expected(const Error& error) const;
   [[nodiscard]] SimChecks& checks() const;
@@ -156,6 +161,8 @@ class SimReplica final : public runtime::GroupTracer {
   [[nodiscard]] bool knows_founders() const {
     return is_founder() || (!world_.has_hosts() && id_.value % 2 == 0);
   }
+  /// Returns what it is told about the founders, which is wrong for some members that join.
+  [[nodiscard]] MembershipPtr told_founders() const;
   /// Runs `call` as a request. Only the driver tells at which index a change was committed.
   void ask_driver(std::function<void(driver::Driver&, driver::ProposeHandler)> call, Done done);
   void note(std::string_view what, std::uint64_t first = 0, std::uint64_t second = 0) const;
@@ -170,6 +177,7 @@ class SimReplica final : public runtime::GroupTracer {
   std::optional<SimMemberFiles> files_;  // of an embedder's state machine
   bool is_dismissed_ = false;
   bool is_forced_ = false;
+  bool has_had_state_ = false;
 
   // What release() ends.
   bool is_in_use_ = false;

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "testing/simulation/sim_host.hpp"
+#include "testing/simulation/sim_images.hpp"
 #include "testing/simulation/sim_replica.hpp"
 
 namespace raftkit::testing {
@@ -21,6 +22,7 @@ void SimReplica::check_state(Index index) const {
 void SimReplica::on_recovered(runtime::Group& group, const driver::Recovered& recovered) {
   if (std::exchange(is_forced_, false)) checks().forced(id_);
   checks().started(id_, recovered);
+  if (world_.images != nullptr) world_.guarded([this] { world_.images->on_started(*this); });
   if (lists_ != nullptr && group_->is_on_disk && !recovered.damage)
     check_state(lists_->state().applied);
   group_->marks.started(id_, world_.now(), recovered);
@@ -44,7 +46,48 @@ void SimReplica::note_newcomers(const PersistBatch& batch) {
   }
 }
 
+/// A learner that has never had a state may be unable to get one.
+void SimReplica::check_promotions(const PersistBatch& batch) const {
+  for (const Entry& entry : batch.append) {
+    if (entry.type != EntryType::membership || entry.id.term != driver().term() || !leads())
+      continue;
+    const auto change = decode_membership_change(entry.payload);
+    for (const auto& [operation, member, must_be_member] : change.value().steps) {
+      if (operation != MemberOperation::make_voter ||
+          !driver().membership()->is_learner(member.id) || !must_be_member)
+        continue;
+      require(group_->replicas.at(member.id)->has_had_state_,
+              "promotion: ",
+              member.id,
+              " is promoted before it has a state");
+    }
+  }
+}
+
+/// A leader knows a limit once its member has published it.
+void SimReplica::check_sizes(const PersistBatch& batch) const {
+  constexpr std::size_t envelope_bytes = 1024;
+  for (const Entry& entry : batch.append) {
+    if (entry.id.term != driver().term() || !leads()) continue;
+    for (const auto& [id, replica] : group_->replicas) {
+      const std::size_t limit = replica->host().options().max_message_bytes;
+      if (entry.payload.size() + envelope_bytes <= limit || replica->is_witness()) continue;
+      const Member* member = driver().membership()->find(id);
+      require(member == nullptr || member->settings.max_payload_bytes == 0 ||
+                  replica->host().has_changed_limit(),
+              "limits: ",
+              id_,
+              " appends a command that ",
+              id,
+              " cannot receive");
+      replica->last_too_large = entry.id.index;
+    }
+  }
+}
+
 void SimReplica::on_write(PersistBatch& batch) {
+  check_promotions(batch);
+  if (world_.options.unequal) check_sizes(batch);
   if (world_.options.owned) note_newcomers(batch);
   witness_checks_.stores(batch);
   checks().wrote(id_, batch, driver().soft_state(), driver().membership());
@@ -67,6 +110,8 @@ void SimReplica::on_write(PersistBatch& batch) {
 void SimReplica::on_applied(const driver::ApplyBatch& batch) {
   require(!has_skipped_, "damage: ", id_, " applies commands to a state that has missed some");
   checks().applied(id_, batch);
+  has_had_state_ = true;
+  if (world_.images != nullptr) world_.images->on_applied(*this, batch);
   if (!batch.own.empty()) members_changed_at_ = world_.now();
   note("applied", batch.last.index.value, batch.last.term.value);
 }
@@ -78,6 +123,8 @@ void SimReplica::on_restored(const SnapshotMeta& snapshot) {
   awaits_first_restore_ = has_skipped_ = false;
   checks().restored(id_, snapshot);
   check_state(snapshot.last.index);
+  has_had_state_ = true;
+  if (world_.images != nullptr) world_.images->on_restored(*this);
   note("restored", snapshot.last.index.value);
 }
 
@@ -164,23 +211,29 @@ void SimReplica::on_flushed() {
           id_,
           " counts a snapshot as applied that it has yet to restore");
   if (driver().soft_state().role != Role::leader) return;
-  require(!host_.is_impostor(), "identity: ", id_, " leads with a new data directory");
+  require(!host_.is_impostor(),
+          "identity: ",
+          id_,
+          " leads, although it is a copy or has a new data directory");
   checks().leads(id_, driver().term());
-  if (world_.options.witness) witness_checks_.flushed(driver(), state());
+  if (world_.options.witness && world_.images == nullptr)
+    witness_checks_.flushed(driver(), state());
 }
 
 bool SimReplica::is_expected(const Error& error) const {
   // A heartbeat may tell an impostor of its lost entries before it is refused.
   if (host_.is_impostor())
     return error == Errc::store_mismatch || error == Errc::removed ||
-           (error == Errc::corrupt_data && !host_.is_node());
+           error == Errc::duplicate_member || (error == Errc::corrupt_data && !host_.is_node());
   return error == Errc::removed || (error == Errc::invariant_violated && has_spoiled_batch_) ||
          error.message().find(ListMachine::kInjectedFault) != std::string::npos;
 }
 
 void SimReplica::on_failed(const Error& error) {
   world_.last_group = group_->id;
-  if (error == Errc::not_supported && !host_.is_upgraded && !world_.is_level_held) {
+  if (world_.images != nullptr && SimImages::is_verdict(error)) {
+    world_.images->on_verdict(*this, error);
+  } else if (error == Errc::not_supported && !host_.is_upgraded && !world_.is_level_held) {
     // A group whose level had risen was moved here. The operator upgrades this machine, too.
     world_.faults_ended = world_.now();
     for (auto& [id, each] : world_.groups)
@@ -204,7 +257,7 @@ void SimReplica::on_failed(const Error& error) {
 
 void SimReplica::check_sleep(SimTime last_tick) {
   const auto leader = driver().soft_state().leader;
-  if (!leader || leads()) {
+  if (!leader || leads() || world_.images != nullptr) {
     ticks_without_leader_ = ticks_of_silence_ = 0;
     return;
   }
@@ -214,7 +267,10 @@ void SimReplica::check_sleep(SimTime last_tick) {
   if (state() == hub::Replica::State::waiting) return;
 
   const bool is_asleep = state() == hub::Replica::State::asleep;
-  const std::uint32_t limit = 2 * driver().options().raft.election_timeout_ticks;
+  const std::uint32_t limit =
+      2 * driver().options().raft.election_timeout_ticks *
+          static_cast<std::uint32_t>(driver().reports().stretch()) +
+      (world_.options.unequal ? 20 : 0);  // It may keep the promise of an earlier run.
   const bool is_leading = other.leads() && other.driver().term() == driver().term();
   // A faulty path may hold a notice back for any time.
   const bool is_misled = is_asleep && !is_leading && world_.were_paths_whole_for(seconds(2));

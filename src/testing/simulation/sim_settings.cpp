@@ -137,7 +137,34 @@ SimSettings choose_settings(const SimulationOptions& options) {
   settings.host.health = settings.node.health;
   if (options.groups > 0) choose_host(random, settings);
   choose_workload(random, settings, options);
+  if (!options.unequal) return settings;
+  if (settings.node.election_timeout == NodeOptions{}.election_timeout && chance(random, 30))
+    settings.span = milliseconds(75) - settings.distance;
+  settings.node.lease_reads = settings.node.check_quorum && chance(random, 60);
+  settings.has_unequal_limits = settings.max_padding_bytes > kUsualPadding;
+  if (options.groups > 0 && !options.command && !options.back_up_and_restore)
+    settings.founding_level = random.below(2);
   return settings;
+}
+
+MachineOptions choose_machine_options(const SimSettings& settings, base::Random& random) {
+  MachineOptions own{settings.node};
+  NodeOptions& node = own.node;
+  if (settings.span + settings.distance == SimTime(0) && chance(random, 50)) {
+    node.election_timeout = milliseconds(250);
+    node.heartbeat_interval = milliseconds(50);
+    node.stall_timeout = std::min(node.stall_timeout, 3 * node.election_timeout);
+    node.request_timeout = settings.node.request_timeout;
+  } else if (chance(random, 30)) {
+    node.heartbeat_interval = node.election_timeout / 5;
+  }
+  node.pre_vote = node.pre_vote || chance(random, 50);
+  node.check_quorum = node.check_quorum || chance(random, 50);
+  node.lease_reads = node.lease_reads && chance(random, 85);
+  if (chance(random, 20)) node.promote_learners = !node.promote_learners;
+  if (settings.has_unequal_limits && chance(random, 25))
+    own.max_message_bytes = 6'000 * (1 + std::size_t{random.below(2)});
+  return own;
 }
 
 std::string SimSettings::describe() const {

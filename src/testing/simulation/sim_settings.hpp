@@ -8,12 +8,19 @@
 #include "raftkit/sessions.hpp"
 #include "raftkit/testing/simulation.hpp"
 
+#include "base/random.hpp"
 #include "hub/options.hpp"
 #include "testing/simulation/sim_clock.hpp"
 #include "testing/simulation/sim_files.hpp"
 #include "transport/peer/peer_link.hpp"
 
 namespace raftkit::testing {
+
+/// The options that one machine has drawn for one run of its process.
+struct MachineOptions {
+  NodeOptions node;
+  std::size_t max_message_bytes = std::size_t{8} << 20;
+};
 
 struct SimSettings {
   NodeOptions node;
@@ -23,8 +30,10 @@ struct SimSettings {
   SessionOptions session;
   SimLogKind log = SimLogKind::memory;
   bool has_priorities = false;
-  bool is_on_disk = false;       ///< the built-in state machine of group 0 keeps its own store
-  bool has_sessions = false;     ///< the built-in state machines in memory have
+  bool has_unequal_limits = false;
+  std::uint32_t founding_level = 0;  ///< of the groups on hosts
+  bool is_on_disk = false;           ///< the built-in state machine of group 0 keeps its own store
+  bool has_sessions = false;         ///< the built-in state machines in memory have
   bool is_beyond_model = false;  ///< disks may be damaged anywhere, and on any number of members
   std::size_t socket_bytes = std::size_t{1} << 20;
 
@@ -34,6 +43,7 @@ struct SimSettings {
   SimTime restore_delay{0};
   SimTime transfer_delay = milliseconds(1);
   SimTime distance{0};  ///< between two machines
+  SimTime span{0};      ///< a fixed time between the machines that are furthest apart
   SimTime client_pause{0};
 
   std::uint32_t leader_percent = 0;   ///< of the requests go to a leader, if there is any
@@ -50,5 +60,10 @@ struct SimSettings {
 
 /// Limits are often small, so that queues, moves, snapshots and refusals happen in a short run.
 [[nodiscard]] SimSettings choose_settings(const SimulationOptions& options);
+
+/// For SimulationOptions::unequal. No timeout is longer than that of `settings`, and no protocol
+/// option is off that is on there.
+[[nodiscard]] MachineOptions choose_machine_options(const SimSettings& settings,
+                                                    base::Random& random);
 
 }  // namespace raftkit::testing

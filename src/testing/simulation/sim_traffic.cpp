@@ -6,6 +6,7 @@
 
 #include "hub/notices.hpp"
 #include "testing/simulation/sim_host.hpp"
+#include "testing/simulation/sim_images.hpp"
 
 namespace raftkit::testing {
 
@@ -62,7 +63,7 @@ void SimTraffic::sends(Envelope& envelope) {
     const bool may_be_older =
         world_.now() <= replica->members_changed_at() +
                             milliseconds(2 * driver::Outgoing::kLongestWaitMilliseconds);
-    if (!may_be_older || replica->is_witness())
+    if (world_.images == nullptr && (!may_be_older || replica->is_witness()))
       replica->witness_checks().sends(
           envelope, *group.checks.oracle().members_at(replica->driver().applied_index()));
     check_repetition(envelope, host);
@@ -77,7 +78,7 @@ void SimTraffic::check_repetition(const Envelope& envelope, NodeId host) {
 
   // A follower without disk space or memory drops what it gets.
   const SimReplica* follower = world_.find(host, envelope.group);
-  const bool is_taken = is_connected(host) && follower != nullptr &&
+  const bool is_taken = world_.images == nullptr && is_connected(host) && follower != nullptr &&
                         !follower->driver().is_log_full() && world_.settings.has_ample_memory();
   Sent& sent = sent_[host][envelope.group];
   const Index first = append->entries.front().id.index;
@@ -147,7 +148,8 @@ void SimTraffic::sent_snapshot(const Envelope& envelope, const Result<void>& out
 
 void SimTraffic::on_message(Envelope envelope, StoreId store) {
   hears(envelope.from);
-  if (host_.is_impostor() && host_.is_node()) {
+  if (world_.images != nullptr) world_.images->on_message(host_, envelope);
+  if (host_.is_impostor() && host_.is_node() && world_.images == nullptr) {
     require(world_.group({}).checks.has_let_in(envelope.from, host_.id(), host_.store()),
             "identity: ",
             envelope.from,

@@ -5,6 +5,7 @@
 
 #include "base/founders.hpp"
 #include "testing/check.hpp"
+#include "testing/simulation/sim_files.hpp"
 #include "testing/simulation/sim_traffic.hpp"
 
 namespace raftkit::testing {
@@ -39,6 +40,7 @@ SimTransport::SimTransport(const Surroundings& around, SimProcess& process, SimT
       is_listening_(around.is_listening),
 
       window_bytes_(around.window_bytes),
+      max_message_bytes_(around.max_message_bytes),
       decoder_(kMaxMessageBytes) {}
 
 Result<void> SimTransport::start(TransportHandler& handler, LocalIdentity identity) {
@@ -144,6 +146,7 @@ void SimTransport::call(NodeId to) {
   transport::Hello hello = transport::make_hello(
       identity_, to, transport::StreamKind::messages, handler_.knows_up_to(), peer.nonce);
   hello.versions = versions();
+  hello.process = process_number_;
   hello.founding_digest = base::founding_digest_for(handler_.membership(), to);
   // Whoever is called answers in its own process; a machine that is cut off does not answer.
   process_.post(network_.delay(identity_.node, to), [this, to, attempt, hello] {
@@ -204,7 +207,7 @@ void SimTransport::answered(NodeId to, std::uint64_t attempt, Result<Welcomed> a
         fail(to, PeerState::disconnected, gone());
     });
   };
-  peer.link.established(now(), answer->welcome.version);
+  peer.link.established(now(), answer->welcome.version, answer->welcome.process);
   drive(to);
 }
 
@@ -212,6 +215,10 @@ void SimTransport::send(std::span<Envelope> envelopes) {
   std::vector<NodeId> touched = std::exchange(with_notices_, {});
   for (Envelope& envelope : envelopes) {
     handler_.sends(envelope);
+    require(max_message_bytes_ == 0 || wire::size_bytes(envelope) <= max_message_bytes_,
+            "size limits: ",
+            identity_.node,
+            " sends a message above its own limit");
     const auto peer = peers_.find(envelope.to);
     if (peer == peers_.end()) continue;
     touched.push_back(envelope.to);
@@ -345,8 +352,20 @@ Result<SimTransport::Welcomed> SimTransport::welcome(const transport::Hello& hel
   if (!version) return version.error();
   if (auto admitted = handler_.admit(hello.introduction(*version)); !admitted)
     return std::move(admitted).error();
-  const transport::Welcome answer{
-      identity_.cluster, identity_.node, identity_.store, *version, random_.next()};
+  if (const auto known = peers_.find(hello.from); known != peers_.end()) {
+    if (auto alone = known->second->link.admit_process(hello.process, now()); !alone) {
+      drive(hello.from);
+      return std::move(alone).error();
+    }
+  }
+  const transport::Welcome answer{identity_.cluster,
+                                  identity_.node,
+                                  identity_.store,
+                                  *version,
+                                  random_.next(),
+                                  0,
+                                  false,
+                                  process_number_};
   drop_caller(hello.from);  // nothing sent there may come after what is sent here
   Caller caller{network_.open(hello.from, identity_.node),
                 hello.store,
@@ -452,6 +471,16 @@ Result<void> SimTransport::deliver(NodeId from, const wire::ReceivedMessage& rec
   }
   auto envelope = decoder_.decode(received);
   if (!envelope) return std::move(envelope).error();
+  if (max_message_bytes_ > 0 && wire::size_bytes(*envelope) > max_message_bytes_) {
+    // After this node has lowered its limit, each group of the sender may try once.
+    require(++oversized_[from] <= kMostSimGroups,
+            "size limits: ",
+            from,
+            " keeps sending messages that ",
+            identity_.node,
+            " cannot receive");
+    return Errc::message_too_large;
+  }
   if (envelope->from != from || envelope->to != identity_.node) return Errc::member_mismatch;
   require(groups_ != nullptr || !wire::needs_groups(*envelope),
           "old members: ",

@@ -38,6 +38,7 @@ class SimTransport final : public Transport, public GroupTransport {
     transport::PeerLinkOptions link;
     bool is_listening = true;
     std::size_t window_bytes = std::size_t{1} << 20;  ///< as a socket's buffers
+    std::size_t max_message_bytes = 0;
   };
 
   SimTransport(const Surroundings& around, SimProcess& process, SimTraffic& traffic);
@@ -52,6 +53,7 @@ class SimTransport final : public Transport, public GroupTransport {
                      std::unique_ptr<SnapshotSource> source,
                      std::function<void(Result<void>)> done) override;
   void stop(std::function<void()> done) override;
+  [[nodiscard]] std::size_t max_message_bytes() const override { return max_message_bytes_; }
 
   /// Sends a frame, as valid as any, whose message is over the limit. False: not connected.
   bool announce_too_much(NodeId to, std::uint32_t choice);
@@ -178,7 +180,9 @@ class SimTransport final : public Transport, public GroupTransport {
   bool is_listening_;
   GroupHandler* groups_ = nullptr;
   std::size_t window_bytes_;
-  std::vector<NodeId> with_notices_;  // peers whose notices leave with the next send()
+  std::size_t max_message_bytes_;
+  std::map<NodeId, std::uint32_t> oversized_;  // messages, by sender
+  std::vector<NodeId> with_notices_;           // peers whose notices leave with the next send()
   SimNetwork::Farewell farewell_ = SimNetwork::Farewell::close;
   std::map<NodeId, std::unique_ptr<Peer>> peers_;
   std::uint64_t attempts_ = 0;  // also of peers that were forgotten meanwhile
@@ -186,6 +190,7 @@ class SimTransport final : public Transport, public GroupTransport {
   std::map<NodeId, TransferPtr> transfers_;  // by receiver
   wire::Decoder decoder_;
   SimTime next_tick_{0};
+  std::uint64_t process_number_ = random_.next() | 1U;
 };
 
 }  // namespace raftkit::testing

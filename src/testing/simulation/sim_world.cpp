@@ -88,6 +88,7 @@ SimWorld::SimWorld(const SimulationOptions& given, const SimBackup* backup)
       random(given.seed ^ (backup != nullptr ? 0x5eed : 0x71e5)),
       next_spare_(std::uint64_t{backup != nullptr ? 2U : 1U} << 40U) {
   network.set_distance(settings.distance);
+  network.set_span(settings.span);
   if (origin != nullptr) {
     clock.count_from(origin->events);
     next_operation = origin->next_operation;
@@ -102,7 +103,7 @@ SimWorld::SimWorld(const SimulationOptions& given, const SimBackup* backup)
   }
   // It has yet to be upgraded to a host.
   if (has_hosts() && !options.witness && !options.owned && origin == nullptr && options.nodes > 1 &&
-      chance(random, 15))
+      settings.founding_level == 0 && chance(random, 15))
     hosts.rbegin()->second->set_node(true);
 
   const std::size_t count = origin != nullptr ? 1 : std::max<std::size_t>(options.groups, 1);
@@ -143,9 +144,10 @@ void SimWorld::add_group(GroupId id) {
   const MembershipPtr bootstrap = choose_founders(id);
   const EntryId last = origin != nullptr ? origin->meta.last : driver::kBootstrap;
   const std::string digest = origin != nullptr && has_hosts() ? to_string(last) + "/" : "";
-  const MembershipPtr first =
-      base::at_level(*base::with_founders(*hub::derive_founders(bootstrap, 0, digest)),
-                     origin != nullptr ? origin->meta.membership->level : 0);
+  const MembershipPtr founders = base::with_founders(*hub::derive_founders(bootstrap, 0, digest));
+  const MembershipPtr first = origin != nullptr
+                                  ? base::at_level(*founders, origin->meta.membership->level)
+                                  : base::founded_at_level(*founders, settings.founding_level);
   SimGroup& group = groups.try_emplace(id, clock, id, SnapshotMeta{last, first}).first->second;
   group.bootstrap = bootstrap;
   group.is_on_disk = settings.is_on_disk == (id.value % 3 != 1);

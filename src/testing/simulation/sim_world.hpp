@@ -23,6 +23,7 @@ namespace raftkit::testing {
 
 class SimClients;
 class SimHost;
+class SimImages;
 class SimReplica;
 struct SimBackup;
 
@@ -165,6 +166,9 @@ class SimWorld {
   SimTime tickets_disturbed =
       -seconds(60);  ///< by a host that fell silent without a fault of a path
   bool is_healed = false;
+  /// Disks have returned to older images, so Raft promises nothing. Only SimImages checks the
+  /// members.
+  SimImages* images = nullptr;
 
   bool is_level_held = options.previous_release && origin == nullptr;
   std::uint32_t previous_version = 0;  ///< of SimulationOptions::previous_release, once it has run

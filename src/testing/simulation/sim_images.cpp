@@ -1,0 +1,227 @@
+#include "testing/simulation/sim_images.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "testing/check.hpp"
+#include "testing/simulation/sim_host.hpp"
+#include "testing/simulation/sim_replica.hpp"
+
+namespace raftkit::testing {
+
+namespace {
+
+ListValue spare_list_of(const SimReplica& replica) {
+  return replica.lists() == nullptr ? ListValue{} : replica.lists()->state().lists[kSpareList];
+}
+
+}  // namespace
+
+// --- what happens
+
+void SimImages::run() {
+  faults_.heal();
+  world_.run_for(seconds(10));
+  std::set<NodeId> used;
+  bool has_only_founders = world_.origin == nullptr && !world_.options.witness;
+  for (auto& [id, group] : world_.groups) {
+    if (!group.is_membership_settled() || group.may_have_open_order()) return;
+    has_only_founders =
+        has_only_founders && group.membership().all() == group.first.membership->all();
+    for (const Member& member : group.membership().members)
+      used.insert(member.host_id());
+  }
+  for (const NodeId id : used)
+    hosts_.push_back(world_.hosts.at(id).get());
+  world_.images = this;
+  for (auto& [id, group] : world_.groups) {
+    group.checks.switch_off();
+    ++group.faults;
+    group.disturb();
+  }
+  ++world_.path_faults;
+  for (std::size_t place = hosts_.size(); place > 1; --place)
+    std::swap(hosts_[place - 1], hosts_[world_.random.below(static_cast<std::uint32_t>(place))]);
+
+  const std::uint32_t choice = world_.random.below(6);
+  choice == 0 ? clone() : (choice == 1 && has_only_founders ? wipe() : roll_back());
+  write_for(seconds(5));
+  for (auto& [id, group] : world_.groups)
+    compare_those_that_serve(group);
+}
+
+void SimImages::write_for(SimTime time) {
+  for (const SimTime end = world_.now() + time; world_.now() < end && !world_.is_cut_short();
+       world_.run_for(milliseconds(50))) {
+    for (auto& [id, group] : world_.groups) {
+      for (SimReplica* each : group.serving()) {
+        if (each->leads())
+          each->propose(world_.spare_command(*each), [](error_code, const ProposeResult&) {});
+      }
+    }
+  }
+}
+
+SimHost::Image SimImages::take_image(SimHost& host) {
+  ++host.faults.down;
+  host.crash(SimNetwork::Farewell::close);
+  return host.take_image();
+}
+
+void SimImages::restore(SimHost& host, const SimHost::Image& image) {
+  world_.trace.note("restore image", host.id());
+  static_cast<void>(take_image(host));
+  host.restore(image);
+  std::erase_if(judged_, [&](const SimReplica* each) { return &each->host() == &host; });
+}
+
+void SimImages::restart(const std::vector<SimHost*>& hosts) {
+  for (SimHost* host : hosts) {
+    if (host == hosts.back()) write_for(milliseconds(world_.random.below(6'000)));
+    --host->faults.down;
+  }
+}
+
+/// The machines are backed up one after another, some of them while they are cut off.
+void SimImages::roll_back() {
+  std::vector<SimHost::Image> images;
+  for (SimHost* host : hosts_) {
+    if (chance(world_.random, 25))
+      faults_.apply({{}, SimFault::isolate_leader, 0, 0, milliseconds(2'000)});
+    write_for(milliseconds(world_.random.below(2'500)));
+    images.push_back(take_image(*host));
+    --host->faults.down;
+  }
+  write_for(milliseconds(world_.random.below(4'000)));
+  const std::size_t count =
+      chance(world_.random, 60)
+          ? hosts_.size()
+          : 1 + world_.random.below(static_cast<std::uint32_t>(hosts_.size()));
+  for (std::size_t place = 0; place < count; ++place)
+    restore(*hosts_[place], images[place]);
+  restart({hosts_.begin(), hosts_.begin() + static_cast<std::ptrdiff_t>(count)});
+  world_.marks.hit("images: disks rolled back");
+}
+
+/// All founders but one lose their disks, and found their groups again before that one returns.
+void SimImages::wipe() {
+  for (SimHost* host : hosts_)
+    restore(*host,
+            host == hosts_.back() ? take_image(*host)
+                                  : SimHost::Image{StoreId{3'000 + host->id().value}});
+  --hosts_.back()->faults.down;
+  restart(hosts_);
+  world_.marks.hit("images: founders wiped");
+}
+
+void SimImages::clone() {
+  SimHost& original = *hosts_.front();
+  const SimHost::Image image = take_image(original);
+  --original.faults.down;
+  write_for(seconds(6));
+
+  SimHost& copy = *world_.impostors.emplace_back(
+      std::make_unique<SimHost>(world_, original.id(), original.site(), SimHost::Kind::duplicate));
+  copy.set_node(original.is_node());
+  std::vector<SimReplica*> replicas;
+  for (const auto& [id, group] : world_.groups) {
+    const Member* member = hub::member_on(group.membership(), original.id());
+    // Nobody could tell the only voter of a group that it is a copy.
+    if (member == nullptr || group.membership().voters.size() < 2) continue;
+    SimGroup& own = copy.branch_off(group);
+    own.clients = nullptr;
+    replicas.push_back(&copy.add_replica(own, member->id));
+  }
+  if (replicas.empty()) return;
+  copy.restore(image);
+  clone_ = &copy;
+  copy.start();
+  for (SimReplica* each : replicas) {
+    if (!copy.is_node()) copy.start_group(*each);
+  }
+  write_for(seconds(6));
+  for (const SimReplica* each : replicas) {
+    require(judged_.contains(each) || world_.is_cut_short(),
+            "images: the clone of ",
+            each->id(),
+            " keeps running");
+    require(original.find(each->group().id) != nullptr,
+            "images: ",
+            each->id(),
+            " has given way to its clone");
+  }
+  copy.crash(SimNetwork::Farewell::close);
+  world_.marks.hit("images: disk cloned");
+}
+
+// --- checks
+
+bool SimImages::is_verdict(const Error& error) {
+  return (error == Errc::corrupt_data || error == Errc::store_mismatch ||
+          error == Errc::duplicate_member) &&
+         error.message().find("member/") == std::string::npos;
+}
+
+void SimImages::on_verdict(const SimReplica& replica, const Error& error) {
+  world_.marks.hit_if(error.message().find("only copy") != std::string::npos,
+                      "images: only copy kept");
+  judged_.insert(&replica);
+}
+
+void SimImages::on_started(const SimReplica& replica) {
+  require(!judged_.contains(&replica), "images: ", replica.id(), " starts again after its verdict");
+  values_[&replica] = spare_list_of(replica);
+}
+
+void SimImages::on_applied(const SimReplica& replica, const driver::ApplyBatch& batch) {
+  const auto known = values_.find(&replica);
+  for (const Bytes& result : batch.results) {
+    const auto answer = decode_session_answer(result);
+    const auto value =
+        decode_list_value(replica.group().has_sessions && answer ? answer->response : result);
+    if (known == values_.end() || !value || value->length != known->second.length + 1) continue;
+    predecessors_.emplace(value->hash, std::exchange(known->second, *value));
+  }
+  values_[&replica] = spare_list_of(replica);
+}
+
+void SimImages::on_restored(const SimReplica& replica) {
+  const ListValue before = std::exchange(values_[&replica], spare_list_of(replica));
+  ListValue value = spare_list_of(replica);
+  while (value.length > before.length) {
+    const auto earlier = predecessors_.find(value.hash);
+    if (earlier == predecessors_.end()) return;  // It is older than all images.
+    value = earlier->second;
+  }
+  require(
+      value == before, "images: a snapshot replaces commands that ", replica.id(), " has applied");
+}
+
+void SimImages::on_message(const SimHost& receiver, const Envelope& envelope) const {
+  const bool is_from_clone = clone_ != nullptr && clone_->is_up() &&
+                             envelope.from == clone_->id() &&
+                             clone_->traffic().is_connected(receiver.id());
+  require(!is_from_clone, "images: ", receiver.id(), " listens to a clone");
+}
+
+void SimImages::compare_those_that_serve(SimGroup& group) {
+  world_.run_for(seconds(3));
+  // An answer may come when this function has returned.
+  const auto seen = std::make_shared<std::map<NodeId, ListValue>>();
+  for (SimReplica* each : group.serving())
+    each->read([seen, each] { (*seen)[each->id()] = spare_list_of(*each); }, [](error_code) {});
+  world_.run_for(seconds(2));
+  world_.last_group = group.id;
+  for (const auto& [member, value] : *seen) {
+    require(value == seen->begin()->second,
+            "images: ",
+            seen->begin()->first,
+            " and ",
+            member,
+            " serve different histories",
+            world_.describe());
+  }
+}
+
+}  // namespace raftkit::testing

@@ -1,0 +1,55 @@
+// The end of a simulation in which disks return to older images, are wiped or are cloned.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "testing/simulation/sim_faults.hpp"
+
+namespace raftkit::testing {
+
+/// Raft promises nothing here, so all other checks are off. Instead, these must hold:
+/// - I1: The members that serve in the end have the same state.
+/// - I2: No snapshot replaces a state by one that does not continue it.
+/// - I3: A member that has stopped with a verdict does not start again from that disk.
+/// - I4: A clone stops, no member listens to it, and its original goes on.
+///
+/// The checks look at the spare list of each group. Owner: the simulation.
+class SimImages {
+ public:
+  SimImages(SimWorld& world, SimFaults& faults) : world_(world), faults_(faults) {}
+
+  void run();
+
+  [[nodiscard]] static bool is_verdict(const Error& error);
+  void on_verdict(const SimReplica& replica, const Error& error);
+  void on_started(const SimReplica& replica);
+  void on_applied(const SimReplica& replica, const driver::ApplyBatch& batch);
+  void on_restored(const SimReplica& replica);
+  void on_message(const SimHost& receiver, const Envelope& envelope) const;
+
+ private:
+  void write_for(SimTime time);
+  /// Leaves the host down.
+  [[nodiscard]] static SimHost::Image take_image(SimHost& host);
+  void restore(SimHost& host, const SimHost::Image& image);
+  void roll_back();
+  void wipe();
+  void clone();
+  /// Lets the hosts start, and the last of them only after the others have written.
+  void restart(const std::vector<SimHost*>& hosts);
+  void compare_those_that_serve(SimGroup& group);
+
+  SimWorld& world_;
+  SimFaults& faults_;
+  std::vector<SimHost*> hosts_;  // that have a member
+  std::set<const SimReplica*> judged_;
+  std::map<const SimReplica*, ListValue> values_;    // as last seen in this run of the process
+  std::map<std::uint64_t, ListValue> predecessors_;  // by the hash of a value
+  const SimHost* clone_ = nullptr;
+};
+
+}  // namespace raftkit::testing
