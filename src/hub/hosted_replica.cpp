@@ -101,6 +101,13 @@ bool HostedReplica::takes(const Envelope& envelope) {
 void HostedReplica::on_report(const PeerReport& report) {
   Replica::on_report(report);
   report.moved_to.empty() ? sleep_.review() : sleep_.doubt();
+  if (report.state != PeerState::connected || state() != State::asleep || !driver_->leads()) return;
+  // The leader has fallen asleep without a follower, which may be too far behind to know it.
+  const RaftStatus status = driver_->status();
+  for (const ProgressStatus& follower : status.progress) {
+    if (follower.match < status.last && peers_.host_of(follower.node) == report.peer)
+      sleep_.doubt();
+  }
 }
 
 /// Founding a group takes several writes in a row, and no caller waits for them.

@@ -95,8 +95,8 @@ TEST_CASE_METHOD(Linked, "A host sends each peer one numbered beat per tick", "[
   tick(3);
 
   REQUIRE(ports.packets.size() == 3);
-  CHECK(sent(0) == Notices{77, 0, {}, true, false, Notices::kVersion});
-  CHECK(sent(2) == Notices{77, 2, {}, true, false, Notices::kVersion});
+  CHECK(sent(0) == Notices{77, 0, {}, true, false, Notices::kVersion, 0, 0, 100});
+  CHECK(sent(2) == Notices{77, 2, {}, true, false, Notices::kVersion, 0, 0, 100});
 }
 
 TEST_CASE_METHOD(Linked, "Notices that cannot be sent leave a gap", "[hub][links]") {
@@ -118,7 +118,7 @@ TEST_CASE_METHOD(Linked, "Too many notices for one message are split", "[hub][li
   links.send();
 
   CHECK(sent(0).notices.size() == Notices::kMost);
-  CHECK(sent(1) == Notices{77, 1, {kSleep}, true, false, Notices::kVersion});
+  CHECK(sent(1) == Notices{77, 1, {kSleep}, true, false, Notices::kVersion, 0, 0, 100});
 }
 
 TEST_CASE_METHOD(Linked, "A single Node gets no notices", "[hub][links]") {
@@ -151,6 +151,14 @@ TEST_CASE_METHOD(Linked,
   CHECK(tick(20).empty());
   CHECK(links.silent_ticks(kPeer) == 30);
   CHECK(links.on_notices(kPeer, {5, 1, {}}) == Arrival::after_gap);
+}
+
+TEST_CASE_METHOD(Linked, "A host with rare beats gets four of its intervals", "[hub][links]") {
+  const Notices beat{.epoch = 5, .notices = {}, .beat_milliseconds = 1'000};
+  static_cast<void>(links.on_notices(kPeer, hub::decode_notices(hub::encode(beat)).value()));
+
+  CHECK(tick(39).empty());
+  CHECK(tick(1) == std::vector{kPeer});
 }
 
 TEST_CASE_METHOD(Linked, "A restart or a refusal ends the time a host was heard", "[hub][links]") {
