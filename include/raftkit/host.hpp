@@ -35,7 +35,7 @@ struct HostOptions {
   /// The host's ID, data directory and addresses. `id` and `store` are required.
   Member self;
 
-  /// These apply to every group, and must be the same on all hosts.
+  /// These apply to every group. They may differ between hosts, as during a rolling restart.
   std::chrono::milliseconds heartbeat_interval{100};
   std::chrono::milliseconds election_timeout{1000};
 

@@ -88,9 +88,9 @@ struct NodeOptions {
   /// A leader answers reads without asking a quorum, for a little less than an election timeout
   /// after a quorum has answered it. Linearizable as long as no member's clock gains more than
   /// clock_drift_percent on another's. A clock that stands still breaks that: virtual machines that
-  /// are paused, moved or restored while they run must do without leases. All members must have the
-  /// same setting. Without a leader the group waits for a whole election timeout. Needs
-  /// check_quorum.
+  /// are paused, moved or restored while they run must do without leases. A lease lasts as long as
+  /// every voter allows, so one voter without this option turns leases off. Without a leader the
+  /// group waits for a whole election timeout. Needs check_quorum.
   bool lease_reads = false;
   std::uint32_t clock_drift_percent = 10;  ///< at most 90
   /// A leader makes voters of learners that have caught up, also of those that were voters before.
@@ -602,10 +602,10 @@ class Node {
   ///
   /// Errors: peer_not_found (neither host has a replica, or the move was called off) ·
   /// already_exists (both have a voter; with promote_learners, that of `from` is removed instead) ·
-  /// invalid_argument (`from` has a learner) · not_supported (a member runs on no Host) · after
-  /// NodeOptions::request_timeout without progress: not_caught_up (the new replica does not run),
-  /// peer_unreachable (the group cannot spare the witness now), and those of
-  /// async_change_membership().
+  /// invalid_argument (`from` has a learner) · not_supported (a member runs on no Host) · the
+  /// error with which the new replica has failed · after NodeOptions::request_timeout without
+  /// progress: not_caught_up (the new replica does not run), peer_unreachable (the group cannot
+  /// spare the witness now), and those of async_change_membership().
   template <class CompletionToken>
   auto async_move_replica(NodeId from, const Member& to, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(

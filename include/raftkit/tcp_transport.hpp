@@ -50,8 +50,8 @@ struct TcpTransportOptions {
   /// Which attribute of a Member GET /members shows as clientURLs; several URLs with commas.
   std::string client_urls_attribute{kClientUrlsAttribute};
 
-  /// One message, counted as its entries count for limits. Equal on all nodes: a node closes a
-  /// connection over which a larger one comes. At most 1 GiB.
+  /// One message, counted as its entries count for limits. A node closes a connection over
+  /// which a larger one comes, so members tell each other their limits. At most 1 GiB.
   std::size_t max_message_bytes = std::size_t{64} << 20;
   /// Entries and proposals that wait to be sent to one peer; as much again of requests beside the
   /// log, and of replies to them.

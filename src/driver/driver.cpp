@@ -172,7 +172,7 @@ void Driver::tick() {
   for (const NodeId peer : snapshot_sends_.take_due(now_))
     node_.report_snapshot(peer, SnapshotOutcome::failed);
   const bool has_leader = soft_state().leader.has_value();
-  proposals_.tick(has_leader, term());
+  proposals_.tick(has_leader, term(), dispatched_.last.index);
   reads_.tick(has_leader);
   settle_transfers();
   membership_requests_.tick_resignations();
@@ -225,8 +225,10 @@ void Driver::receive(Envelope envelope, StoreId store) {
   if (const auto* append = std::get_if<AppendRequest>(&envelope.message)) {
     heard_commit_ = std::max(heard_commit_, append->commit);
     // With this hint the leader goes back beyond the first entry of its log. (S5)
-    if (history_checks_.needs_snapshot())
+    if (history_checks_.needs_snapshot()) {
+      if (envelope.term != term()) return;  // A heartbeat settles the term.
       return answer(envelope, AppendResponse{append->previous.index, AppendResponse::Rejection{}});
+    }
   }
   // Each would only add to what is held.
   const bool needs_room = std::holds_alternative<AppendRequest>(envelope.message) ||
@@ -508,7 +510,7 @@ bool Driver::has_callers() const {
 bool Driver::is_idle() const {
   const bool has_work = !writes_.is_idle() || !outgoing_.is_empty() ||
                         applied_ < dispatched_.last.index || retention_.is_busy() ||
-                        snapshot_sends_.is_busy();
+                        snapshot_sends_.is_busy() || reports_.owes_leader_a_report();
   const bool has_timers = !failover_.is_idle() || handover_.is_stalled() || !is_sound() ||
                           life_.lingers(now_) || (contacts_.has_move() && !is_witness());
   return life_.takes_requests() && !has_callers() && !has_work && !has_timers;

@@ -95,7 +95,8 @@ std::optional<std::string> HistoryChecks::judge(NodeId peer, const MemberReport&
                               core::has_settled_mark(*report.history, report.term) &&
                               driver_.membership()->contains(peer) &&
                               driver_.soft_state().leader.value_or(peer) == peer;
-  if (!is_left_behind) return difference;
+  // The rest of a replay may force a new cluster, and so make the sender a stranger.
+  if (!is_left_behind || driver_.dispatched().last.index < node_.status().commit) return difference;
   const std::string what =
       "this member differs from the leader " + to_string(peer) + ": " + *difference;
   // With other members, the leader's quorum need not be one here.

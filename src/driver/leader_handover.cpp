@@ -184,22 +184,28 @@ void LeaderHandover::watch_quorum() {
   const std::uint32_t before = std::exchange(blocked_ticks_, 0);
   if (node_.soft_state().role != Role::leader || !reports_.knows_one_that_cannot_write()) return;
   const RaftStatus status = node_.status();
-  const auto is_heard = [&](NodeId voter) {
+  const auto find = [&](NodeId voter) -> const ProgressStatus* {
     const auto member = std::ranges::find(status.progress, voter, &ProgressStatus::node);
-    return voter == status.id ||
-           (member != status.progress.end() && is_responding(*member, connected_));
+    return member != status.progress.end() && is_responding(*member, connected_) ? &*member
+                                                                                 : nullptr;
   };
   const auto can_write = [this](NodeId voter) {
     return reports_.health_of(voter).condition != Condition::cannot_write;
   };
-  const auto helps = [&](NodeId voter) { return is_heard(voter) && can_write(voter); };
+  // A link that drops only this leader's messages still counts as connected.
+  const auto helps = [&](NodeId voter) {
+    const ProgressStatus* member = find(voter);
+    return (voter == status.id || (member != nullptr && member->recently_active)) &&
+           can_write(voter);
+  };
   if (core::is_quorum(*status.membership, helps)) return;
   may_have_successor_ = core::is_quorum(*status.membership, [&](NodeId voter) {
-    return voter != status.id && (!is_heard(voter) || can_write(voter));
+    return voter != status.id && (find(voter) == nullptr || can_write(voter));
   });
   blocked_ticks_ = std::min(before + 1, options_.raft.election_timeout_ticks);
-  if (!is_blocked() || before == blocked_ticks_) return;
+  if (!is_blocked()) return;
   blocked_in_ = status.term;
+  if (before == blocked_ticks_) return;
   ports_.own().observe_health({HealthReport::Kind::leader_blocked, {}, status.id});
 }
 

@@ -249,7 +249,7 @@ void Proposals::on_skipped(Index to) {
   }
 }
 
-void Proposals::tick(bool has_leader, Term term) {
+void Proposals::tick(bool has_leader, Term term, Index committed) {
   ++now_;
   const auto expire = [&](Queued& queued) {
     const bool is_abandoned = queued.terms.call != nullptr && queued.terms.call->has_ended();
@@ -277,8 +277,8 @@ void Proposals::tick(bool has_leader, Term term) {
   });
   erase_over(placed_, [&](auto& item) {
     const Waiter& waiter = item.second.waiter;
-    if (waiter.deadline > now_ || (waiter.patient_until > now_ && item.second.term == term))
-      return false;
+    const bool is_on_its_way = item.second.term == term && item.first > committed;
+    if (waiter.deadline > now_ || (is_on_its_way && waiter.patient_until > now_)) return false;
     answer(item.second.waiter, Errc::commit_unknown);
     return true;
   });

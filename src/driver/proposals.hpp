@@ -92,8 +92,8 @@ class Proposals {
   void on_skipped(Index to);
 
   /// One tick passed: answers those whose time is up. `has_leader` tells why the queued ones
-  /// waited, and `term` whether the placed ones are still on their way.
-  void tick(bool has_leader, Term term);
+  /// waited, and `term` and `committed` whether the placed ones are still on their way.
+  void tick(bool has_leader, Term term, Index committed);
 
   /// Answers those that nobody has appended or passed on.
   void refuse_queued(Errc reason);

@@ -73,7 +73,9 @@ void ReportExchange::on_connection(NodeId id) {
 
 void ReportExchange::tick() {
   const auto leader = driver_.soft_state().leader;
-  if (!leader) own_snapshot_ = {};
+  // The next leader may run a release that sends no reports.
+  if (!leader || leader_term_ < driver_.term()) own_snapshot_ = {};
+  if (leader_term_ < driver_.term()) stretch_ = 1;
   const MemberHealth health = health_of(driver_.options().self.id);
   if (health.condition != told_.condition) renew();
   const bool has_news =
@@ -85,9 +87,15 @@ void ReportExchange::tick() {
     if (peer.forget_at == 0 || driver_.now() < peer.forget_at) continue;
     peer.forget_at = 0;
     if (peer.wish != Wish::confirmation || !driver_.is_connected(peer.id)) continue;
-    peer.known.reset();
-    review_settings();
+    forget(peer);
   }
+}
+
+/// If it does send reports, its next message has one, and is judged anew.
+void ReportExchange::forget(Peer& peer) {
+  peer.known.reset();
+  peer.is_estranged = false;
+  review_settings();
 }
 
 void ReportExchange::tick_leader() {
@@ -164,6 +172,7 @@ Bytes ReportExchange::compose(Peer& peer, MessageClass carrier) {
   if (carrier == MessageClass::control) {
     report.echo = std::exchange(peer.owed_echo, 0);
     peer.is_update_due = false;
+    peer.told = report.health.condition;
   }
   return encode(report);
 }
@@ -200,11 +209,16 @@ void ReportExchange::send_last_report(const Error& failure) {
 bool ReportExchange::judge(const Envelope& envelope) {
   constexpr std::uint64_t longest_overtaking = std::uint64_t{1} << 32U;  // in microseconds
   Peer& peer = peer_of(envelope.from);
-  if (envelope.report.empty()) return !peer.is_estranged;
+  if (envelope.report.empty()) {
+    const bool is_older_release = peer.newest_stamp == 0;
+    if (peer.is_estranged && is_older_release && peer.disproved_in != driver_.term()) forget(peer);
+    return !peer.is_estranged;
+  }
   const auto report = decode_report(envelope.report);
   if (!report) return false;
   if (peer.newest_stamp - report->stamp < longest_overtaking) return !peer.is_estranged;
   peer.newest_stamp = report->stamp;
+  peer.forget_at = 0;
   if (report->health.condition == Condition::failed) {
     on_failed(peer.id, {report->health.error, report->failure});
     return false;
@@ -262,7 +276,6 @@ void ReportExchange::remember(Peer& peer, const MemberReport& report) {
                 report.lease_nanoseconds,
                 driver_.now(),
                 progresses ? driver_.now() : before->progressed_at};
-  peer.forget_at = 0;
   if (!before || before->lease_nanoseconds != report.lease_nanoseconds ||
       before->max_payload_bytes != report.max_payload_bytes)
     review_settings();
@@ -270,6 +283,7 @@ void ReportExchange::remember(Peer& peer, const MemberReport& report) {
   if (report.leads && report.term >= driver_.term()) {
     blocked_in_ = report.is_blocked ? std::optional(report.term) : std::nullopt;
     is_replaceable_ = report.is_replaceable;
+    leader_term_ = report.term;
     own_snapshot_ = report.snapshot;
     follow_heartbeats(report, peer.id);
     if (report.round_trip_microseconds > 0)
@@ -315,6 +329,13 @@ void ReportExchange::review_settings() {
 const ReportExchange::Known* ReportExchange::find(NodeId peer) const {
   const auto found = std::ranges::find(peers_, peer, &Peer::id);
   return found == peers_.end() || !found->known ? nullptr : &*found->known;
+}
+
+bool ReportExchange::owes_leader_a_report() const {
+  const auto leader =
+      std::ranges::find(peers_, driver_.soft_state().leader.value_or(NodeId{}), &Peer::id);
+  return leader != peers_.end() && leader->known &&
+         leader->told != health_of(driver_.options().self.id).condition;
 }
 
 bool ReportExchange::knows_one_that_cannot_write() const {

@@ -58,6 +58,8 @@ class ReportExchange {
   [[nodiscard]] const Known* find(NodeId peer) const;
   /// Returns this member's own health, or the last one that `member` has reported, or else `works`.
   [[nodiscard]] MemberHealth health_of(NodeId member) const;
+  /// Returns whether this follower's condition has changed since its last report to the leader.
+  [[nodiscard]] bool owes_leader_a_report() const;
   [[nodiscard]] bool knows_one_that_cannot_write() const;
   /// Returns whether the leader of this term, which may be this member, is blocked.
   [[nodiscard]] bool knows_blocked_leader() const {
@@ -90,6 +92,7 @@ class ReportExchange {
     SnapshotNews snapshot = {};  // what this leader has told it
     std::optional<Term> disproved_in = {};
     Wish wish = Wish::confirmation;
+    Condition told = Condition::works;  // in the last report for it
     bool is_update_due = false;
     bool is_estranged = false;
   };
@@ -102,6 +105,7 @@ class ReportExchange {
   [[nodiscard]] bool judge(const Envelope& envelope);
   /// Ignores the peer until a report shows that the two agree.
   void estrange(NodeId id, const std::string& why);
+  void forget(Peer& peer);
   void follow_heartbeats(const MemberReport& report, NodeId leader);
   void take_echo(Peer& peer, const Envelope& envelope, std::uint64_t echo);
   void remember(Peer& peer, const MemberReport& report);
@@ -118,6 +122,7 @@ class ReportExchange {
   std::uint64_t last_stamp_ = 0;
   MemberHealth told_;
   std::uint64_t shortest_lease_ = kNoLimit;
+  Term leader_term_;  // of the last report from a leader
   std::uint64_t stretch_ = 1;
   std::uint32_t round_trip_microseconds_ = 0;
   SnapshotNews own_snapshot_;       // from this member's leader

@@ -23,7 +23,7 @@ CoreBench bench_in(Role role) {
 
 /// What only the leader of a term sends.
 std::vector<Message> of_a_leader() {
-  return {append_of(at(1, 1), {2}), HeartbeatRequest{}, SnapshotRequest{{at(1, 9), voters(3)}}};
+  return {append_of(at(1, 1), {}), HeartbeatRequest{}, SnapshotRequest{{at(1, 9), voters(3)}}};
 }
 
 }  // namespace

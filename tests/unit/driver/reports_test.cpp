@@ -6,6 +6,7 @@
 #include <functional>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include <catch2/catch.hpp>
@@ -129,13 +130,23 @@ TEST_CASE("A leader splits an append for a follower with a lower limit", "[drive
     options.self.settings.max_payload_bytes = is_for(options, 3) ? 1'000 : 10'000;
   });
 
-  const auto sent = group.intercept(1, [&] {
-    for (int count = 0; count < 3; ++count)
-      group.propose(1, std::string(600, 'x'));
-  });
+  const std::uint64_t behind = GENERATE(2U, 3U);
+  group.hold(behind, Port::network);
+  for (int count = 0; count < 3; ++count)
+    group.propose(1, std::string(600, 'x'));
+  group.settle();
+  std::size_t most_entries = 0;
+  group.is_lost = [&](const Envelope& each) {
+    const auto* append = std::get_if<AppendRequest>(&each.message);
+    if (append != nullptr) most_entries = std::max(most_entries, append->entries.size());
+    return false;
+  };
 
-  CHECK(std::ranges::count(sent, NodeId{2}, &Envelope::to) == 1);
-  CHECK(std::ranges::count(sent, NodeId{3}, &Envelope::to) == 3);
+  group.resume(behind, Port::network);
+  group.tick_all(3);
+
+  CHECK(group.applied(behind).size() == 3);
+  CHECK(most_entries == (behind == 3 ? 1 : 3));
 }
 
 TEST_CASE("A member gets a snapshot in place of an entry that it cannot receive",
@@ -199,7 +210,21 @@ TEST_CASE("A leader ignores a member that has acknowledged more than it holds",
 
   CHECK(written->count == 0);
   CHECK(group.has_logged(1, Kind::peer_differs));
-  CHECK(group.seen_by_leader(3).error == Errc::history_mismatch);
+  CHECK_THAT(group.ports(3).failures.at(0).message(), Catch::Contains("only copy"));
+}
+
+TEST_CASE("A member that was ignored is heard again after a rollback to a release without reports",
+          "[driver][reports]") {
+  Group group;
+  group.node(1).reports().on_proof_of_loss(NodeId{3}, "it has another history");
+  group.hold(3, Port::network);
+  const Envelope plain{{}, NodeId{3}, NodeId{1}, group.node(1).term(), HeartbeatResponse{}};
+  REQUIRE_FALSE(group.node(1).reports().admit(plain));
+
+  group.node(1).on_peer({NodeId{3}, PeerState::connected});
+  group.tick(1, kElectionTimeout);
+
+  CHECK(group.node(1).reports().admit(plain));
 }
 
 // --- health
@@ -238,7 +263,7 @@ TEST_CASE("A learner that stores entries but does not apply them is not promoted
 }
 
 TEST_CASE("The last sound copy is not removed", "[driver][reports]") {
-  Group group;
+  Group group([](DriverOptions& options) { options.max_repairs = 1; });
   const bool is_last = GENERATE(false, true);
   group.node(2).repairs().report_damage({Errc::damaged, "a checksum is wrong"});
   if (is_last) group.node(3).repairs().report_damage({Errc::damaged, "a checksum is wrong"});
@@ -274,14 +299,16 @@ TEST_CASE("A distant leader that stops stays to refuse the proposals on their wa
   Group group;
   group.node(1).on_peer({NodeId{2}, PeerState::connected});
   const auto heartbeats = group.intercept(1, [&] { group.tick(1); });
-  group.ports(1).clock += 150'000'000;
+  group.ports(1).clock += 150'500'000;
   for (const Envelope& each : heartbeats)
     group.node(each.to.value).receive(each);
+  group.settle();
   group.tick_all();
   REQUIRE(group.node(1).reports().round_trip_milliseconds() == 150);
 
   bool has_stopped = false;
   group.node(1).begin_stop([&] { has_stopped = true; });
+  group.settle();
   group.tick_all(3);
   CHECK((!group.node(1).leads() && !has_stopped));
   group.tick_all(3);

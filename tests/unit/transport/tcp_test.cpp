@@ -249,8 +249,10 @@ TEST_CASE("A second process of a member is refused, and the first one keeps its 
     return copy->was_reported(
         *two, PeerState::rejected, Errc::duplicate_member, PeerReport::By::peer);
   });
+  two->send({{GroupId{}, two->id(), original->id(), Term{1}, HeartbeatRequest{}}});
+  original->await_messages(1);
   CHECK(original->state_of(*two) == PeerState::connected);
-  two->await_connected(*original);
+  CHECK(copy->messages().empty());
 }
 
 TEST_CASE("A listener that never answers counts as not connected", "[transport][tcp]") {
