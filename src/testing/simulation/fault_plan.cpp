@@ -259,11 +259,16 @@ void add_double_faults(SimFaultPlan& plan, const SimulationOptions& options) {
     add(at, random.below(2) == 0 ? F::join : F::stop, milliseconds(random.below(2000)));
     add(at, F::failed_restore, milliseconds(random.below(6000)));
   }
-  if (random.below(3) == 0) {
+  // Members with short timeouts win most elections, so others lead mostly after a transfer.
+  for (std::uint32_t count = random.below(3); count > 0; --count) {
     const milliseconds at = draw_time();
-    add(at, F::cut_link, seconds(3));
-    add(at + seconds(2), F::hung_leader, seconds(1));
-    add(at + seconds(2), F::check_progress, {});
+    add(at, F::transfer, {});
+    add(at + milliseconds(500), F::isolate_leader, seconds(1));
+  }
+  if (const milliseconds at = draw_time() / 2; random.below(2) == 0) {
+    add(at, F::cut_link, seconds(6));
+    add(at + seconds(1), F::hung_leader, seconds(5));
+    add(at + seconds(5), F::check_progress, {});
   }
   std::ranges::stable_sort(plan, {}, &SimFaultStep::at);
 }

@@ -51,6 +51,7 @@ class SimChecks {
   }
   /// From now on, nothing that a node does is recorded or checked.
   void switch_off() { is_off_ = true; }
+  [[nodiscard]] bool is_off() const { return is_off_; }
   void let_in(NodeId node, const Introduction& peer);
   [[nodiscard]] bool has_let_in(NodeId node, NodeId peer, StoreId store) const {
     return let_in_.contains({node, peer, store});

@@ -96,25 +96,27 @@ void SimClients::propose(std::uint64_t id, SimReplica& node, std::uint64_t numbe
       options_.command ? options_.command(number) : node.as_proposed(command.encode(padding));
   // As a session does, which would otherwise repeat the command.
   const milliseconds patience(options_.unequal && id % 2 == 0 ? 12'000 : 0);
-  const auto done = [this, id, &node, end = world_.now() + patience * 3 / 4](
-                        error_code code, const ProposeResult& proposed) {
-    if (!pending_.contains(id)) return;
-    const Pending& pending = pending_.at(id);
-    const bool is_on_its_way = pending.asks_leader && node.leads() &&
-                               node.driver().takes_requests() && node.driver().is_sound() &&
-                               node.driver().term() == pending.term;
-    require(code != Errc::commit_unknown || !is_on_its_way || world_.now() >= end,
-            "patience: ",
-            node.id(),
-            " gives up a command that is still on its way");
-    if (code) return failed(id, code);
-    if (options_.command) return succeeded(id, proposed.index, {}, proposed.result);
-    const auto answer = decode_session_answer(proposed.result);
-    const auto value =
-        decode_list_value(group_.has_sessions && answer ? answer->response : proposed.result);
-    require(value.has_value(), "results: a proposal is answered without its result");
-    succeeded(id, proposed.index, *value);
-  };
+  const auto done =
+      [this, id, &node, end = world_.now() + patience * 3 / 4, last = node.driver().status().last](
+          error_code code, const ProposeResult& proposed) {
+        if (!pending_.contains(id)) return;
+        const Pending& pending = pending_.at(id);
+        const bool is_on_its_way = pending.asks_leader && node.leads() &&
+                                   node.driver().takes_requests() && node.driver().is_sound() &&
+                                   node.driver().term() == pending.term &&
+                                   node.driver().status().commit <= last;
+        require(code != Errc::commit_unknown || !is_on_its_way || world_.now() >= end,
+                "patience: ",
+                node.id(),
+                " gives up a command that is still on its way");
+        if (code) return failed(id, code);
+        if (options_.command) return succeeded(id, proposed.index, {}, proposed.result);
+        const auto answer = decode_session_answer(proposed.result);
+        const auto value =
+            decode_list_value(group_.has_sessions && answer ? answer->response : proposed.result);
+        require(value.has_value(), "results: a proposal is answered without its result");
+        succeeded(id, proposed.index, *value);
+      };
   node.propose(payload, done, patience);
 }
 

@@ -36,6 +36,7 @@ void SimImages::run() {
     hosts_.push_back(world_.hosts.at(id).get());
   world_.images = this;
   for (auto& [id, group] : world_.groups) {
+    began_at_[id] = group.checks.oracle().last_chosen();
     group.checks.switch_off();
     ++group.faults;
     group.disturb();
@@ -175,7 +176,10 @@ void SimImages::on_started(const SimReplica& replica) {
 }
 
 void SimImages::on_applied(const SimReplica& replica, const driver::ApplyBatch& batch) {
-  const auto known = values_.find(&replica);
+  // Earlier commands may belong to other lists.
+  const bool is_replay =
+      batch.commands.empty() || batch.commands.front().id.index <= began_at_.at(replica.group().id);
+  const auto known = is_replay ? values_.end() : values_.find(&replica);
   for (const Bytes& result : batch.results) {
     const auto answer = decode_session_answer(result);
     const auto value =

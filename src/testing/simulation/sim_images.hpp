@@ -46,6 +46,7 @@ class SimImages {
   SimWorld& world_;
   SimFaults& faults_;
   std::vector<SimHost*> hosts_;  // that have a member
+  std::map<GroupId, Index> began_at_;
   std::set<const SimReplica*> judged_;
   std::map<const SimReplica*, ListValue> values_;    // as last seen in this run of the process
   std::map<std::uint64_t, ListValue> predecessors_;  // by the hash of a value

@@ -118,7 +118,8 @@ bool SimOperator::is_placed(const SimGroup& group) const {
     if (group.membership().contains(each.first) || !host.is_up()) return false;
     // An owner learns of a removal only from a host that it is connected with.
     const auto can_tell = [&](const SimReplica* member) {
-      return host.traffic().is_connected(member->host().id());
+      return host.traffic().is_connected(member->host().id()) &&
+             host.transport().has_peer(member->host().id());
     };
     return host.log().member_of(group.id) == each.first &&
            (!world_.options.owned || std::ranges::any_of(group.serving(), can_tell));

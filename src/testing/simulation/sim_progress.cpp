@@ -143,6 +143,11 @@ class ProgressWatch {
     if (leader != nullptr && leader->driver().relies_on_witness() &&
         group_.checks.has_pending_change())
       return true;
+    // A state machine that blocks is not stalled while it has nothing to apply. In a joint
+    // membership, nothing may commit before a voter gets that leader's snapshot.
+    if (leader != nullptr && leader->faults.blocked > 0 &&
+        leader->driver().membership()->is_joint() && !leader->driver().handover().is_stalled())
+      return true;
     // A slow leader takes writes only as long as its memory can hold what it has not applied.
     const bool has_little_memory =
         !world_.settings.has_ample_memory() ||
@@ -155,7 +160,10 @@ class ProgressWatch {
 
     // Without check-quorum, a leader that hears nobody leads for ever.
     if (!world_.settings.node.check_quorum) return true;
-    // With it, a leader stays that hears a quorum, even if only with members that cannot keep up.
+    // Without pre-vote, a member with a short timeout that cannot win outruns the terms of others.
+    if (world_.options.unequal && !world_.settings.node.pre_vote) return true;
+    // With check-quorum, a leader stays that hears a quorum, even if only with members that cannot
+    // keep up.
     if (leader == nullptr) return false;
     Replicas heard = group_.members();
     std::erase_if(heard, [&](const SimReplica* each) {

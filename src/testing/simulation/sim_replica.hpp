@@ -149,6 +149,7 @@ class SimReplica final : public runtime::GroupTracer {
   void on_flushed() override;
   void on_failed(const Error& error) override;
   void check_promotions(const PersistBatch& batch) const;
+  void check_leases(Role role);
   void check_sizes(const PersistBatch& batch) const;
   void note_newcomers(const PersistBatch& batch);
   [[nodiscard]] bool is_expected(const Error& error) const;
@@ -178,6 +179,8 @@ class SimReplica final : public runtime::GroupTracer {
   bool is_dismissed_ = false;
   bool is_forced_ = false;
   bool has_had_state_ = false;
+  milliseconds promise_{};  // that it has published in its last run
+  SimTime bound_until_{};   // by a longer promise of the run before
 
   // What release() ends.
   bool is_in_use_ = false;

@@ -20,6 +20,10 @@ void SimReplica::check_state(Index index) const {
 }
 
 void SimReplica::on_recovered(runtime::Group& group, const driver::Recovered& recovered) {
+  const NodeOptions& options = host_.options().node;
+  if (!options.lease_reads || promise_ > options.election_timeout)
+    bound_until_ = world_.now() + promise_ * 4 / 5;  // Its clock may be fast.
+  promise_ = {};
   if (std::exchange(is_forced_, false)) checks().forced(id_);
   checks().started(id_, recovered);
   if (world_.images != nullptr) world_.guarded([this] { world_.images->on_started(*this); });
@@ -187,6 +191,28 @@ void SimReplica::on_event(const Event& event) {
                               ? !group_->keeps_term
                               : change->role != Role::pre_candidate || !group_->keeps_quiet;
   require(is_allowed, "isolation: ", id_, " campaigns in a group that no fault has touched");
+  if (world_.options.unequal && !checks().is_off()) check_leases(change->role);
+}
+
+/// A client would rarely read the right key at the right moment.
+void SimReplica::check_leases(Role role) {
+  require(role != Role::pre_candidate || world_.now() >= bound_until_,
+          "leases: ",
+          id_,
+          " campaigns although it has promised before its restart to wait");
+  // The old replicas of a forced group go on as a group of their own.
+  if (role != Role::leader || group_ != &world_.groups.at(group_->id)) return;
+  for (const auto& [id, other] : group_->replicas) {
+    if (other->group_ != group_ || !other->leads() || other->driver().term() >= driver().term())
+      continue;
+    const auto look = [other = other, term = other->driver().term()] {
+      require(!other->leads() || other->driver().term() != term || other->checks().is_off(),
+              "leases: ",
+              other->id(),
+              " serves a read although a later leader was elected");
+    };
+    other->read(look, [](error_code) {});
+  }
 }
 
 void SimReplica::on_stall(const driver::StallReport& report) {
@@ -210,6 +236,8 @@ void SimReplica::on_flushed() {
           "reads: ",
           id_,
           " counts a snapshot as applied that it has yet to restore");
+  if (driver().is_published() && !driver().leads())
+    promise_ = milliseconds(driver().options().self.settings.promise_milliseconds);
   if (driver().soft_state().role != Role::leader) return;
   require(!host_.is_impostor(),
           "identity: ",

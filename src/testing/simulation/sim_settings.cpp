@@ -141,6 +141,7 @@ SimSettings choose_settings(const SimulationOptions& options) {
   if (settings.node.election_timeout == NodeOptions{}.election_timeout && chance(random, 30))
     settings.span = milliseconds(75) - settings.distance;
   settings.node.lease_reads = settings.node.check_quorum && chance(random, 60);
+  if (chance(random, 25)) settings.node.request_timeout = seconds(2);
   settings.has_unequal_limits = settings.max_padding_bytes > kUsualPadding;
   if (options.groups > 0 && !options.command && !options.back_up_and_restore)
     settings.founding_level = random.below(2);
@@ -157,6 +158,8 @@ MachineOptions choose_machine_options(const SimSettings& settings, base::Random&
     node.request_timeout = settings.node.request_timeout;
   } else if (chance(random, 30)) {
     node.heartbeat_interval = node.election_timeout / 5;
+  } else if (chance(random, 50)) {
+    node.heartbeat_interval = milliseconds(50);
   }
   node.pre_vote = node.pre_vote || chance(random, 50);
   node.check_quorum = node.check_quorum || chance(random, 50);

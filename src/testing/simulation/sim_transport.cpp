@@ -85,7 +85,9 @@ void SimTransport::set_peers(std::vector<PeerAddress> peers) {
     peer->link.remove(now());
     let_go(id);
   }
+  wanted_.clear();
   for (const auto& [id, address] : wanted) {
+    wanted_.insert(id);
     if (const auto caller = callers_.find(id); caller != callers_.end())
       caller->second.leaves_at.reset();
     const auto known = peers_.find(id);

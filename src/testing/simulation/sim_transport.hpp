@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "raftkit/group_transport.hpp"
@@ -57,6 +58,8 @@ class SimTransport final : public Transport, public GroupTransport {
 
   /// Sends a frame, as valid as any, whose message is over the limit. False: not connected.
   bool announce_too_much(NodeId to, std::uint32_t choice);
+  /// A peer that set_peers() has dropped is not reported as disconnected.
+  [[nodiscard]] bool has_peer(NodeId peer) const { return wanted_.contains(peer); }
   [[nodiscard]] bool sends_snapshot() const { return !transfers_.empty(); }
   /// What waits for its turn on the connection to this node.
   [[nodiscard]] std::size_t all_queued_bytes(NodeId to) const {
@@ -185,6 +188,7 @@ class SimTransport final : public Transport, public GroupTransport {
   std::vector<NodeId> with_notices_;           // peers whose notices leave with the next send()
   SimNetwork::Farewell farewell_ = SimNetwork::Farewell::close;
   std::map<NodeId, std::unique_ptr<Peer>> peers_;
+  std::set<NodeId> wanted_;     // by the last set_peers()
   std::uint64_t attempts_ = 0;  // also of peers that were forgotten meanwhile
   std::map<NodeId, Caller> callers_;
   std::map<NodeId, TransferPtr> transfers_;  // by receiver

@@ -6,6 +6,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "testing/simulation/sim_settings.hpp"
+
 using namespace raftkit;           // NOLINT(google-build-using-namespace): domain words of the test
 using namespace raftkit::testing;  // NOLINT(google-build-using-namespace): as above
 using std::chrono::milliseconds;
@@ -151,19 +153,23 @@ TEST_CASE("A simulation can be stopped at any event, and was the same until then
 }
 
 TEST_CASE("Without faults one leader stays, and every request succeeds", "[simulation]") {
-  // Other seeds draw limits so small that large commands are dropped.
   for (const std::size_t nodes : {1U, 2U, 3U, 5U, 9U}) {
-    CAPTURE(nodes);
     std::ostringstream trace;
-    const auto report = simulate({.seed = 26 + 2 * nodes,
-                                  .nodes = nodes,
-                                  .duration = milliseconds(60'000),
-                                  .faults = SimFaultPlan(),
-                                  .trace = &trace});
+    SimulationOptions options{.seed = 26 + 2 * nodes,
+                              .nodes = nodes,
+                              .duration = milliseconds(60'000),
+                              .faults = SimFaultPlan(),
+                              .trace = &trace};
+    // Some seeds draw limits so small that large commands are dropped.
+    while (choose_settings(options).max_padding_bytes > 1'000)
+      ++options.seed;
+    CAPTURE(nodes, options.seed);
+    const auto report = simulate(options);
     CHECK_FALSE(report.failure);
     CHECK(report.appended > 100);
     CHECK(report.unknown == 0);
-    CHECK(report.refused == 0);
+    // At its end, a run may cut off a minority.
+    CHECK(trace.str().find(" refused ") >= trace.str().find(" forsake "));
     CHECK(leader_changes(trace.str()) == 1);
   }
 }
