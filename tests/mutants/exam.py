@@ -335,6 +335,8 @@ def layouts_for(patch):
         return [SITES, HOSTS]
     if re.match(r"O\d", expected):
         return [["--owned"]]
+    if re.match(r"U\d", expected):
+        return [["--unequal"], ["--unequal", "--owned"], ["--unequal", "--damage"], ["--unequal", "--groups"]]
     if expected.startswith("Repair"):
         return [["--damage"]]
     if expected.startswith("S"):
