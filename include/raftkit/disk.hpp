@@ -39,7 +39,8 @@ class ReadableFile {
  public:
   virtual ~ReadableFile() = default;
 
-  /// Bytes from `offset` on; less than asked for only at the end of the file.
+  /// Bytes from `offset` on; less than asked for only at the end of the file. Errors: corrupt_data
+  /// if the device has lost them, as with a bad sector, which starts a repair · io_error.
   [[nodiscard]] virtual Result<std::size_t> read_at(std::uint64_t offset,
                                                     std::span<std::byte> buffer) const = 0;
   [[nodiscard]] virtual std::uint64_t size() const = 0;

@@ -1,12 +1,13 @@
-// To be preloaded: a disk that is wearing out. While the file that FAILING_READS names is there,
-// one read of ten fails, of those of a database's tables.
+// To be preloaded: a disk that is wearing out. It obeys the file that FAILING_READS names.
+// While that file is empty, one read of ten fails, of those of a database's tables.
+// While it holds "OFFSET PATH", the sector of PATH that holds OFFSET is unreadable.
 #include <atomic>
 #include <cerrno>
 #include <climits>
 #include <cstdio>
 #include <cstdlib>
+#include <fstream>
 #include <string>
-#include <string_view>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -14,20 +15,33 @@ namespace {
 
 constexpr int kReadsPerFailure = 10;
 
-bool is_table(int file) {
+constexpr off_t kSectorBytes = 4096;
+
+std::string path_of(int file) {
   const std::string link = "/proc/self/fd/" + std::to_string(file);
   std::string path(PATH_MAX, '\0');
   const ssize_t size = ::readlink(link.c_str(), path.data(), path.size());
-  return size > 0 &&
-         std::string_view(path.data(), static_cast<std::size_t>(size)).ends_with(".ldb");
+  path.resize(size > 0 ? static_cast<std::size_t>(size) : 0);
+  return path;
 }
 
-bool fails(int file) {
+/// Returns the errno of a read of [begin, end), or 0.
+int failure_of(int file, off_t begin, off_t end) {
   static const char* const flag =
       std::getenv("FAILING_READS");  // NOLINT(concurrency-mt-unsafe): once
   static std::atomic<int> reads = 0;
-  return flag != nullptr && ::access(flag, F_OK) == 0 && is_table(file) &&
-         ++reads % kReadsPerFailure == 0;
+  if (flag == nullptr || ::access(flag, F_OK) != 0) return 0;
+  off_t sector = 0;
+  std::string path;
+  if (std::ifstream order(flag); std::getline(order >> sector >> std::ws, path)) {
+    sector -= sector % kSectorBytes;
+    return begin < sector + kSectorBytes && end > sector && path_of(file) == path ? EIO : 0;
+  }
+  if (!path_of(file).ends_with(".ldb")) return 0;
+  const int count = ++reads;
+  if (count % kReadsPerFailure != 0) return 0;
+  // EIO passes when the read is repeated. A network disk may also time out.
+  return count / kReadsPerFailure % 2 == 0 ? EIO : ETIMEDOUT;
 }
 
 }  // namespace
@@ -36,8 +50,8 @@ extern "C" {
 // NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): the system's are reserved
 ssize_t pread64(int file, void* buffer, size_t size, off_t offset) {
   const int before = errno;
-  if (fails(file)) {
-    errno = EIO;
+  if (const int failure = failure_of(file, offset, offset + static_cast<off_t>(size))) {
+    errno = failure;
     return -1;
   }
   errno = before;

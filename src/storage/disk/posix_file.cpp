@@ -15,6 +15,12 @@ namespace raftkit::storage::posix {
 
 namespace {
 
+/// A bad sector gives EIO, as does a wrong checksum on ZFS and Btrfs. ext4 and XFS report their
+/// damaged metadata with the other two.
+bool means_lost_data(int number) {
+  return number == EIO || number == EBADMSG || number == EUCLEAN;
+}
+
 Errc errc_of(int number) {
   switch (number) {
     case ENOENT:
@@ -135,6 +141,7 @@ class PosixReadableFile final : public ReadableFile {
 
   [[nodiscard]] Result<std::size_t> read_at(std::uint64_t offset,
                                             std::span<std::byte> buffer) const override {
+    int retries = 2;  // A device also gives EIO while it is reset.
     std::size_t filled = 0;
     while (filled < buffer.size()) {
       const auto count = without_interruption([&] {
@@ -143,7 +150,8 @@ class PosixReadableFile final : public ReadableFile {
                        buffer.size() - filled,
                        static_cast<off_t>(offset + filled));
       });
-      if (count < 0) return system_error("read", path_, errno);
+      if (count < 0 && errno == EIO && retries-- > 0) continue;
+      if (count < 0) return read_error("read", path_, errno);
       if (count == 0) break;
       filled += static_cast<std::size_t>(count);
     }
@@ -179,6 +187,11 @@ Error system_error(std::string_view verb, const std::string& path, int number) {
       "cannot " + std::string(verb) + " " + path + ": " + std::generic_category().message(number)};
 }
 
+Error read_error(std::string_view verb, const std::string& path, int number) {
+  const Error error = system_error(verb, path, number);
+  return means_lost_data(number) ? Error(Errc::corrupt_data, error.message()) : error;
+}
+
 std::uint64_t free_bytes(const struct statvfs& status) {
   constexpr auto without_end = std::numeric_limits<std::uint64_t>::max();
   const std::uint64_t blocks = status.f_bavail;
@@ -209,7 +222,7 @@ Result<std::unique_ptr<WritableFile>> open_writable(const std::string& path, Dis
 Result<std::unique_ptr<ReadableFile>> open_readable(const std::string& path) {
   // O_NONBLOCK has no effect on a file, and keeps a pipe without a writer from blocking.
   Descriptor file = open_descriptor(path, O_RDONLY | O_NONBLOCK);
-  if (!file.is_open()) return system_error("open", path, errno);
+  if (!file.is_open()) return read_error("open", path, errno);
   if (::lseek(file.number(), 0, SEEK_CUR) < 0 && errno == ESPIPE)
     return Error(Errc::io_error, path + " is a pipe; save its content to a file, and use that");
   const auto size = size_of(file, path);

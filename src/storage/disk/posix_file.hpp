@@ -24,6 +24,8 @@ auto without_interruption(const Call& call) {
 
 /// "cannot <verb> <path>: <the system's words>", with the code that `number` (an errno) stands for.
 [[nodiscard]] Error system_error(std::string_view verb, const std::string& path, int number);
+/// The same for a call that only reads: corrupt_data if the device has lost what was there.
+[[nodiscard]] Error read_error(std::string_view verb, const std::string& path, int number);
 
 /// What an unprivileged process may still write. Without end where the file system does not tell
 /// its size: ramfs, tmpfs without a limit, some network file systems.

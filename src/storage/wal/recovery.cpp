@@ -157,6 +157,9 @@ class Recovery {
       return segment.damaged(scan.offset(), "data that was already durable is missing or corrupt");
     // A segment is made before the one before it ends: it is the next one, not yet begun.
     if (is_at_end_) return rest->end == scan.offset() ? Result<void>() : unsealed(segment);
+    // What cannot be read may have been the last frames.
+    const std::uint64_t end = std::max(rest->end, scan.offset() + kFrameBytes);
+    if (auto readable = segment.check_readable(scan.offset(), end); !readable) return readable;
     if (is_without_frames && segment.id().sequence > kFirstSequence)
       return segment.damaged(scan.offset(), "the segment does not begin with a checkpoint");
     if (auto room = check_room(segment, scan); !room) return room;

@@ -17,6 +17,7 @@ namespace {
 constexpr std::string_view kSuffix = ".wal";
 constexpr std::size_t kDigits = 16;
 constexpr std::size_t kChunkBytes = std::size_t{1} << 20;
+constexpr std::size_t kPageBytes = 4096;  // An unreadable sector costs its whole page.
 
 /// Whether the header is that of a frame that lies at `offset` of a file of `size`.
 bool is_in_place(const FrameHeader& header, std::uint64_t offset, std::uint64_t size) {
@@ -53,6 +54,21 @@ Result<std::unique_ptr<WritableFile>> finish_segment(Disk& disk,
     return Error(Errc::io_error, synced.error().message());
   }
   return file;
+}
+
+/// Reads what is left of a range that has unreadable sectors, and returns the size of `buffer`.
+Result<std::size_t> read_around_damage(const ReadableFile& file,
+                                       std::uint64_t offset,
+                                       std::span<std::byte> buffer) {
+  for (std::size_t at = 0; at < buffer.size();) {
+    const auto page =
+        buffer.subspan(at, std::min(buffer.size() - at, kPageBytes - (offset + at) % kPageBytes));
+    const auto read = file.read_at(offset + at, page);
+    if (!read && read.error() != Errc::corrupt_data) return read;
+    std::ranges::fill(page.subspan(read ? *read : 0), std::byte{0});
+    at += page.size();
+  }
+  return buffer.size();
 }
 
 /// Finds the frames behind a place. Whoever chooses what entries hold can fill them with what looks
@@ -245,9 +261,19 @@ Result<void> Segment::read_more(std::uint64_t offset, std::size_t size, std::str
   const std::size_t kept = buffer.size();
   buffer.resize(kept +
                 std::min<std::uint64_t>(size, this->size() - std::min(offset, this->size())));
-  const auto read = file_->read_at(offset, std::as_writable_bytes(std::span(buffer)).subspan(kept));
+  const auto room = std::as_writable_bytes(std::span(buffer)).subspan(kept);
+  auto read = file_->read_at(offset, room);
+  if (!read && read.error() == Errc::corrupt_data) read = read_around_damage(*file_, offset, room);
   buffer.resize(kept + (read ? *read : 0));
   return read ? Result<void>() : read.error();
+}
+
+Result<void> Segment::check_readable(std::uint64_t begin, std::uint64_t end) const {
+  std::vector<std::byte> buffer(kPageBytes);
+  for (std::uint64_t at = begin - begin % kPageBytes; at < end; at += kPageBytes) {
+    if (const auto read = file_->read_at(at, buffer); !read) return read.error();
+  }
+  return {};
 }
 
 Result<std::optional<Segment::Frame>> Segment::frame_at(std::uint64_t offset,

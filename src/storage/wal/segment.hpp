@@ -66,7 +66,8 @@ class Segment {
   };
   [[nodiscard]] Result<Rest> examine(std::uint64_t offset, std::uint32_t before) const;
 
-  /// The bytes at `offset`: fewer than `size` only at the end of the file. Errors: as Disk.
+  /// The bytes at `offset`: fewer than `size` only at the end of the file. An unreadable page
+  /// reads as zeros, so that it costs only the frames that lie in it. Errors: io_error.
   [[nodiscard]] Result<std::string_view> read(std::uint64_t offset,
                                               std::size_t size,
                                               std::string& buffer) const;
@@ -74,6 +75,8 @@ class Segment {
   [[nodiscard]] Result<void> read_more(std::uint64_t offset,
                                        std::size_t size,
                                        std::string& buffer) const;
+  /// Checks that no page of [begin, end) is unreadable. Errors: corrupt_data · io_error.
+  [[nodiscard]] Result<void> check_readable(std::uint64_t begin, std::uint64_t end) const;
   /// The frame that `bytes` begin with, if all of it is there and verifies.
   [[nodiscard]] std::optional<Frame> verified(const FrameHeader& header,
                                               std::string_view bytes) const;

@@ -41,7 +41,7 @@ class SegmentCheck {
       const std::optional<Segment::Frame>& found = *frame;
       if (!found)
         return segment_->damaged(scan_.offset(),
-                                 "the frame that was written there is no longer valid");
+                                 "the frame that was written there is unreadable or has changed");
       if (found->header.kind == FrameKind::seal) return false;
     }
     return true;

@@ -204,7 +204,8 @@ class MemoryDisk::Reader final : public storage::ReadableFile {
     if (boot_ != disk_.boots_) return power_lost(path_);
     const auto bad = inode_->durable.unreadable.lower_bound(offset / kSectorBytes);
     if (bad != inode_->durable.unreadable.end() && *bad * kSectorBytes < offset + buffer.size())
-      return Error(Errc::io_error, path_ + ": sector " + std::to_string(*bad) + " is unreadable");
+      return Error(Errc::corrupt_data,
+                   path_ + ": sector " + std::to_string(*bad) + " is unreadable");
     return inode_->current.read(offset, buffer);
   }
   [[nodiscard]] std::uint64_t size() const override { return size_; }

@@ -195,7 +195,7 @@ TEST_CASE("Each kind of damage does to a sector what it says", "[storage][memory
         const auto read =
             (*disk.open_readable("/d/f"))->read_at(0, std::as_writable_bytes(std::span(buffer)));
         REQUIRE_FALSE(read);
-        CHECK(read.error() == Errc::io_error);
+        CHECK(read.error() == Errc::corrupt_data);
         CHECK_THAT(read.error().message(), Catch::Contains("/d/f"));
         break;
       }

@@ -114,6 +114,31 @@ TEST_CASE("A bit that flips anywhere in a write-ahead log is noticed", "[storage
   }
 }
 
+TEST_CASE("An unreadable sector is damage unless it lies behind the end of the log", "[wal]") {
+  WalLog log;
+  fill(log);
+  const Files files = files_of(log);
+  const std::string path = used(files).back();
+  const std::size_t end = files.at(path).find_last_not_of('\0');
+  const auto [offset, is_harmless] =
+      GENERATE_COPY(table<std::size_t, bool>({{0, false},
+                                              {5000, false},
+                                              {end, false},
+                                              {end | 4095U, false},
+                                              {files.at(path).size() - 1, true}}));
+  log.lose_power(1, Survivors::all);
+  testing::DiskImage image = log.memory().image();
+  image.files.at(path).unreadable.insert(offset / 512);
+  log.memory().restore(image);
+
+  const auto opened = log.try_open();
+
+  CAPTURE(offset);
+  if (!is_harmless) return check_damage(opened ? Result<Entries>(Entries{}) : opened.error());
+  REQUIRE(opened);
+  CHECK(read(*log, 11, 70).value().size() == 60);
+}
+
 TEST_CASE("A segment is as long as it was made, or damaged", "[storage][wal][damage]") {
   WalLog log;
   REQUIRE(log.try_open());

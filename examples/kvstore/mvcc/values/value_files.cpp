@@ -48,6 +48,8 @@ Result<void> ValueFiles::read(std::string_view key,
   if (file == by_number.end()) return missing(key, ref);
   const auto count = file->second->read_at(ref.offset, out);
   if (!count && count.error() == Errc::not_found) return missing(key, ref);
+  if (!count && count.error() == Errc::corrupt_data)
+    return damaged("is unreadable: " + count.error().message());
   if (!count) return count.error();
   if (*count != out.size()) return damaged("extends past the end of the file");
   if (raftkit::crc32c(out) != ref.checksum) return damaged("has a wrong checksum");
