@@ -344,6 +344,12 @@ Result<std::unique_ptr<LogStorage>> open_wal_log(Disk& disk,
     }
   }
   if (!found) return std::move(found).error();
+  if (found->damaged_next) {
+    options.log_sink->log(LogLevel::error,
+                          "log_repaired",
+                          "a damaged segment that held nothing yet is replaced; check the disk",
+                          {{"error", found->damaged_next->message()}});
+  }
   auto log = std::make_unique<WalLog>(disk, options, std::move(internals), *std::move(lock));
   if (auto opened = log->open(*std::move(found)); !opened) return std::move(opened).error();
   return log;

@@ -32,6 +32,7 @@ class Recovery {
     for (const auto& [sequence, segment] : found_.segments) {
       if (auto replayed = replay(*segment); !replayed) return std::move(replayed).error();
     }
+    if (found_.damaged_next && !is_at_end_) return *found_.damaged_next;
     if (!found_.segments.empty() && !is_at_end_)
       return corrupt(found_.segments.rbegin()->second->path() +
                      " is not the last segment, but the next segment " +
@@ -60,6 +61,7 @@ class Recovery {
     for (const std::string& name : *names) {
       if (is_unfinished(name)) found_.leftovers.push_back(directory_ + "/" + name);
       if (const auto sequence = sequence_of(name)) {
+        if (found_.damaged_next) return *found_.damaged_next;  // It was not the last one.
         if (auto opened = *sequence < first_ ? skip(directory_ + "/" + name) : open(*sequence);
             !opened)
           return opened;
@@ -83,7 +85,7 @@ class Recovery {
 
   Result<void> open(std::uint64_t sequence) {
     auto opened = Segment::open(disk_, directory_ + "/" + segment_name(sequence));
-    if (!opened) return std::move(opened).error();
+    if (!opened) return drop_if_unused(sequence, opened.error());
     const Segment& segment = **opened;
     if (segment.id().sequence != sequence)
       return segment.damaged(0,
@@ -99,6 +101,19 @@ class Recovery {
       row.clear();
     }
     row.emplace(sequence, *std::move(opened));
+    return {};
+  }
+
+  /// The preallocated segment holds nothing, so the log does not need it.
+  Result<void> drop_if_unused(std::uint64_t sequence, const Error& damage) {
+    if (damage != Errc::corrupt_data || found_.segments.empty()) return damage;
+    SegmentId next = found_.segments.rbegin()->second->id();
+    if (++next.sequence != sequence) return damage;
+    const std::string path = directory_ + "/" + segment_name(sequence);
+    const auto is_used = Segment::has_frames(disk_, path, next);
+    if (!is_used || *is_used) return damage;
+    found_.damaged_next = damage;
+    found_.leftovers.push_back(path);
     return {};
   }
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -39,6 +40,8 @@ struct Recovered {
 
   /// Paths that no longer belong to the log: what interrupted work left.
   std::vector<std::string> leftovers;
+  /// Of the preallocated segment, which is then among the leftovers.
+  std::optional<Error> damaged_next;
   /// Their first entries are lost, and must be compacted up to their snapshot.
   std::vector<GroupId> to_compact;
 };

@@ -244,6 +244,16 @@ Result<std::shared_ptr<const Segment>> Segment::open(Disk& disk, const std::stri
   return std::make_shared<const Segment>(path, *decoded, *std::move(file));
 }
 
+Result<bool> Segment::has_frames(Disk& disk, const std::string& path, const SegmentId& segment) {
+  auto file = disk.open_readable(path);
+  if (!file) return std::move(file).error();
+  const SegmentHeader header{segment, (*file)->size()};
+  const auto rest =
+      Segment(path, header, *std::move(file)).examine(kHeaderBytes, first_before(segment));
+  if (!rest) return rest.error();
+  return rest->end > kHeaderBytes;
+}
+
 Error Segment::damaged(std::uint64_t offset, std::string_view reason) const {
   return {Errc::corrupt_data,
           path_ + " is damaged at offset " + std::to_string(offset) + ": " + std::string(reason)};

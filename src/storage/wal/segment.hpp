@@ -42,6 +42,12 @@ class Segment {
   [[nodiscard]] static Result<std::shared_ptr<const Segment>> open(Disk& disk,
                                                                    const std::string& path);
 
+  /// Returns whether the file at `path` has a frame of `segment`, whatever its header says.
+  /// Errors: as Disk.
+  [[nodiscard]] static Result<bool> has_frames(Disk& disk,
+                                               const std::string& path,
+                                               const SegmentId& segment);
+
   Segment(std::string path, const SegmentHeader& header, std::unique_ptr<ReadableFile> file)
       : path_(std::move(path)), header_(header), file_(std::move(file)) {}
 

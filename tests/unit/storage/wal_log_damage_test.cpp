@@ -139,6 +139,31 @@ TEST_CASE("An unreadable sector is damage unless it lies behind the end of the l
   CHECK(read(*log, 11, 70).value().size() == 60);
 }
 
+TEST_CASE("A damaged segment is replaced if it is the next one and holds nothing", "[wal]") {
+  WalLog log;
+  fill(log);
+  Files files = files_of(log);
+  const std::vector<std::string> segments = used(files);
+  std::string& next = files.rbegin()->second;
+  REQUIRE(files.rbegin()->first > segments.back());
+
+  SECTION("a wrong bit in its header") {
+    next[20] ^= 1;
+    CHECK(everything(files).value().size() == 60);
+  }
+  SECTION("truncated") {
+    next.resize(GENERATE(0U, 100U, 1000U));
+    CHECK(everything(files).value().size() == 60);
+  }
+  SECTION("not if it has frames, although the seal before it is lost") {
+    files.erase(std::prev(files.end()));
+    files.at(segments[3])[20] ^= 1;
+    std::string& sealed = files.at(segments[2]);
+    sealed[sealed.find_last_not_of('\0')] ^= 2;
+    check_damage(everything(files));
+  }
+}
+
 TEST_CASE("A segment is as long as it was made, or damaged", "[storage][wal][damage]") {
   WalLog log;
   REQUIRE(log.try_open());
