@@ -8,6 +8,7 @@
 #include "storage/disk/path.hpp"
 #include "storage/encoding.hpp"
 #include "storage/leveldb/framed_stream.hpp"
+#include "storage/leveldb/manifest_check.hpp"
 #include "wire/crc32c.hpp"
 
 namespace raftkit::storage {
@@ -108,7 +109,7 @@ Result<bool> has_successor(Disk& disk, const std::string& path) {
 /// something in it has lost durable bytes. (An empty successor proves nothing: recovery makes it
 /// before it is done with the old log.)
 Result<void> check_end(Disk& disk, const std::string& path, const RecoveredStream& stream) {
-  if (stream.sealed || role_of(path) != LevelDbRole::log) return {};
+  if (stream.sealed) return {};
   const auto followed = has_successor(disk, path);
   if (!followed) return followed.error();
   if (*followed)
@@ -282,6 +283,10 @@ void LevelDbFile::reserve() {
 
 Result<void> LevelDbFile::sync() {
   if (auto begun = begin_log(); !begun) return begun;
+  if (role_ == LevelDbRole::manifest) {
+    // It may name the new log, whose absence would then be damage.
+    if (auto switched = shared_.finish_switch(); !switched) return switched;
+  }
   if (is_sealed_behind()) {
     if (auto sealed = seal_behind(); !sealed) return sealed;
   }
@@ -316,7 +321,10 @@ Result<std::unique_ptr<leveldb::SequentialFile>> open_sequential(Disk& disk,
   }
   auto stream = recover_stream(disk, path);
   if (!stream) return std::move(stream).error();
-  if (auto checked = check_end(disk, path, *stream); !checked) return std::move(checked).error();
+  const auto checked = role_of(path) == LevelDbRole::manifest
+                           ? check_manifest(disk, path, stream->content)
+                           : check_end(disk, path, *stream);
+  if (!checked) return checked.error();
   return std::make_unique<TextFile>(std::move(stream->content));
 }
 

@@ -383,6 +383,32 @@ TEST_CASE("Damage to a manifest is noticed, also after a kill", "[storage][env]"
   }
 }
 
+TEST_CASE("A manifest that has lost its newest tables is damage", "[storage][env]") {
+  Database database;
+  REQUIRE(database.open().ok());
+  // With 600 tables the manifest has several blocks.
+  const int tables = GENERATE(2, 600);
+  std::string manifest;
+  std::string older;
+  for (int number = 0; number < tables; ++number) {
+    for (const std::string& path : database.memory().files()) {
+      if (path.find("MANIFEST-") != std::string::npos) manifest = path;
+    }
+    older = database.memory().content(manifest);
+    REQUIRE(database.put(static_cast<std::uint64_t>(number), true).ok());
+    database.flush();
+  }
+  database.close();
+  const std::string whole = database.memory().content(manifest);
+
+  database.memory().set_content(manifest, older);
+  CHECK_THAT(database.open().ToString(), Catch::Contains("Corruption: " + manifest));
+
+  database.memory().set_content(manifest, whole);
+  REQUIRE(database.open().ok());
+  CHECK(database.count() == tables);
+}
+
 TEST_CASE("LevelDB's log for people is not written", "[storage][env]") {
   Database database;
   REQUIRE(database.open().ok());
