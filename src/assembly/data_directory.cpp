@@ -86,17 +86,42 @@ Result<const LogKind*> find_existing_log(storage::Disk& disk,
   return &*other;
 }
 
+namespace {
+
+std::vector<std::string> missing_parts(storage::Disk& disk,
+                                       const std::string& member,
+                                       const Identity& identity) {
+  std::vector<std::string> parts = {member + "/snapshots"};
+  if (identity.kind == StateMachineKind::on_disk) parts.push_back(member + "/state");
+  std::erase_if(parts, [&](const std::string& part) { return disk.exists(part); });
+  return parts;
+}
+
+}  // namespace
+
 Result<void> check_member_parts(storage::Disk& disk,
                                 const std::string& member,
                                 const Identity& identity) {
-  std::vector<std::string> parts = {member + "/snapshots"};
-  if (identity.kind == StateMachineKind::on_disk) parts.push_back(member + "/state");
-  const auto missing = std::find_if(
-      parts.begin(), parts.end(), [&](const std::string& part) { return !disk.exists(part); });
-  if (missing == parts.end()) return {};
+  const auto missing = missing_parts(disk, member, identity);
+  if (missing.empty()) return {};
   return Error(Errc::corrupt_data,
-               *missing + " is missing, but " + member +
+               missing.front() + " is missing, but " + member +
                    "/identity says that this member was in use. " + kReplace);
+}
+
+Result<void> create_missing_parts(storage::Disk& disk,
+                                  const std::string& member,
+                                  const Identity& identity,
+                                  LogSink& log) {
+  for (const std::string& part : missing_parts(disk, member, identity)) {
+    if (auto made = disk.create_directories(part); !made) return made;
+    log.log(LogLevel::error,
+            "directory_missing",
+            "a directory of this member is missing, and is created again. What it held must come "
+            "from the log or from another member",
+            {{"directory", part}});
+  }
+  return {};
 }
 
 Result<void> check_log_is_begun(LogStorage& log_store,

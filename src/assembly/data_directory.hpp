@@ -44,6 +44,11 @@ inline constexpr const char* kReplace =
 [[nodiscard]] Result<void> check_member_parts(storage::Disk& disk,
                                               const std::string& member,
                                               const Identity& identity);
+/// Creates the directories that check_member_parts() would miss. Errors: those of Disk.
+[[nodiscard]] Result<void> create_missing_parts(storage::Disk& disk,
+                                                const std::string& member,
+                                                const Identity& identity,
+                                                LogSink& log);
 
 /// Checks that the log of a single member that has an identity file is not empty. The paths are
 /// for the error message. Errors: corrupt_data · those of the log.

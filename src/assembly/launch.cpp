@@ -141,9 +141,11 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
       return checked;
     if (auto checked = log_place_->check(disk_, *log_kind_, *identity_); !checked)
       return with_remedy(checked.error());
-    if (auto checked = assembly::check_member_parts(disk_, member_directory(), *identity_);
-        !checked)
-      return checked;
+    const bool may_repair = options_.member.max_repairs > 0 && !options_.member.force_new_cluster;
+    auto parts = may_repair ? assembly::create_missing_parts(
+                                  disk_, member_directory(), *identity_, *options_.log_sink)
+                            : assembly::check_member_parts(disk_, member_directory(), *identity_);
+    if (!parts) return parts;
     log(LogLevel::info,
         "member_restart",
         "restarting a member from its data directory; the --initial options are ignored, except "

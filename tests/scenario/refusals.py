@@ -121,10 +121,11 @@ def written(cluster):
     return values
 
 
-def lost(part):
+def lost(part, flags=()):
     """The data directory, or part of it, is gone: the member must not vote again."""
 
     def case(cluster):
+        cluster.flags = list(flags)
         written(cluster)
         cluster.kill(2)
         path = os.path.join(cluster.data(2), part)
@@ -367,7 +368,7 @@ CASES = [
     name_that_is_not_a_member, address_of_another_host, port_in_use, directory_that_cannot_be_made,
     directory_that_cannot_be_written, second_process_on_one_directory, another_token_than_the_others,
     directory_of_another_cluster, lost("member"), lost("member/identity"), lost("member/wal"),
-    lost("member/state"), lost_while_nobody_can_be_asked, emptied,
+    lost("member/state", ["--max-repairs=0"]), lost_while_nobody_can_be_asked, emptied,
     *(damaged("wal", "*.wal", change) for change in (flipped_bit, cut_to_nothing)),
     damaged("log", "*.log", flipped_bit, LEVELDB),
     *(damaged(place, pattern, change, flags) for place, flags in (("log", LEVELDB), ("state/db-*", ["--max-repairs=0"]))
