@@ -58,6 +58,10 @@ class SnapshotGate::GuardedSource final : public SnapshotSource {
   void prepare() override {
     if (const Pass pass(*gate_); pass) place_->source->prepare();
   }
+  [[nodiscard]] std::uint64_t state_bytes() const override {
+    const Pass pass(*gate_);
+    return pass ? place_->source->state_bytes() : 0;
+  }
 
  private:
   std::shared_ptr<SnapshotGate> gate_;

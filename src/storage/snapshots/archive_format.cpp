@@ -52,4 +52,13 @@ Result<std::vector<ArchiveEntry>> list_archive_entries(Disk& disk, const std::st
   return entries;
 }
 
+std::uint64_t tree_bytes(Disk& disk, const std::string& root) {
+  const auto entries = list_archive_entries(disk, root);
+  if (!entries) return 0;
+  std::uint64_t bytes = 0;
+  for (const ArchiveEntry& entry : *entries)
+    bytes += entry.size;
+  return bytes;
+}
+
 }  // namespace raftkit::storage

@@ -44,4 +44,7 @@ struct ArchiveEntry {
 [[nodiscard]] Result<std::vector<ArchiveEntry>> list_archive_entries(Disk& disk,
                                                                      const std::string& root);
 
+/// Returns the size of all files in the file or directory `root`, or 0 if it cannot be listed.
+[[nodiscard]] std::uint64_t tree_bytes(Disk& disk, const std::string& root);
+
 }  // namespace raftkit::storage

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <span>
 #include <string>
@@ -22,9 +23,11 @@ class ArchiveSource final : public SnapshotSource {
       : pin_(std::move(pin)),
         meta_(std::move(meta)),
         root_(std::move(root)),
+        bytes_(tree_bytes(disk, root_)),
         packer_(disk, root_) {}
 
   [[nodiscard]] const SnapshotMeta& meta() const override { return meta_; }
+  [[nodiscard]] std::uint64_t state_bytes() const override { return bytes_; }
   Result<std::size_t> read(std::span<std::byte> buffer) override { return packer_.read(buffer); }
 
   [[nodiscard]] const std::string& root() const { return root_; }
@@ -36,6 +39,7 @@ class ArchiveSource final : public SnapshotSource {
   std::shared_ptr<const void> pin_;
   SnapshotMeta meta_;
   std::string root_;
+  std::uint64_t bytes_;
   ArchivePacker packer_;
 };
 

@@ -32,6 +32,7 @@ class StagingDirectory {
   void remove() {
     if (std::exchange(exists_, false)) (void)disk_.remove_tree(path_);
   }
+  [[nodiscard]] std::uint64_t snapshot_bytes() const { return tree_bytes(disk_, snapshot()); }
   Result<void> call(const FileSnapshots::Callback& callback) const {
     return base::no_throw(Errc::state_machine_failed, [&] { return callback(snapshot()); });
   }
@@ -57,11 +58,13 @@ class ProducedSource final : public SnapshotSource {
 
   [[nodiscard]] bool is_prepared() const override { return produced_.has_value(); }
   void prepare() override { (void)produce_once(); }
+  [[nodiscard]] std::uint64_t state_bytes() const override { return bytes_; }
 
   Result<void> produce_once() {
     if (!produced_) {
       produced_ = staging_.create();
       if (*produced_) produced_ = staging_.call(produce_);
+      if (*produced_) bytes_ = staging_.snapshot_bytes();
       produce_ = nullptr;  // This releases the view of the state that it holds.
     }
     return *produced_;
@@ -80,6 +83,7 @@ class ProducedSource final : public SnapshotSource {
   StagingDirectory staging_;
   FileSnapshots::Callback produce_;
   std::optional<Result<void>> produced_;
+  std::uint64_t bytes_ = 0;
   ArchivePacker packer_;
 };
 

@@ -50,6 +50,12 @@ class OutgoingSnapshot {
   /// Where the next chunk lies in the content.
   [[nodiscard]] std::uint64_t position() const { return position_; }
 
+  /// Calls SnapshotSource::prepare(), after which a source may know its size. Blocks.
+  void prepare() {
+    source_->prepare();
+    if (auto* request = std::get_if<SnapshotRequest>(&envelope_.message))
+      request->state_bytes = source_->state_bytes();
+  }
   /// Goes on there. False: what lies there is not kept any more, or no chunk begins there.
   [[nodiscard]] bool go_to(std::uint64_t position);
   /// The next chunk, valid until the next call; at the end an empty one. Errors: the source's.

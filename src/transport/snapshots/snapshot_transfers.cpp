@@ -62,7 +62,7 @@ void SnapshotTransfers::send(Envelope envelope, std::unique_ptr<SnapshotSource> 
         std::move(done),
         Error(Errc::already_exists, "a snapshot is already being sent to " + to_string(peer)));
   }
-  SnapshotSource* const unprepared = source && !source->is_prepared() ? source.get() : nullptr;
+  const bool is_prepared = !source || source->is_prepared();
   outgoing_.emplace(peer,
                     std::make_shared<Outgoing>(Outgoing{
                         OutgoingSnapshot(std::move(envelope), std::move(source), next_number_++),
@@ -70,18 +70,17 @@ void SnapshotTransfers::send(Envelope envelope, std::unique_ptr<SnapshotSource> 
                         false,
                         std::nullopt,
                         asio::steady_timer(context_->executor)}));
-  if (unprepared != nullptr) return prepare(peer, *unprepared);
-  connect(peer);
+  is_prepared ? connect(peer) : prepare(peer);
 }
 
-void SnapshotTransfers::prepare(NodeId peer, SnapshotSource& source) {
+void SnapshotTransfers::prepare(NodeId peer) {
   const auto outgoing = outgoing_.at(peer);
   outgoing->is_connected = true;  // stop() must leave the source to the thread
   WorkerThreads::Work work;
   work.cancel = [] {};
-  work.run = [this, peer, outgoing, &source] {
+  work.run = [this, peer, outgoing] {
     auto prepared = guarded([&]() -> Result<void> {
-      source.prepare();
+      outgoing->snapshot.prepare();
       return {};
     });
     return [this, peer, prepared = std::move(prepared)] {

@@ -90,7 +90,7 @@ class SnapshotTransfers {
   };
 
   /// Prepares the source of the transfer to `peer` on a thread, and then connects.
-  void prepare(NodeId peer, SnapshotSource& source);
+  void prepare(NodeId peer);
   void connect(NodeId peer);
   void on_connected(NodeId peer, Result<SnapshotConnection> connection);
   /// The connection has ended, or there was none.

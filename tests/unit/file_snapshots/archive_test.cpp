@@ -182,6 +182,22 @@ TEST_CASE("A lazy source produces its files at the first read, and removes them 
   CHECK(view.use_count() == 1);
 }
 
+TEST_CASE("Each kind of source reports the size of its files") {
+  MemoryDisk disk;
+  const auto produce = [&disk](const std::string& path) {
+    write_tree(disk, path, {{"", "12345"}});
+    return Result<void>();
+  };
+  auto snapshots = FileSnapshots::open(disk, "/staging").value();
+  REQUIRE(produce("/file"));
+
+  CHECK(storage::make_file_snapshot_source(disk, {}, "/file")->state_bytes() == 5);
+  CHECK(snapshots.capture({}, produce).value()->state_bytes() == 5);
+  const auto lazy = snapshots.capture_lazily({}, produce);
+  lazy->prepare();
+  CHECK(lazy->state_bytes() == 5);
+}
+
 TEST_CASE("An unfinished source or sink removes its files when it is destroyed") {
   MemoryDisk disk;
   auto snapshots = FileSnapshots::open(disk, "/staging").value();
