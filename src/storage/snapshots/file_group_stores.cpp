@@ -6,8 +6,8 @@
 
 #include "raftkit/file_snapshot.hpp"
 #include "raftkit/group_stores.hpp"
-#include "raftkit/storage.hpp"
 
+#include "storage/snapshots/file_snapshot_store.hpp"
 #include "storage/snapshots/group_directory.hpp"
 #include "storage/snapshots/unpacking_store.hpp"
 
@@ -26,7 +26,7 @@ struct GroupsRoot {
   }
 
   [[nodiscard]] Result<std::unique_ptr<SnapshotStore>> open(GroupId group, SnapshotForm as) const {
-    auto store = open_file_snapshot_store(disk, snapshots_of(group));
+    auto store = open_group_snapshot_store(disk, snapshots_of(group), group);
     if (!store || as == SnapshotForm::stream) return store;
     return open_unpacking_snapshot_store(disk, snapshots_of(group), *std::move(store));
   }

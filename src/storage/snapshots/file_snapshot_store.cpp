@@ -1,3 +1,5 @@
+#include "storage/snapshots/file_snapshot_store.hpp"
+
 #include <atomic>
 
 #include "raftkit/storage.hpp"
@@ -35,10 +37,10 @@ class FileSink final : public SnapshotSink {
     if (writer_) (void)disk_.remove_file(beside_);
   }
 
-  Result<void> start(const SnapshotMeta& meta) {
+  Result<void> start(const SnapshotMeta& meta, std::optional<GroupId> group) {
     auto file = disk_.open_writable(beside_, Disk::Open::create_new);
     if (!file) return std::move(file).error();
-    writer_.emplace(*std::move(file), meta);
+    writer_.emplace(*std::move(file), meta, group);
     return {};
   }
 
@@ -78,8 +80,8 @@ class FileSink final : public SnapshotSink {
 /// The directory is the only state, so that no lock is needed.
 class FileSnapshotStore final : public SnapshotStore {
  public:
-  FileSnapshotStore(Disk& disk, std::string directory)
-      : disk_(disk), directory_(std::move(directory)) {}
+  FileSnapshotStore(Disk& disk, std::string directory, std::optional<GroupId> group)
+      : disk_(disk), directory_(std::move(directory)), group_(group) {}
 
   Result<void> remove_unfinished() {
     const auto names = disk_.list(directory_);
@@ -97,7 +99,7 @@ class FileSnapshotStore final : public SnapshotStore {
     std::vector<SnapshotMeta> found;
     for (const std::string& name : *names) {
       if (!is_snapshot_file_name(name)) continue;
-      const auto file = SnapshotFileReader::open(disk_, path_of(name));
+      const auto file = open_file(name);
       if (!file && file.error() == Errc::not_found) continue;  // removed just now
       if (!file) return file.error();
       found.push_back(file->meta());
@@ -110,12 +112,12 @@ class FileSnapshotStore final : public SnapshotStore {
     const std::string beside = path_of(snapshot_file_name(meta.last)) + "." +
                                std::to_string(++created_) + std::string(kUnfinished);
     auto sink = std::make_unique<FileSink>(disk_, directory_, meta.last, beside);
-    if (auto started = sink->start(meta); !started) return std::move(started).error();
+    if (auto started = sink->start(meta, group_); !started) return std::move(started).error();
     return sink;
   }
 
   Result<std::unique_ptr<SnapshotSource>> open(EntryId last) override {
-    auto reader = SnapshotFileReader::open(disk_, path_of(snapshot_file_name(last)));
+    auto reader = open_file(snapshot_file_name(last));
     if (!reader) return std::move(reader).error();
     return std::make_unique<FileSource>(*std::move(reader));
   }
@@ -133,8 +135,16 @@ class FileSnapshotStore final : public SnapshotStore {
     return directory_ + "/" + name;
   }
 
+  Result<SnapshotFileReader> open_file(const std::string& name) {
+    auto reader = SnapshotFileReader::open(disk_, path_of(name));
+    if (!reader || !group_) return reader;
+    if (auto own = reader->check_group(*group_); !own) return std::move(own).error();
+    return reader;
+  }
+
   Disk& disk_;
   const std::string directory_;
+  const std::optional<GroupId> group_;
   std::atomic<std::uint64_t> created_ = 0;  // two of the same entry must not share a file
 };
 
@@ -142,8 +152,14 @@ class FileSnapshotStore final : public SnapshotStore {
 
 Result<std::unique_ptr<SnapshotStore>> open_file_snapshot_store(Disk& disk,
                                                                 const std::string& directory) {
+  return open_group_snapshot_store(disk, directory, std::nullopt);
+}
+
+Result<std::unique_ptr<SnapshotStore>> open_group_snapshot_store(Disk& disk,
+                                                                 const std::string& directory,
+                                                                 std::optional<GroupId> group) {
   if (auto made = disk.create_directories(directory); !made) return std::move(made).error();
-  auto store = std::make_unique<FileSnapshotStore>(disk, directory);
+  auto store = std::make_unique<FileSnapshotStore>(disk, directory, group);
   if (auto removed = store->remove_unfinished(); !removed) return std::move(removed).error();
   // A kill between rename and sync leaves a name that everybody sees and a power loss takes back.
   if (auto synced = disk.sync_directory(directory); !synced) return std::move(synced).error();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "base/protobuf_wire.hpp"
 #include "storage/disk/path.hpp"
 #include "storage/encoding.hpp"
 #include "wire/crc32c.hpp"
@@ -18,10 +19,27 @@ constexpr std::size_t kFixedHeaderBytes = 8 + 4 + 8 + 8 + 4;
 constexpr std::size_t kCrcBytes = 4;
 constexpr std::size_t kChunkHeaderBytes = 4 + kCrcBytes;
 constexpr std::size_t kEndBytes = 4 + kCrcBytes + 8;
+constexpr std::uint32_t kGroupField = 100;  // No field of a Membership may get this number.
 
 std::string padded_hex(std::uint64_t value) {
   const std::string digits = to_hex(value);
   return std::string(16 - digits.size(), '0') + digits;
+}
+
+std::string encode_members(const Membership& members, std::optional<GroupId> group) {
+  std::string bytes(encode(members).view());
+  base::ProtoWriter name;
+  if (group) name.always_varint(kGroupField, group->value);
+  if (bytes.size() + name.bytes().size() <= kMaxMembershipBytes) bytes += name.bytes();
+  return bytes;
+}
+
+std::optional<GroupId> group_in(std::string_view members) {
+  base::ProtoReader fields(members);
+  while (const auto field = fields.next()) {
+    if (field == kGroupField) return GroupId{fields.number()};
+  }
+  return std::nullopt;
 }
 
 std::uint32_t chunk_crc(std::uint32_t header_crc, std::uint64_t offset, std::string_view bytes) {
@@ -60,14 +78,16 @@ Result<void> check_meta(const SnapshotMeta& meta) {
   return {};
 }
 
-SnapshotFileWriter::SnapshotFileWriter(std::unique_ptr<WritableFile> file, const SnapshotMeta& meta)
+SnapshotFileWriter::SnapshotFileWriter(std::unique_ptr<WritableFile> file,
+                                       const SnapshotMeta& meta,
+                                       std::optional<GroupId> group)
     : file_(std::move(file)), pending_(kMagic), chunk_(kChunkHeaderBytes, '\0') {
-  const Bytes membership = encode(*meta.membership);
+  const std::string membership = encode_members(*meta.membership, group);
   put<std::uint32_t>(pending_, kVersion);
   put<std::uint64_t>(pending_, meta.last.term.value);
   put<std::uint64_t>(pending_, meta.last.index.value);
   put<std::uint32_t>(pending_, static_cast<std::uint32_t>(membership.size()));
-  pending_ += membership.view();
+  pending_ += membership;
   header_crc_ = wire::crc32c(bytes_of(pending_));
   put<std::uint32_t>(pending_, header_crc_);
 }
@@ -167,8 +187,14 @@ Result<void> SnapshotFileReader::read_header() {
   auto decoded = decode_membership(Bytes::copy_of(membership));
   if (!decoded) return damaged(0, decoded.error().message());
   meta_.membership = std::make_shared<const Membership>(*std::move(decoded));
+  group_ = group_in(membership);
   offset_ = kFixedHeaderBytes + length + kCrcBytes;
   return {};
+}
+
+Result<void> SnapshotFileReader::check_group(GroupId group) const {
+  if (group_.value_or(group) == group) return {};
+  return damaged(0, "the snapshot belongs to group " + std::to_string(group_->value));
 }
 
 Result<void> SnapshotFileReader::check_end() {

@@ -7,6 +7,7 @@
 //           bytes
 //   end     0 u32 · crc32c u32 over the total · total length of the content u64
 //
+// On a host, the Membership has a further field with the group's ID, which older releases ignore.
 // The checksums of chunks and end continue the header's: those of another snapshot do not verify.
 #pragma once
 
@@ -37,7 +38,9 @@ inline constexpr std::size_t kSnapshotChunkBytes = std::size_t{256} << 10;
 class SnapshotFileWriter {
  public:
   /// Of a `meta` that check_meta() has passed.
-  SnapshotFileWriter(std::unique_ptr<WritableFile> file, const SnapshotMeta& meta);
+  SnapshotFileWriter(std::unique_ptr<WritableFile> file,
+                     const SnapshotMeta& meta,
+                     std::optional<GroupId> group = {});
 
   /// Errors of all: as WritableFile.
   [[nodiscard]] Result<void> write(std::span<const std::byte> bytes);
@@ -68,6 +71,8 @@ class SnapshotFileReader {
   [[nodiscard]] static Result<SnapshotFileReader> open_backup(Disk& disk, const std::string& path);
 
   [[nodiscard]] const SnapshotMeta& meta() const { return meta_; }
+  /// Checks that the file names `group` or none. Errors: corrupt_data, naming the file.
+  [[nodiscard]] Result<void> check_group(GroupId group) const;
   /// The length of the content, according to the end of the file.
   [[nodiscard]] std::uint64_t content_bytes() const { return content_bytes_; }
 
@@ -87,6 +92,7 @@ class SnapshotFileReader {
   std::unique_ptr<ReadableFile> file_;
   std::string path_;
   SnapshotMeta meta_;
+  std::optional<GroupId> group_;
   std::uint32_t header_crc_ = 0;
   std::uint64_t content_bytes_ = 0;
   std::uint64_t offset_ = 0;  // in the file, of the next chunk

@@ -154,4 +154,20 @@ TEST_CASE("A snapshot that a single member has stored in unpacked form stays rea
   CHECK(content_in(*storage::open_file_group_stores(disk, "/groups").value(), 0) == archive);
 }
 
+TEST_CASE("A snapshot file of another group is damage, although it has the same name") {
+  testing::MemoryDisk disk;
+  const auto stores = storage::open_file_group_stores(disk, "/groups").value();
+  save_in(*stores, 0, "zero");
+  save_in(*stores, 7, "seven");
+  const std::vector<std::string> files = disk.files();
+
+  disk.set_content(files.at(1), disk.content(files.at(0)));
+
+  const auto opened = stores->open(GroupId{7}).value()->open(meta_at(5).last);
+  REQUIRE_FALSE(opened);
+  CHECK(opened.error() == Errc::corrupt_data);
+  CHECK_THAT(opened.error().message(), Catch::Contains("belongs to group 0"));
+  CHECK(content_in(*stores, 0) == "zero");
+}
+
 }  // namespace raftkit::group_stores_test
