@@ -41,7 +41,8 @@ void Comparisons::answer(std::uint64_t round, std::optional<std::uint64_t> diges
            round,
            options.self.id,
            digest ? options.digest_version : 0,
-           digest.value_or(0)});
+           digest.value_or(0),
+           driver_.publication().origin()});
 }
 
 void Comparisons::on_note(const DigestNote& note, Index index) {
@@ -54,7 +55,7 @@ void Comparisons::on_note(const DigestNote& note, Index index) {
       if (!is_own(note.round)) break;
       round_->answered.insert(note.member);
       if (note.version == driver_.options().digest_version)
-        round_->digests.emplace(note.member, note.digest);
+        round_->digests.emplace(note.member, GivenDigest{note.digest, note.origin});
       break;
     case DigestNote::Kind::verdict:
       latest_ = std::make_shared<const DigestComparison>(note.verdict);
@@ -73,7 +74,9 @@ void Comparisons::judge_if_complete() {
     return !members.is_witness(member) && !round_->answered.contains(member) &&
            (member == driver_.options().self.id || driver_.is_connected(member));
   };
-  if (driver_.now() < *deadline && std::ranges::any_of(members.all(), is_awaited)) return;
+  // The others may read their states for as long as a repair's transfer takes.
+  const bool has_time = driver_.now() < *deadline || driver_.repairs().is_receiving();
+  if (has_time && std::ranges::any_of(members.all(), is_awaited)) return;
   round_->is_judged = true;
   propose({.kind = DigestNote::Kind::verdict,
            .round = round_->number,

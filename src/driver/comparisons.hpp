@@ -27,6 +27,8 @@ class Comparisons {
 
   /// As Node::async_compare().
   void ask(Handler handler);
+  /// Asks for a comparison on behalf of a repair, while other callers are refused.
+  void ask_for_repair(Handler handler) { waiting_.push_back(std::move(handler)); }
   void answer(std::uint64_t round, std::optional<std::uint64_t> digest);
   void on_other_entry() { has_changed_ = true; }
   /// The note at `index` is committed.
@@ -49,7 +51,7 @@ class Comparisons {
     Index index = {};                            // of the question, once it is committed
     std::optional<std::uint64_t> deadline = {};  // set when this member has answered
     std::set<NodeId> answered = {};
-    std::map<NodeId, std::uint64_t> digests = {};
+    std::map<NodeId, GivenDigest> digests = {};
     bool is_judged = false;
   };
 

@@ -1,6 +1,7 @@
 #include "driver/digest_notes.hpp"
 
 #include <algorithm>
+#include <set>
 
 #include "base/protobuf_wire.hpp"
 
@@ -18,6 +19,7 @@ constexpr std::uint32_t kNoteIndex = 37;
 constexpr std::uint32_t kNoteHasMajority = 38;
 constexpr std::uint32_t kNoteAgreeing = 39;
 constexpr std::uint32_t kNoteDiffering = 40;
+constexpr std::uint32_t kNoteOrigin = 41;
 
 }  // namespace
 
@@ -28,6 +30,7 @@ Proposal DigestNote::to_proposal() const {
   out.varint(kNoteMember, member.value);
   out.varint(kNoteVersion, version);
   out.varint(kNoteDigest, digest);
+  out.varint(kNoteOrigin, origin.value);
   out.varint(kNoteIndex, verdict.index.value);
   out.varint(kNoteHasMajority, verdict.has_majority ? 1 : 0);
   for (const NodeId each : verdict.agreeing)
@@ -49,6 +52,7 @@ std::optional<DigestNote> DigestNote::of(const Entry& entry) {
     if (field == kNoteMember) note.member = NodeId{in.number()};
     if (field == kNoteVersion) note.version = static_cast<std::uint32_t>(in.number());
     if (field == kNoteDigest) note.digest = in.number();
+    if (field == kNoteOrigin) note.origin = NodeId{in.number()};
     if (field == kNoteIndex) note.verdict.index = Index{in.number()};
     if (field == kNoteHasMajority) note.verdict.has_majority = in.number() != 0;
     if (field == kNoteAgreeing) note.verdict.agreeing.emplace_back(in.number());
@@ -58,22 +62,27 @@ std::optional<DigestNote> DigestNote::of(const Entry& entry) {
   return note;
 }
 
-DigestComparison judge_digests(const std::map<NodeId, std::uint64_t>& digests,
+DigestComparison judge_digests(const std::map<NodeId, GivenDigest>& digests,
                                const Membership& members,
                                Index index) {
   const auto counts = [&](NodeId member) {
     return members.is_voter(member) && !members.is_witness(member);
   };
-  std::map<std::uint64_t, std::ptrdiff_t> votes;
-  for (const auto& [member, digest] : digests)
-    votes[digest] += counts(member) ? 1 : 0;
+  const bool are_equal = std::ranges::all_of(digests, [&](const auto& each) {
+    return each.second.digest == digests.begin()->second.digest;
+  });
+  std::map<std::uint64_t, std::set<NodeId>> votes;
+  for (const auto& [member, given] : digests) {
+    const bool is_copy = given.origin != NodeId{0} && !are_equal;
+    if (counts(member)) votes[given.digest].insert(is_copy ? given.origin : member);
+  }
   const auto voters = std::ranges::count_if(members.all(), counts);
-  const auto winner =
-      std::ranges::find_if(votes, [voters](const auto& each) { return 2 * each.second > voters; });
+  const auto winner = std::ranges::find_if(
+      votes, [voters](const auto& each) { return 2 * std::ssize(each.second) > voters; });
 
   DigestComparison result{index, winner != votes.end()};
-  for (const auto& [member, digest] : digests) {
-    const bool agrees = result.has_majority ? digest == winner->first : votes.size() == 1;
+  for (const auto& [member, given] : digests) {
+    const bool agrees = result.has_majority ? given.digest == winner->first : are_equal;
     (agrees ? result.agreeing : result.differing).push_back(member);
   }
   return result;

@@ -22,6 +22,7 @@ struct DigestNote {
   NodeId member = {};
   std::uint32_t version = 0;  ///< 0: the member has no digest
   std::uint64_t digest = 0;
+  NodeId origin = {};  ///< the member of whose state this is an unconfirmed copy, or 0
   DigestComparison verdict = {};
 
   [[nodiscard]] Proposal to_proposal() const;
@@ -29,8 +30,15 @@ struct DigestNote {
   [[nodiscard]] static std::optional<DigestNote> of(const Entry& entry);
 };
 
-/// Learners are judged, but do not count for the majority.
-[[nodiscard]] DigestComparison judge_digests(const std::map<NodeId, std::uint64_t>& digests,
+/// One member's answer.
+struct GivenDigest {
+  std::uint64_t digest = 0;
+  NodeId origin = {};  ///< as in DigestNote
+};
+
+/// Learners are judged, but do not count for the majority. Against another digest, a copy and its
+/// origin have one vote together (R8).
+[[nodiscard]] DigestComparison judge_digests(const std::map<NodeId, GivenDigest>& digests,
                                              const Membership& members,
                                              Index index);
 

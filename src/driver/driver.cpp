@@ -58,6 +58,7 @@ Driver::Driver(const DriverOptions& options,
       repairs_(
           *this, recovered, {ports, metrics, outgoing_, snapshot_sends_, handover_, comparisons_}) {
   writes_.note_changes(recovered.initial.entries, recovered.initial.hard_state.commit);
+  publication_.set_origin(recovered.origin);
   publication_.hold_level(options.held_level);
   payload_limits_.review();
   if (recovered.promise_milliseconds > options.self.settings.promise_milliseconds)
@@ -334,7 +335,7 @@ void Driver::complete_next_write() {
     reports_.on_members_changed();
     publication_.check_level();
     retention_.files().installed(dispatched_.last);
-    repairs_.on_installed(dispatched_.last.index);
+    repairs_.on_installed(dispatched_);
     ports_.own().restore(dispatched_);
   }
   if (!write.apply.empty()) dispatch(write.apply);

@@ -82,6 +82,7 @@ struct Recovered {
   std::optional<Error> damage = {};     ///< the state machine does not hold initial.applied
   StoreId store = {};                   ///< with which the log registers this member; 0: with none
   std::uint64_t promise_milliseconds = 0;  ///< the longest that an earlier run may have made
+  NodeId origin = {};                      ///< as Publication::origin()
 };
 
 using TransferHandler = base::UniqueFunction<void(error_code)>;
@@ -165,6 +166,7 @@ class Driver {
   [[nodiscard]] MembershipRequests& membership_requests() { return membership_requests_; }
   [[nodiscard]] ReplicaMoves& moves() { return moves_; }
   [[nodiscard]] Publication& publication() { return publication_; }
+  [[nodiscard]] const Publication& publication() const { return publication_; }
   [[nodiscard]] ReportExchange& reports() { return reports_; }
   [[nodiscard]] const ReportExchange& reports() const { return reports_; }
   [[nodiscard]] PayloadLimits& payload_limits() { return payload_limits_; }

@@ -1,6 +1,7 @@
 #include "driver/publication.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 
 #include "base/level.hpp"
@@ -9,6 +10,29 @@
 #include "driver/driver.hpp"
 
 namespace raftkit::driver {
+
+namespace {
+
+/// An attribute, because all releases keep those in their snapshots.
+constexpr const char* kOriginAttribute = "raftkit_copy_of";
+
+}  // namespace
+
+NodeId origin_of(const Member& member) {
+  NodeId origin;
+  const auto found = member.attributes.find(kOriginAttribute);
+  if (found != member.attributes.end()) {
+    const std::string& text = found->second;
+    std::from_chars(text.data(), text.data() + text.size(), origin.value, 16);
+  }
+  return origin;
+}
+
+void Publication::set_origin(NodeId origin) {
+  self_.attributes.erase(kOriginAttribute);
+  if (origin != NodeId{0}) self_.attributes.emplace(kOriginAttribute, to_hex(origin.value));
+  check_level();
+}
 
 void Publication::hold_level(std::optional<std::uint32_t> level) {
   const std::uint32_t newest = driver_.options().newest_version;
@@ -20,7 +44,8 @@ void Publication::hold_level(std::optional<std::uint32_t> level) {
 void Publication::check_level() {
   const Member* known = driver_.membership()->find(self_.id);
   if (!is_done() || known == nullptr || known->store != self_.store) return;
-  if (base::max_level_of(*known) != base::max_level_of(self_) || known->settings != self_.settings)
+  if (base::max_level_of(*known) != base::max_level_of(self_) ||
+      known->settings != self_.settings || origin_of(*known) != origin())
     stage_ = Stage::due;
 }
 

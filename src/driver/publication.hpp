@@ -1,4 +1,5 @@
-// What a member tells its group about itself: its name, its data directory and its level.
+// What a member tells its group about itself: its name, its data directory, its level, and where
+// its state comes from.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +12,9 @@
 namespace raftkit::driver {
 
 class Driver;
+
+/// Returns the member of whose state that of `member` is an unconfirmed copy, or 0.
+[[nodiscard]] NodeId origin_of(const Member& member);
 
 /// Proposes the member's description after a start, and again when the group has another level on
 /// record for it. base/level.hpp has the rules of levels. Owner: driver.
@@ -27,6 +31,9 @@ class Publication {
 
   /// As Node::hold_level().
   void hold_level(std::optional<std::uint32_t> level);
+  /// Records the member of whose state this one's is a copy (R8), or 0 once that is confirmed.
+  void set_origin(NodeId origin);
+  [[nodiscard]] NodeId origin() const { return origin_of(self_); }
   /// Publishes the member again if the group has another level or other settings on record for it.
   void check_level();
   /// The group knows this member by another data directory. Stops it, and records why.

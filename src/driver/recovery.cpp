@@ -36,6 +36,7 @@ void note_publication(Recovered& recovered, NodeId member) {
   for (const Member* self : {recovered.initial.membership->find(member), newest->find(member)}) {
     if (self == nullptr) continue;
     recovered.store = self->store;
+    recovered.origin = origin_of(*self);
     recovered.promise_milliseconds =
         std::max(recovered.promise_milliseconds, self->settings.promise_milliseconds);
   }

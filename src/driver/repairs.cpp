@@ -10,6 +10,15 @@
 
 namespace raftkit::driver {
 
+namespace {
+
+bool has_answered(const DigestComparison& verdict, NodeId member) {
+  return std::ranges::count(verdict.agreeing, member) > 0 ||
+         std::ranges::count(verdict.differing, member) > 0;
+}
+
+}  // namespace
+
 Repairs::Repairs(Driver& driver, const Recovered& recovered, Parts parts)
     : driver_(driver),
       parts_(parts),
@@ -48,7 +57,21 @@ void Repairs::report_damage(const Error& damage) {
     return;
   stop_serving(damage);
   repair_->is_automatic = true;
+  compare_sources();
   ask_again();
+}
+
+/// The transfer begins meanwhile. A comparison that fails must not keep the replica damaged.
+void Repairs::compare_sources() {
+  if (driver_.options().digest_version == 0 || other_copies().size() < 2) return;
+  repair_->awaits_comparison = true;
+  parts_.comparisons.ask_for_repair([this](error_code, const DigestComparison&) {
+    if (repair_ != nullptr) repair_->awaits_comparison = false;
+  });
+}
+
+bool Repairs::is_receiving() const {
+  return wants_state() && parts_.ports.own().is_receiving_state();
 }
 
 void Repairs::ask_again() {
@@ -114,6 +137,7 @@ void Repairs::on_verdict(const DigestComparison& verdict, Index index) {
   const bool is_replaced = replaced_.index >= verdict.index;
   // A restart forgets the replacement, so it must begin after this verdict.
   if (is_replaced && !verdict.differing.empty()) driver_.retention().schedule().await();
+  if (!is_replaced) confirm_copy(verdict);
   const NodeId origin = is_replaced ? replaced_.source : driver_.options().self.id;
   if (!verdict.has_majority || std::ranges::count(verdict.differing, origin) == 0) return;  // R5
   stop_serving({Errc::damaged,
@@ -122,6 +146,25 @@ void Repairs::on_verdict(const DigestComparison& verdict, Index index) {
                     "data were changed"});
   repair_->least = std::max(repair_->least, index);
   report({HealthReport::Kind::suspended, repair_->cause.message()});
+}
+
+void Repairs::note_copy(const SnapshotMeta& state, NodeId source) {
+  if (driver_.options().digest_version == 0 || driver_.is_witness()) return;
+  const Member* sender = state.membership->find(source);
+  const NodeId origin = sender == nullptr ? NodeId{0} : origin_of(*sender);
+  driver_.publication().set_origin(origin == NodeId{0} ? source : origin);
+}
+
+/// A voter that was not compared might contradict the copy and its origin.
+void Repairs::confirm_copy(const DigestComparison& verdict) {
+  const Membership& members = *driver_.membership();
+  const auto is_missing = [&](NodeId voter) {
+    return !members.is_witness(voter) && !has_answered(verdict, voter);
+  };
+  if (verdict.has_majority && verdict.index > commit_at_start_ &&
+      std::ranges::count(verdict.agreeing, driver_.options().self.id) > 0 &&
+      std::ranges::none_of(members.voters, is_missing))
+    driver_.publication().set_origin({});
 }
 
 /// A state that was captured before a verdict may be that of a member which it names. If it names
@@ -140,9 +183,8 @@ void Repairs::review_repair(const DigestComparison& verdict, Index index) {
 void Repairs::report_missing_digests(const DigestComparison& verdict) {
   if (!driver_.leads()) return;
   for (const NodeId member : other_copies()) {
-    const auto answers = std::ranges::count(verdict.agreeing, member) +
-                         std::ranges::count(verdict.differing, member);
-    if (answers == 0 && driver_.is_connected(member))
+    if (!has_answered(verdict, member) && driver_.is_connected(member) &&
+        driver_.reports().health_of(member).has_state())
       report({HealthReport::Kind::not_compared, to_string(member)});
   }
 }
@@ -228,7 +270,11 @@ bool Repairs::receive(const Envelope& envelope) {
     return true;
   }
   const auto* offer = std::get_if<SnapshotRequest>(&envelope.message);
-  if (offer == nullptr || envelope.term != kRepairTerm) return false;
+  if (offer == nullptr) return false;
+  if (envelope.term != kRepairTerm) {
+    if (envelope.term >= driver_.term()) last_sender_ = envelope.from;
+    return false;
+  }
   driver_.retention().files().received(offer->snapshot.last);
   parts_.metrics.add(CounterMetric::snapshots_received, 1);
   if (!wants_state() || envelope.from != repair_->only_source.value_or(envelope.from)) return true;
@@ -261,8 +307,10 @@ void Repairs::flush() {
   // R4: the state must never be ahead of the log, and no compaction may cut what is replayed.
   const EntryId last = driver_.dispatched().last;
   if (last.index < repair_->state.last.index || driver_.retention().is_busy()) return;
+  if (repair_->is_automatic && repair_->awaits_comparison) return;
   repair_->stage = Stage::installing;
   replaced_ = {last.index, repair_->source};
+  note_copy(repair_->state, repair_->source);
   report({HealthReport::Kind::installing, "as of index " + to_string(repair_->state.last.index)});
   parts_.ports.own().rebuild_state(repair_->state, last);
 }
@@ -285,6 +333,11 @@ void Repairs::rebuilt(const SnapshotMeta& state, const Result<void>& outcome) {
   repair_->cause = outcome.error();
   repair_->least = driver_.dispatched().last.index;
   ask_again();
+}
+
+void Repairs::on_installed(const SnapshotMeta& snapshot) {
+  replaced_ = {snapshot.last.index, {}};
+  if (snapshot.last.index > kBootstrap.index) note_copy(snapshot, last_sender_);
 }
 
 void Repairs::on_restored() {

@@ -17,7 +17,7 @@
 
 namespace raftkit::driver {
 
-/// Carries out the rules R1 to R6 of docs/protocol.md. Owner: driver.
+/// Carries out the rules R1 to R6, R8 and R9 of docs/protocol.md. Owner: driver.
 class Repairs {
  public:
   /// The other parts of the driver that a repair acts on.
@@ -47,14 +47,16 @@ class Repairs {
   /// The note at `index` is committed, and all entries before it are dispatched.
   void on_note(const DigestNote& note, Index index);
   void on_suspended() { --pending_suspensions_; }
-  /// The leader's snapshot at `index` is about to replace the state.
-  void on_installed(Index index) { replaced_ = {index, {}}; }
+  /// The leader's `snapshot` is about to replace the state.
+  void on_installed(const SnapshotMeta& snapshot);
   void on_restored();
   void on_snapshot_saved();
 
   [[nodiscard]] ReplicaHealth health() const;
   [[nodiscard]] bool is_sound() const { return repair_ == nullptr; }
   [[nodiscard]] bool wants_state() const { return !is_sound() && repair_->stage == Stage::asking; }
+  /// Returns whether the state for a repair is on its way.
+  [[nodiscard]] bool is_receiving() const;
 
  private:
   enum class Stage : std::uint8_t { suspended, asking, received, installing };
@@ -67,6 +69,7 @@ class Repairs {
     Index least = {};
     std::optional<NodeId> only_source = {};
     bool is_automatic = false;  // No command is needed or was given, so it pauses during a dispute.
+    bool awaits_comparison = false;  // of the possible sources (R9)
     std::uint64_t asking_ticks = 0;
     SnapshotMeta state = {};  // from Stage::received on
     NodeId source = {};       // of that state
@@ -84,6 +87,9 @@ class Repairs {
   void stop_serving(Error cause);
   void resume_serving();
   void on_verdict(const DigestComparison& verdict, Index index);
+  void note_copy(const SnapshotMeta& state, NodeId source);
+  void confirm_copy(const DigestComparison& verdict);
+  void compare_sources();
   void review_repair(const DigestComparison& verdict, Index index);
   void report_missing_digests(const DigestComparison& verdict);
   /// Begins or continues a repair, as far as R6 allows.
@@ -99,6 +105,7 @@ class Repairs {
   RepairBudget budget_;
   Index commit_at_start_;
   Replacement replaced_;
+  NodeId last_sender_;                     // of a leader's snapshot
   std::uint32_t pending_suspensions_ = 0;  // a restore that was queued before one repairs nothing
   bool is_rewriting_snapshot_ = false;
 };

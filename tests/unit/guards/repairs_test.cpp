@@ -243,7 +243,48 @@ TEST_CASE("Without a majority all replicas serve on, and nothing is repaired una
   CHECK(group.logs(0, "repair_refused"));
   group.node(0).repair(group.node(2).status().id);
   CHECK(group.read(0) == 85);
-  CHECK(group.becomes(1, ReplicaHealth::suspended));
+  CHECK(group.compare(0, 3).is_disputed());  // The copy is no second vote.
+  group.node(1).repair(group.node(2).status().id);
+  CHECK(eventually([&] { return group.tally(1).count == 85; }));
+}
+
+TEST_CASE("A repair copies no state that the other members dispute", "[repairs]") {
+  Tallies group(GENERATE(node_and_host()));
+  group.tally(0).count += 1000;
+
+  group.node(2).report_damage("a wrong checksum");
+
+  REQUIRE(group.becomes(2, ReplicaHealth::suspended));
+  CHECK_FALSE(group.log(2).has("repair_installing"));
+  CHECK(group.read(1) < 1000);
+  group.node(2).repair(group.node(1).status().id);
+  CHECK(group.read(2) < 1000);
+}
+
+TEST_CASE("A copy does not help its origin to outvote another member", "[repairs]") {
+  Tallies group(GENERATE(node_and_host()));
+  const NodeId copy = group.node(2).status().id;
+  const auto is_known_as_copy = [&] {
+    return group.node(0).status().membership->find(copy)->attributes.contains("raftkit_copy_of");
+  };
+  group.tally(0).count += 1000;
+  group.stop(1);
+  group.node(2).report_damage("a wrong checksum");
+  REQUIRE(group.logs(2, "repaired"));
+  REQUIRE(eventually(is_known_as_copy));
+  group.stop(2);  // It must remember that.
+  REQUIRE(group.start(2, group.setup));
+  REQUIRE(group.start(1, group.setup));
+  REQUIRE(group.read(2) > 1000);
+
+  CHECK(group.compare(0, 3).is_disputed());
+  CHECK(group.read(1) < 1000);
+
+  group.tally(1).count += 1000;
+  CHECK(group.compare(0, 3).has_majority);
+  CHECK(eventually([&] { return !is_known_as_copy(); }));
+  group.tally(1).count += 1000;
+  CHECK(group.compare(0, 3).differing == std::vector{group.node(1).status().id});
 }
 
 TEST_CASE("A witness does not decide between two data members", "[repairs]") {
