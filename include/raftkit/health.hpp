@@ -23,6 +23,14 @@ enum class ReplicaHealth : std::uint8_t {
   repairing,  ///< it asks the other members for their state, or installs one
 };
 
+/// What a replica does between Node::report_damage() and the arrival of another member's state.
+enum class UntilRepaired : std::uint8_t {
+  stop_serving,
+  /// It stays sound until that state has arrived whole, however long there is no source. This is
+  /// for a state machine that verifies all that it reads, and so never gives a wrong answer.
+  keep_serving,
+};
+
 /// A state machine throws this, or returns Errc::damaged, when its stored data fail a checksum. The
 /// message should name the file.
 class StateDamaged : public std::runtime_error {

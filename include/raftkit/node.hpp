@@ -438,7 +438,10 @@ class Node {
 
   /// Does what StateDamaged does, for damage that the application has met outside the node's calls.
   /// Threads: any.
-  void report_damage(std::string what);
+  void report_damage(std::string what, UntilRepaired meanwhile = UntilRepaired::stop_serving);
+  /// Ends a repair with UntilRepaired::keep_serving, because the application has mended its state
+  /// itself. It has no effect on any other repair. Threads: any.
+  void report_intact();
 
   /// Replaces this replica's state with that of `source`, or of any sound member. It only logs a
   /// warning if the replica is sound and the latest comparison does not dispute its state.

@@ -512,7 +512,7 @@ bool Driver::is_idle() const {
   const bool has_work = !writes_.is_idle() || !outgoing_.is_empty() ||
                         applied_ < dispatched_.last.index || retention_.is_busy() ||
                         snapshot_sends_.is_busy() || reports_.owes_leader_a_report();
-  const bool has_timers = !failover_.is_idle() || handover_.is_stalled() || !is_sound() ||
+  const bool has_timers = !failover_.is_idle() || handover_.is_stalled() || repairs_.is_damaged() ||
                           life_.lingers(now_) || (contacts_.has_move() && !is_witness());
   return life_.takes_requests() && !has_callers() && !has_work && !has_timers;
 }

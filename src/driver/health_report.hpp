@@ -23,6 +23,7 @@ inline constexpr Term kRepairTerm{0};
 struct HealthReport {
   enum class Kind : std::uint8_t {
     damaged,
+    damaged_but_serving,
     suspended,
     no_source,
     no_space,

@@ -80,7 +80,7 @@ void LogRetention::maybe_save() {
 }
 
 void LogRetention::save() {
-  if (!driver_.is_sound()) return;
+  if (!driver_.repairs().allows_snapshot()) return;
   const SnapshotMeta& state = driver_.dispatched();
   schedule_.begun(state.last.index);
   files_.saving(state.last);

@@ -31,12 +31,13 @@ void Repairs::start() {
 }
 
 ReplicaHealth Repairs::health() const {
-  if (repair_ == nullptr) return ReplicaHealth::sound;
+  if (is_sound()) return ReplicaHealth::sound;
   return repair_->stage == Stage::suspended ? ReplicaHealth::suspended : ReplicaHealth::repairing;
 }
 
 void Repairs::report(const HealthReport& report) {
-  parts_.metrics.set(GaugeMetric::repairing, health() == ReplicaHealth::repairing ? 1 : 0);
+  parts_.metrics.set(GaugeMetric::repairing,
+                     is_damaged() && repair_->stage != Stage::suspended ? 1 : 0);
   parts_.metrics.set(GaugeMetric::suspended, health() == ReplicaHealth::suspended ? 1 : 0);
   parts_.handover.set_unsound(!is_sound());
   parts_.ports.own().observe_health(report);
@@ -52,13 +53,18 @@ bool Repairs::count_damage(const Error& damage) {
   return allowed.has_value();
 }
 
-void Repairs::report_damage(const Error& damage) {
-  if (driver_.life().is_over() || !is_sound() || driver_.is_witness() || !count_damage(damage))
-    return;
-  stop_serving(damage);
+void Repairs::report_damage(const Error& damage, UntilRepaired meanwhile) {
+  const bool keeps_serving = meanwhile == UntilRepaired::keep_serving;
+  if (driver_.life().is_over() || driver_.is_witness()) return;
+  if (is_damaged() ? keeps_serving || !is_sound() : !count_damage(damage)) return;
+  keeps_serving ? begin_repair(damage) : stop_serving(damage);
   repair_->is_automatic = true;
   compare_sources();
   ask_again();
+}
+
+void Repairs::report_intact() {
+  if (is_damaged() && is_sound() && !driver_.life().is_over()) end_repair();
 }
 
 /// The transfer begins meanwhile. A comparison that fails must not keep the replica damaged.
@@ -78,17 +84,19 @@ void Repairs::ask_again() {
   driver_.retention().files().keep_for_repair({});
   if (repair_->is_automatic && parts_.comparisons.is_disputed()) {
     repair_->stage = Stage::suspended;
+    if (is_sound()) return report({HealthReport::Kind::disputed, repair_->cause.message()});
     return report({HealthReport::Kind::suspended,
                    repair_->cause.message() + ", and the digests of the members are disputed"});
   }
   repair_->stage = Stage::asking;
-  report({HealthReport::Kind::damaged, repair_->cause.message()});
+  report({is_sound() ? HealthReport::Kind::damaged_but_serving : HealthReport::Kind::damaged,
+          repair_->cause.message()});
 }
 
 /// The state in memory is still right, so no other member is needed.
 void Repairs::report_damaged_snapshot(EntryId file, const Error& damage) {
   LogRetention& retention = driver_.retention();
-  if (driver_.life().is_over() || !is_sound() || file != retention.offered().last) return;
+  if (driver_.life().is_over() || is_damaged() || file != retention.offered().last) return;
   if (retention.is_busy() || !count_damage(damage)) return;
   report({HealthReport::Kind::snapshot_damaged, damage.message()});
   is_rewriting_snapshot_ = true;
@@ -104,11 +112,20 @@ void Repairs::suspend_state_machine() {
   parts_.ports.own().apply({{}, {}, driver_.dispatched().last, {}, true});
 }
 
-void Repairs::stop_serving(Error cause) {
+void Repairs::begin_repair(Error cause) {
   repair_ = std::make_unique<Repair>(Repair{
       .cause = std::move(cause),
-      .least =
-          std::max({driver_.dispatched().last.index, commit_at_start_, kBootstrap.index + 1})});
+      .least = std::max({driver_.dispatched().last.index, commit_at_start_, kBootstrap.index + 1}),
+      .keeps_serving = true});
+}
+
+void Repairs::stop_serving(Error cause) {
+  begin_repair(std::move(cause));
+  suspend();
+}
+
+void Repairs::suspend() {
+  repair_->keeps_serving = false;
   suspend_state_machine();
   driver_.fail_callers(Errc::damaged);
 }
@@ -120,7 +137,7 @@ void Repairs::on_note(const DigestNote& note, Index index) {
   if (note.kind == DigestNote::Kind::verdict) return on_verdict(note.verdict, index);
   if (note.kind != DigestNote::Kind::question || driver_.is_witness() || index <= commit_at_start_)
     return;
-  if (!is_sound() || driver_.options().digest_version == 0)
+  if (is_damaged() || driver_.options().digest_version == 0)
     return parts_.comparisons.answer(note.round, {});
   parts_.ports.own().compute_digest(driver_.dispatched(), note.round);
 }
@@ -133,7 +150,8 @@ void Repairs::on_verdict(const DigestComparison& verdict, Index index) {
   const std::string where = "at index " + to_string(verdict.index);
   report_missing_digests(verdict);
   if (verdict.is_disputed()) report({HealthReport::Kind::disputed, where});
-  if (!is_sound()) return review_repair(verdict, index);
+  if (is_damaged()) review_repair(verdict, index);
+  if (!is_sound()) return;
   const bool is_replaced = replaced_.index >= verdict.index;
   // A restart forgets the replacement, so it must begin after this verdict.
   if (is_replaced && !verdict.differing.empty()) driver_.retention().schedule().await();
@@ -239,7 +257,7 @@ void Repairs::tick() {
   if (!wants_state() || !driver_.takes_requests() || parts_.ports.own().is_receiving_state())
     return;
   std::vector<NodeId> sources = other_copies();
-  if (sources.empty() && driver_.membership()->contains(driver_.options().self.id) &&
+  if (sources.empty() && !is_sound() && driver_.membership()->contains(driver_.options().self.id) &&
       driver_.dispatched().last.index == driver_.status().last)
     return driver_.fail(
         {Errc::corrupt_data,
@@ -254,6 +272,7 @@ void Repairs::tick() {
     return !driver_.is_connected(member) || member != repair_->only_source.value_or(member);
   });
   if (sources.empty() || driver_.is_log_full()) return;
+  repair_->least = std::max(repair_->least, driver_.retention().offered().last.index);
   const NodeId source = sources[ticks / (timeouts_per_source * timeout) % sources.size()];
   // No leader has the first term, so an older release drops the message.
   parts_.outgoing.add({{},
@@ -290,7 +309,8 @@ bool Repairs::receive(const Envelope& envelope) {
 void Repairs::send_state(NodeId to, Index least) {
   LogRetention& retention = driver_.retention();
   const auto state = driver_.state_to_capture();
-  if (driver_.is_witness() || !state || retention.files().is_restoring()) return;  // R2
+  if (driver_.is_witness() || !state || is_damaged() || retention.files().is_restoring())
+    return;  // R2
   if (state->last.index < least || std::ranges::count(other_copies(), to) == 0) return;
   const DriverOptions& options = driver_.options();
   if (options.kind == StateMachineKind::in_memory && retention.offered().last.index < least) {
@@ -303,11 +323,15 @@ void Repairs::send_state(NodeId to, Index least) {
 }
 
 void Repairs::flush() {
-  if (is_sound() || repair_->stage != Stage::received || !driver_.takes_requests()) return;
+  if (!is_damaged() || repair_->stage != Stage::received || !driver_.takes_requests()) return;
   // R4: the state must never be ahead of the log, and no compaction may cut what is replayed.
   const EntryId last = driver_.dispatched().last;
   if (last.index < repair_->state.last.index || driver_.retention().is_busy()) return;
   if (repair_->is_automatic && repair_->awaits_comparison) return;
+  if (is_sound()) {
+    if (repair_->state.last.index < driver_.retention().offered().last.index) return ask_again();
+    suspend();
+  }
   repair_->stage = Stage::installing;
   replaced_ = {last.index, repair_->source};
   note_copy(repair_->state, repair_->source);
@@ -341,15 +365,19 @@ void Repairs::on_installed(const SnapshotMeta& snapshot) {
 }
 
 void Repairs::on_restored() {
-  if (!is_sound() && pending_suspensions_ == 0) resume_serving();
+  if (is_damaged() && pending_suspensions_ == 0) resume_serving();
+}
+
+void Repairs::end_repair() {
+  repair_.reset();
+  driver_.retention().files().keep_for_repair({});
+  report({HealthReport::Kind::repaired});
+  driver_.retention().maybe_save();
 }
 
 void Repairs::resume_serving() {
-  repair_.reset();
-  driver_.retention().files().keep_for_repair({});
   parts_.metrics.add(CounterMetric::repairs, 1);
-  report({HealthReport::Kind::repaired});
-  driver_.retention().maybe_save();
+  end_repair();
   parts_.comparisons.ask({});
 }
 

@@ -17,7 +17,7 @@
 
 namespace raftkit::driver {
 
-/// Carries out the rules R1 to R6, R8 and R9 of docs/protocol.md. Owner: driver.
+/// Carries out the rules R1 to R6 and R8 to R10 of docs/protocol.md. Owner: driver.
 class Repairs {
  public:
   /// The other parts of the driver that a repair acts on.
@@ -33,7 +33,8 @@ class Repairs {
   Repairs(Driver& driver, const Recovered& recovered, Parts parts);
 
   /// As in Node.
-  void report_damage(const Error& damage);
+  void report_damage(const Error& damage, UntilRepaired meanwhile = UntilRepaired::stop_serving);
+  void report_intact();
   void repair(std::optional<NodeId> source);
   void report_damaged_snapshot(EntryId file, const Error& damage);
   /// Answers GroupPorts::rebuild_state().
@@ -53,8 +54,14 @@ class Repairs {
   void on_snapshot_saved();
 
   [[nodiscard]] ReplicaHealth health() const;
-  [[nodiscard]] bool is_sound() const { return repair_ == nullptr; }
-  [[nodiscard]] bool wants_state() const { return !is_sound() && repair_->stage == Stage::asking; }
+  [[nodiscard]] bool is_sound() const { return repair_ == nullptr || repair_->keeps_serving; }
+  /// Returns whether the state is to be replaced, even if the replica still serves it.
+  [[nodiscard]] bool is_damaged() const { return repair_ != nullptr; }
+  [[nodiscard]] bool wants_state() const { return is_damaged() && repair_->stage == Stage::asking; }
+  /// A compaction could drop the entries that continue the state which is being fetched.
+  [[nodiscard]] bool allows_snapshot() const {
+    return is_sound() && !is_receiving() && (!is_damaged() || repair_->stage < Stage::received);
+  }
   /// Returns whether the state for a repair is on its way.
   [[nodiscard]] bool is_receiving() const;
 
@@ -69,6 +76,7 @@ class Repairs {
     Index least = {};
     std::optional<NodeId> only_source = {};
     bool is_automatic = false;  // No command is needed or was given, so it pauses during a dispute.
+    bool keeps_serving = false;      // R10
     bool awaits_comparison = false;  // of the possible sources (R9)
     std::uint64_t asking_ticks = 0;
     SnapshotMeta state = {};  // from Stage::received on
@@ -84,7 +92,10 @@ class Repairs {
   /// Stops the node, and returns false, if the damage must not be repaired.
   [[nodiscard]] bool count_damage(const Error& damage);
   void suspend_state_machine();
+  void begin_repair(Error cause);
   void stop_serving(Error cause);
+  void suspend();
+  void end_repair();
   void resume_serving();
   void on_verdict(const DigestComparison& verdict, Index index);
   void note_copy(const SnapshotMeta& state, NodeId source);
@@ -100,7 +111,7 @@ class Repairs {
 
   Driver& driver_;
   Parts parts_;
-  std::unique_ptr<Repair> repair_;  // null while the replica is sound
+  std::unique_ptr<Repair> repair_;  // null unless the state is damaged
   std::unique_ptr<Error> damage_at_start_;
   RepairBudget budget_;
   Index commit_at_start_;

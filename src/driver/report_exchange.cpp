@@ -129,7 +129,7 @@ MemberHealth ReportExchange::health_of(NodeId member) const {
   const auto with = [this](Condition condition, Errc error) {
     return MemberHealth{driver_.applied_index(), condition, error, own_snapshot_.is_on_its_way};
   };
-  if (!driver_.is_sound()) return with(Condition::unsound, Errc::damaged);
+  if (driver_.repairs().is_damaged()) return with(Condition::unsound, Errc::damaged);
   if (driver_.is_log_full()) return with(Condition::cannot_write, Errc::out_of_space);
   if (driver_.handover().is_log_stalled()) return with(Condition::cannot_write, Errc::timed_out);
   if (own_snapshot_.error != Errc{}) return with(Condition::cannot_catch_up, own_snapshot_.error);

@@ -100,7 +100,7 @@ class Group final : private hub::ReplicaPorts,
   void capture(detail::Completion<error_code, std::unique_ptr<SnapshotSource>> done);
   void change_membership(const MembershipChange& change,
                          detail::Completion<error_code, MembershipPtr> done);
-  void report_damage(Error damage);
+  void report_damage(Error damage, UntilRepaired meanwhile = UntilRepaired::stop_serving);
   /// Adds a witness or a learner, under a new ID.
   void add_member(Member member, detail::Completion<error_code, NodeId> done);
   void move_replica(NodeId from, const Member& to, detail::Completion<error_code> done);

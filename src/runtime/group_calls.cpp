@@ -77,8 +77,10 @@ bool Group::tick_requests() {
 
 // --- the state
 
-void Group::report_damage(Error damage) {
-  ask([damage = std::move(damage)](driver::Driver& own) { own.repairs().report_damage(damage); });
+void Group::report_damage(Error damage, UntilRepaired meanwhile) {
+  ask([damage = std::move(damage), meanwhile](driver::Driver& own) {
+    own.repairs().report_damage(damage, meanwhile);
+  });
 }
 
 void Group::read_state(const std::shared_ptr<StateRead>& read) {

@@ -154,6 +154,11 @@ void GroupLog::write_health(const driver::HealthReport& report) {
       return say(LogLevel::error,
                  "repair_started",
                  "this replica has stopped serving, and asks the other members for their state");
+    case Kind::damaged_but_serving:
+      return say(LogLevel::error,
+                 "repair_started",
+                 "this replica asks the other members for their state, and keeps its own until one "
+                 "has arrived");
     case Kind::suspended:
       return say(LogLevel::error,
                  "replica_suspended",

@@ -207,8 +207,12 @@ void Node::compare(detail::Completion<error_code, DigestComparison> done) {
       [done = std::move(done)](Driver& own) mutable { own.comparisons().ask(std::move(done)); });
 }
 
-void Node::report_damage(std::string what) {
-  impl_->report_damage({Errc::damaged, std::move(what)});
+void Node::report_damage(std::string what, UntilRepaired meanwhile) {
+  impl_->report_damage({Errc::damaged, std::move(what)}, meanwhile);
+}
+
+void Node::report_intact() {
+  impl_->ask([](driver::Driver& own) { own.repairs().report_intact(); });
 }
 
 void Node::repair(std::optional<NodeId> source) {

@@ -336,6 +336,49 @@ TEST_CASE("A group whose copies are all damaged serves nothing, and says so", "[
   CHECK(group.read_error(1) == Errc::damaged);
 }
 
+TEST_CASE("A replica that may keep serving does so until another state has arrived", "[repairs]") {
+  Tallies group(GENERATE(node_and_host()), {.has_witness = true});
+  group.stop(1);
+  REQUIRE(group.commits(0, "the second command"));
+
+  group.node(0).report_damage("a wrong checksum", UntilRepaired::keep_serving);
+  REQUIRE(group.logs(0, "repair_waits"));
+  CHECK(group.commits(0, "the third command"));
+  CHECK(group.node(0).async_snapshot(use_future).get() > Index{0});
+  const std::uint64_t count = group.read(0);
+
+  REQUIRE(group.start(1, group.setup));
+  CHECK(group.logs(0, "repaired"));
+  CHECK(group.read(0) == count);
+}
+
+TEST_CASE("An application can end only a repair during which it has kept serving", "[repairs]") {
+  Tallies group(Path::node, {.has_witness = true});
+  group.stop(1);
+  group.node(0).report_damage("a wrong checksum", UntilRepaired::keep_serving);
+  REQUIRE(group.logs(0, "repair_started"));
+  group.node(0).report_intact();
+  CHECK(group.logs(0, "repaired"));
+
+  group.node(0).report_damage("a wrong checksum");
+  REQUIRE(group.becomes(0, ReplicaHealth::repairing));
+  group.node(0).report_intact();
+  CHECK(group.read_error(0) == Errc::damaged);
+}
+
+TEST_CASE("A replica that keeps serving stops when a command needs the damaged data", "[repairs]") {
+  Tallies group(Path::node, {.has_witness = true, .health = {.max_repairs = 1}});
+  group.stop(1);
+  group.node(0).report_damage("a wrong checksum", UntilRepaired::keep_serving);
+  REQUIRE(group.logs(0, "repair_started"));
+
+  group.tally(0).is_spoiled = true;
+  CHECK(eventually([&] { return group.propose(0, "more") == Errc::damaged; }));
+
+  REQUIRE(group.start(1, group.setup));
+  CHECK(group.logs(0, "repaired"));
+}
+
 TEST_CASE("A source that learns of its own damage does not send what it was about to",
           "[repairs]") {
   Tallies group(Path::node, {.has_witness = true});
