@@ -166,6 +166,20 @@ def members_compare_what_they_hold(cluster):
     wait_until("gamma serves again", lambda: b"still right" in etcdctl(["get", "k"], cluster.client(2)).stdout)
 
 
+def members_compare_their_roles(cluster):
+    other = f"{cluster.directory}/other"
+    start_alone(cluster, data_dir=other)
+    must(["role", "add", "wrong"], cluster.client(0))
+    cluster.stop()
+    cluster.flags = ["--experimental-corrupt-check-time=500ms"]
+    cluster.start()
+    cluster.kill(2)
+    shutil.rmtree(f"{cluster.data(2)}/member/state")
+    os.rename(f"{other}/member/state", f"{cluster.data(2)}/member/state")
+    cluster.start_member(2)
+    wait_until("the leader names gamma", lambda: any("members_differ: gamma" in cluster.log(i) for i in range(3)))
+
+
 def initial_check_refuses_other_data(cluster):
     give_gamma_another_store(cluster)
     refused(cluster, 2, 1, "this member's data may be corrupt", experimental_initial_corrupt_check="true")
@@ -181,7 +195,8 @@ def options_without_effect(cluster):
 
 CASES = [log_in_a_directory_of_its_own, a_log_that_is_moved, nothing_is_made_durable, a_cluster_of_one_does_not_wait, clients_of_http_apart,
          hosts_that_are_not_known, pages_of_other_sites, two_learners, progress_of_quiet_watches, what_is_slow_is_logged,
-         log_in_json, log_by_its_older_names, members_compare_what_they_hold, initial_check_refuses_other_data, options_without_effect]
+         log_in_json, log_by_its_older_names, members_compare_what_they_hold, members_compare_their_roles,
+         initial_check_refuses_other_data, options_without_effect]
 
 if __name__ == "__main__":
     sys.exit(run(CASES, __doc__, "options.data"))

@@ -27,7 +27,8 @@ class StoreDigest final : public raftkit::DigestSource {
     const auto has_more = hash_.step(bytes);
     // The store has noted any damage. The Quarantine decides whether this member can be spared.
     if (!has_more) return raftkit::Error(raftkit::Errc::unavailable, has_more.error().message());
-    return *has_more ? std::nullopt : std::optional(revision_ << 32U | hash_.value());
+    return *has_more ? std::nullopt
+                     : std::optional((revision_ << 32U | hash_.value()) ^ hash_.policy_sum());
   }
 
  private:

@@ -95,7 +95,7 @@ class KvStateMachine final : public raftkit::StateMachine {
   [[nodiscard]] raftkit::Result<raftkit::Index> applied_index() override;
   /// submit() checks each proposal, because it has the command before it is encoded.
   [[nodiscard]] raftkit::CommandVersions command_versions() const override;
-  [[nodiscard]] std::uint32_t digest_version() const override { return 1; }
+  [[nodiscard]] std::uint32_t digest_version() const override { return 2; }
   [[nodiscard]] raftkit::Result<std::unique_ptr<raftkit::DigestSource>> capture_digest(
       const raftkit::SnapshotMeta& meta) override;
   void async_sync(std::function<void(raftkit::Result<raftkit::Index>)> done) override;

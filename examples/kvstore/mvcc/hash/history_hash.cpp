@@ -7,6 +7,7 @@
 
 #include "raftkit/crc32c.hpp"
 
+#include "auth/records.hpp"
 #include "mvcc/db/mix_bits.hpp"
 #include "mvcc/lease_records.hpp"
 #include "mvcc/records.hpp"
@@ -39,6 +40,9 @@ Result<bool> HistoryHash::step(std::size_t bytes) {
     } else {
       last_key_.clear();
       if (records_->key()[0] == kLeaseTable) added = add_lease();
+      if (records_->key()[0] == auth::kAuthTable)
+        policy_sum_ += mix_bits(std::uint64_t{checksum(view(records_->key()))} << 32U |
+                                checksum(view(records_->value())));
     }
     if (!added) return added.error();
     read_bytes_ += records_->key().size() + records_->value().size();

@@ -30,6 +30,9 @@ class HistoryHash {
   [[nodiscard]] raftkit::Result<bool> step(std::size_t bytes);
   /// The hash of the records read so far.
   [[nodiscard]] std::uint32_t value() const;
+  /// A hash of the users, roles and auth settings. They have no history, so it is comparable only
+  /// between views of the same log index.
+  [[nodiscard]] std::uint64_t policy_sum() const { return policy_sum_; }
 
  private:
   [[nodiscard]] raftkit::Result<void> begin();
@@ -46,6 +49,7 @@ class HistoryHash {
   raftkit::Result<void> has_all_values_;
   std::string last_key_;
   std::uint64_t sum_ = 0;
+  std::uint64_t policy_sum_ = 0;
   std::size_t read_bytes_ = 0;  // in this step
   std::string value_;           // a buffer
 };
