@@ -20,6 +20,15 @@ bool is_for_operators(std::string_view path) {
          path.starts_with("/grpc.health.");
 }
 
+/// Returns whether another data member is known to serve. There must be a leader.
+bool has_stand_in(const raftkit::NodeStatus& status) {
+  if (status.leader != status.id) return true;
+  return std::ranges::any_of(status.followers, [&](const raftkit::FollowerProgress& each) {
+    return each.connected && !each.problem && each.state == raftkit::ProgressState::replicate &&
+           status.membership->is_voter(each.node) && !status.membership->is_witness(each.node);
+  });
+}
+
 }  // namespace
 
 void Quarantine::guard(Methods& methods) {
@@ -64,12 +73,12 @@ void Quarantine::tick() {
                             "until it is repaired; see Data corruption in docs/troubleshooting.md"
                           : "the CORRUPT alarm is cleared, and this member serves data again");
   }
+  start_repair();
   if (!is_named) return;
   for (const auto& each : std::exchange(lasting_calls_, {})) {
     if (const auto call = each.lock()) call->finish(to_status(RequestError::corrupt));
   }
   hand_over_leadership();
-  start_repair();
 }
 
 /// An alarm can outlast the repair, after a crash or a change of leader. A comparison clears it.
@@ -82,11 +91,14 @@ void Quarantine::prove_repair() {
   if (unproven_ticks_ > 1 && std::has_single_bit(unproven_ticks_)) context_.replica.compare();
 }
 
-void Quarantine::start_repair() const {
+/// The node ignores the report while it repairs.
+void Quarantine::start_repair() {
+  if (!context_.repairs_damage || !context_.state_machine.is_damaged() || awaits_own_alarm_) return;
   const raftkit::NodeStatus status = context_.replica.status();
-  if (!context_.repairs_damage || status.health != raftkit::ReplicaHealth::sound ||
-      !can_all_repair(*status.membership) || !is_spared_ || !context_.state_machine.is_damaged())
+  if (status.health != raftkit::ReplicaHealth::sound || !can_all_repair(*status.membership) ||
+      data_member_count(*status.membership) < 2)
     return;
+  may_be_repaired_ = true;
   context_.replica.report_damage(
       "the store in " + context_.state_machine.view()->database().directory() + " is damaged");
 }
@@ -121,6 +133,8 @@ void Quarantine::name_self() {
   const bool is_damaged = context_.state_machine.is_damaged();
   if (!is_damaged && !has_named_self_) return;
   const raftkit::NodeStatus status = context_.replica.status();
+  awaits_own_alarm_ = false;
+  if (!status.leader) return;
   const mvcc::Alarm own = {status.id.value, etcdserverpb::CORRUPT};
   const mvcc::Alarms alarms = context_.state_machine.alarms();
   const bool is_named = alarms.contains(own);
@@ -129,10 +143,12 @@ void Quarantine::name_self() {
     return each.kind == own.kind && each.member != kNoMemberNamed &&
            (!is_named || each.member < own.member);
   });
-  const bool is_wanted =
-      is_damaged && may_quarantine(static_cast<std::size_t>(others) + 1, *status.membership);
+  const bool is_needed = is_damaged && !has_stand_in(status);
+  const bool is_wanted = is_damaged && !is_needed &&
+                         may_quarantine(static_cast<std::size_t>(others) + 1, *status.membership);
   if (!is_named || is_wanted) has_named_self_ = is_wanted;
-  is_spared_ = is_named && is_wanted;
+  if (is_named && is_needed) has_named_self_ = true;  // perhaps before a restart
+  awaits_own_alarm_ = is_wanted && !is_named;
   if (!has_named_self_ || is_wanted == is_named) return;
   using etcdserverpb::AlarmRequest;
   propose_alarm(
@@ -140,13 +156,16 @@ void Quarantine::name_self() {
 }
 
 /// Finds the other damaged keys, and notices when all of them have been replaced and compacted.
+/// After a restart, only the alarm says that there is damage to find.
 void Quarantine::verify_store() {
   constexpr std::chrono::seconds pause{5};
   const auto now = std::chrono::steady_clock::now();
   if (!verification_.expired()) next_verification_ = now + pause;
-  if (!context_.state_machine.is_damaged() || context_.state_machine.is_withdrawn() ||
-      now < next_verification_)
-    return;
+  const bool is_named = is_named_corrupt(context_);
+  has_verified_ = has_verified_ && is_named;
+  const bool is_due = context_.state_machine.is_damaged() || (is_named && !has_verified_);
+  if (!is_due || context_.state_machine.is_withdrawn() || now < next_verification_) return;
+  has_verified_ = true;
   next_verification_ = now + pause;
   const auto running = std::make_shared<char>();
   verification_ = running;

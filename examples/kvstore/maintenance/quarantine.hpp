@@ -22,9 +22,9 @@ class Quarantine {
   /// Wraps those of `methods` that serve data, so that they refuse calls during a quarantine. This
   /// object must outlive their calls.
   void guard(Methods& methods);
-  /// Must be called about once a second. A member that has met damage raises its own alarm, has its
-  /// node repair the store, and clears the alarm. A leader also clears the alarms of removed
-  /// members.
+  /// Must be called about once a second. A member that has met damage has its node repair the
+  /// store, and raises its own alarm for as long as another member can serve in its place. A leader
+  /// also clears the alarms of removed members.
   void tick();
 
  private:
@@ -32,7 +32,7 @@ class Quarantine {
   [[nodiscard]] bool admit(Call& call) const;
   void hand_over_leadership();
   void name_self();
-  void start_repair() const;
+  void start_repair();
   void prove_repair();
   void verify_store();
   void end_alarms_of_removed_members() const;
@@ -41,7 +41,8 @@ class Quarantine {
   std::vector<std::weak_ptr<Call>> lasting_calls_;
   bool is_logged_ = false;
   bool has_named_self_ = false;
-  bool is_spared_ = false;  // its own alarm is committed, and leaves enough members in service
+  bool awaits_own_alarm_ = false;
+  bool has_verified_ = false;         // since the alarm was raised
   std::weak_ptr<void> verification_;  // alive while one runs
   std::chrono::steady_clock::time_point next_verification_;
   bool may_be_repaired_ = is_named_corrupt(context_);  // in this run, or just before it

@@ -52,7 +52,7 @@ class Replica {
   virtual void shrink_log() {}
   /// Node::async_compare; the status shows the result.
   virtual void compare() {}
-  /// Node::report_damage.
+  /// Node::report_damage. The store verifies all that it reads, so it may keep serving.
   virtual void report_damage(const std::string& /*what*/) {}
   /// The number of read rounds that took more than half a second.
   [[nodiscard]] virtual std::uint64_t slow_read_count() const { return 0; }
@@ -87,7 +87,9 @@ class NodeReplica final : public Replica {
   void compare() override {
     node_.async_compare([](raftkit::error_code, const raftkit::DigestComparison&) {});
   }
-  void report_damage(const std::string& what) override { node_.report_damage(what); }
+  void report_damage(const std::string& what) override {
+    node_.report_damage(what, raftkit::UntilRepaired::keep_serving);
+  }
   [[nodiscard]] std::uint64_t slow_read_count() const override { return *slow_reads_; }
 
  private:

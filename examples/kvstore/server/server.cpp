@@ -245,7 +245,11 @@ class Server {
               "comparing this member's data with the others' before it serves clients");
     check_->compare(mvcc::Hasher::Pace::full, [this](const Result<mvcc::Agreement>& agreement) {
       if (is_stopping_) return;
-      if (may_serve(agreement, instance_->node().status().id.value)) return serve();
+      const raftkit::NodeStatus now = instance_->node().status();
+      const bool will_heal = !agreement && options_.member.max_repairs > 0 &&
+                             data_member_count(*now.membership) > 1 &&
+                             can_all_repair(*now.membership);
+      if (will_heal || may_serve(agreement, now.id.value)) return serve();
       log_->log(LogLevel::error,
                 "server_failed",
                 "the initial corruption check failed, so this member's data may be corrupt; see "
