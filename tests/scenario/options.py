@@ -159,8 +159,10 @@ def members_compare_what_they_hold(cluster):
     cluster.start_member(2)
     wait_until("the leader names gamma", lambda: any("members_differ: gamma" in cluster.log(i) for i in range(3)))
     wait_until("gamma is out of service", lambda: "quarantined" in cluster.log(2))
-    expect(etcdctl(["get", "k"], cluster.client(2)).stderr.decode(), "etcdserver: corrupt cluster")
-    must(["put", "k", "still right"], cluster.client(0))
+    expect(etcdctl(["--command-timeout=2s", "get", "k"], cluster.client(2)).stderr.decode(), "REFUSED_STREAM")
+    for _ in range(10):
+        must(["put", "k", "still right"], cluster.all_clients())
+    expect(etcdctl(["endpoint", "status"], cluster.client(2)).stdout.decode(), "CORRUPT")
 
     cluster.processes[2].send_signal(signal.SIGUSR2)
     wait_until("gamma serves again", lambda: b"still right" in etcdctl(["get", "k"], cluster.client(2)).stdout)

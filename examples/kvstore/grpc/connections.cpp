@@ -18,6 +18,7 @@ Connections::~Connections() {
 }
 
 void Connections::serve(raftkit::Stream stream, SessionOptions options) {
+  const bool is_late = methods_.is_out_of_service() && !std::exchange(options.holds_calls, true);
   auto connection = std::make_shared<Connection>(std::move(stream),
                                                  methods_,
                                                  io_.get_executor(),
@@ -25,7 +26,18 @@ void Connections::serve(raftkit::Stream stream, SessionOptions options) {
                                                  std::move(options));
   connection->start();
   if (draining_) connection->drain(*draining_);
+  if (is_late) greet_late(connection);
   add(connection);
+}
+
+/// A client that was turned away connects again at once. The pause keeps it from picking this
+/// connection for the repeated call, and is short enough for an operator's command or a probe.
+void Connections::greet_late(const std::shared_ptr<Connection>& connection) {
+  constexpr std::chrono::milliseconds pause{500};
+  const auto timer = std::make_shared<boost::asio::steady_timer>(io_, pause);
+  timer->async_wait([timer, weak = std::weak_ptr(connection)](boost::system::error_code) {
+    if (const auto waiting = weak.lock()) waiting->release_calls();
+  });
 }
 
 void Connections::release_calls() {

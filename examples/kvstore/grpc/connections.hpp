@@ -39,6 +39,7 @@ class Connections {
 
  private:
   void add(const std::shared_ptr<Connection>& connection);
+  void greet_late(const std::shared_ptr<Connection>& connection);
   void wait();
   void tick();
 

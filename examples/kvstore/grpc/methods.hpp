@@ -68,6 +68,8 @@ struct Method {
   bool prefers_quorum = false;
   /// Whether a stream's handler waits for a read round itself if it needs one.
   bool has_own_round = false;
+  /// Whether gRPC clients are sent to another member while Methods::is_out_of_service().
+  bool needs_service = false;
   Rule rule = Rule::root;  ///< Set by Methods::add().
 };
 
@@ -126,6 +128,10 @@ class Methods {
   void set_connection_rules(const ConnectionRules& rules) { connection_rules_ = rules; }
   [[nodiscard]] const ConnectionRules& connection_rules() const { return connection_rules_; }
 
+  void set_out_of_service_when(std::function<bool()> holds) { out_of_service_ = std::move(holds); }
+  /// Whether this member cannot serve for now, so that its clients should use the others.
+  [[nodiscard]] bool is_out_of_service() const { return out_of_service_ && out_of_service_(); }
+
   [[nodiscard]] const std::shared_ptr<RequestMemory>& request_memory() const {
     return request_memory_;
   }
@@ -134,6 +140,7 @@ class Methods {
   std::map<std::string, Method, std::less<>> methods_;
   std::size_t max_message_bytes_ = 2'097'152;
   ConnectionRules connection_rules_;
+  std::function<bool()> out_of_service_;
   std::shared_ptr<RequestMemory> request_memory_ = std::make_shared<RequestMemory>();
 };
 

@@ -276,6 +276,7 @@ void Session::tick() {
 void Session::open(std::int32_t id) {
   held_head_.release();
   const bool is_plain = options_.plain.serve && !(options_.offers_grpc && head_.is_grpc);
+  if (!is_plain && is_for_another_member()) return turn_away(id);
   has_plain_request_ |= is_plain;
   std::shared_ptr<Exchange> exchange =
       is_plain ? std::make_shared<PlainRequest>(
@@ -284,6 +285,19 @@ void Session::open(std::int32_t id) {
   if (draining_) exchange->drain(*draining_);
   nghttp2_session_set_stream_user_data(connection_.session, id, exchange.get());
   exchanges_.emplace(id, std::move(exchange));
+}
+
+bool Session::is_for_another_member() const {
+  if (!connection_.methods.is_out_of_service()) return false;
+  const Method* method = connection_.methods.find(head_.path);
+  return method != nullptr && method->needs_service;
+}
+
+/// gRPC's libraries repeat a refused call, even a write. The GOAWAY comes first, so that they do it
+/// on another connection.
+void Session::turn_away(std::int32_t id) {
+  drain({StatusCode::unavailable, "kvstore: this member is out of service until it is repaired"});
+  nghttp2_submit_rst_stream(connection_.session, NGHTTP2_FLAG_NONE, id, NGHTTP2_REFUSED_STREAM);
 }
 
 std::shared_ptr<Exchange> Session::open_call(std::int32_t id) {

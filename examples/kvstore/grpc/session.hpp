@@ -83,6 +83,8 @@ class Session {
 
   void open(std::int32_t id);
   [[nodiscard]] std::shared_ptr<Exchange> open_call(std::int32_t id);
+  [[nodiscard]] bool is_for_another_member() const;
+  void turn_away(std::int32_t id);
   void close(std::int32_t id);
   void raise_stream_limit();
   void announce_streams();

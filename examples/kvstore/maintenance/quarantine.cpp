@@ -32,8 +32,11 @@ bool has_stand_in(const raftkit::NodeStatus& status) {
 }  // namespace
 
 void Quarantine::guard(Methods& methods) {
+  methods.set_out_of_service_when(
+      [this] { return is_named_corrupt(context_) && has_other_copy(); });
   methods.for_each([this](const std::string& path, Method& method) {
     if (is_for_operators(path)) return;
+    method.needs_service = true;
     if (method.open) {
       method.open = [this, open = method.open](Call& call) -> std::unique_ptr<StreamHandler> {
         if (!admit(call)) return nullptr;
@@ -54,8 +57,25 @@ void Quarantine::guard(Methods& methods) {
 bool Quarantine::admit(Call& call) const {
   // A lock call that is ended here still has to take its key out of the queue.
   if (!is_named_corrupt(context_) || call.client() == kServerAsClient) return true;
-  call.finish(to_status(RequestError::corrupt));
+  call.finish(refusal());
   return false;
+}
+
+bool Quarantine::has_other_copy() const {
+  return data_member_count(*context_.replica.status().membership) > 1;
+}
+
+/// etcd's own error is final for its clients, which is right only if there is no other member.
+Status Quarantine::refusal() const {
+  return has_other_copy() ? to_status(raftkit::Errc::damaged) : to_status(RequestError::corrupt);
+}
+
+void Quarantine::end_lasting_calls() {
+  if (!is_named_corrupt(context_)) return;
+  const Status why = refusal();
+  for (const auto& each : std::exchange(lasting_calls_, {})) {
+    if (const auto call = each.lock()) call->finish(why);
+  }
 }
 
 void Quarantine::tick() {
@@ -74,11 +94,8 @@ void Quarantine::tick() {
                           : "the CORRUPT alarm is cleared, and this member serves data again");
   }
   start_repair();
-  if (!is_named) return;
-  for (const auto& each : std::exchange(lasting_calls_, {})) {
-    if (const auto call = each.lock()) call->finish(to_status(RequestError::corrupt));
-  }
-  hand_over_leadership();
+  end_lasting_calls();
+  if (is_named) hand_over_leadership();
 }
 
 /// An alarm can outlast the repair, after a crash or a change of leader. A comparison clears it.
@@ -93,12 +110,14 @@ void Quarantine::prove_repair() {
 
 /// The node ignores the report while it repairs.
 void Quarantine::start_repair() {
-  if (!context_.repairs_damage || !context_.state_machine.is_damaged() || awaits_own_alarm_) return;
+  const bool is_damaged = context_.state_machine.is_damaged();
+  if (!is_damaged && std::exchange(has_reported_damage_, false)) context_.replica.report_intact();
+  if (!context_.repairs_damage || !is_damaged || awaits_own_alarm_) return;
   const raftkit::NodeStatus status = context_.replica.status();
   if (status.health != raftkit::ReplicaHealth::sound || !can_all_repair(*status.membership) ||
-      data_member_count(*status.membership) < 2)
+      !has_other_copy())
     return;
-  may_be_repaired_ = true;
+  may_be_repaired_ = has_reported_damage_ = true;
   context_.replica.report_damage(
       "the store in " + context_.state_machine.view()->database().directory() + " is damaged");
 }

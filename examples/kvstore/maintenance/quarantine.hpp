@@ -13,7 +13,8 @@
 namespace kvstore {
 
 /// While the alarm is active, this member serves no keys, leases or locks, and does not lead. It
-/// still votes, replicates, and answers operators. Owner: the calls' thread.
+/// still votes, replicates, and answers operators. Its clients are sent to the other members.
+/// Owner: the calls' thread.
 class Quarantine {
  public:
   /// `context` must outlive it.
@@ -26,10 +27,14 @@ class Quarantine {
   /// store, and raises its own alarm for as long as another member can serve in its place. A leader
   /// also clears the alarms of removed members.
   void tick();
+  /// Ends the streams and waiting calls if the member is in quarantine.
+  void end_lasting_calls();
 
  private:
   /// Returns false if it has refused the call.
   [[nodiscard]] bool admit(Call& call) const;
+  [[nodiscard]] bool has_other_copy() const;
+  [[nodiscard]] Status refusal() const;
   void hand_over_leadership();
   void name_self();
   void start_repair();
@@ -42,6 +47,7 @@ class Quarantine {
   bool is_logged_ = false;
   bool has_named_self_ = false;
   bool awaits_own_alarm_ = false;
+  bool has_reported_damage_ = false;
   bool has_verified_ = false;         // since the alarm was raised
   std::weak_ptr<void> verification_;  // alive while one runs
   std::chrono::steady_clock::time_point next_verification_;

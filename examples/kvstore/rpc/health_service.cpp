@@ -13,32 +13,58 @@ bool parse(std::string_view message, HealthCheckRequest& request) {
   return request.ParseFromArray(message.data(), static_cast<int>(message.size()));
 }
 
-/// Sends the service's status once, because it never changes, and stays open until the client
-/// leaves.
-class HealthWatch final : public StreamHandler {
+HealthCheckResponse::ServingStatus status_of(const Methods& methods) {
+  return methods.is_out_of_service() ? HealthCheckResponse::NOT_SERVING
+                                     : HealthCheckResponse::SERVING;
+}
+
+}  // namespace
+
+/// Sends the service's status and each change of it, until the client leaves.
+class HealthService::Watch final : public StreamHandler {
  public:
-  HealthWatch(const Methods& methods, Call& call) : methods_(methods), call_(call) {}
+  Watch(HealthService& service, const Methods& methods, Call& call)
+      : all_(service.watches_),
+        place_(all_.insert(all_.end(), this)),
+        methods_(methods),
+        call_(call) {}
+  Watch(const Watch&) = delete;
+  Watch& operator=(const Watch&) = delete;
+  Watch(Watch&&) = delete;
+  Watch& operator=(Watch&&) = delete;
+  ~Watch() override { all_.erase(place_); }
 
   void receive(std::string_view message) override {
     HealthCheckRequest request;
     if (!parse(message, request))
       return call_.finish({StatusCode::internal, "grpc: error unmarshalling request"});
-    const bool is_known = request.service().empty() || methods_.has_service(request.service());
-    HealthCheckResponse response;
-    response.set_status(is_known ? HealthCheckResponse::SERVING
-                                 : HealthCheckResponse::SERVICE_UNKNOWN);
-    call_.send(response);
+    is_known_ = request.service().empty() || methods_.has_service(request.service());
+    response_.set_status(is_known_ ? status_of(methods_) : HealthCheckResponse::SERVICE_UNKNOWN);
+    call_.send(response_);
   }
   void receive_end() override {}  // as with every call that has one request
 
+  void update() {
+    if (!is_known_ || response_.status() == status_of(methods_)) return;
+    response_.set_status(status_of(methods_));
+    call_.send(response_);
+  }
+
  private:
+  std::list<Watch*>& all_;
+  std::list<Watch*>::iterator place_;
   const Methods& methods_;
   Call& call_;
+  HealthCheckResponse response_;
+  bool is_known_ = false;
 };
 
-}  // namespace
+void HealthService::tick() const {
+  for (Watch* watch : watches_)
+    watch->update();
+}
 
-void add_health_methods(Methods& methods) {
+void HealthService::add_to(Methods& methods) {
   methods.add("/grpc.health.v1.Health/Check",
               Rule::anyone,
               {.answer = [&methods](const std::shared_ptr<Call>& call, std::string_view message) {
@@ -48,20 +74,21 @@ void add_health_methods(Methods& methods) {
                 if (!request.service().empty() && !methods.has_service(request.service()))
                   return call->finish({StatusCode::not_found, "unknown service"});
                 HealthCheckResponse response;
-                response.set_status(HealthCheckResponse::SERVING);
+                response.set_status(status_of(methods));
                 call->send(response);
                 call->finish({});
               }});
-  methods.add("/grpc.health.v1.Health/List",
-              Rule::anyone,
-              {.answer = [](const std::shared_ptr<Call>& call, std::string_view /*message*/) {
-                grpc::health::v1::HealthListResponse response;
-                (*response.mutable_statuses())[""].set_status(HealthCheckResponse::SERVING);
-                call->send(response);
-                call->finish({});
-              }});
-  methods.add("/grpc.health.v1.Health/Watch", Rule::anyone, {.open = [&methods](Call& call) {
-                return std::make_unique<HealthWatch>(methods, call);
+  methods.add(
+      "/grpc.health.v1.Health/List",
+      Rule::anyone,
+      {.answer = [&methods](const std::shared_ptr<Call>& call, std::string_view /*message*/) {
+        grpc::health::v1::HealthListResponse response;
+        (*response.mutable_statuses())[""].set_status(status_of(methods));
+        call->send(response);
+        call->finish({});
+      }});
+  methods.add("/grpc.health.v1.Health/Watch", Rule::anyone, {.open = [this, &methods](Call& call) {
+                return std::make_unique<Watch>(*this, methods, call);
               }});
 }
 

@@ -54,6 +54,8 @@ class Replica {
   virtual void compare() {}
   /// Node::report_damage. The store verifies all that it reads, so it may keep serving.
   virtual void report_damage(const std::string& /*what*/) {}
+  /// Node::report_intact.
+  virtual void report_intact() {}
   /// The number of read rounds that took more than half a second.
   [[nodiscard]] virtual std::uint64_t slow_read_count() const { return 0; }
 };
@@ -90,6 +92,7 @@ class NodeReplica final : public Replica {
   void report_damage(const std::string& what) override {
     node_.report_damage(what, raftkit::UntilRepaired::keep_serving);
   }
+  void report_intact() override { node_.report_intact(); }
   [[nodiscard]] std::uint64_t slow_read_count() const override { return *slow_reads_; }
 
  private:

@@ -125,8 +125,13 @@ Status to_status(const raftkit::Error& error) {
   if (error == Errc::not_leader) return {StatusCode::failed_precondition, "etcdserver: not leader"};
   if (error == Errc::no_leader) return {StatusCode::unavailable, "etcdserver: no leader"};
   if (error == Errc::stopped) return {StatusCode::unavailable, "etcdserver: server stopped"};
-  // With this code, etcd's clients repeat reads and watches on their other endpoints.
-  if (error == Errc::damaged) return {StatusCode::unavailable, "etcdserver: corrupt cluster"};
+  // etcd's Go client takes the code for a text that it knows from its own table, where "corrupt
+  // cluster" is final. With another text it repeats reads and watches at its other endpoints.
+  if (error == Errc::damaged) {
+    return {StatusCode::unavailable,
+            "etcdserver: corrupt cluster member: it serves no data until it is repaired; use "
+            "another member"};
+  }
   if (error == Errc::is_witness) {
     return {StatusCode::unavailable,
             "kvstore: this member is a witness, which stores no data and serves no clients; use a "

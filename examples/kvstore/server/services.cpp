@@ -7,7 +7,6 @@
 #include "maintenance/maintenance_service.hpp"
 #include "rpc/auth/auth_service.hpp"
 #include "rpc/cluster_service.hpp"
-#include "rpc/health_service.hpp"
 #include "rpc/kv/kv_service.hpp"
 #include "rpc/leases/lease_service.hpp"
 #include "rpc/locks/election_service.hpp"
@@ -80,7 +79,7 @@ Services::Services(boost::asio::io_context& io,
   add_lock_methods(methods_, context_);
   add_election_methods(methods_, context_);
   add_auth_methods(methods_, context_, io.get_executor());
-  add_health_methods(methods_);
+  health_.add_to(methods_);
   required_leader_.guard(methods_);
   quarantine_.guard(methods_);
   access_guard_.guard(methods_);  // Installed last, so it runs first.
@@ -92,6 +91,7 @@ void Services::on_status(const raftkit::NodeStatus& status) {
   context_.leader_absence->set(status.leader.has_value(), LeaderAbsence::Clock::now());
   lease_expiry_.on_status(status);
   if (is_stopped_) return;
+  quarantine_.end_lasting_calls();
   checkpointer_.on_status(status);
   if (disk_guard_ && status.log_full) disk_guard_->check();
   // The others try at their next tick, if the leader runs a release that records no level.
@@ -107,6 +107,7 @@ void Services::tick() {
     context_.readers.tick(now);
     required_leader_.tick(now);
     quarantine_.tick();
+    health_.tick();
     access_guard_.tick();
     snapshots_.tick(now);
     level_raiser_.check();

@@ -11,6 +11,7 @@
 #include "maintenance/quarantine.hpp"
 #include "maintenance/snapshot_service.hpp"
 #include "rpc/auth/access_guard.hpp"
+#include "rpc/health_service.hpp"
 #include "rpc/leases/lease_checkpointer.hpp"
 #include "rpc/leases/lease_expiry.hpp"
 #include "rpc/leases/lease_keeper.hpp"
@@ -70,6 +71,7 @@ class Services {
   LeaseKeeper lease_keeper_;
   LeaseExpiry lease_expiry_;
   SnapshotService snapshots_;
+  HealthService health_;
   Methods methods_;
   boost::asio::steady_timer timer_;
   bool is_stopped_ = false;

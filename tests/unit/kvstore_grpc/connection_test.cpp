@@ -261,6 +261,29 @@ TEST_CASE("A server that stops answers what is under way, and ends streams", "[k
   CHECK(client.server.is_over());
 }
 
+TEST_CASE("A member that is out of service refuses calls for data, and ends the connection",
+          "[kvstore][grpc]") {
+  Kept kept;
+  Method data = *kept.methods.find("/test/Keep");
+  data.needs_service = true;
+  kept.methods.add("/test/Data", Rule::anyone, data);
+  kept.methods.set_out_of_service_when([] { return true; });
+  Client client(kept.methods);
+
+  const auto of_operator = client.call("/test/Keep", framed(""));
+  client.run();
+  const auto refused = client.call("/test/Data", framed(""));
+  client.run();
+
+  REQUIRE(kept.calls.size() == 1);
+  CHECK(client.answer(refused).error == NGHTTP2_REFUSED_STREAM);
+  CHECK(client.goaway() == "0 ");
+  kept.calls.front()->finish({});
+  client.run();
+  CHECK(client.answer(of_operator).status() == "0");
+  CHECK(client.server.is_over());
+}
+
 TEST_CASE("Clients that ask for signs of life all the time are sent away", "[kvstore][grpc]") {
   Kept kept;
   Client client(kept.methods);
