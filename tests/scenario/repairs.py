@@ -1,35 +1,44 @@
 #!/usr/bin/env python3
 """Damages a file of one kvstore member under load, and expects it to heal without a command and without a wrong answer.
 
-Only a member with a damaged log may refuse to start instead. The last lines count the outcomes.
+Each trial is one cell of the table in docs/troubleshooting.md: a kind of file, a kind of damage, and a member that runs or is stopped.
+Only a member with a damaged log or identity may refuse to start instead. The last lines count the outcomes.
 """
 import argparse
 import base64
 import collections
 import concurrent.futures
+import contextlib
+import functools
 import itertools
 import json
 import os
 import pathlib
 import random
+import shutil
 import signal
+import subprocess
 import sys
 import threading
 import time
 
 from harness.api_client import expect_equal
-from harness.bad_days import Case, Member, ctl, exit_status, flip_bit, members_of, start
+from harness.bad_days import VALUE_FILES_LEVEL, Case, Member, ctl, exit_status, flip_bit, members_of, start
 from harness.cases import Failed, expect, run
-from harness.members import Cluster, wait_until
+from harness.members import Cluster, environment, etcdctl, wait_until
 from harness.seeds import RANDOM
 
 FLAGS = ["--corrupt-check-time=300ms", "--heartbeat-interval=50", "--election-timeout=500"]
 SHORT_LOG = ["--snapshot-count=10", "--snapshot-catchup-entries=10"]
 KEYS = 100
 BLOCK = 4096
-PLACES = {"table": ["*.ldb"], "store": ["*.log", "MANIFEST-*", "CURRENT", "current"], "values": ["*.val"], "log": ["*1.wal"],
-          "snapshot": ["*.tmp", "*.snap"]}
-KINDS = ["flipped", "zeroed", "truncated", "deleted"]
+FILES = {"table": "state/*/*.ldb", "store's log": "state/*/*.log", "manifest": "state/*/MANIFEST-*", "CURRENT": "state/*/CURRENT",
+         "CURRENT-LOG": "state/*/CURRENT-LOG", "current": "state/current", "values": "state/*/*.val", "log": "wal/*1.wal",
+         "next segment": "wal/*2.wal", "identity": "identity", "advertised": "advertised", "reserve": "reserve"}
+SNAPSHOTS = {"unfinished snapshot": "*.tmp", "snapshot": "*.snap"}
+DIRECTORIES = {"state directory": "state", "database directory": "state/db-*", "snapshots directory": "snapshots", "log directory": "wal"}
+MAY_BE_REFUSED = ["log", "identity", "log directory"]
+KINDS = ["flipped", "zeroed", "truncated", "deleted", "unreadable", "older"]
 OUTCOMES: list[tuple[str, str, str]] = []
 
 
@@ -65,15 +74,30 @@ class Load:
                 self.check(key, base64.b64decode(json.loads(text).get("kvs", [{}])[0].get("value", "")))
 
 
-def damage(path: pathlib.Path, kind: str, draw: random.Random) -> None:
+def flag_of(cluster: Cluster, number: int) -> pathlib.Path:
+    """Returns the file that failing_reads.cpp obeys."""
+    return pathlib.Path(f"{cluster.data(number)}.reads-fail")
+
+
+def used_part(path: pathlib.Path) -> bytes:
+    with open(path, "rb") as file:
+        return file.read(4 << 20).rstrip(b"\0") or b"\0"
+
+
+def damage(victim: Member, path: pathlib.Path, kind: str, draw: random.Random) -> None:
+    if path.is_dir():
+        shutil.rmtree(path)
+        return
     with open(path, "r+b") as file:
-        content = file.read(4 << 20).rstrip(b"\0") or b"\0"
+        content = used_part(path)
         offset = draw.randrange(len(content))
         if kind == "flipped":
             os.pwrite(file.fileno(), bytes([content[offset] ^ 1 << draw.randrange(8)]), offset)
         elif kind == "zeroed":
             offset -= offset % BLOCK
             os.pwrite(file.fileno(), bytes(min(BLOCK, len(content) - offset)), offset)
+        elif kind == "unreadable":
+            flag_of(victim.cluster, victim.number).write_text(f"{offset} {path.resolve()}")
         elif kind == "truncated":
             file.truncate(offset)
         else:
@@ -94,10 +118,19 @@ def heals(cluster: Cluster, victim: Member, needs: str = "") -> bool:
 
 def strike(cluster: Cluster, victim: Member, circumstances: tuple[str, str, str], draw: random.Random) -> str:
     place, kind, state = circumstances
+    path = draw.choice(sorted(pathlib.Path(cluster.data(victim.number), "member").glob((FILES | DIRECTORIES)[place])))
+    if kind == "older":
+        older, size = used_part(path), path.stat().st_size
+        victim.soon("kv/put", key=b"newer", value=value_of(0, 0))
+        victim.must("maintenance/defragment")
+        path = path if path.exists() else draw.choice(sorted(path.parent.glob("*" + path.suffix)))
     if state == "stopped":
         cluster.terminate(victim.number)
-    files = [path for pattern in PLACES[place] for path in pathlib.Path(cluster.data(victim.number)).rglob(pattern)]
-    damage(draw.choice(sorted(files)), kind, draw)
+    if kind == "older":
+        with open(path, "r+b") as file:
+            file.truncate(0), file.write(older), file.truncate(size)
+    else:
+        damage(victim, path, kind, draw)
     # Some files are read only at a start.
     if state == "running":
         seen = victim.metric("kvstore_comparisons_total")
@@ -105,13 +138,14 @@ def strike(cluster: Cluster, victim: Member, circumstances: tuple[str, str, str]
             # Damage at the very end may be overwritten.
             wait_until("the log is checked", lambda: "log_damaged" in cluster.log(victim.number) or victim.metric("kvstore_comparisons_total") > seen + 5)
         if not heals(cluster, victim, "log_repaired:" if "log_damaged" in cluster.log(victim.number) else ""):
-            raise Failed("a running member has exited")
+            # As after a crash, it is started again.
+            expect_equal("a running member has exited after damage to", place in DIRECTORIES, True)
         cluster.kill(victim.number)
     cluster.start_member(victim.number)
     if heals(cluster, victim):
         return "repaired" if "repaired:" in cluster.log(victim.number) else "no repair needed"
-    expect_equal("the place of damage that stops a member", (place, state, exit_status(cluster, victim.number)), ("log", "stopped", 1))
-    expect(cluster.log(victim.number), ".wal")
+    expect_equal("the member may refuse this damage, and its exit status", (place in MAY_BE_REFUSED, exit_status(cluster, victim.number)), (True, 1))
+    expect(cluster.log(victim.number), "start_failed", "add it again")
     return "refused"
 
 
@@ -137,7 +171,7 @@ def freeze_with_snapshot(cluster: Cluster, victim: Member, pattern: str) -> path
 
 def strike_snapshot(cluster: Cluster, victim: Member, circumstances: tuple[str, str, str], draw: random.Random) -> str:
     place, kind, state = circumstances
-    damage(freeze_with_snapshot(cluster, victim, draw.choice(PLACES[place])), kind, draw)
+    damage(victim, freeze_with_snapshot(cluster, victim, SNAPSHOTS[place]), kind, draw)
     if state == "stopped":
         cluster.kill(victim.number)
         cluster.start_member(victim.number)
@@ -146,9 +180,14 @@ def strike_snapshot(cluster: Cluster, victim: Member, circumstances: tuple[str, 
     return "repaired" if "repaired:" in cluster.log(victim.number) else "no repair needed"
 
 
-def trial(place: str, kind: str, state: str, role: str, seed: int) -> Case:
+def trial(cell: tuple[str, str, str], library: str | None, seed: int) -> Case:
+    place, kind, state = cell
+    role = ["leader", "follower"][seed % 2]
+
     def case(cluster: Cluster) -> None:
-        start(cluster, *FLAGS, *(SHORT_LOG if place == "snapshot" else []))
+        if kind == "unreadable":
+            cluster.command = lambda number: ["env", f"LD_PRELOAD={library}", f"FAILING_READS={flag_of(cluster, number)}", cluster.program]
+        start(cluster, *FLAGS, *(SHORT_LOG if place in SNAPSHOTS else []))
         load = Load(cluster)
         for member in load.members:
             member.soon("kv/range", key=b"0")
@@ -158,7 +197,7 @@ def trial(place: str, kind: str, state: str, role: str, seed: int) -> Case:
             running = pool.submit(load.run, random.Random(seed))
             try:
                 wait_until("the load runs", lambda: max(load.acknowledged) > 5)
-                outcome = (strike_snapshot if place == "snapshot" else strike)(cluster, victim, (place, kind, state), random.Random(seed))
+                outcome = (strike_snapshot if place in SNAPSHOTS else strike)(cluster, victim, cell, random.Random(seed))
             finally:
                 load.is_over.set()
             running.result()
@@ -206,14 +245,86 @@ def repeated_damage_names_the_disk(cluster: Cluster) -> None:
     expect(cluster.log(0), "the disk that holds these data", "member/state")
 
 
+def clients_do_not_notice_repairs(cluster: Cluster) -> None:
+    """Each member is repaired in turn, slowly, while clients that know all endpoints watch, write and read."""
+    start(cluster, *FLAGS, "--snapshot-bytes-per-second=500000").soon("kv/put", key=b"ballast", value=os.urandom(1 << 20))
+    Member(cluster).soon("kv/put", key=b"large", value=value_of(0, 0))
+    line = ["etcdctl", f"--endpoints={cluster.all_clients()}", "watch", "--rev=1", "service"]
+    with contextlib.ExitStack() as cleanup:
+        watchers = [cleanup.enter_context(subprocess.Popen(line, stdout=subprocess.PIPE, env=environment())) for _ in range(4)]
+        for watcher in watchers:
+            cleanup.callback(watcher.kill)
+        for member in map(functools.partial(Member, cluster), members_of(cluster)):
+            member.soon("kv/range", key=b"large", keys_only=True)
+            flip_bit(cluster, member.number, "*.val", value_of(0, 0)[100:132])
+            member.wait_for_log("quarantined")
+            wait_until("another member leads", lambda: Member(cluster, (member.number + 1) % 3).must("maintenance/status")["leader"] != member.header()["member_id"])
+            for words in 3 * [["put", "service", "moved"], ["get", "service"]]:
+                expect_equal(f"the errors of {words[0]}", etcdctl(words, cluster.all_clients()).stderr, b"")
+            member.wait_for_log("quarantine_ended")
+        ctl(cluster, 0, "put", "service", "last")
+        for watcher in watchers:
+            events = [each for each in itertools.takewhile(lambda text: text != b"last\n", watcher.stdout) if each == b"moved\n"]
+            expect_equal("the events that a watcher got, and its exit status", (len(events), watcher.poll()), (9, None))
+
+
+def last_data_member_keeps_serving(cluster: Cluster) -> None:
+    """Site A has damage while site B is down. It is repaired when B returns."""
+    site_a, site_b = Member(cluster, 0), Member(cluster, 1)
+    cluster.flags += [*FLAGS, f"--initial-witnesses={cluster.names[2]}"]
+    for number in members_of(cluster):
+        cluster.start_member(number, witness=str(number == 2).lower())
+    site_a.wait_for_page("/readyz", 200)
+    wait_until("the feature level is raised", lambda: site_a.metric("kvstore_feature_level") >= VALUE_FILES_LEVEL)
+    site_a.soon("kv/put", key=b"large", value=value_of(0, 0))
+    site_b.soon("kv/range", key=b"large")
+    cluster.terminate(1)
+    site_a.soon("kv/put", key=b"intact", value=b"1")
+    flip_bit(cluster, 0, "*.val", value_of(0, 0)[100:132])
+    site_a.wait_for_log("repair_waits")
+    site_a.soon("kv/put", key=b"intact", value=b"2")
+
+    cluster.start_member(1, witness="false")
+    site_a.wait_for_log("repaired")
+    site_a.wait_for_page("/readyz", 200)
+    expect_equal("the values", site_a.values(), {b"intact": b"2", b"large": value_of(0, 0)})
+
+
+def initial_check_does_not_prevent_a_repair(cluster: Cluster) -> None:
+    member = start(cluster, "--experimental-initial-corrupt-check")
+    member.soon("kv/put", key=b"large", value=value_of(0, 0))
+    cluster.terminate(0)
+    flip_bit(cluster, 0, "*.val", value_of(0, 0)[100:132])
+    cluster.start_member(0)
+    expect_equal("the member heals", heals(cluster, member, "repaired:"), True)
+
+
+def repair_resumes_after_a_restart(cluster: Cluster) -> None:
+    """Only the alarm tells the member of its damage, because nothing reads the value."""
+    member = start(cluster)
+    member.soon("kv/put", key=b"large", value=value_of(0, 0))
+    own_id = member.header()["member_id"]
+    cluster.terminate(0)
+    flip_bit(cluster, 0, "*.val", value_of(0, 0)[100:132])
+    Member(cluster, 1).soon("maintenance/alarm", action="ACTIVATE", alarm="CORRUPT", memberID=own_id)
+    cluster.start_member(0)
+    member.wait_for_log("repaired:")
+    member.wait_for_page("/readyz", 200)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(add_help=False)
     parser.add_argument("--trials", type=int, default=8)
-    mixes = list(itertools.product(PLACES, KINDS, ["running", "stopped"], ["leader", "follower"]))
-    RANDOM.shuffle(mixes)
-    mixes.sort(key=lambda mix: mix[0] == "snapshot")  # These are slow, so a short run leaves them out.
-    trials = [trial(*mix, RANDOM.randrange(1 << 30)) for mix in itertools.islice(itertools.cycle(mixes), parser.parse_known_args()[0].trials)]
-    status = run([users_and_leases_survive_a_repair, repeated_damage_names_the_disk, *trials], __doc__, "repairs.data", parents=[parser])
+    parser.add_argument("--library", help="libfailing_reads.so; without it no sector is unreadable")
+    options = parser.parse_known_args()[0]
+    kinds = [kind for kind in KINDS if options.library or kind != "unreadable"]
+    states = ["running", "stopped"]
+    cells = [*itertools.product(FILES, kinds, states), *itertools.product(DIRECTORIES, ["deleted"], states)]
+    RANDOM.shuffle(cells)
+    cells += itertools.product(SNAPSHOTS, kinds[:-1], states)  # These are slow, so a short run leaves them out.
+    trials = [trial(cell, options.library, RANDOM.randrange(1 << 30)) for cell in cells[:options.trials]]
+    status = run([users_and_leases_survive_a_repair, repeated_damage_names_the_disk, clients_do_not_notice_repairs, last_data_member_keeps_serving,
+                  initial_check_does_not_prevent_a_repair, repair_resumes_after_a_restart, *trials], __doc__, "repairs.data", parents=[parser])
     for outcome, count in sorted(collections.Counter(OUTCOMES).items()):
         print(*outcome, count, sep=", ")
     return status
