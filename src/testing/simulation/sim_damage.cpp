@@ -23,8 +23,8 @@ std::optional<std::string> needed_snapshot(const SimReplica& replica) {
 
 bool is_whole(const SimReplica* replica) {
   if (replica->is_witness()) return true;
-  if (!replica->is_up() || !replica->driver().is_published() || !replica->driver().is_sound() ||
-      replica->lists()->state().is_spoiled)
+  if (!replica->is_up() || !replica->driver().is_published() ||
+      replica->driver().repairs().is_damaged() || replica->lists()->state().is_spoiled)
     return false;
   const auto file = needed_snapshot(*replica);
   return !file || replica->host().log().files().disk().exists(*file);
@@ -43,7 +43,6 @@ bool damage_replica(SimReplica& replica, SimFault how) {
     return is_other_copy(each) && is_whole(each) &&
            group.checks.durable_log(each->id()).hard.commit >= replica.driver().status().last;
   };
-  if (group.open_orders.use_count() > 1) return false;  // It may remove the last sound copy.
   if (group.is_damaged || replica.is_witness() || !is_whole(&replica) ||
       !group.is_membership_settled() || !group.membership().contains(replica.id()) ||
       std::ranges::none_of(group.members(), is_current_copy))
@@ -51,6 +50,7 @@ bool damage_replica(SimReplica& replica, SimFault how) {
 
   if (how == SimFault::spoil_state) {
     replica.lists()->spoil();
+    if (replica.driver().now() % 2 == 0) replica.report_damage_and_serve();
   } else if (how == SimFault::diverge) {
     replica.lists()->diverge();
   } else if (group.is_on_disk) {
@@ -71,8 +71,8 @@ void tend_damage(SimGroup& group) {
     // The periodic checks do not read the memory of an idle group.
     if (!group.is_on_disk && each->lists()->state().is_spoiled) each->compare();
     const auto sound = std::ranges::find_if(
-        serving, [](const SimReplica* source) { return source->driver().is_sound(); });
-    if (each->driver().is_sound() || sound == serving.end()) continue;
+        serving, [](const SimReplica* source) { return !source->driver().repairs().is_damaged(); });
+    if (!each->driver().repairs().is_damaged() || sound == serving.end()) continue;
     if (each->driver().comparisons().is_disputed()) {
       each->repair((*sound)->id());
     } else if (each->driver().repairs().health() == ReplicaHealth::suspended) {

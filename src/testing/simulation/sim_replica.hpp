@@ -70,6 +70,9 @@ class SimReplica final : public runtime::GroupTracer {
     if (driver().comparisons().is_idle())
       runtime_->ask([](driver::Driver& own) { own.comparisons().ask({}); });
   }
+  void report_damage_and_serve() {
+    runtime_->report_damage({Errc::damaged, "a spoiled list"}, UntilRepaired::keep_serving);
+  }
   void repair(std::optional<NodeId> source) {
     runtime_->ask([source](driver::Driver& own) { own.repairs().repair(source); });
   }
