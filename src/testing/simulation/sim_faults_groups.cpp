@@ -14,6 +14,7 @@ bool SimFaults::strike_members(const Target& target) {
   SimReplica* by = target.in.leader();
   if (target.fault == SimFault::block_group) {
     if (target.b % 2 == 0) victims_ = "all";
+    world_.delay_captures(target.lasts);
     for (SimReplica* each : target.in.members()) {
       if (target.b % 2 == 0 || &each->host() == &target.host)
         count(each->faults.blocked, target.lasts);

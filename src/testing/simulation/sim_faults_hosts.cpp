@@ -117,6 +117,7 @@ bool SimFaults::strike_disk(const Target& target) {
       count(host.faults.hung_disk, target.lasts);
       return true;
     case SimFault::hung_leader:
+      if (target.b % 2 != 0) world_.delay_captures(target.lasts);
       count(target.b % 2 == 0 ? host.faults.hung_disk : target.in.leader()->faults.blocked,
             target.lasts);
       return true;

@@ -1,6 +1,7 @@
 // The state that all parts of a simulation share.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -140,6 +141,10 @@ class SimWorld {
     return path_faults == 0 && now() >= path_faults_ended + time;
   }
   [[nodiscard]] bool are_tickets_reliable() const;
+  /// A capture that waits for a blocked state machine may outlast its ticket.
+  void delay_captures(SimTime lasts) {
+    tickets_disturbed = std::max(tickets_disturbed, now() + lasts);
+  }
   /// Returns a line per replica.
   [[nodiscard]] std::string describe() const;
 
