@@ -41,13 +41,14 @@ std::optional<std::pair<NodeId, std::vector<std::string>>> Contacts::next_move(
 /// membership as the caller does (Driver::admit), which was a member: so it was removed. But until
 /// most of the others have applied that, they may need its vote, if the one that refuses dies.
 bool Contacts::dismissed(NodeId peer, const Membership& membership) {
+  if (!was_member_) return false;
   dismissed_by_.insert(peer);
   const auto& voters = membership.voters;
   const auto others =
       std::count_if(voters.begin(), voters.end(), [&](NodeId voter) { return voter != self_; });
   const auto told = std::count_if(
       voters.begin(), voters.end(), [&](NodeId voter) { return dismissed_by_.contains(voter); });
-  return was_member_ && told > others / 2;
+  return told > others / 2;
 }
 
 bool Contacts::is_duplicate(NodeId peer, const Member& self, const Membership& membership) {

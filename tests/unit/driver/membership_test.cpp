@@ -276,6 +276,24 @@ TEST_CASE("A newcomer that is not known yet was not removed", "[driver][membersh
   CHECK_FALSE(group.node(4).life().revealed_failure());
 }
 
+TEST_CASE("Refusals from before a newcomer was added do not count towards its removal",
+          "[driver][membership]") {
+  DriverGroup group(with_newcomer());
+  const auto refuse = [&](std::uint64_t by) {
+    group.node(4).on_peer(
+        {NodeId{by}, PeerState::rejected, Error(Errc::peer_not_found), PeerReport::By::peer});
+  };
+  refuse(2);
+  group.elect(1);
+  group.change(1, MemberOperation::make_learner, 4);
+  group.tick_all(3);
+  REQUIRE(group.node(4).membership()->contains(NodeId{4}));
+
+  refuse(3);  // It is far away, and has answered the first call.
+
+  CHECK_FALSE(group.node(4).life().revealed_failure());
+}
+
 TEST_CASE("A member that has moved is recorded where it was found", "[driver][membership]") {
   DriverGroup group({});
   const auto urls_of = [&](std::uint64_t id, std::uint64_t at) {
