@@ -77,6 +77,11 @@ void SimRecovery::forsake_some(SimGroup& group) {
   // Without pre-votes one that hears nobody may depose every leader.
   const std::vector<NodeId> voters = group.membership().voters;
   if (voters.size() < 3 || !world_.settings.are_leaders_stable()) return;
+  // The rest may include a member that cannot receive an entry from before its limit was lowered.
+  const auto has_new_limit = [](const SimReplica* each) {
+    return each->host().has_changed_limit();
+  };
+  if (std::ranges::any_of(group.members(), has_new_limit)) return;
   // One fewer than a minority: a change that is under way may still remove a voter.
   std::set<NodeId> chosen;
   while (chosen.size() < std::max<std::size_t>(1, (voters.size() - 1) / 2 - 1))
