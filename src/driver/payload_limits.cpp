@@ -58,7 +58,8 @@ void PayloadLimits::send(Envelope envelope) {
 void PayloadLimits::bypass_log(NodeId follower, const Entry& entry) {
   if (driver_.now() < next_bypass_) return;
   next_bypass_ = driver_.now() + driver_.options().raft.election_timeout_ticks;
-  driver_.retention().shrink_log();
+  if (entry.id.index <= driver_.dispatched().last.index)
+    driver_.retention().drop_before(entry.id.index + 1);
   if (std::exchange(reported_, entry.id.index) == entry.id.index) return;
   ports_.own().observe_health(
       {HealthReport::Kind::entry_too_large,

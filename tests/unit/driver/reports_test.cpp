@@ -164,6 +164,33 @@ TEST_CASE("A member gets a snapshot in place of an entry that it cannot receive"
   CHECK_THAT(group.applied(4).at(0), Catch::StartsWith("snapshot"));
 }
 
+TEST_CASE("That snapshot does not wait for the pause between those of a full disk",
+          "[driver][reports]") {
+  DriverGroup group({.tune = [](DriverOptions& options) {
+    options.self.settings.max_payload_bytes = is_for(options, 3) ? 1'000 : 10'000;
+  }});
+  group.hold(3, Port::network);
+  group.is_lost = [](const Envelope& each) { return each.to == NodeId{3}; };
+  group.elect(1);
+  group.tick_all(3);
+  group.node(1).on_peer({NodeId{3}, PeerState::disconnected});
+  group.hold(1, Port::compaction);
+  group.node(1).retention().shrink_log();
+  group.tick_all();
+  group.propose(1, std::string(5'000, 'x'));
+  group.tick_all();
+
+  group.is_lost = [](const Envelope&) { return false; };
+  group.resume(3, Port::network);
+  group.node(1).on_peer({NodeId{3}, PeerState::connected});
+  group.tick_all(kElectionTimeout);
+  group.resume(1, Port::compaction);
+  group.tick_all(6 * kElectionTimeout);
+
+  CHECK(std::ranges::count(group.ports(1).health, Kind::entry_too_large) == 1);
+  CHECK(group.node(3).applied_index() == group.node(1).applied_index());
+}
+
 TEST_CASE("A follower waits for a leader whose heartbeats are rarer than its own timeout",
           "[driver][reports]") {
   Group group(
