@@ -47,8 +47,8 @@ Result<void> copy_from_value_file(const mvcc::ValueFiles& files,
     const auto bytes = std::as_writable_bytes(std::span(piece));
     const auto read = file->second->read_at(ref.offset + done, bytes);
     if (!read && read.error() == Errc::not_found) return files.missing(version.key, ref);
-    if (!read) return read.error();
-    if (*read != piece.size()) break;
+    if (!read && read.error() != Errc::corrupt_data) return read.error();
+    if (!read || *read != piece.size()) break;
     checksum = raftkit::crc32c(bytes, checksum);
     done += piece.size();
     if (auto written = output(piece); !written) return written;

@@ -1,8 +1,8 @@
 #include "migration/leveldb_remains.hpp"
 
 #include <algorithm>
-#include <limits>
 #include <memory>
+#include <span>
 #include <utility>
 
 #include <google/protobuf/io/coded_stream.h>
@@ -65,10 +65,20 @@ std::unique_ptr<leveldb::Table> open_table(CountedTableFile& file, std::string_v
   return std::unique_ptr<leveldb::Table>(table);
 }
 
+/// Returns the file with zeros in place of its unreadable pages.
+std::string readable_content(Disk& disk, const std::string& path) {
+  constexpr std::size_t page_bytes = 4096;
+  const auto file = disk.open_readable(path);
+  if (!file) return {};
+  std::string content((*file)->size(), '\0');
+  const auto bytes = std::as_writable_bytes(std::span(content));
+  for (std::size_t at = 0; at < bytes.size(); at += page_bytes)
+    (void)(*file)->read_at(at, bytes.subspan(at, std::min(page_bytes, bytes.size() - at)));
+  return content;
+}
+
 Result<void> read_table(Disk& disk, const std::string& path, const RemainsVisitor& visitor) {
-  const auto read =
-      raftkit::storage::read_file(disk, path, std::numeric_limits<std::size_t>::max());
-  const std::string_view content = read ? std::string_view(*read) : "";
+  const std::string content = readable_content(disk, path);
   CountedTableFile file(content);
   const auto table = open_table(file, content);
   if (table == nullptr) {

@@ -56,21 +56,6 @@ Result<std::unique_ptr<WritableFile>> finish_segment(Disk& disk,
   return file;
 }
 
-/// Reads what is left of a range that has unreadable sectors, and returns the size of `buffer`.
-Result<std::size_t> read_around_damage(const ReadableFile& file,
-                                       std::uint64_t offset,
-                                       std::span<std::byte> buffer) {
-  for (std::size_t at = 0; at < buffer.size();) {
-    const auto page =
-        buffer.subspan(at, std::min(buffer.size() - at, kPageBytes - (offset + at) % kPageBytes));
-    const auto read = file.read_at(offset + at, page);
-    if (!read && read.error() != Errc::corrupt_data) return read;
-    std::ranges::fill(page.subspan(read ? *read : 0), std::byte{0});
-    at += page.size();
-  }
-  return buffer.size();
-}
-
 /// Finds the frames behind a place. Whoever chooses what entries hold can fill them with what looks
 /// like headers of long frames, so none is summed on its own: a running checksum, of all that is
 /// read, says for each of them what it will be at the end of the frame, if that is one.
@@ -273,17 +258,34 @@ Result<void> Segment::read_more(std::uint64_t offset, std::size_t size, std::str
                 std::min<std::uint64_t>(size, this->size() - std::min(offset, this->size())));
   const auto room = std::as_writable_bytes(std::span(buffer)).subspan(kept);
   auto read = file_->read_at(offset, room);
-  if (!read && read.error() == Errc::corrupt_data) read = read_around_damage(*file_, offset, room);
+  if (!read && read.error() == Errc::corrupt_data) read = read_around_damage(offset, room);
   buffer.resize(kept + (read ? *read : 0));
   return read ? Result<void>() : read.error();
 }
 
-Result<void> Segment::check_readable(std::uint64_t begin, std::uint64_t end) const {
-  std::vector<std::byte> buffer(kPageBytes);
-  for (std::uint64_t at = begin - begin % kPageBytes; at < end; at += kPageBytes) {
-    if (const auto read = file_->read_at(at, buffer); !read) return read.error();
+Result<std::size_t> Segment::read_around_damage(std::uint64_t offset,
+                                                std::span<std::byte> buffer) const {
+  for (std::size_t at = 0; at < buffer.size();) {
+    const auto page =
+        buffer.subspan(at, std::min(buffer.size() - at, kPageBytes - (offset + at) % kPageBytes));
+    const auto read = file_->read_at(offset + at, page);
+    if (!read && read.error() != Errc::corrupt_data) return read.error();
+    if (!read) {
+      const std::lock_guard lock(mutex_);
+      unreadable_.emplace((offset + at) / kPageBytes, read.error());
+    }
+    std::ranges::fill(page.subspan(read ? *read : 0), std::byte{0});
+    at += page.size();
   }
-  return {};
+  return buffer.size();
+}
+
+/// Another read would prove nothing, because a weak sector fails only now and then.
+Result<void> Segment::check_readable(std::uint64_t begin, std::uint64_t end) const {
+  const std::lock_guard lock(mutex_);
+  const auto page = unreadable_.lower_bound(begin / kPageBytes);
+  if (page == unreadable_.end() || page->first * kPageBytes >= end) return {};
+  return page->second;
 }
 
 Result<std::optional<Segment::Frame>> Segment::frame_at(std::uint64_t offset,

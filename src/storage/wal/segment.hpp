@@ -2,8 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -35,7 +38,7 @@ inline constexpr std::string_view kUnfinished = ".unfinished";
                                                                   const SegmentId& segment,
                                                                   std::uint64_t bytes);
 
-/// A segment to be read. Immutable, so thread-safe.
+/// A segment to be read. Thread-safe.
 class Segment {
  public:
   /// Errors: corrupt_data, with the path · as Disk.
@@ -81,7 +84,8 @@ class Segment {
   [[nodiscard]] Result<void> read_more(std::uint64_t offset,
                                        std::size_t size,
                                        std::string& buffer) const;
-  /// Checks that no page of [begin, end) is unreadable. Errors: corrupt_data · io_error.
+  /// Checks that no read so far has put zeros in place of a part of [begin, end). Errors:
+  /// corrupt_data.
   [[nodiscard]] Result<void> check_readable(std::uint64_t begin, std::uint64_t end) const;
   /// The frame that `bytes` begin with, if all of it is there and verifies.
   [[nodiscard]] std::optional<Frame> verified(const FrameHeader& header,
@@ -91,9 +95,14 @@ class Segment {
   [[nodiscard]] Error damaged(std::uint64_t offset, std::string_view reason) const;
 
  private:
+  [[nodiscard]] Result<std::size_t> read_around_damage(std::uint64_t offset,
+                                                       std::span<std::byte> buffer) const;
+
   std::string path_;
   SegmentHeader header_;
   std::unique_ptr<ReadableFile> file_;
+  mutable std::mutex mutex_;                           // guards unreadable_
+  mutable std::map<std::uint64_t, Error> unreadable_;  // by the number of the page
 };
 
 /// Reads a segment front to back, a window at a time. Owner: one thread at a time.

@@ -3,7 +3,9 @@
 #include <map>
 #include <random>
 
+#include "storage/disk/disk_wrapper.hpp"
 #include "storage/wal/format.hpp"
+#include "storage/wal/recovery.hpp"
 #include "wal_log_fixture.hpp"
 
 namespace raftkit::test {
@@ -72,6 +74,40 @@ std::vector<std::string> used(const Files& files) {
   return paths;
 }
 
+/// The first reads of one byte of one file fail, as with a weak sector.
+class WeakDisk final : public storage::DiskWrapper {
+ public:
+  using DiskWrapper::DiskWrapper;
+
+  Result<std::unique_ptr<storage::ReadableFile>> open_readable(const std::string& opened) override {
+    auto file = DiskWrapper::open_readable(opened);
+    if (!file || opened != path) return file;
+    return std::make_unique<File>(*this, *std::move(file));
+  }
+
+  std::string path;
+  std::uint64_t offset = 0;
+  int failures = 0;
+
+ private:
+  class File final : public storage::ReadableFile {
+   public:
+    File(WeakDisk& disk, std::unique_ptr<ReadableFile> inner)
+        : disk_(disk), inner_(std::move(inner)) {}
+
+    Result<std::size_t> read_at(std::uint64_t at, std::span<std::byte> buffer) const override {
+      if (at <= disk_.offset && disk_.offset < at + buffer.size() && disk_.failures-- > 0)
+        return Error(Errc::corrupt_data, disk_.path + " has a weak sector");
+      return inner_->read_at(at, buffer);
+    }
+    [[nodiscard]] std::uint64_t size() const override { return inner_->size(); }
+
+   private:
+    WeakDisk& disk_;
+    std::unique_ptr<ReadableFile> inner_;
+  };
+};
+
 void check_damage(const Result<Entries>& found) {
   REQUIRE_FALSE(found);
   CHECK(found.error() == Errc::corrupt_data);
@@ -137,6 +173,21 @@ TEST_CASE("An unreadable sector is damage unless it lies behind the end of the l
   if (!is_harmless) return check_damage(opened ? Result<Entries>(Entries{}) : opened.error());
   REQUIRE(opened);
   CHECK(read(*log, 11, 70).value().size() == 60);
+}
+
+TEST_CASE("A sector that fails only at first does not pass for a torn write", "[wal]") {
+  WalLog log;
+  fill(log);
+  log.lose_power(1, Survivors::all);
+  const Files files = files_of(log);
+  WeakDisk disk(log.memory());
+  disk.path = used(files).back();
+  disk.offset = files.at(disk.path).find_last_not_of('\0');
+  disk.failures = GENERATE(range(1, 6));
+
+  const auto found = storage::wal::recover(disk, "/member/log", 1 << 20);
+
+  CHECK((found ? found->groups.at({}).log.last == Index{70} : found.error() == Errc::corrupt_data));
 }
 
 TEST_CASE("A damaged segment is replaced if it is the next one and holds nothing", "[wal]") {
