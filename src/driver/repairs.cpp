@@ -67,13 +67,24 @@ void Repairs::report_intact() {
   if (is_damaged() && is_sound() && !driver_.life().is_over()) end_repair();
 }
 
-/// The transfer begins meanwhile. A comparison that fails must not keep the replica damaged.
+/// The transfer begins meanwhile. Only the lack of a leader keeps the replica waiting for long: it
+/// could not serve then anyway.
 void Repairs::compare_sources() {
   if (driver_.options().digest_version == 0 || other_copies().size() < 2) return;
   repair_->awaits_comparison = true;
-  parts_.comparisons.ask_for_repair([this](error_code, const DigestComparison&) {
-    if (repair_ != nullptr) repair_->awaits_comparison = false;
+  parts_.comparisons.ask_for_repair([this](error_code code, const DigestComparison&) {
+    constexpr std::uint8_t most_failures = 3;
+    if (repair_ == nullptr) return;
+    repair_->awaits_comparison = false;
+    if (!code || code == Errc::stopped || code == Errc::damaged) return;
+    if (code == Errc::no_leader || ++repair_->failed_comparisons < most_failures) compare_sources();
   });
+}
+
+bool Repairs::allows_snapshot() const {
+  if (!is_damaged()) return true;
+  return is_sound() && repair_->stage < Stage::received && !is_receiving() &&
+         !(repair_->was_overtaken && wants_state());
 }
 
 bool Repairs::is_receiving() const {
@@ -271,7 +282,10 @@ void Repairs::tick() {
   std::erase_if(sources, [this](NodeId member) {
     return !driver_.is_connected(member) || member != repair_->only_source.value_or(member);
   });
-  if (sources.empty() || driver_.is_log_full()) return;
+  if (sources.empty() || driver_.is_log_full()) {
+    repair_->was_overtaken = false;
+    return;
+  }
   repair_->least = std::max(repair_->least, driver_.retention().offered().last.index);
   const NodeId source = sources[ticks / (timeouts_per_source * timeout) % sources.size()];
   // No leader has the first term, so an older release drops the message.
@@ -298,6 +312,8 @@ bool Repairs::receive(const Envelope& envelope) {
   parts_.metrics.add(CounterMetric::snapshots_received, 1);
   if (!wants_state() || envelope.from != repair_->only_source.value_or(envelope.from)) return true;
   if (std::ranges::count(other_copies(), envelope.from) == 0) return true;
+  repair_->was_overtaken = repair_->was_overtaken ||
+                           offer->snapshot.last.index < driver_.retention().offered().last.index;
   if (offer->snapshot.last.index < repair_->least) return true;  // R3
   repair_->stage = Stage::received;
   repair_->state = offer->snapshot;

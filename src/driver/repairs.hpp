@@ -59,9 +59,7 @@ class Repairs {
   [[nodiscard]] bool is_damaged() const { return repair_ != nullptr; }
   [[nodiscard]] bool wants_state() const { return is_damaged() && repair_->stage == Stage::asking; }
   /// A compaction could drop the entries that continue the state which is being fetched.
-  [[nodiscard]] bool allows_snapshot() const {
-    return is_sound() && !is_receiving() && (!is_damaged() || repair_->stage < Stage::received);
-  }
+  [[nodiscard]] bool allows_snapshot() const;
   /// Returns whether the state for a repair is on its way.
   [[nodiscard]] bool is_receiving() const;
 
@@ -78,6 +76,8 @@ class Repairs {
     bool is_automatic = false;  // No command is needed or was given, so it pauses during a dispute.
     bool keeps_serving = false;      // R10
     bool awaits_comparison = false;  // of the possible sources (R9)
+    std::uint8_t failed_comparisons = 0;
+    bool was_overtaken = false;  // A snapshot of this replica has outdated a state on its way.
     std::uint64_t asking_ticks = 0;
     SnapshotMeta state = {};  // from Stage::received on
     NodeId source = {};       // of that state

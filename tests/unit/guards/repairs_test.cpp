@@ -261,6 +261,23 @@ TEST_CASE("A repair copies no state that the other members dispute", "[repairs]"
   CHECK(group.read(2) < 1000);
 }
 
+TEST_CASE("A repair that began without a leader still compares its sources", "[repairs]") {
+  const auto impatient = [](NodeOptions& options) { options.request_timeout = 10 * kOften; };
+  Tallies group(Path::node);
+  group.stop(0);
+  group.stop(1);
+  Setup alone = group.setup;
+  alone.tune = impatient;
+  REQUIRE(group.start(2, alone));
+  group.node(2).report_damage("a wrong checksum");
+  REQUIRE(group.logs(2, "repair_waits"));
+
+  REQUIRE(group.start(0, group.setup));
+
+  REQUIRE(group.logs(2, "repair_installing"));
+  CHECK(group.node(2).status().comparison != nullptr);
+}
+
 TEST_CASE("A copy does not help its origin to outvote another member", "[repairs]") {
   Tallies group(GENERATE(node_and_host()));
   const NodeId copy = group.node(2).status().id;
