@@ -268,16 +268,44 @@ def clients_do_not_notice_repairs(cluster: Cluster) -> None:
             expect_equal("the events that a watcher got, and its exit status", (len(events), watcher.poll()), (9, None))
 
 
-def last_data_member_keeps_serving(cluster: Cluster) -> None:
-    """Site A has damage while site B is down. It is repaired when B returns."""
+def start_two_sites(cluster: Cluster, *flags: str) -> tuple[Member, Member]:
+    """Both have the key `large` in a value file."""
     site_a, site_b = Member(cluster, 0), Member(cluster, 1)
-    cluster.flags += [*FLAGS, f"--initial-witnesses={cluster.names[2]}"]
+    cluster.flags += [*FLAGS, *flags, f"--initial-witnesses={cluster.names[2]}"]
     for number in members_of(cluster):
         cluster.start_member(number, witness=str(number == 2).lower())
     site_a.wait_for_page("/readyz", 200)
     wait_until("the feature level is raised", lambda: site_a.metric("kvstore_feature_level") >= VALUE_FILES_LEVEL)
     site_a.soon("kv/put", key=b"large", value=value_of(0, 0))
     site_b.soon("kv/range", key=b"large")
+    return site_a, site_b
+
+
+def quarantine_ends_when_the_leader_fails_too(cluster: Cluster) -> None:
+    """The leader meets its damage in a write, before the follower's slow repair is over."""
+    sites = start_two_sites(cluster, "--snapshot-bytes-per-second=100000", "--corrupt-check-time=1h")
+    leader, follower = sorted(sites, key=lambda site: site.must("maintenance/status")["leader"] != site.header()["member_id"])
+    leader.must("kv/put", key=b"ballast", value=os.urandom(1 << 20))
+    leader.must("kv/put", key=b"other", value=value_of(4, 0))
+    follower.soon("kv/range", key=b"other", keys_only=True)
+    for site, key in (follower, 0), (leader, 4):
+        cluster.terminate(site.number)  # to empty its caches
+        flip_bit(cluster, site.number, "*.val", value_of(key, 0)[100:132])
+        cluster.start_member(site.number, witness="false")
+        site.soon("kv/range", key=b"none")
+    follower.post("maintenance/transfer-leadership", targetID=leader.header()["member_id"])
+    follower.post("kv/range", key=b"large")
+    follower.wait_for_log("quarantined")
+
+    leader.post("kv/txn", compare=[{"key": b"other", "target": "VALUE", "value": b"x"}], success=[{"request_put": {"key": b"result"}}])
+
+    follower.wait_for_log("quarantine_ended")
+    follower.soon("kv/deleterange", key=b"large")
+
+
+def last_data_member_keeps_serving(cluster: Cluster) -> None:
+    """Site A has damage while site B is down. It is repaired when B returns."""
+    site_a, _ = start_two_sites(cluster)
     cluster.terminate(1)
     site_a.soon("kv/put", key=b"intact", value=b"1")
     flip_bit(cluster, 0, "*.val", value_of(0, 0)[100:132])
@@ -324,7 +352,8 @@ def main() -> int:
     cells += itertools.product(SNAPSHOTS, kinds[:-1], states)  # These are slow, so a short run leaves them out.
     trials = [trial(cell, options.library, RANDOM.randrange(1 << 30)) for cell in cells[:options.trials]]
     status = run([users_and_leases_survive_a_repair, repeated_damage_names_the_disk, clients_do_not_notice_repairs, last_data_member_keeps_serving,
-                  initial_check_does_not_prevent_a_repair, repair_resumes_after_a_restart, *trials], __doc__, "repairs.data", parents=[parser])
+                  quarantine_ends_when_the_leader_fails_too, initial_check_does_not_prevent_a_repair, repair_resumes_after_a_restart, *trials],
+                 __doc__, "repairs.data", parents=[parser])
     for outcome, count in sorted(collections.Counter(OUTCOMES).items()):
         print(*outcome, count, sep=", ")
     return status

@@ -74,7 +74,7 @@ void CorruptionCheck::stop() {
 
 /// Every member proposes the changes, because the leader may be the one that is suspended.
 void CorruptionCheck::on_status(const raftkit::NodeStatus& status) {
-  if (std::exchange(seen_, status.comparison) == status.comparison || !status.published) return;
+  if (!status.published || std::exchange(seen_, status.comparison) == status.comparison) return;
   const mvcc::Alarms raised = context_.state_machine.alarms();
   // Returns whether that is a change.
   const auto set = [&](std::uint64_t member, bool is_wanted) {

@@ -6,6 +6,7 @@
 
 #include "maintenance/hash_kv.hpp"
 #include "rpc/alarms.hpp"
+#include "rpc/member_progress.hpp"
 #include "rpc/watch_service.hpp"
 #include "state_machine/features.hpp"
 
@@ -18,15 +19,6 @@ bool is_for_operators(std::string_view path) {
   return path.starts_with("/etcdserverpb.Maintenance/") ||
          path.starts_with("/etcdserverpb.Cluster/") || path.starts_with("/etcdserverpb.Auth/") ||
          path.starts_with("/grpc.health.");
-}
-
-/// Returns whether another data member is known to serve. There must be a leader.
-bool has_stand_in(const raftkit::NodeStatus& status) {
-  if (status.leader != status.id) return true;
-  return std::ranges::any_of(status.followers, [&](const raftkit::FollowerProgress& each) {
-    return each.connected && !each.problem && each.state == raftkit::ProgressState::replicate &&
-           status.membership->is_voter(each.node) && !status.membership->is_witness(each.node);
-  });
 }
 
 }  // namespace
@@ -59,6 +51,22 @@ bool Quarantine::admit(Call& call) const {
   if (!is_named_corrupt(context_) || call.client() == kServerAsClient) return true;
   call.finish(refusal());
   return false;
+}
+
+/// Returns whether another data member is known to serve. There must be a leader, but it may be
+/// unsound, so a follower asks it.
+bool Quarantine::has_stand_in(const raftkit::NodeStatus& status) const {
+  if (status.leader != status.id) {
+    async_poll_progress(
+        context_.replica,
+        {status.leader.value_or(status.id)},
+        [serves = does_leader_serve_](const MemberProgress& of_use) { *serves = !of_use.empty(); });
+    return *does_leader_serve_;
+  }
+  return std::ranges::any_of(status.followers, [&](const raftkit::FollowerProgress& each) {
+    return each.connected && !each.problem && each.state == raftkit::ProgressState::replicate &&
+           status.membership->is_voter(each.node) && !status.membership->is_witness(each.node);
+  });
 }
 
 bool Quarantine::has_other_copy() const {

@@ -1,6 +1,7 @@
 // The quarantine of a member for which the CORRUPT alarm is raised.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <memory>
@@ -33,6 +34,7 @@ class Quarantine {
  private:
   /// Returns false if it has refused the call.
   [[nodiscard]] bool admit(Call& call) const;
+  [[nodiscard]] bool has_stand_in(const raftkit::NodeStatus& status) const;
   [[nodiscard]] bool has_other_copy() const;
   [[nodiscard]] Status refusal() const;
   void hand_over_leadership();
@@ -44,6 +46,8 @@ class Quarantine {
 
   const ServiceContext& context_;
   std::vector<std::weak_ptr<Call>> lasting_calls_;
+  /// The leader's answer to the last poll.
+  std::shared_ptr<std::atomic<bool>> does_leader_serve_ = std::make_shared<std::atomic<bool>>(true);
   bool is_logged_ = false;
   bool has_named_self_ = false;
   bool awaits_own_alarm_ = false;
