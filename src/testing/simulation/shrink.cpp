@@ -31,6 +31,7 @@ class Shrinker {
     best_.witness = options.witness;
     best_.damage = options.damage;
     best_.owned = options.owned;
+    best_.unequal = options.unequal;
     best_.duration = options.duration;
     best_.operations_per_second = options.operations_per_second;
     best_.back_up_and_restore = options.back_up_and_restore;
