@@ -89,7 +89,7 @@ std::optional<std::string> HistoryChecks::judge(NodeId peer, const MemberReport&
     ports_.own().observe_health({HealthReport::Kind::other_founders, {}, peer});
 
   const auto in_history = compare_histories(report);
-  const auto difference = in_history ? in_history : compare_members(report);
+  auto difference = in_history ? in_history : compare_members(report);
   // A stranger may say anything.
   const bool is_left_behind = difference && report.leads && report.history &&
                               core::has_settled_mark(*report.history, report.term) &&

@@ -249,7 +249,7 @@ void ReportExchange::estrange(NodeId id, const std::string& why) {
   wish_for(peer, Wish::confirmation);
   peer.owed_echo = 0;
   if (std::exchange(peer.is_estranged, true) || driver_.life().is_over()) return;
-  peer.known.emplace().health = {{}, Condition::unsound, Errc::history_mismatch};
+  peer.known = Known{{{}, Condition::unsound, Errc::history_mismatch}};
   ports_.own().observe_health({HealthReport::Kind::peer_differs, why, id});
 }
 
@@ -308,7 +308,8 @@ void ReportExchange::follow_heartbeats(const MemberReport& report, NodeId leader
 
 void ReportExchange::on_failed(NodeId id, const Error& error) {
   Peer& peer = peer_of(id);
-  Known& known = peer.known ? *peer.known : peer.known.emplace();
+  if (!peer.known) peer.known = Known{};
+  Known& known = *peer.known;
   const bool is_news = known.health.condition != Condition::failed;
   known.health = {known.health.applied, Condition::failed, code_of(error)};
   known.heard_at = driver_.now();

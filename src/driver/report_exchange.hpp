@@ -48,9 +48,9 @@ class ReportExchange {
   /// All peers need a new report.
   void renew();
   void on_members_changed();
-  void on_connection(NodeId peer);
-  /// The host of `peer` says that it has failed.
-  void on_failed(NodeId peer, const Error& error);
+  void on_connection(NodeId id);
+  /// The host of `id` says that it has failed.
+  void on_failed(NodeId id, const Error& error);
   void send_last_report(const Error& failure);
   void tick();
 

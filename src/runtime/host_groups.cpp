@@ -82,6 +82,24 @@ Result<MembershipPtr> at_first_level(Membership founders,
   return base::founded_at_level(std::move(founders), options.level);
 }
 
+/// Moves `beginning` to the end of the seed, and returns the seed's digest.
+Result<std::string> install_seed(GroupOptions& options,
+                                 GroupParts& parts,
+                                 SnapshotMeta& beginning) {
+  const auto seed = options.seed();
+  if (!seed) return seed.error();
+  if (!seed->install) return Error(Errc::invalid_argument, "Seed::install must be set");
+  beginning = {seed->last, base::at_level(*beginning.membership, seed->level)};
+  if (auto known = base::check_level(*beginning.membership, parts.versions.newest); !known)
+    return std::move(known).error();
+  if (auto valid = driver::check_seed(beginning); !valid) return std::move(valid).error();
+  const auto installed = seed->install(parts.state_machine, beginning);
+  if (!installed) return installed.error();
+  if (auto fits = driver::check_installed(parts.state_machine, seed->last.index); !fits)
+    return std::move(fits).error();
+  return to_string(seed->last) + "/" + *installed;
+}
+
 /// Returns the snapshot after which the log of a new replica begins. A founder gets its final
 /// member ID and the seed's data here.
 Result<SnapshotMeta> prepare_beginning(GroupOptions& options, GroupParts& parts, NodeId host) {
@@ -94,18 +112,9 @@ Result<SnapshotMeta> prepare_beginning(GroupOptions& options, GroupParts& parts,
   SnapshotMeta beginning{driver::kBootstrap, node.bootstrap};
   std::string digest;
   if (has_seed) {
-    const auto seed = options.seed();
-    if (!seed) return seed.error();
-    if (!seed->install) return Error(Errc::invalid_argument, "Seed::install must be set");
-    beginning = {seed->last, base::at_level(*node.bootstrap, seed->level)};
-    if (auto known = base::check_level(*beginning.membership, parts.versions.newest); !known)
-      return std::move(known).error();
-    if (auto valid = driver::check_seed(beginning); !valid) return std::move(valid).error();
-    const auto installed = seed->install(parts.state_machine, beginning);
-    if (!installed) return installed.error();
-    if (auto fits = driver::check_installed(parts.state_machine, seed->last.index); !fits)
-      return std::move(fits).error();
-    digest = to_string(seed->last) + "/" + *installed;
+    auto installed = install_seed(options, parts, beginning);
+    if (!installed) return std::move(installed).error();
+    digest = *std::move(installed);
   }
   beginning.membership =
       base::with_founders(*hub::derive_founders(beginning.membership, options.generation, digest));

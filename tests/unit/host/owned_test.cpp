@@ -293,48 +293,52 @@ TEST_CASE("A new replica that is too old for the group's snapshot fails", "[host
   CHECK(hosts.host(2)->find(kGroup)->status().membership->voters == std::vector{NodeId{2}});
 }
 
-TEST_CASE("A new group begins at the level that its founders name", "[host][owned][levels]") {
-  Hosts hosts(0);
-  hosts.factory = [](GroupId, bool) { return std::make_unique<test::Account>(2); };
-  ReplicaOptions founding{.founders = {Hosts::member(1), Hosts::member(2), Hosts::member(3)},
-                          .level = 2};
-  const auto found_on = [&](std::uint64_t id) {
+/// Hosts 1 and 2 have founded a group at level 2, and host 3 has not yet.
+struct FoundedAtLevel : Hosts {
+  FoundedAtLevel() : Hosts(0) {
+    factory = [](GroupId, bool) { return std::make_unique<test::Account>(2); };
+    for (const std::uint64_t id : {1U, 2U, 3U})
+      create(id);
+    REQUIRE((!found_on(1, {.level = 2}) && !found_on(2, {.level = 2})));
+    host(1)->find(kGroup)->async_propose(Bytes::copy_of("fee"), written);
+    REQUIRE_FALSE(await(written));
+  }
+
+  error_code found_on(std::uint64_t id, ReplicaOptions founding) {
+    founding.founders = {member(1), member(2), member(3)};
     const Reply<> started;
-    hosts.host(id)->async_start_replica(kGroup, founding, started);
-    return hosts.await(started);
-  };
-  for (const std::uint64_t id : {1U, 2U, 3U})
-    hosts.create(id);
-  REQUIRE((!found_on(1) && !found_on(2)));
-  const Reply<ProposeResult> written;
+    host(id)->async_start_replica(kGroup, founding, started);
+    return await(started);
+  }
 
-  hosts.host(1)->find(kGroup)->async_propose(Bytes::copy_of("fee"), written);
+  Reply<ProposeResult> written;
+};
 
-  REQUIRE_FALSE(hosts.await(written));
-  CHECK(written.value().result.view() == "-7 at level 2");
-  const auto takes_part = [&] { return hosts.host(3)->find(kGroup)->status().published; };
-  SECTION("a late founder takes part") {
-    CHECK((!found_on(3) && hosts.until(takes_part)));
-  }
-  SECTION("one with another level does not") {
-    founding.level = 1;
-    REQUIRE_FALSE(found_on(3));
-    hosts.pass_ticks(50);
-    CHECK(hosts.host(3)->find(kGroup)->status().last == Index{1});
-  }
-  SECTION("one that does not know the level is refused before it stores anything") {
-    founding.level = 3;
-    CHECK((found_on(3) == Errc::invalid_option && !hosts.host(3)->is_stored(kGroup)));
-  }
-  SECTION("so is one that holds a lower level") {
-    hosts.tune_group = [](NodeOptions& node) { node.held_level = 1; };
-    CHECK(found_on(3) == Errc::invalid_option);
-  }
-  SECTION("a stored replica ignores the option") {
-    founding.level = 3;
-    hosts.restart_host(2);
-    CHECK_FALSE(found_on(2));
-  }
+TEST_CASE("A new group begins at the level that its founders name", "[host][owned][levels]") {
+  FoundedAtLevel hosts;
+  CHECK(hosts.written.value().result.view() == "-7 at level 2");
+
+  REQUIRE_FALSE(hosts.found_on(3, {.level = 2}));
+  CHECK(hosts.until([&] { return hosts.host(3)->find(kGroup)->status().published; }));
+
+  hosts.restart_host(2);
+  CHECK_FALSE(hosts.found_on(2, {.level = 3}));  // A stored replica ignores the option.
+}
+
+TEST_CASE("A founder with another level takes no part", "[host][owned][levels]") {
+  FoundedAtLevel hosts;
+  REQUIRE_FALSE(hosts.found_on(3, {.level = 1}));
+  hosts.pass_ticks(50);
+  CHECK(hosts.host(3)->find(kGroup)->status().last == Index{1});
+}
+
+TEST_CASE("A founder refuses a level that it does not know, or holds back, and stores nothing",
+          "[host][owned][levels]") {
+  FoundedAtLevel hosts;
+  CHECK(hosts.found_on(3, {.level = 3}) == Errc::invalid_option);
+  hosts.tune_group = [](NodeOptions& node) { node.held_level = 1; };
+  CHECK(hosts.found_on(3, {.level = 2}) == Errc::invalid_option);
+  CHECK_FALSE(hosts.host(3)->is_stored(kGroup));
 }
 
 }  // namespace raftkit::test::owned
