@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "raftkit/log_storage.hpp"
 #include "raftkit/result.hpp"
 #include "raftkit/shared_log.hpp"
 
