@@ -24,6 +24,7 @@ Links::Link& Links::find_or_add(NodeId host) {
   const auto [at, is_new] = links_.try_emplace(host);
   if (is_new) {
     at->second.heard_at = now_;
+    if (auto former = former_urls_.extract(host)) at->second.last_urls = std::move(former.mapped());
     is_announced_ = false;
   }
   return at->second;
@@ -83,6 +84,8 @@ void Links::announce() {
     if (each.second.users > 0 || each.second.keep_until > now_) return false;
     tickets_.give_back(each.first);
     tickets_.on_ticket(each.first, 0);
+    if (former_urls_.size() >= kMostHosts) former_urls_.clear();
+    former_urls_[each.first] = each.second.last_urls;
     return true;
   });
   std::vector<PeerAddress> peers;

@@ -118,6 +118,9 @@ class Links {
   HostPorts& ports_;
   std::uint64_t now_ = 0;  // in ticks
   std::map<NodeId, Link> links_;
+  /// Of links that have ended. The transport lingers, so a message from such a host can still
+  /// renew the link, and the host then never introduces itself again.
+  std::map<NodeId, std::vector<std::string>> former_urls_;
   SnapshotTickets tickets_{options_.max_snapshots};
   bool is_announced_ = true;
   bool has_output_ = false;

@@ -190,6 +190,11 @@ TEST_CASE_METHOD(Linked, "A link that no group uses expires after ten timeouts",
   CHECK(ports.peers == std::vector<PeerAddress>{{kPeer, {"a"}}});
   tick(1);
   CHECK(ports.peers.empty());
+
+  // A late message names the host without its URLs.
+  links.use({kPeer});
+  tick(1);
+  CHECK(ports.peers == std::vector<PeerAddress>{{kPeer, {"a"}}});
 }
 
 TEST_CASE_METHOD(Linked, "A caller stays a peer for as long as it wants beats", "[hub][links]") {
