@@ -56,6 +56,11 @@ void SimMove::call(SimReplica& by) {
   const auto done = [this, open = calls_](error_code code) {
     world_.trace.note("moved", to_->id(), static_cast<std::uint64_t>(code.value()), 0, group_.id);
     world_.marks.hit_if(code && stage_ == Stage::moving, "move: interrupted");
+    // The move may have reached its first target while the operator was choosing another.
+    const bool is_too_late = code == Errc::peer_not_found && !abandoned_.empty() &&
+                             hub::member_on(group_.membership(), from_) == nullptr &&
+                             hub::member_on(group_.membership(), to_->id()) == nullptr;
+    if (is_too_late && stage_ == Stage::moving) stage_ = Stage::called_off;
     if (code || stage_ == Stage::called_off) return;
     world_.marks.hit(to_->runs_witnesses() ? SimMarks::Mark("move: of a witness")
                                            : SimMarks::Mark("move: of a data member"));

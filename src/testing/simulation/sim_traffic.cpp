@@ -106,7 +106,9 @@ bool SimTraffic::sends_notices(NodeId host, const Bytes& notices) {
   for (const hub::Notice& notice : decoded->notices) {
     world_.trace.note(
         "notice", host_.id(), host.value, static_cast<std::uint64_t>(notice.kind), notice.group);
-    host_.group(notice.group).last_message = world_.now();
+    // A removed replica that knows no present member's host asks for ever, at its own pace.
+    if (notice.kind != hub::NoticeKind::inquire)
+      host_.group(notice.group).last_message = world_.now();
     const SimNotice sent{host_.id(), host, notice};
     const bool is_kept = world_.options.owned && notice.kind >= hub::NoticeKind::invite;
     if (is_kept && std::ranges::count(world_.notices, sent) == 0) world_.notices.push_back(sent);
