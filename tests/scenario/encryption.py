@@ -256,7 +256,8 @@ def recorded_connection(cluster):
     recorder = Recorder(place_of(cluster.client_url(0)))
     must(["put", "k", "x"], f"https://127.0.0.1:{recorder.port}")
     revision = status(cluster.client(0))["header"]["revision"]
-    with socket.create_connection(place_of(cluster.client_url(0)), TIMEOUT) as again:
+    # The member may reset the connection at any step.
+    with socket.create_connection(place_of(cluster.client_url(0)), TIMEOUT) as again, contextlib.suppress(OSError):
         for piece in recorder.said:
             again.sendall(piece)
         again.shutdown(socket.SHUT_WR)
