@@ -306,6 +306,12 @@ void ReplicaOwner::on_placement(const hub::Notice& notice) {
   if (orders > 1 || catalog.is_erased({group, notice.to})) return;
   const auto stored = catalog.member_of(group);
   if (stored && stored != notice.to) {
+    // Without check-quorum, a leader that was removed has no other reason to ask.
+    if (const auto old = find(group)) {
+      const NodeStatus status = old->status();
+      doubt({group, status.id},
+            {{status.term, {}, status.commit}, status.membership->founding_digest, {}});
+    }
     return engine_.log_sink().log(LogLevel::warn,
                                   "replica_in_the_way",
                                   "the group has added a new member on this host, which still "
