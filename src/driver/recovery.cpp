@@ -30,15 +30,25 @@ MembershipPtr after_all_entries(const InitialState& initial) {
   return members;
 }
 
-/// Notes what the member has published about itself in earlier runs.
+/// Notes what the member has published about itself in earlier runs. An entry that removes the
+/// member, or shortens its promise, releases it from nothing while it may still be replaced.
 void note_publication(Recovered& recovered, NodeId member) {
-  const MembershipPtr newest = after_all_entries(recovered.initial);
-  for (const Member* self : {recovered.initial.membership->find(member), newest->find(member)}) {
-    if (self == nullptr) continue;
+  const InitialState& initial = recovered.initial;
+  MembershipPtr members = initial.membership;
+  const auto note = [&](Index index) {
+    const Member* self = members->find(member);
+    if (self == nullptr) return;
     recovered.store = self->store;
     recovered.origin = origin_of(*self);
     recovered.promise_milliseconds =
-        std::max(recovered.promise_milliseconds, self->settings.promise_milliseconds);
+        std::max(index > initial.hard_state.commit ? recovered.promise_milliseconds : 0,
+                 self->settings.promise_milliseconds);
+  };
+  note(initial.applied);
+  for (const Entry& entry : initial.entries) {
+    if (entry.id.index <= initial.applied || entry.type == EntryType::normal) continue;
+    if (auto after = core::after_entry(members, entry)) members = *std::move(after);
+    note(entry.id.index);
   }
 }
 

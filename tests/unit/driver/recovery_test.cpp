@@ -66,6 +66,28 @@ TEST_CASE("A bootstrapped member wakes up at index 1 of term 1 with the initial 
   CHECK(RawNode::create({.id = NodeId{1}}, recovered->initial));
 }
 
+TEST_CASE("A published promise binds until a committed entry replaces it", "[driver]") {
+  World world;
+  Member self{NodeId{1}};
+  self.settings.promise_milliseconds = 1'000;
+  PersistBatch batch;
+  batch.append.push_back({{Term{2}, Index{2}}, EntryType::member_update, encode(self)});
+  self.settings.promise_milliseconds = 250;
+  batch.append.push_back({{Term{2}, Index{3}}, EntryType::member_update, encode(self)});
+  const MembershipChange removal{.steps = {{MemberOperation::remove, self}}};
+  batch.append.push_back({{Term{2}, Index{4}}, EntryType::membership, encode(removal)});
+  world.write(std::move(batch));
+  const auto promise_at = [&](Index commit) {
+    world.set_hard_state({Term{2}, {}, commit});
+    return driver::recover(*world.log, *world.snapshots, {{}, {}, {}, {self.id}})
+        .value()
+        .promise_milliseconds;
+  };
+
+  CHECK(promise_at(Index{2}) == 1'000);
+  CHECK(promise_at(Index{3}) == 250);
+}
+
 TEST_CASE("A member that joins wakes up with no log and no members", "[driver]") {
   const auto log = storage::make_memory_log_storage();
   const auto snapshots = storage::make_memory_snapshot_store();
