@@ -1,4 +1,7 @@
+#include <algorithm>
 #include <map>
+#include <mutex>
+#include <shared_mutex>
 
 #include <leveldb/db.h>
 #include <leveldb/write_batch.h>
@@ -19,14 +22,46 @@ namespace {
 /// A call deletes at most this many entries that were dropped, its own or those of earlier calls.
 constexpr std::size_t kMaxDeletions = 1024;
 
+constexpr std::size_t kTableBytes = std::size_t{16} << 20;
+
+leveldb::Options tuned(const LevelDbLogOptions& options, leveldb::Env& env) {
+  leveldb::Options tuned;
+  tuned.env = &env;
+  tuned.create_if_missing = true;
+  tuned.paranoid_checks = true;
+  tuned.write_buffer_size = options.write_buffer_bytes;
+  tuned.max_file_size = kTableBytes;
+  tuned.block_size = std::size_t{32} << 10;
+  tuned.compression = leveldb::kNoCompression;
+  tuned.max_open_files = 128;
+  return tuned;
+}
+
+Error open_error(const std::string& directory,
+                 const leveldb::Status& status,
+                 const std::optional<Error>& failure) {
+  const std::string text = "cannot open the log in " + directory + ": ";
+  if (status.IsCorruption() || status.IsNotFound())
+    return {Errc::corrupt_data, text + status.ToString()};
+  if (failure) return {failure->code(), text + failure->message()};
+  return {Errc::io_error, text + status.ToString()};
+}
+
 /// load, read: any thread. groups_, updates_ and the scratch strings belong to whoever writes.
 class LevelDbLogStorage final : public LogStorage {
  public:
-  LevelDbLogStorage(Disk& disk,
-                    LevelDbLogOptions options,
-                    std::unique_ptr<LevelDbEnv> env,
-                    std::unique_ptr<leveldb::DB> db)
-      : disk_(disk), options_(std::move(options)), env_(std::move(env)), db_(std::move(db)) {}
+  LevelDbLogStorage(Disk& disk, LevelDbLogOptions options, Background background)
+      : disk_(disk), options_(std::move(options)), background_(std::move(background)) {}
+
+  Result<void> open() {
+    db_.reset();
+    env_ = std::make_unique<LevelDbEnv>(disk_, background_);
+    leveldb::DB* opened = nullptr;
+    const auto status = leveldb::DB::Open(tuned(options_, *env_), options_.directory, &opened);
+    db_.reset(opened);
+    if (!status.ok()) return open_error(options_.directory, status, env_->failure());
+    return {};
+  }
 
   Result<std::optional<LoadedLog>> load(GroupId group) override {
     if (const auto failure = latch_.first()) return *failure;
@@ -63,6 +98,7 @@ class LevelDbLogStorage final : public LogStorage {
   }
 
   Result<std::vector<Entry>> read(const LogRange& range) override {
+    const std::shared_lock lock(mutex_);
     if (const auto failure = latch_.first()) return *failure;
     // Bounds and entries are of one moment: a truncation in between must not look like damage.
     const LevelDbLogReader reader(*db_, options_.directory);
@@ -125,8 +161,29 @@ class LevelDbLogStorage final : public LogStorage {
     updates_.Put(key, value_);
   }
 
+  /// After a merge has filled the disk, LevelDB refuses all writes until it is opened again. It
+  /// then repeats that merge, so there must be room for it.
+  Result<void> resume_after_full_disk() {
+    constexpr std::uint64_t largest_merge = 25 * std::uint64_t{kTableBytes};
+    const auto failure = env_->failure();
+    if (!failure || *failure != Errc::out_of_space) return {};
+    std::uint64_t stored = 0;
+    if (const auto names = disk_.list(options_.directory)) {
+      for (const std::string& name : *names) {
+        if (const auto size = disk_.file_size(options_.directory + "/" + name)) stored += *size;
+      }
+    }
+    const std::uint64_t needed = options_.reserve_bytes + std::min(stored, largest_merge);
+    if (auto room = check_room(disk_, options_.directory, 0, needed); !room) return room;
+    const std::lock_guard lock(mutex_);
+    const auto opened = open();
+    if (!opened) return latch_.fail(Error(Errc::storage_failed, opened.error().message()));
+    return {};
+  }
+
   Result<void> commit(Groups& changed, bool needs_sync) {
     if (changed.empty()) return {};
+    if (auto resumed = resume_after_full_disk(); !resumed) return resumed;
     for (auto& [id, group] : changed) {
       group.collect(kMaxDeletions,
                     [&, id = id](Index index) { updates_.Delete(entry_key(id, index)); });
@@ -145,7 +202,9 @@ class LevelDbLogStorage final : public LogStorage {
 
   Disk& disk_;
   const LevelDbLogOptions options_;
+  const Background background_;
   FailureLatch latch_;
+  std::shared_mutex mutex_;  // guards db_ against read() while the writer replaces it
   std::unique_ptr<LevelDbEnv> env_;
   std::unique_ptr<leveldb::DB> db_;  // before env_ goes
 
@@ -153,29 +212,6 @@ class LevelDbLogStorage final : public LogStorage {
   leveldb::WriteBatch updates_;
   std::string value_;
 };
-
-leveldb::Options tuned(const LevelDbLogOptions& options, leveldb::Env& env) {
-  leveldb::Options tuned;
-  tuned.env = &env;
-  tuned.create_if_missing = true;
-  tuned.paranoid_checks = true;
-  tuned.write_buffer_size = options.write_buffer_bytes;
-  tuned.max_file_size = std::size_t{16} << 20;
-  tuned.block_size = std::size_t{32} << 10;
-  tuned.compression = leveldb::kNoCompression;
-  tuned.max_open_files = 128;
-  return tuned;
-}
-
-Error open_error(const std::string& directory,
-                 const leveldb::Status& status,
-                 const std::optional<Error>& failure) {
-  const std::string text = "cannot open the log in " + directory + ": ";
-  if (status.IsCorruption() || status.IsNotFound())
-    return {Errc::corrupt_data, text + status.ToString()};
-  if (failure) return {failure->code(), text + failure->message()};
-  return {Errc::io_error, text + status.ToString()};
-}
 
 }  // namespace
 
@@ -188,12 +224,9 @@ Result<std::unique_ptr<LogStorage>> open_leveldb_log(Disk& disk,
                                                      const LevelDbLogOptions& options,
                                                      Background background) {
   if (auto made = disk.create_directories(options.directory); !made) return std::move(made).error();
-  auto env = std::make_unique<LevelDbEnv>(disk, std::move(background));
-  leveldb::DB* opened = nullptr;
-  const auto status = leveldb::DB::Open(tuned(options, *env), options.directory, &opened);
-  std::unique_ptr<leveldb::DB> db(opened);
-  if (!status.ok()) return open_error(options.directory, status, env->failure());
-  return std::make_unique<LevelDbLogStorage>(disk, options, std::move(env), std::move(db));
+  auto log = std::make_unique<LevelDbLogStorage>(disk, options, std::move(background));
+  if (auto opened = log->open(); !opened) return std::move(opened).error();
+  return log;
 }
 
 }  // namespace raftkit::storage

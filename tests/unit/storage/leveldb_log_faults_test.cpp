@@ -1,5 +1,6 @@
 // A log in LevelDB when the disk fills up; what else can fail: log_faults_test.cpp.
 #include "leveldb_log_fixture.hpp"
+#include "storage/leveldb/leveldb_log.hpp"
 
 namespace raftkit::test {
 
@@ -28,6 +29,7 @@ TEST_CASE("A disk that is full in earnest stops the log, and it recovers when th
           "[storage][faults]") {
   LevelDbLog log;
   log.options().reserve_bytes = 0;
+  log.options().write_buffer_bytes = 4 << 20;  // A write finds the disk full, and not a merge.
   log.memory().set_capacity(1 << 20);
   REQUIRE(log.try_open());
   std::uint64_t index = 1;
@@ -45,6 +47,28 @@ TEST_CASE("A disk that is full in earnest stops the log, and it recovers when th
   REQUIRE(log.try_open());
   CHECK(log->load({}).value()->last >= Index{index - 1});
   CHECK(write(*log, Batch().vote(3, 3)));
+}
+
+TEST_CASE("A merge that fills the disk pauses the log until there is room", "[storage][faults]") {
+  MemoryDisk disk;
+  std::function<void()> merge;
+  const auto log =
+      storage::open_leveldb_log(disk,
+                                {.directory = "/log", .write_buffer_bytes = 64 << 10},
+                                [&merge](std::function<void()> work) { merge = std::move(work); })
+          .value();
+  std::uint64_t last = 0;
+  while (!merge)
+    REQUIRE(write(*log, Batch().append(1, ++last, std::string(20'000, 'p'))));
+
+  disk.set_capacity(1);
+  std::exchange(merge, {})();
+
+  CHECK(write(*log, Batch().vote(2, 2)).error() == Errc::out_of_space);
+  CHECK(read(*log, 1, last).value().size() == last);
+  disk.set_capacity(1 << 30);
+  CHECK(write(*log, Batch().vote(2, 2).append(2, ++last)));
+  CHECK(read(*log, 1, last).value().size() == last);
 }
 
 }  // namespace raftkit::test
