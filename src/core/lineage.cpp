@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <span>
+#include <tuple>
 #include <vector>
 
 #include "base/protobuf_wire.hpp"
@@ -77,6 +78,15 @@ std::optional<Mark> find_difference(const History& one, const History& other) {
   if (one.lineage == other.lineage) return std::nullopt;
   const auto found = find_contradicted(one, other);
   return found ? found : find_contradicted(other, one);
+}
+
+bool has_overwritten(const History& one, const History& other) {
+  const auto order = [](const Mark& mark) {
+    return std::tuple(mark.entry.index, mark.entry.term, mark.number);
+  };
+  const auto first = find_contradicted(one, other);
+  const auto rival = find_contradicted(other, one);
+  return first && (!rival || order(*first) < order(*rival));
 }
 
 bool has_settled_mark(const History& history, Term term) {

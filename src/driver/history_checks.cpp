@@ -83,6 +83,16 @@ bool HistoryChecks::finds_own_loss(NodeId peer, const MemberReport& report, Inde
   return true;
 }
 
+/// A group grows from three voters to five, and nodes 1 and 2 return to images from before. They
+/// are a quorum of three, and the others are a quorum of five, so neither side loses its leader.
+bool HistoryChecks::must_yield(const MemberReport& report) {
+  const core::History own = history();
+  return report.has_leader && report.history && driver_.soft_state().leader &&
+         report.members.digest != members().digest &&
+         core::has_settled_mark(*report.history, report.term) &&
+         core::has_settled_mark(own, driver_.term()) && core::has_overwritten(own, *report.history);
+}
+
 std::optional<std::string> HistoryChecks::judge(NodeId peer, const MemberReport& report) {
   if (report.leads && report.founding_digest != 0 && has_joined_with_other_founders(report) &&
       !std::exchange(has_other_founders_, true) && needs_snapshot())
@@ -91,9 +101,17 @@ std::optional<std::string> HistoryChecks::judge(NodeId peer, const MemberReport&
   const auto in_history = compare_histories(report);
   auto difference = in_history ? in_history : compare_members(report);
   // A stranger may say anything.
-  const bool is_left_behind = difference && report.leads && report.history &&
+  if (!difference || !driver_.membership()->contains(peer)) return difference;
+  if (in_history && driver_.has_dispatched_this_term() && must_yield(report)) {
+    driver_.fail_for_good({Errc::corrupt_data,
+                           "this member and member " + to_string(peer) +
+                               " belong to two histories that each have a leader: " + *difference +
+                               ". The other one lacks what was committed here" + kKeepOnlyCopy},
+                          kOnlyCopy);
+    return difference;
+  }
+  const bool is_left_behind = report.leads && report.history &&
                               core::has_settled_mark(*report.history, report.term) &&
-                              driver_.membership()->contains(peer) &&
                               driver_.soft_state().leader.value_or(peer) == peer;
   // The rest of a replay may force a new cluster, and so make the sender a stranger.
   if (!is_left_behind || driver_.dispatched().last.index < node_.status().commit) return difference;

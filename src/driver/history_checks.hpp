@@ -13,7 +13,7 @@ namespace raftkit::driver {
 
 class Driver;
 
-/// Carries out the rules H1, H3, S5 and S6 of docs/protocol.md. Owner: driver.
+/// Carries out the rules H1, H3, H5, H6, S5 and S6 of docs/protocol.md. Owner: driver.
 class HistoryChecks {
  public:
   /// The driver has replayed, or will replay, all entries after `snapshot`.
@@ -40,6 +40,7 @@ class HistoryChecks {
  private:
   [[nodiscard]] std::optional<std::string> compare_histories(const MemberReport& report) const;
   [[nodiscard]] std::optional<std::string> compare_members(const MemberReport& report);
+  [[nodiscard]] bool must_yield(const MemberReport& report);
   [[nodiscard]] bool has_joined_with_other_founders(const MemberReport& report) const;
 
   Driver& driver_;

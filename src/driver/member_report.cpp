@@ -39,6 +39,7 @@ void for_each_number(Report& report, const Visit& visit) {
   visit(20, report.snapshot.error);
   visit(21, report.lacks_entries);
   visit(22, report.is_replaceable);
+  visit(27, report.has_leader);
 }
 
 }  // namespace

@@ -66,6 +66,7 @@ struct MemberReport {
   bool wants_echo = false;
   Term term;
   bool leads = false;
+  bool has_leader = false;  ///< which may be the sender itself
 
   std::uint64_t max_payload_bytes = 0;
   std::uint64_t lease_nanoseconds = 0;

@@ -159,6 +159,7 @@ Bytes ReportExchange::compose(Peer& peer, MessageClass carrier) {
   report.wants_echo = peer.wish != Wish::none;
   report.founding_digest = driver_.membership()->founding_digest;
   report.members = checks_.members();
+  report.has_leader = driver_.soft_state().leader.has_value();
   if (peer.wish == Wish::confirmation) report.history = checks_.history();
   if (driver_.leads()) {
     report.leads = true;
@@ -228,6 +229,7 @@ bool ReportExchange::judge(const Envelope& envelope) {
     return false;
   if (const auto difference = checks_.judge(peer.id, *report)) {
     estrange(peer.id, *difference);
+    if (heartbeat != nullptr) contradict(peer);
     return false;
   }
   if (report->history && peer.disproved_in != driver_.term()) peer.is_estranged = false;
@@ -236,6 +238,14 @@ bool ReportExchange::judge(const Envelope& envelope) {
   take_echo(peer, envelope, report->echo);
   remember(peer, *report);
   return true;
+}
+
+/// The two leaders may not be members of each other's groups, and then never meet. (H6)
+void ReportExchange::contradict(Peer& leader) {
+  if (driver_.life().is_over() || !driver_.soft_state().leader) return;
+  Envelope answer{{}, driver_.options().self.id, leader.id, Term{0}, HeartbeatResponse{}};
+  answer.report = compose(leader, MessageClass::control);
+  ports_.send({&answer, 1});
 }
 
 void ReportExchange::on_proof_of_loss(NodeId peer, const std::string& proof) {

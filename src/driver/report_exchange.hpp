@@ -105,6 +105,7 @@ class ReportExchange {
   [[nodiscard]] bool judge(const Envelope& envelope);
   /// Ignores the peer until a report shows that the two agree.
   void estrange(NodeId id, const std::string& why);
+  void contradict(Peer& leader);
   void forget(Peer& peer);
   void follow_heartbeats(const MemberReport& report, NodeId leader);
   void take_echo(Peer& peer, const Envelope& envelope, std::uint64_t echo);
