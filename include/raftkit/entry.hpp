@@ -18,6 +18,10 @@ enum class EntryType : std::uint8_t {
       2,  ///< an encoded Member: what a member publishes about itself; changes no quorum
   /// What a witness gets in place of a normal entry: its term and index, without the command.
   hollow = 3,
+  /// What a log returns in place of an entry that was damaged on disk: its term and index. A `Node`
+  /// that starts with such entries gets them from other members before it takes part. They are
+  /// never sent.
+  lost = 4,
 };
 
 /// One place in the log. Immutable once it has an EntryId; copies share the payload.

@@ -62,8 +62,9 @@ struct WalLogOptions {
   /// The directory of the state machine, if it may be on another device. The reserve applies there
   /// too.
   std::string state_directory = {};
-  /// When the log is opened, damaged or missing segments are no error if snapshots cover all
-  /// entries up to them, and the later segments are intact.
+  /// When the log is opened, damaged or missing parts are no error if later records prove the term,
+  /// the vote and the last entry of each group. A damaged entry that no snapshot covers then has
+  /// the type EntryType::lost.
   bool drop_damaged_segments = false;
 };
 

@@ -58,7 +58,8 @@ class Startup {
       log(LogLevel::warn,
           "unsafe_no_fsync",
           "fsync is disabled, so no write is durable: if this machine loses power, remove this "
-          "member from the cluster, and add it again with an empty --data-dir");
+          "member from the cluster, and add it again with an empty --data-dir. Keep the old one "
+          "until the member has caught up, in case no other member has the data");
     return config::validate(options_.member);
   }
 

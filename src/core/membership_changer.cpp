@@ -267,6 +267,11 @@ Result<void> check_growth(const Membership& before, const Membership& after) {
 Result<void> check_known(const Entry& entry) {
   if (entry.type == EntryType::normal || entry.type == EntryType::member_update) return {};
   if (entry.type == EntryType::hollow) return {};
+  if (entry.type == EntryType::lost) {
+    return Error(Errc::corrupt_data,
+                 "log entry " + to_string(entry.id.index) +
+                     " was damaged on disk, and no other member has sent it again");
+  }
   if (entry.type == EntryType::membership && decode_membership_change(entry.payload)) return {};
   return Error(
       Errc::not_supported,

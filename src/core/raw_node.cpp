@@ -1,6 +1,7 @@
 #include "raftkit/raw_node.hpp"
 
 #include "base/assert.hpp"
+#include "core/membership_changer.hpp"
 #include "core/raft.hpp"
 
 namespace raftkit {
@@ -40,7 +41,7 @@ Result<RawNode> RawNode::create(const RaftOptions& options, InitialState initial
   Result<void> fits =
       initial.membership == nullptr ? Result<void>() : role.check(*initial.membership);
   for (const Entry& entry : initial.entries) {
-    if (fits) fits = role.check(entry);
+    if (fits) fits = entry.type == EntryType::lost ? core::check_known(entry) : role.check(entry);
   }
   if (!fits) return std::move(fits).error();
   try {

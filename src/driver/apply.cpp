@@ -129,7 +129,8 @@ void Driver::snapshot_saved(const SnapshotMeta& snapshot, const Result<void>& ou
 
 void Driver::compacted(Index keep_from, const Result<void>& outcome) {
   if (life_.is_over()) return;
-  outcome ? retention_.on_compacted(keep_from) : fail(outcome.error());
+  if (!outcome) return fail(outcome.error());
+  repairs_.lacks_entries() ? ports_.own().restart() : retention_.on_compacted(keep_from);
 }
 
 }  // namespace raftkit::driver

@@ -49,15 +49,15 @@ struct Remedies {
 };
 
 inline constexpr Remedies kNodeRemedies{
-    "remove it from the cluster and add it again with an empty data directory",
+    "remove it from the cluster and add it again with an empty data directory. Keep the old one "
+    "until the member has caught up, in case no other member has the data",
     "remove the member from the cluster and add it again",
     " was removed from the cluster. To bring it back, add it again and start it with an empty data "
     "directory",
     nullptr};
 inline constexpr const char* kReplaceReplica =
-    "remove this replica from its group, erase it with Host::async_erase_group(), and add this "
-    "host "
-    "to the group again";
+    "if another member has the data, remove this replica from its group, erase it with "
+    "Host::async_erase_group(), and add this host to the group again";
 inline constexpr Remedies kHostRemedies{
     kReplaceReplica,
     kReplaceReplica,

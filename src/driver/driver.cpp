@@ -155,7 +155,8 @@ void Driver::tick() {
   // campaign for the next, for ever.
   const bool is_voting = state.role != Role::leader && writes_.durable_term() < node_.term();
   // Without room for entries it would be of no use as a leader.
-  const bool may_campaign = !is_voting && !is_log_full() && !promise_.is_inherited(ports_);
+  const bool may_campaign =
+      !is_voting && !is_log_full() && !repairs_.lacks_entries() && !promise_.is_inherited(ports_);
   const bool is_stretched = state.leader && now_ % reports_.stretch() != 0;
   if (state.role == Role::leader || (may_campaign && !is_stretched)) node_.tick();
   retention_.tick();
@@ -294,6 +295,7 @@ void Driver::persisted(PersistId id, const Result<void>& outcome) {
   if (id == kLossRecord) return reveal_failure();
   if (life_.is_over()) return;
   if (!outcome) return fail(outcome.error());
+  if (id == kLogRepair) return ports_.own().restart();
   handover_.on_written();
   if (writes_.take_unawaited(id)) return;
   outgoing_.on_written();
@@ -342,7 +344,7 @@ void Driver::complete_next_write() {
 }
 
 void Driver::fetched(FetchId id, Result<std::vector<Entry>> entries) {
-  if (life_.is_over()) return;
+  if (life_.is_over() || repairs_.entry_source().on_fetched(id, entries)) return;
   if (entries) {
     node_.fetched(id, *std::move(entries));
   } else if (entries.error() == Errc::compacted || entries.error() == Errc::unavailable) {

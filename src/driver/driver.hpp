@@ -83,6 +83,8 @@ struct Recovered {
   StoreId store = {};                   ///< with which the log registers this member; 0: with none
   std::uint64_t promise_milliseconds = 0;  ///< the longest that an earlier run may have made
   NodeId origin = {};                      ///< as Publication::origin()
+  /// If set, the fields above describe only the committed log before the first lost entry.
+  std::optional<LostEntries> lost = {};
 };
 
 using TransferHandler = base::UniqueFunction<void(error_code)>;
@@ -118,7 +120,12 @@ class Driver {
   void request_leadership(TransferHandler handler);
   /// Makes the learner send a message that shows how far it is.
   void ask_for_progress(NodeId learner);
-  void set_priority(std::uint32_t priority) { node_.set_priority(priority); }
+  void set_priority(std::uint32_t priority) {
+    node_.set_priority(options_.raft.priority = priority);
+  }
+  void hold_level(std::optional<std::uint32_t> level) {
+    publication_.hold_level(options_.held_level = level);
+  }
 
   // --- what the world reports
 

@@ -15,8 +15,8 @@ namespace raftkit::driver {
   return error == Errc::damaged || error == Errc::corrupt_data || error == Errc::not_found;
 }
 
-/// A snapshot for a repair is sent in this term. It claims no leadership, and never reaches the
-/// core.
+/// Snapshots and entries for a repair are sent in this term. They claim no leadership, and never
+/// reach the core.
 inline constexpr Term kRepairTerm{0};
 
 /// One step, for the operator's log.
@@ -27,6 +27,9 @@ struct HealthReport {
     suspended,
     no_source,
     no_space,
+    entries_lost,
+    no_entry_source,
+    log_whole,
     not_compared,
     installing,
     repaired,

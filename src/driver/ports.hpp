@@ -48,6 +48,9 @@ class GroupPorts : public base::Interface {
   /// Ends in Comparisons::answer.
   virtual void compute_digest(const SnapshotMeta& state, std::uint64_t round) = 0;
 
+  /// The damaged log is whole again: recovers it anew, and replaces the driver.
+  virtual void restart() = 0;
+
   /// A stored snapshot is not needed any more.
   virtual void drop_snapshot(EntryId last) = 0;
   /// Returns whether a snapshot for a repair is arriving.

@@ -6,6 +6,7 @@
 #include "driver/data_loss.hpp"
 #include "driver/era.hpp"
 #include "driver/snapshot_steps.hpp"
+#include "driver/survey.hpp"
 
 namespace raftkit::driver {
 
@@ -21,9 +22,10 @@ Error does_not_fit(const std::string& what, const Remedies& remedies) {
               remedies.replace};
 }
 
-MembershipPtr after_all_entries(const InitialState& initial) {
+MembershipPtr after_entries(const InitialState& initial, std::optional<Index> last = {}) {
   MembershipPtr members = initial.membership;
   for (const Entry& entry : initial.entries) {
+    if (last && entry.id.index > *last) break;
     if (entry.id.index <= initial.applied || entry.type == EntryType::normal) continue;
     if (auto after = core::after_entry(members, entry)) members = *std::move(after);
   }
@@ -74,15 +76,6 @@ Result<void> check_no_loss(const Recovered& recovered, const RecoverOptions& opt
                                          : "it is registered with another data directory") +
                    ", so it must not vote. Start it with its original data, or " +
                    options.remedies->replace);
-}
-
-std::optional<Term> term_of(const LoadedLog& loaded, Index index) {
-  if (index == loaded.base.index) return loaded.base.term;
-  std::optional<Term> term;
-  for (const TermRun& run : loaded.terms) {
-    if (run.first <= index) term = run.term;
-  }
-  return term;
 }
 
 /// The stored snapshot to start from: the one that the log names or, if that is gone, the newest
@@ -150,25 +143,6 @@ Result<Start> find_start(const LoadedLog& loaded,
             "the log starts from the snapshot at index " + to_string(snapshot) + ", but " +
                 (on_disk ? "the state machine has applied only up to index " + to_string(applied)
                          : "there is no such snapshot"))};
-}
-
-/// Calls `visit` for the entries [first, last].
-template <class Visit>
-Result<void> for_each_entry(
-    LogStorage& log, GroupId group, Index first, Index last, Visit&& visit) {
-  while (first <= last) {
-    auto entries = log.read({group, first, last, kReadBytes});
-    if (!entries) return std::move(entries).error();
-    if (entries->empty() || entries->front().id.index != first) {
-      return does_not_fit("the log has no entry " + to_string(first),
-                          group == GroupId{0} ? kNodeRemedies : kHostRemedies);
-    }
-    first = entries->back().id.index + 1;
-    for (Entry& entry : *entries) {
-      if (auto visited = visit(std::move(entry)); !visited) return visited;
-    }
-  }
-  return {};
 }
 
 /// The runs before `first_in_memory`.
@@ -248,21 +222,124 @@ Result<NewestMembers> newest_members(LogStorage& log,
 
 /// A data member's log need not hold a command yet. Then only its publication shows the role.
 Result<void> check_published_role(const InitialState& initial, const core::WitnessRole& role) {
-  return role.is_witness ? role.check(*after_all_entries(initial)) : Result<void>();
+  return role.is_witness ? role.check(*after_entries(initial)) : Result<void>();
+}
+
+bool has_other_copy(const Membership& members, NodeId self) {
+  return std::ranges::any_of(
+      members.all(), [&](NodeId each) { return each != self && !members.is_witness(each); });
 }
 
 Result<void> check_repairable(const Error& damage,
                               const InitialState& initial,
                               const RecoverOptions& options) {
-  const MembershipPtr members = after_all_entries(initial);
-  const auto has_copy = [&](NodeId member) {
-    return member != options.role.id && !members->is_witness(member);
-  };
+  const MembershipPtr members = after_entries(initial);
   const bool is_joining = members->voters.empty();
-  if (options.may_repair && !options.role.is_witness &&
-      (is_joining || std::ranges::any_of(members->all(), has_copy)))
-    return {};
+  // A member whose removal is not committed may stay.
+  const bool has_source =
+      is_joining || has_other_copy(*members, options.role.id) ||
+      has_other_copy(*after_entries(initial, initial.hard_state.commit), options.role.id);
+  if (options.may_repair && !options.role.is_witness && has_source) return {};
   return does_not_fit(damage.message(), *options.remedies);
+}
+
+Result<Recovered> recover_whole(LogStorage& log,
+                                const LoadedLog& found,
+                                SnapshotStore& snapshots,
+                                const RecoverOptions& options) {
+  const auto start = find_start(found, snapshots, options);
+  if (!start) return start.error();
+
+  if (!start->restore && options.state_machine_applied > start->applied) {
+    return Error(Errc::state_machine_failed,
+                 "StateMachine::applied_index() is " + to_string(options.state_machine_applied) +
+                     ", but kind() is in_memory, so these commands would be applied again. Return "
+                     "StateMachineKind::on_disk from kind(), or start with an empty state machine");
+  }
+
+  Recovered recovered;
+  recovered.snapshot = start->restore ? *start->restore : found.snapshot;
+  recovered.restore = start->restore;
+  InitialState& initial = recovered.initial;
+  initial.hard_state = found.hard_state;
+  initial.base = found.base;
+  initial.applied = start->applied;
+  initial.membership = recovered.snapshot.membership;
+
+  // What the state machine already holds still has to be walked over for the membership as of that
+  // index.
+  const auto activate = [&](const Entry& entry) -> Result<void> {
+    if (entry.id.index <= recovered.snapshot.last.index) return core::check_known(entry);
+    recovered.applied_bytes += entry.size_bytes();
+    if (auto fits = options.role.check(entry); !fits) return fits;
+    if (entry.type == EntryType::normal) return {};
+    auto after = core::after_entry(initial.membership, entry);
+    if (!after) return std::move(after).error();
+    initial.membership = *std::move(after);
+    return {};
+  };
+  auto walked =
+      for_each_entry(log, options.group, found.snapshot.last.index + 1, start->applied, activate);
+  if (!walked) return std::move(walked).error();
+
+  const Index first_in_memory =
+      std::min(start->applied + 1, std::max(found.last, found.base.index + 1));
+  const auto keep = [&](Entry entry) -> Result<void> {
+    if (auto known = core::check_known(entry); !known) return known;
+    if (auto fits = options.role.check(entry); !fits) return fits;
+    initial.entries.push_back(std::move(entry));
+    return {};
+  };
+  walked = for_each_entry(log, options.group, first_in_memory, found.last, keep);
+  note_publication(recovered, options.role.id);
+  if (walked && !options.is_forced) walked = check_no_loss(recovered, options);
+  if (walked) walked = check_published_role(initial, options.role);
+  if (walked && start->damage) walked = check_repairable(*start->damage, initial, options);
+  if (!walked) return std::move(walked).error();
+  initial.older_terms = older_terms(found.terms, first_in_memory);
+
+  const auto applied_term = term_of(found, start->applied);
+  if (!applied_term) {
+    return does_not_fit("the log begins after index " + to_string(found.base.index) +
+                            ", but the state machine has applied only up to index " +
+                            to_string(start->applied),
+                        *options.remedies);
+  }
+  recovered.applied_id = {*applied_term, start->applied};
+  recovered.damage = start->damage;
+  if (!recovered.damage) remove_others(snapshots, recovered.restore);
+  return recovered;
+}
+
+/// Returns what a LogRepair starts with, or `refusal` if the log has no lost entries.
+Result<Recovered> recover_intact_part(LogStorage& log,
+                                      const LoadedLog& found,
+                                      const RecoverOptions& options,
+                                      const Error& refusal) {
+  auto seen = survey(log, options.group, found, options.role.id);
+  if (!seen || seen->lost.first == Index{0}) return refusal;
+  const SnapshotMeta& intact = seen->intact;
+  Recovered recovered;
+  recovered.snapshot = intact;
+  recovered.applied_id = recovered.initial.base = intact.last;
+  recovered.initial.hard_state = found.hard_state;
+  recovered.initial.hard_state.commit = recovered.initial.applied = intact.last.index;
+  recovered.initial.membership = intact.membership;
+  recovered.lost = std::move(seen->lost);
+  note_publication(recovered, options.role.id);
+  if (auto may_vote = check_no_loss(recovered, options); !may_vote)
+    return std::move(may_vote).error();
+  if (!seen->has_unknown_member && !has_other_copy(*seen->newest, options.role.id) &&
+      !has_other_copy(*seen->committed, options.role.id)) {
+    return Error(Errc::corrupt_data,
+                 refusal.message() +
+                     ". The group has no other data member: keep this data directory, and start a "
+                     "new cluster from its state or from a backup");
+  }
+  if (!options.may_repair)
+    return Error(Errc::corrupt_data,
+                 refusal.message() + ". Set max_repairs above 0, or " + options.remedies->replace);
+  return recovered;
 }
 
 Result<void> begin_after(LogStorage& log, GroupId group, const SnapshotMeta& snapshot) {
@@ -271,6 +348,35 @@ Result<void> begin_after(LogStorage& log, GroupId group, const SnapshotMeta& sna
 }
 
 }  // namespace
+
+std::optional<Term> term_of(const LoadedLog& loaded, Index index) {
+  if (index == loaded.base.index) return loaded.base.term;
+  std::optional<Term> term;
+  for (const TermRun& run : loaded.terms) {
+    if (run.first <= index) term = run.term;
+  }
+  return term;
+}
+
+Result<void> for_each_entry(LogStorage& log,
+                            GroupId group,
+                            Index first,
+                            Index last,
+                            const std::function<Result<void>(Entry)>& visit) {
+  while (first <= last) {
+    auto entries = log.read({group, first, last, kReadBytes});
+    if (!entries) return std::move(entries).error();
+    if (entries->empty() || entries->front().id.index != first) {
+      return does_not_fit("the log has no entry " + to_string(first),
+                          group == GroupId{0} ? kNodeRemedies : kHostRemedies);
+    }
+    first = entries->back().id.index + 1;
+    for (Entry& entry : *entries) {
+      if (auto visited = visit(std::move(entry)); !visited) return visited;
+    }
+  }
+  return {};
+}
 
 PersistBatch first_batch(GroupId group, const SnapshotMeta& snapshot) {
   PersistBatch batch;
@@ -361,67 +467,9 @@ Result<Recovered> recover(LogStorage& log,
   const LoadedLog& found = **loaded;
   if (auto fits = options.role.check(*found.snapshot.membership); !fits)
     return std::move(fits).error();
-  const auto start = find_start(found, snapshots, options);
-  if (!start) return start.error();
-
-  if (!start->restore && options.state_machine_applied > start->applied) {
-    return Error(Errc::state_machine_failed,
-                 "StateMachine::applied_index() is " + to_string(options.state_machine_applied) +
-                     ", but kind() is in_memory, so these commands would be applied again. Return "
-                     "StateMachineKind::on_disk from kind(), or start with an empty state machine");
-  }
-
-  Recovered recovered;
-  recovered.snapshot = start->restore ? *start->restore : found.snapshot;
-  recovered.restore = start->restore;
-  InitialState& initial = recovered.initial;
-  initial.hard_state = found.hard_state;
-  initial.base = found.base;
-  initial.applied = start->applied;
-  initial.membership = recovered.snapshot.membership;
-
-  // What the state machine already holds still has to be walked over for the membership as of that
-  // index.
-  const auto activate = [&](const Entry& entry) -> Result<void> {
-    recovered.applied_bytes += entry.size_bytes();
-    if (auto fits = options.role.check(entry); !fits) return fits;
-    if (entry.type == EntryType::normal) return {};
-    auto after = core::after_entry(initial.membership, entry);
-    if (!after) return std::move(after).error();
-    initial.membership = *std::move(after);
-    return {};
-  };
-  auto walked = for_each_entry(
-      log, options.group, recovered.snapshot.last.index + 1, start->applied, activate);
-  if (!walked) return std::move(walked).error();
-
-  const Index first_in_memory =
-      std::min(start->applied + 1, std::max(found.last, found.base.index + 1));
-  const auto keep = [&](Entry entry) -> Result<void> {
-    if (auto known = core::check_known(entry); !known) return known;
-    if (auto fits = options.role.check(entry); !fits) return fits;
-    initial.entries.push_back(std::move(entry));
-    return {};
-  };
-  walked = for_each_entry(log, options.group, first_in_memory, found.last, keep);
-  note_publication(recovered, options.role.id);
-  if (walked && !options.is_forced) walked = check_no_loss(recovered, options);
-  if (walked) walked = check_published_role(initial, options.role);
-  if (walked && start->damage) walked = check_repairable(*start->damage, initial, options);
-  if (!walked) return std::move(walked).error();
-  initial.older_terms = older_terms(found.terms, first_in_memory);
-
-  const auto applied_term = term_of(found, start->applied);
-  if (!applied_term) {
-    return does_not_fit("the log begins after index " + to_string(found.base.index) +
-                            ", but the state machine has applied only up to index " +
-                            to_string(start->applied),
-                        *options.remedies);
-  }
-  recovered.applied_id = {*applied_term, start->applied};
-  recovered.damage = start->damage;
-  if (!recovered.damage) remove_others(snapshots, recovered.restore);
-  return recovered;
+  auto whole = recover_whole(log, found, snapshots, options);
+  if (whole || whole.error() != Errc::corrupt_data || options.is_forced) return whole;
+  return recover_intact_part(log, found, options, whole.error());
 }
 
 Result<std::optional<PersistBatch>> plan_to_survive(LogStorage& log,
@@ -482,7 +530,12 @@ Result<StoredMember> describe_stored(LogStorage& log, GroupId group, NodeId memb
   }
   // Its addition, or its conversion into a witness, may be in the entries.
   const auto newest = newest_members(log, group, **loaded, {member});
-  if (!newest) return newest.error();
+  if (!newest) {
+    const auto seen = survey(log, group, **loaded, member);
+    if (!seen || seen->lost.first == Index{0}) return newest.error();
+    stored.is_witness = seen->is_witness.value_or(seen->newest->is_witness(member));
+    return stored;
+  }
   if (newest->members->contains(member) || newest->survivor.store != StoreId{0})
     stored.is_witness = newest->survivor.is_witness;
   return stored;

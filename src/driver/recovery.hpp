@@ -1,6 +1,8 @@
 // From what is on disk to what a driver wakes up with.
 #pragma once
 
+#include <functional>
+
 #include "raftkit/log_storage.hpp"
 #include "raftkit/snapshot.hpp"
 #include "raftkit/state_machine.hpp"
@@ -18,13 +20,23 @@ struct RecoverOptions {
   const Remedies* remedies = &kNodeRemedies;
   StoreId store = {};
   bool is_forced = false;  ///< the operator accepts a loss of data
-  /// A missing or damaged state is no error if the log names another data member.
+  /// A missing or damaged state, or a lost entry, is no error if the log names another data member.
   bool may_repair = false;
   std::optional<Error> damage = {};  ///< what the state machine has reported
 };
 
 /// What a new log begins behind.
 inline constexpr EntryId kBootstrap{Term{1}, Index{1}};
+
+/// Returns the term of the entry at `index`, which must not lie after the end of the log.
+[[nodiscard]] std::optional<Term> term_of(const LoadedLog& loaded, Index index);
+
+/// Calls `visit` for the entries [first, last]. Errors: those of the log and of `visit`.
+[[nodiscard]] Result<void> for_each_entry(LogStorage& log,
+                                          GroupId group,
+                                          Index first,
+                                          Index last,
+                                          const std::function<Result<void>(Entry)>& visit);
 
 /// Returns the first write of a log that begins after `snapshot`.
 [[nodiscard]] PersistBatch first_batch(GroupId group, const SnapshotMeta& snapshot);

@@ -24,10 +24,28 @@ Repairs::Repairs(Driver& driver, const Recovered& recovered, Parts parts)
       parts_(parts),
       damage_at_start_(recovered.damage ? std::make_unique<Error>(*recovered.damage) : nullptr),
       budget_(driver.options().max_repairs),
-      commit_at_start_(recovered.initial.hard_state.commit) {}
+      commit_at_start_(recovered.initial.hard_state.commit) {
+  if (!recovered.lost) return;
+  auto of_log = std::make_unique<LogRepair>(driver, parts.ports, *recovered.lost);
+  repair_ = std::make_unique<Repair>(Repair{of_log->describe(), Stage::asking});
+  repair_->of_log = std::move(of_log);
+}
 
 void Repairs::start() {
+  if (lacks_entries() && count_damage(repair_->cause))
+    report({HealthReport::Kind::entries_lost, repair_->cause.message()});
   if (const auto damage = std::exchange(damage_at_start_, nullptr)) report_damage(*damage);
+}
+
+void Repairs::succeed(const Repairs& before) {
+  const Repair& repair = *before.repair_;
+  if (repair.of_log->state_source() != NodeId{0} && driver_.retention().files().is_restoring()) {
+    note_copy(repair.of_log->state(), repair.of_log->state_source());
+  } else if (repair.postponed) {
+    report_damage(repair.postponed->first, repair.postponed->second);
+  }
+  parts_.metrics.add(CounterMetric::repairs, 1);
+  report({HealthReport::Kind::log_whole});
 }
 
 ReplicaHealth Repairs::health() const {
@@ -56,7 +74,10 @@ bool Repairs::count_damage(const Error& damage) {
 void Repairs::report_damage(const Error& damage, UntilRepaired meanwhile) {
   const bool keeps_serving = meanwhile == UntilRepaired::keep_serving;
   if (driver_.life().is_over() || driver_.is_witness()) return;
-  if (is_damaged() ? keeps_serving || !is_sound() : !count_damage(damage)) return;
+  if (lacks_entries() && !(repair_->postponed && keeps_serving))
+    repair_->postponed.emplace(damage, meanwhile);
+  if (!is_sound() || (is_damaged() && keeps_serving)) return;  // It would change nothing.
+  if (!is_damaged() && !count_damage(damage)) return;
   keeps_serving ? begin_repair(damage) : stop_serving(damage);
   repair_->is_automatic = true;
   compare_sources();
@@ -222,6 +243,7 @@ void Repairs::report_missing_digests(const DigestComparison& verdict) {
 
 void Repairs::repair(std::optional<NodeId> source) {
   if (!driver_.takes_requests()) return;
+  if (lacks_entries()) return report({HealthReport::Kind::refused, "the log is repaired first"});
   if (driver_.is_witness() || (is_sound() && !parts_.comparisons.is_disputed()))
     return report({HealthReport::Kind::refused, "the replica is sound"});
   if (source && std::ranges::count(other_copies(), *source) == 0)
@@ -260,13 +282,24 @@ std::vector<NodeId> Repairs::other_copies() const {
   return copies;
 }
 
+void Repairs::report_waiting(std::uint64_t ticks) {
+  using Kind = HealthReport::Kind;
+  constexpr std::uint64_t timeouts_until_report = 10;
+  constexpr std::uint64_t timeouts_between_reports = 60;
+  const std::uint64_t timeout = driver_.options().raft.election_timeout_ticks;
+  if (ticks % (timeouts_between_reports * timeout) != timeouts_until_report * timeout) return;
+  const Kind lack = lacks_entries() ? Kind::no_entry_source : Kind::no_source;
+  report({driver_.is_log_full() ? Kind::no_space : lack, repair_->cause.message()});
+}
+
 /// A source remembers no request, so the replica repeats it at each tick.
 void Repairs::tick() {
   constexpr std::uint64_t timeouts_per_source = 2;
-  constexpr std::uint64_t timeouts_until_report = 10;
-  constexpr std::uint64_t timeouts_between_reports = 60;
   if (!wants_state() || !driver_.takes_requests() || parts_.ports.own().is_receiving_state())
     return;
+  const std::uint64_t ticks = repair_->asking_ticks++;
+  report_waiting(ticks);
+  if (lacks_entries()) return repair_->of_log->tick();
   std::vector<NodeId> sources = other_copies();
   if (sources.empty() && !is_sound() && driver_.membership()->contains(driver_.options().self.id) &&
       driver_.dispatched().last.index == driver_.status().last)
@@ -275,10 +308,6 @@ void Repairs::tick() {
          repair_->cause.message() + ". No other member has a copy: restore a backup"});
 
   const std::uint64_t timeout = driver_.options().raft.election_timeout_ticks;
-  const std::uint64_t ticks = repair_->asking_ticks++;
-  if (ticks % (timeouts_between_reports * timeout) == timeouts_until_report * timeout)
-    report({driver_.is_log_full() ? HealthReport::Kind::no_space : HealthReport::Kind::no_source,
-            repair_->cause.message()});
   std::erase_if(sources, [this](NodeId member) {
     return !driver_.is_connected(member) || member != repair_->only_source.value_or(member);
   });
@@ -296,12 +325,28 @@ void Repairs::tick() {
                        HeartbeatResponse{0, repair_->least}});
 }
 
-bool Repairs::receive(const Envelope& envelope) {
-  const auto* request = std::get_if<HeartbeatResponse>(&envelope.message);
-  if (request != nullptr && request->wants_state != Index{0}) {
-    send_state(envelope.from, request->wants_state);
+bool Repairs::serve(const Envelope& envelope) {
+  const auto* for_state = std::get_if<HeartbeatResponse>(&envelope.message);
+  if (for_state != nullptr && for_state->wants_state != Index{0}) {
+    send_state(envelope.from, for_state->wants_state);
     return true;
   }
+  const auto* for_entries = std::get_if<AppendResponse>(&envelope.message);
+  if (envelope.term != kRepairTerm || for_entries == nullptr || !for_entries->rejection)
+    return false;
+  entry_source_.on_request(envelope.from, for_entries->rejection->hint, for_entries->index);
+  return true;
+}
+
+bool Repairs::receive(const Envelope& envelope) {
+  if (serve(envelope)) return true;
+  if (lacks_entries()) {  // L2
+    repair_->of_log->receive(envelope);
+    if (repair_->of_log->is_complete()) repair_->stage = Stage::installing;
+    return true;
+  }
+  if (envelope.term == kRepairTerm && std::holds_alternative<AppendRequest>(envelope.message))
+    return true;  // The entries come too late.
   const auto* offer = std::get_if<SnapshotRequest>(&envelope.message);
   if (offer == nullptr) return false;
   if (envelope.term != kRepairTerm) {
@@ -327,7 +372,7 @@ void Repairs::send_state(NodeId to, Index least) {
   const auto state = driver_.state_to_capture();
   if (driver_.is_witness() || !state || is_damaged() || retention.files().is_restoring())
     return;  // R2
-  if (state->last.index < least || std::ranges::count(other_copies(), to) == 0) return;
+  if (state->last.index < least || !driver_.membership()->contains(to)) return;
   const DriverOptions& options = driver_.options();
   if (options.kind == StateMachineKind::in_memory && retention.offered().last.index < least) {
     retention.schedule().await();

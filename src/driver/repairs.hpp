@@ -4,12 +4,15 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "raftkit/metrics_sink.hpp"
 
 #include "driver/comparisons.hpp"
+#include "driver/entry_source.hpp"
 #include "driver/leader_handover.hpp"
+#include "driver/log_repair.hpp"
 #include "driver/log_retention.hpp"
 #include "driver/outgoing.hpp"
 #include "driver/repair_budget.hpp"
@@ -41,6 +44,8 @@ class Repairs {
   void rebuilt(const SnapshotMeta& state, const Result<void>& outcome);
 
   void start();
+  /// This driver has replaced the one of `before`, which has repaired the log.
+  void succeed(const Repairs& before);
   void tick();
   void flush();
   /// Returns false if the message is not about a repair.
@@ -53,7 +58,11 @@ class Repairs {
   void on_restored();
   void on_snapshot_saved();
 
+  [[nodiscard]] EntrySource& entry_source() { return entry_source_; }
+
   [[nodiscard]] ReplicaHealth health() const;
+  /// Returns whether a LogRepair runs, so that the core must get no input.
+  [[nodiscard]] bool lacks_entries() const { return is_damaged() && repair_->of_log != nullptr; }
   [[nodiscard]] bool is_sound() const { return repair_ == nullptr || repair_->keeps_serving; }
   /// Returns whether the state is to be replaced, even if the replica still serves it.
   [[nodiscard]] bool is_damaged() const { return repair_ != nullptr; }
@@ -79,8 +88,10 @@ class Repairs {
     std::uint8_t failed_comparisons = 0;
     bool was_overtaken = false;  // A snapshot of this replica has outdated a state on its way.
     std::uint64_t asking_ticks = 0;
-    SnapshotMeta state = {};  // from Stage::received on
-    NodeId source = {};       // of that state
+    SnapshotMeta state = {};                 // from Stage::received on
+    NodeId source = {};                      // of that state
+    std::unique_ptr<LogRepair> of_log = {};  // It takes the place of the steps that fetch a state.
+    std::optional<std::pair<Error, UntilRepaired>> postponed = {};  // until the log is whole
   };
   /// A verdict on `index` or an earlier one is about a state that is gone.
   struct Replacement {
@@ -107,10 +118,14 @@ class Repairs {
   void ask_again();
   [[nodiscard]] std::vector<NodeId> other_copies() const;
   [[nodiscard]] bool can_spare_state(std::optional<NodeId> source) const;
+  void report_waiting(std::uint64_t ticks);
+  /// Returns false if the message asks for no help with a repair.
+  [[nodiscard]] bool serve(const Envelope& envelope);
   void send_state(NodeId to, Index least);
 
   Driver& driver_;
   Parts parts_;
+  EntrySource entry_source_{driver_, parts_.ports};
   std::unique_ptr<Repair> repair_;  // null unless the state is damaged
   std::unique_ptr<Error> damage_at_start_;
   RepairBudget budget_;

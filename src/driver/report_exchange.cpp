@@ -188,6 +188,13 @@ void ReportExchange::attach(std::span<Envelope> envelopes) {
   }
 }
 
+void ReportExchange::send(NodeId to, Term term, Message message) {
+  if (driver_.life().is_over()) return;
+  Envelope envelope{{}, driver_.options().self.id, to, term, std::move(message)};
+  attach({&envelope, 1});
+  ports_.send({&envelope, 1});
+}
+
 void ReportExchange::send_last_report(const Error& failure) {
   if (driver_.options().is_hosted || failure == Errc::removed) return;
   MemberReport report = describe_self();
@@ -229,7 +236,9 @@ bool ReportExchange::judge(const Envelope& envelope) {
     return false;
   if (const auto difference = checks_.judge(peer.id, *report)) {
     estrange(peer.id, *difference);
-    if (heartbeat != nullptr) contradict(peer);
+    // The two leaders may not be members of each other's groups, and then never meet. (H6)
+    if (heartbeat != nullptr && driver_.soft_state().leader)
+      send(peer.id, Term{0}, HeartbeatResponse{});
     return false;
   }
   if (report->history && peer.disproved_in != driver_.term()) peer.is_estranged = false;
@@ -238,14 +247,6 @@ bool ReportExchange::judge(const Envelope& envelope) {
   take_echo(peer, envelope, report->echo);
   remember(peer, *report);
   return true;
-}
-
-/// The two leaders may not be members of each other's groups, and then never meet. (H6)
-void ReportExchange::contradict(Peer& leader) {
-  if (driver_.life().is_over() || !driver_.soft_state().leader) return;
-  Envelope answer{{}, driver_.options().self.id, leader.id, Term{0}, HeartbeatResponse{}};
-  answer.report = compose(leader, MessageClass::control);
-  ports_.send({&answer, 1});
 }
 
 void ReportExchange::on_proof_of_loss(NodeId peer, const std::string& proof) {

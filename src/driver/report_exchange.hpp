@@ -37,6 +37,8 @@ class ReportExchange {
 
   /// Adds a report to the messages that need one. Call it right before they leave.
   void attach(std::span<Envelope> envelopes);
+  /// Sends a message that is not the core's at once, with a report if one is due.
+  void send(NodeId to, Term term, Message message);
   /// Takes the report off `envelope`. Returns false if the message must be ignored.
   [[nodiscard]] bool admit(const Envelope& envelope) {
     return (envelope.report.empty() && !has_estranged_) || judge(envelope);
@@ -105,7 +107,6 @@ class ReportExchange {
   [[nodiscard]] bool judge(const Envelope& envelope);
   /// Ignores the peer until a report shows that the two agree.
   void estrange(NodeId id, const std::string& why);
-  void contradict(Peer& leader);
   void forget(Peer& peer);
   void follow_heartbeats(const MemberReport& report, NodeId leader);
   void take_echo(Peer& peer, const Envelope& envelope, std::uint64_t echo);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/random.hpp"
+
 namespace raftkit::hub {
 
 // --- life
@@ -15,6 +17,19 @@ void Replica::start() {
 void Replica::start_driver() {
   input().start();
   if (const auto& full = context_.log.full()) driver_->log_is_full(*full);
+}
+
+void Replica::restart(const driver::Recovered& recovered) {
+  driver::DriverOptions options = driver_->options();
+  options.incarnation = base::Random(options.incarnation).next();
+  auto next = driver::Driver::create(options, recovered, *this, metrics_);
+  if (!next) return input().fail(next.error());
+  const auto before = std::exchange(driver_, *std::move(next));
+  for (Peer& peer : peers_.all())
+    peer.is_connected = false;
+  start_driver();
+  driver_->repairs().succeed(before->repairs());
+  before->end_stop();
 }
 
 void Replica::end_stop() {

@@ -31,6 +31,8 @@ class Replica : public driver::Ports {
 
   /// Lets the driver begin.
   virtual void start();
+  /// Answers GroupPorts::restart().
+  void restart(const driver::Recovered& recovered);
   /// Wakes the group and runs `call`, which makes a request of input(). A turn takes only so many
   /// requests of one group; the rest runs in later turns, in order.
   virtual void request(base::UniqueFunction<void()> call) { after_requests(std::move(call)); }

@@ -182,12 +182,13 @@ int fail(const Error& error) {
 }
 
 constexpr std::string_view kReplace =
-    "It cannot be repaired: remove this member from the cluster, and add it again as a new one "
-    "with "
+    "Start the member: it repairs most damage with the help of the others. If it refuses to start, "
+    "keep this directory, remove this member from the cluster, and add it again as a new one with "
     "an empty data directory.\n";
 
 constexpr std::string_view kReplaceReplicas =
-    "It cannot be repaired. If the damage is in the files of a group, replace this host's replica "
+    "Start the host: it repairs most damage with the help of the others. If that fails and the "
+    "damage is in the files of a group, replace this host's replica "
     "of that group. If it is in the log, replace the whole host.\n";
 
 int repair(const inspect::InspectOptions& options) {

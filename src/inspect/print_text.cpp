@@ -207,6 +207,8 @@ std::string_view name_of(EntryType type) {
       return "membership";
     case EntryType::member_update:
       return "member_update";
+    case EntryType::lost:
+      return "lost";
     case EntryType::hollow:
       return "hollow";
   }

@@ -56,8 +56,10 @@ Result<driver::Recovered> recover(Engine& engine,
                                   const Member& self,
                                   GroupParts& parts,
                                   const std::function<Result<void>()>& prepare_log) {
-  const auto applied = base::no_throw(Errc::state_machine_failed,
-                                      [&] { return parts.state_machine.applied_index(); });
+  if (!parts.applied)
+    parts.applied.emplace(base::no_throw(Errc::state_machine_failed,
+                                         [&] { return parts.state_machine.applied_index(); }));
+  const Result<Index>& applied = *parts.applied;
   if (!applied && applied.error() != Errc::damaged) return applied.error();
   return base::no_throw(Errc::storage_failed, [&]() -> Result<driver::Recovered> {
     if (auto prepared = prepare_log ? prepare_log() : Result<void>(); !prepared)
@@ -87,7 +89,9 @@ Result<std::shared_ptr<Group>> Group::create(const std::shared_ptr<Engine>& engi
   given.digest_version = parts.digest_version;
   given.max_repairs = engine->options().health.max_repairs;
   given.remedies = engine->options().remedies;
+  auto applied = recovered.lost ? std::make_unique<Result<Index>>(parts.applied.value()) : nullptr;
   auto group = std::make_shared<Group>(engine, id, options, std::move(parts));
+  group->applied_at_start_ = std::move(applied);
   if (group->tracer_ != nullptr) group->tracer_->on_recovered(*group, recovered);
   auto replica = engine->hub().add(id, given, recovered, *group);
   if (!replica) return std::move(replica).error();
@@ -124,6 +128,20 @@ Group::Group(std::shared_ptr<Engine> engine, GroupId id, NodeOptions& options, G
 void Group::start() {
   replica_->start();
   if (first_wait_ != nullptr) first_wait_->on_start(driver());
+}
+
+void Group::restart() {
+  const driver::DriverOptions& options = replica_->driver().options();
+  engine_->in_background([this, self = options.self, kind = options.kind] {
+    GroupParts parts{snapshots_, state_machine_, kind};
+    parts.applied.emplace(*applied_at_start_);
+    in_strand([this, recovered = recover(*engine_, id_, self, parts)] {
+      if (!driver().takes_requests()) return;
+      if (!recovered) return driver().fail(recovered.error());
+      if (tracer_ != nullptr) tracer_->on_recovered(*this, *recovered);
+      replica_->restart(*recovered);
+    });
+  });
 }
 
 void Group::on_peer(const PeerReport& report) {

@@ -27,13 +27,14 @@ namespace raftkit::runtime {
 
 /// What a group needs beside its engine.
 struct GroupParts {
-  std::unique_ptr<SnapshotStore> snapshots;
+  std::shared_ptr<SnapshotStore> snapshots;
   StateMachine& state_machine;
   StateMachineKind kind = {};
   CommandVersions versions = {};
   bool is_forced = false;  ///< as in driver::RecoverOptions
   bool may_unpack = true;  ///< false if `snapshots` is known to keep file snapshots as streams
   std::uint32_t digest_version = 0;
+  std::optional<Result<Index>> applied = {};  ///< recover() asks the state machine only once
 
   /// Sets `kind` and the versions. Errors: state_machine_failed.
   [[nodiscard]] Result<void> ask_state_machine();
@@ -152,6 +153,7 @@ class Group final : private hub::ReplicaPorts,
   void open_snapshot(Envelope request, const SnapshotMeta& current) override {
     apply_.capture(std::move(request), current);
   }
+  void restart() override;
   void drop_snapshot(EntryId last) override;
   [[nodiscard]] bool is_receiving_state() const override { return transfers_.is_receiving_state(); }
   void observe(const Event& event) override;
@@ -190,11 +192,12 @@ class Group final : private hub::ReplicaPorts,
   std::atomic<bool> is_closed_ = false;
   GroupLog log_;
   StateMachine& state_machine_;
-  std::unique_ptr<SnapshotStore> snapshots_;
+  std::shared_ptr<SnapshotStore> snapshots_;
   SnapshotTransfers transfers_;
   std::unique_ptr<hub::Replica> replica_;  // set once, by create()
   GroupRequests requests_;
-  std::unique_ptr<FirstWait> first_wait_;  // null unless it is shortened
+  std::unique_ptr<FirstWait> first_wait_;            // null unless it is shortened
+  std::unique_ptr<Result<Index>> applied_at_start_;  // only for restart()
   WaitingReads waiting_reads_;
   BackupTasks backups_;
   StateChecks checks_{*this};

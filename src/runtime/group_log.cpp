@@ -162,18 +162,32 @@ void GroupLog::write_health(const driver::HealthReport& report) {
     case Kind::suspended:
       return say(LogLevel::error,
                  "replica_suspended",
-                 "this replica has stopped serving, and its log grows; copy its data if you want "
-                 "to examine them, and then repair it with SIGUSR2 or Node::repair()");
+                 "this replica has stopped serving, and its log grows; a repair replaces its data, "
+                 "so copy them first, and then repair it with SIGUSR2 or Node::repair()");
     case Kind::no_source:
       return say(LogLevel::error,
                  "repair_waits",
                  "no other member has sent its state; start a sound member of release 0.4.0 or "
-                 "later, or restore a backup if all copies are damaged");
+                 "later. If all copies are damaged, keep them for a salvage, and restore a backup "
+                 "elsewhere");
     case Kind::no_space:
       return say(
           LogLevel::error,
           "repair_waits",
           "the disk is full, and the log cannot shrink before the repair; free or add disk space");
+    case Kind::entries_lost:
+      return say(LogLevel::error,
+                 "repair_started",
+                 "this replica neither serves nor votes until other members have sent what its log "
+                 "has lost");
+    case Kind::no_entry_source:
+      return say(LogLevel::error,
+                 "repair_waits",
+                 "no other member has sent the lost entries or a state that includes them; start "
+                 "the other members, and keep this data directory, whose other data are intact");
+    case Kind::log_whole:
+      return log(
+          LogLevel::info, "log_repaired", "the log is whole, and this replica takes part again");
     case Kind::not_compared:
       return say(LogLevel::warn,
                  "member_not_compared",

@@ -30,7 +30,7 @@ void GroupStatus::publish() {
                  .health = driver.repairs().health(),
                  .comparison = driver.comparisons().latest(),
                  .leader_blocked = driver.reports().knows_blocked_leader()};
-  group_.transfers().set_wants_state(driver.repairs().wants_state());
+  group_.transfers().follow(driver.repairs());
   if (driver.life().has_ended() || now.failure) {
     now.role = Role::follower;
     now.leader.reset();

@@ -224,7 +224,7 @@ void Node::shrink_log() {
 }
 
 void Node::hold_level(std::optional<std::uint32_t> level) {
-  impl_->ask([level](Driver& own) { own.publication().hold_level(level); });
+  impl_->ask([level](Driver& own) { own.hold_level(level); });
 }
 
 void Node::stop(detail::Completion<error_code> done) {

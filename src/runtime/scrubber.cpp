@@ -92,8 +92,8 @@ bool Scrubber::on_log_damaged(const Error& damage) {
                                          engine_.options().hub.election_timeout_ticks);
   engine_.log_sink().log(LogLevel::error,
                          "log_damaged",
-                         "the log is damaged, and snapshots are being taken to replace that part; "
-                         "do not restart this member before log_repaired. If this line repeats, a "
+                         "the log is damaged, and snapshots are being taken to replace that part. "
+                         "If this line repeats, a "
                          "replica is stopped, is not sound or cannot take snapshots",
                          {{"error", damage.message()}});
   return true;

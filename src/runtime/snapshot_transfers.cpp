@@ -63,6 +63,8 @@ SnapshotGate::Sink SnapshotTransfers::accept(const Envelope& envelope, std::shar
       return Error(Errc::not_leader, "this member needs no further snapshot for a repair");
     slot = std::make_shared<std::pair<std::shared_ptr<void>, std::shared_ptr<void>>>(
         std::move(slot), receiving_state_);
+  } else if (lacks_entries_) {
+    return Error(Errc::not_leader, "this member follows no leader until its log is repaired");
   } else if (envelope.term < now.term) {
     return Error(Errc::not_leader, "the sender's term is stale");
   } else if (request->snapshot.last.index <= now.commit) {

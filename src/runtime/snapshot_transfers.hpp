@@ -4,6 +4,7 @@
 #include <atomic>
 #include <memory>
 
+#include "driver/repairs.hpp"
 #include "runtime/snapshot_gate.hpp"
 
 namespace raftkit::runtime {
@@ -26,8 +27,11 @@ class SnapshotTransfers {
   [[nodiscard]] bool admit(EntryId last);
   void close(std::function<void()> done) { gate_->close(std::move(done)); }
 
-  /// As driver::Repairs says.
-  void set_wants_state(bool wants) { wants_state_.store(wants, std::memory_order_relaxed); }
+  /// Copies what the transport's threads must know.
+  void follow(const driver::Repairs& repairs) {
+    wants_state_.store(repairs.wants_state(), std::memory_order_relaxed);
+    lacks_entries_.store(repairs.lacks_entries(), std::memory_order_relaxed);
+  }
   [[nodiscard]] bool is_receiving_state() const { return receiving_state_.use_count() > 1; }
 
  private:
@@ -39,6 +43,7 @@ class SnapshotTransfers {
   /// A snapshot that is being received for a repair holds a copy.
   const std::shared_ptr<char> receiving_state_ = std::make_shared<char>();
   std::atomic<bool> wants_state_ = false;
+  std::atomic<bool> lacks_entries_ = false;
   const bool restores_by_copy_;
 };
 

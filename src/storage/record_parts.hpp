@@ -28,6 +28,7 @@ inline void put_id(std::string& target, const EntryId& id) {
     case EntryType::membership:
     case EntryType::member_update:
     case EntryType::hollow:
+    case EntryType::lost:
       return true;
   }
   return false;

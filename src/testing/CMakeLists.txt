@@ -17,7 +17,7 @@ raftkit_layer(testing
           simulation/sim_checks.cpp simulation/sim_clients.cpp simulation/sim_cluster.cpp simulation/sim_faults.cpp
           simulation/sim_faults_groups.cpp simulation/sim_faults_hosts.cpp simulation/sim_faults_network.cpp
           simulation/sim_files.cpp simulation/sim_history.cpp simulation/sim_host.cpp simulation/sim_limits.cpp
-          simulation/sim_log.cpp simulation/sim_log_faults.cpp simulation/sim_marks.cpp simulation/sim_member_files.cpp
+          simulation/sim_log.cpp simulation/sim_log_faults.cpp simulation/sim_log_loss.cpp simulation/sim_marks.cpp simulation/sim_member_files.cpp
           simulation/sim_network.cpp simulation/sim_operator.cpp simulation/sim_operator_changes.cpp
           simulation/sim_progress.cpp simulation/sim_recovery.cpp simulation/sim_replica.cpp
           simulation/sim_images.cpp

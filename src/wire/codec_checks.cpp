@@ -15,8 +15,8 @@ std::optional<std::string> what_is_wrong(const AppendRequest& request, Term term
     }
     last = entry.id;
   }
-  // A leader's log ends in its own term at the latest.
-  if (last.term > term) {
+  // A leader's log ends in its own term at the latest. Entries for a repair come in term 0.
+  if (last.term > term && term != Term{0}) {
     return "entry " + to_string(last) + " is newer than the sender's term " + to_string(term);
   }
   return std::nullopt;

@@ -40,6 +40,7 @@ class FakePorts final : public driver::Ports, public driver::GroupPorts {
   void send_snapshot(Envelope request, const SnapshotMeta& current) override {
     snapshot_sends.emplace_back(std::move(request), current);
   }
+  void restart() override { ++restarts; }
   void drop_snapshot(EntryId last) override { dropped.push_back(last); }
   [[nodiscard]] std::uint64_t now() const override { return clock; }
   void set_alarm(std::uint32_t milliseconds) override { alarm = milliseconds; }
@@ -76,6 +77,7 @@ class FakePorts final : public driver::Ports, public driver::GroupPorts {
   std::vector<PeerAddress> peers;
   std::vector<PersistId> written_later;
   int status_changes = 0;
+  int restarts = 0;
 };
 
 class NullMetrics final : public MetricsSink {

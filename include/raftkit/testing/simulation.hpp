@@ -101,8 +101,10 @@ enum class SimFault : std::uint8_t {
   late_notice,  ///< earlier invitations, inquiries and dismissals arrive again
   // This needs SimulationOptions::unequal.
   failed_restore,  ///< restore() of the built-in state machines throws on one machine
+                   // This needs SimulationOptions::damage.
+  spoil_log,  ///< a machine is killed, and a sector of its log is damaged or becomes unreadable
 };
-inline constexpr std::size_t kSimFaults = 67;
+inline constexpr std::size_t kSimFaults = 68;
 
 [[nodiscard]] std::string_view to_string(SimFault fault);
 

@@ -205,6 +205,13 @@ std::string encode_header(const SegmentHeader& header) {
   return bytes;
 }
 
+bool is_intact_header(std::string_view bytes) {
+  constexpr std::size_t checked = 44;
+  return bytes.size() >= kHeaderBytes &&
+         RecordReader(bytes.substr(checked)).take<std::uint32_t>() ==
+             crc_of(bytes.substr(0, checked));
+}
+
 Result<SegmentHeader> decode_header(std::string_view bytes) {
   if (bytes.size() < kHeaderBytes) return corrupt("the header is truncated");
   RecordReader reader(bytes);
@@ -215,9 +222,7 @@ Result<SegmentHeader> decode_header(std::string_view bytes) {
   segment.log = {reader.take<std::uint64_t>(), reader.take<std::uint64_t>()};
   segment.sequence = reader.take<std::uint64_t>();
   const auto file_bytes = reader.take<std::uint64_t>();
-  const std::size_t checked = bytes.size() - reader.rest().size();
-  if (reader.take<std::uint32_t>() != crc_of(bytes.substr(0, checked)))
-    return corrupt("header checksum mismatch");
+  if (!is_intact_header(bytes)) return corrupt("header checksum mismatch");
   if (segment.version < kFirstVersion || segment.version > kReplicaVersion)
     return corrupt("the file has format version " + std::to_string(segment.version) +
                    ", but this release reads versions 1 to " + std::to_string(kReplicaVersion) +

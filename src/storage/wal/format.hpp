@@ -59,6 +59,8 @@ struct SegmentHeader {
 [[nodiscard]] std::string encode_header(const SegmentHeader& header);
 /// Errors: corrupt_data, with a reason but no place.
 [[nodiscard]] Result<SegmentHeader> decode_header(std::string_view bytes);
+/// Returns whether the checksum is right, even if this release does not know the version.
+[[nodiscard]] bool is_intact_header(std::string_view bytes);
 /// What a frame's `before` is if it is the first one.
 [[nodiscard]] std::uint32_t first_before(const SegmentId& segment);
 
@@ -67,8 +69,11 @@ enum class FrameKind : std::uint32_t {
   batches = 1,     ///< records
   checkpoint = 2,  ///< all groups as they were; the first frame of each segment
   seal = 3,        ///< the segment ends, and there is a next one
-  mark = 4,        ///< only says what is durable; what it holds means nothing
+  mark = 4,        ///< says what is durable, and may be a summary
 };
+
+/// A mark that begins like this is a *summary*: the rest is the payload of a checkpoint.
+inline constexpr std::string_view kSummaryMagic = "rksummary";
 
 struct FrameHeader {
   FrameKind kind = FrameKind::batches;

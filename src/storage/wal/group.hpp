@@ -51,10 +51,13 @@ struct Group {
 
 using Groups = std::map<GroupId, Group>;
 
-/// What a segment begins with: one frame that names all of them.
-[[nodiscard]] inline Frames checkpoint_of(const Groups& groups, const Tombstones& erased) {
+/// What a segment begins with: one frame that names all of them. As a mark, it is a summary.
+[[nodiscard]] inline Frames checkpoint_of(const Groups& groups,
+                                          const Tombstones& erased,
+                                          FrameKind kind = FrameKind::checkpoint) {
   Frames checkpoint;
-  std::string& records = checkpoint.begin(FrameKind::checkpoint);
+  std::string& records = checkpoint.begin(kind);
+  if (kind == FrameKind::mark) records += kSummaryMagic;
   for (const auto& [id, group] : groups) {
     encode_checkpoint({id, group.log}, records);
     if (group.member != NodeId{0}) encode_begun({id, group.member}, records);

@@ -41,6 +41,7 @@ class GroupIndex {
   [[nodiscard]] bool is_single() const { return version_ == kFirstVersion && groups_.size() <= 1; }
 
   [[nodiscard]] Frames checkpoint() const { return checkpoint_of(groups_, erased_); }
+  [[nodiscard]] Frames summary() const { return checkpoint_of(groups_, erased_, FrameKind::mark); }
   /// Equals checkpoint().size().
   [[nodiscard]] std::uint64_t checkpoint_bytes() const { return checkpoint_bytes_; }
 

@@ -10,6 +10,7 @@
 #include "storage/log_changes.hpp"
 #include "storage/room.hpp"
 #include "storage/wal/reading.hpp"
+#include "storage/wal/salvage.hpp"
 #include "storage/wal/segment_chain.hpp"
 
 namespace raftkit::storage {
@@ -309,6 +310,28 @@ class WalLog final : public LogStorage, public SharedLog {
   wal::SegmentChain chain_;
 };
 
+Result<wal::Recovered> recover_from_damage(Disk& disk,
+                                           const WalLogOptions& options,
+                                           const Error& damage) {
+  const auto say = [&](std::string_view event, std::string_view text) {
+    options.log_sink->log(LogLevel::error, event, text, {{"error", damage.message()}});
+  };
+  if (auto rest = wal::recover_newer_part(disk, options.directory, options.window_bytes)) {
+    say("log_repaired",
+        "a damaged part of the log is dropped, because snapshots cover its entries; check the "
+        "disk");
+    return *std::move(rest);
+  }
+  if (const auto salvaged = wal::salvage(disk, options.directory); !salvaged) {
+    return Error(salvaged.error().code(),
+                 damage.message() + ". The log cannot be repaired: " + salvaged.error().message());
+  }
+  say("log_salvaged",
+      "the intact part of a damaged log is copied to a new segment, and damaged files are kept as "
+      "*.damaged; check the disk");
+  return wal::recover(disk, options.directory, options.window_bytes);
+}
+
 template <class Number>
 Result<void> check_least(std::string_view name, Number value, Number least) {
   if (value >= least) return {};
@@ -333,16 +356,8 @@ Result<std::unique_ptr<LogStorage>> open_wal_log(Disk& disk,
   auto lock = disk.lock(options.directory + "/LOCK");
   if (!lock) return std::move(lock).error();
   auto found = wal::recover(disk, options.directory, options.window_bytes);
-  if (!found && found.error() == Errc::corrupt_data && options.drop_damaged_segments) {
-    if (auto rest = wal::recover_newer_part(disk, options.directory, options.window_bytes)) {
-      options.log_sink->log(LogLevel::error,
-                            "log_repaired",
-                            "a damaged part of the log is dropped, because snapshots cover its "
-                            "entries; check the disk",
-                            {{"error", found.error().message()}});
-      found = *std::move(rest);
-    }
-  }
+  if (!found && found.error() == Errc::corrupt_data && options.drop_damaged_segments)
+    found = recover_from_damage(disk, options, found.error());
   if (!found) return std::move(found).error();
   if (found->damaged_next) {
     options.log_sink->log(LogLevel::error,

@@ -15,7 +15,7 @@ struct Place {
   std::uint64_t sequence = 0;
   std::uint64_t offset = 0;
 
-  friend bool operator==(const Place&, const Place&) = default;
+  friend auto operator<=>(const Place&, const Place&) = default;
 };
 
 /// The record of a batch as it lies in a segment.

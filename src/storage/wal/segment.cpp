@@ -28,34 +28,6 @@ std::string path_of(const std::string& directory, const SegmentId& segment) {
   return directory + "/" + segment_name(segment.sequence);
 }
 
-std::string unfinished_path_of(const std::string& directory, const SegmentId& segment) {
-  return path_of(directory, segment) + std::string(kUnfinished);
-}
-
-/// Gives `file`, which is at unfinished_path_of(), at least `bytes`, its header and its name.
-Result<std::unique_ptr<WritableFile>> finish_segment(Disk& disk,
-                                                     const std::string& directory,
-                                                     std::unique_ptr<WritableFile> file,
-                                                     const SegmentId& segment,
-                                                     std::uint64_t bytes) {
-  const std::string unfinished = unfinished_path_of(directory, segment);
-  const std::string path = path_of(directory, segment);
-  Result<void> done = file->preallocate(bytes);
-  if (done) done = file->write_at(0, bytes_of(encode_header({segment, file->size()})));
-  if (done) done = file->sync();
-  if (done) done = disk.rename(unfinished, path);
-  if (!done) {
-    // It would only take room away from the next attempt.
-    static_cast<void>(disk.remove_file(unfinished));
-    return std::move(done).error();
-  }
-  if (auto synced = disk.sync_directory(directory); !synced) {
-    // What had this name before is gone, so whatever the reason: nobody can go on as before.
-    return Error(Errc::io_error, synced.error().message());
-  }
-  return file;
-}
-
 /// Finds the frames behind a place. Whoever chooses what entries hold can fill them with what looks
 /// like headers of long frames, so none is summed on its own: a running checksum, of all that is
 /// read, says for each of them what it will be at the end of the frame, if that is one.
@@ -82,8 +54,8 @@ class RestSearch {
 
   struct Begun {
     std::uint64_t end;
-    std::uint32_t sum;         ///< what sum_ is there, if this is a frame
-    bool says_it_was_durable;  ///< what was at offset_
+    std::uint32_t sum;  ///< what sum_ is there, if this is a frame
+    FrameHeader header;
 
     bool operator>(const Begun& other) const { return end > other.end; }
   };
@@ -120,9 +92,7 @@ class RestSearch {
       if (begun_.size() == max_begun_) return place;
       advance(place + kFrameBytes);
       const std::uint32_t own = checksum(segment_.id(), chunk_.substr(at), {});
-      begun_.push({end,
-                   header->crc ^ wire::crc32c_shift(own ^ sum_, header->length),
-                   header->durable > offset_});
+      begun_.push({end, header->crc ^ wire::crc32c_shift(own ^ sum_, header->length), *header});
     }
     return segment_.size();
   }
@@ -134,7 +104,8 @@ class RestSearch {
       add_up_to(frame.end);
       if (sum_ != frame.sum) continue;
       rest_.end = std::max(rest_.end, frame.end);
-      rest_.was_durable = rest_.was_durable || frame.says_it_was_durable;
+      rest_.was_durable = rest_.was_durable || frame.header.durable > offset_;
+      if (!rest_.first) rest_.first = frame.header;
     }
     // What lies before all that is begun makes no difference.
     if (begun_.empty()) at_ = std::max(at_, place);
@@ -177,6 +148,33 @@ std::optional<std::uint64_t> sequence_of(std::string_view name) {
   if (std::from_chars(begin, begin + kDigits, sequence, 16).ptr != begin + kDigits)
     return std::nullopt;
   return segment_name(sequence) == name ? std::optional(sequence) : std::nullopt;
+}
+
+std::string unfinished_path_of(const std::string& directory, const SegmentId& segment) {
+  return path_of(directory, segment) + std::string(kUnfinished);
+}
+
+Result<std::unique_ptr<WritableFile>> finish_segment(Disk& disk,
+                                                     const std::string& directory,
+                                                     std::unique_ptr<WritableFile> file,
+                                                     const SegmentId& segment,
+                                                     std::uint64_t bytes) {
+  const std::string unfinished = unfinished_path_of(directory, segment);
+  const std::string path = path_of(directory, segment);
+  Result<void> done = file->preallocate(bytes);
+  if (done) done = file->write_at(0, bytes_of(encode_header({segment, file->size()})));
+  if (done) done = file->sync();
+  if (done) done = disk.rename(unfinished, path);
+  if (!done) {
+    // It would only take room away from the next attempt.
+    static_cast<void>(disk.remove_file(unfinished));
+    return std::move(done).error();
+  }
+  if (auto synced = disk.sync_directory(directory); !synced) {
+    // What had this name before is gone, so whatever the reason: nobody can go on as before.
+    return Error(Errc::io_error, synced.error().message());
+  }
+  return file;
 }
 
 Result<std::unique_ptr<WritableFile>> create_segment(Disk& disk,

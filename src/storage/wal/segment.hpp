@@ -38,6 +38,18 @@ inline constexpr std::string_view kUnfinished = ".unfinished";
                                                                   const SegmentId& segment,
                                                                   std::uint64_t bytes);
 
+/// Returns the path of a segment until it is finished.
+[[nodiscard]] std::string unfinished_path_of(const std::string& directory,
+                                             const SegmentId& segment);
+/// Gives `file`, which is at unfinished_path_of(), at least `bytes`, its header and its name.
+/// Errors: as create_segment().
+[[nodiscard]] Result<std::unique_ptr<WritableFile>> finish_segment(
+    Disk& disk,
+    const std::string& directory,
+    std::unique_ptr<WritableFile> file,
+    const SegmentId& segment,
+    std::uint64_t bytes);
+
 /// A segment to be read. Thread-safe.
 class Segment {
  public:
@@ -72,6 +84,7 @@ class Segment {
   struct Rest {
     std::uint64_t end;         ///< of the last frame that was begun, or lies there whole
     bool was_durable = false;  ///< a frame further on says that what was at `offset` was durable
+    std::optional<FrameHeader> first = {};  ///< of the first frame that lies there whole
   };
   [[nodiscard]] Result<Rest> examine(std::uint64_t offset, std::uint32_t before) const;
 
@@ -114,6 +127,13 @@ class SegmentScan {
   /// The next frame; its payload is valid until the next call. Nothing: none verifies at offset().
   /// Errors: corrupt_data, with the path: it verifies, and nobody can have written it · as Disk.
   [[nodiscard]] Result<std::optional<Segment::Frame>> next();
+
+  /// Continues at a frame that Segment::examine() has found.
+  void skip_to(const FrameHeader& frame) {
+    window_.clear();
+    window_begin_ = offset_ = frame.offset;
+    before_ = frame.before;
+  }
 
   [[nodiscard]] std::uint64_t offset() const { return offset_; }
   /// What the next frame's `before` is.

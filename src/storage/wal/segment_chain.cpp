@@ -17,6 +17,8 @@ constexpr std::uint64_t kPartFreeOfEntries = 8;
 constexpr std::uint64_t kPartFreeOfHardStates = 16;
 // The checkpoint of many groups takes at most this fraction of a segment.
 constexpr std::uint64_t kPartForCheckpoint = 4;
+// Summaries take at most this fraction of what is written.
+constexpr std::uint64_t kPartForSummaries = 64;
 
 std::uint64_t draw_from_system() {
   std::random_device random;
@@ -42,7 +44,7 @@ SegmentChain::SegmentChain(Disk& disk,
 
 SegmentChain::~SegmentChain() {
   worker_.reset();
-  if (!latch_.first() && writer_.has_room(reserve(Need::hard_state)))
+  if (!latch_.first() && writer_.has_room(reserve(Need::hard_state)) && maybe_summarize(0))
     static_cast<void>(writer_.vouch());
 }
 
@@ -107,6 +109,9 @@ Result<Place> SegmentChain::append(Frames& frames, const AppendOptions& options)
         !rolled && rolled.error() == Errc::out_of_space && fits && options.need == Need::compaction;
     if (!rolled && !may_stay) return std::move(rolled).error();
   }
+  if (writer_.offset() - summarized_at_ >= kPartForSummaries * index_.checkpoint_bytes()) {
+    if (auto written = maybe_summarize(frames.size()); !written) return fail(written.error());
+  }
   const auto offset = writer_.write(frames);
   if (!offset) return fail(offset.error());
   if (options.needs_sync && options_.sync) {
@@ -117,6 +122,19 @@ Result<Place> SegmentChain::append(Frames& frames, const AppendOptions& options)
     if (auto freed = free_unused(); !freed) return std::move(freed).error();
   }
   return Place{newest_sequence(), *offset};
+}
+
+/// Damage before a summary costs only entries, and no term or vote. The segment keeps room for the
+/// next write. Errors: as Disk.
+Result<void> SegmentChain::maybe_summarize(std::uint64_t next_bytes) {
+  const std::uint64_t bytes = index_.checkpoint_bytes() + kSummaryMagic.size();
+  if (!options_.drop_damaged_segments ||
+      !writer_.has_room(bytes + next_bytes + reserve(Need::entries)))
+    return {};
+  summarized_at_ = writer_.offset();
+  Frames summary = index_.summary();
+  const auto written = writer_.write(summary);
+  return written ? Result<void>() : written.error();
 }
 
 /// Continues in a segment that has room for `bytes`. Errors: as append().
@@ -142,6 +160,7 @@ Result<void> SegmentChain::begin_segment(const SegmentId& next,
     if (auto sealed = writer_.seal(); !sealed) return sealed;
   }
   writer_.begin(next, std::move(file));
+  summarized_at_ = 0;
   Frames checkpoint = index_.checkpoint();
   if (auto written = writer_.write(checkpoint); !written) return std::move(written).error();
   used_bytes_ += (*opened)->size();

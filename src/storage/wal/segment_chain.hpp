@@ -67,6 +67,7 @@ class SegmentChain {
   [[nodiscard]] Result<void> roll_over(std::uint64_t bytes, const AppendOptions& options);
   [[nodiscard]] Result<void> begin_segment(const SegmentId& next,
                                            std::unique_ptr<WritableFile> file);
+  [[nodiscard]] Result<void> maybe_summarize(std::uint64_t next_bytes);
   [[nodiscard]] Result<void> free_segments();
   [[nodiscard]] Result<bool> check_more(std::size_t bytes);
   void prepare_next();
@@ -84,6 +85,7 @@ class SegmentChain {
   Supply supply_;
   Writer writer_;
   std::uint64_t used_bytes_ = 0;     // of segments_
+  std::uint64_t summarized_at_ = 0;  // the offset of the newest segment's last summary, if known
   std::uint64_t checking_ = 0;       // the segment that scrub() is at; 0 between two passes
   std::uint64_t last_to_check_ = 0;  // so that a pass ends even if the log grows faster
   std::unique_ptr<SegmentCheck> check_;

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <utility>
 
 #include "raftkit/disk.hpp"
 
@@ -29,8 +30,11 @@ class Writer {
     resume({.segment = segment, .before = first_before(segment)}, std::move(file));
   }
 
+  [[nodiscard]] std::unique_ptr<WritableFile> release() { return std::move(file_); }
+
   [[nodiscard]] bool is_open() const { return file_ != nullptr; }
   [[nodiscard]] const SegmentId& segment() const { return at_.segment; }
+  [[nodiscard]] std::uint64_t offset() const { return at_.offset; }
   [[nodiscard]] std::uint64_t durable() const { return at_.durable; }
   [[nodiscard]] bool is_empty() const { return at_.offset == kHeaderBytes; }
   /// Whether so much fits, and what ends the segment behind it.

@@ -92,7 +92,6 @@ void ListMachine::apply(std::span<const Command> commands, EntryId last, std::sp
 
 void ListMachine::async_sync(std::function<void(Result<Index>)> done) {
   if (disk_ == nullptr) return done(Errc::not_supported);
-  if (state_.is_spoiled) return done(Errc::damaged);
   disk_->durable = state_;
   done(state_.applied);
 }

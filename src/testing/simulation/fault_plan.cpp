@@ -81,6 +81,7 @@ constexpr std::array<FaultKind, kSimFaults> kFaultKinds = {{
     {"move", Part::placement, false, false},
     {"late_notice", Part::placement, false, false},
     {"failed_restore", Part::machine, true, false},
+    {"spoil_log", Part::state, true, false},
 }};
 
 /// Few kinds at a time, since many at once hide what each of them does; three are sure to happen.
@@ -218,7 +219,11 @@ SimFaultPlan draw_faults(const SimulationOptions& options) {
 }
 
 void add_damage(SimFaultPlan& plan, const SimulationOptions& options) {
-  constexpr std::array kinds = {SimFault::spoil_state, SimFault::lose_state, SimFault::diverge};
+  constexpr std::array kinds = {SimFault::spoil_state,
+                                SimFault::lose_state,
+                                SimFault::diverge,
+                                SimFault::spoil_log,
+                                SimFault::spoil_log};
   base::Random random(options.seed ^ 0xda3a6e);
   for (milliseconds at(1500); at < options.duration; at += milliseconds(100 + random.below(1500)))
     plan.push_back(

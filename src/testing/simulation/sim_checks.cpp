@@ -9,6 +9,11 @@ namespace raftkit::testing {
 
 namespace {
 
+/// The checks keep the entries that a log has lost.
+bool is_refill(const PersistBatch& batch) {
+  return batch.id == driver::kLogRepair && !batch.snapshot;
+}
+
 bool is_pre_vote(const Message& message) {
   const auto* request = std::get_if<VoteRequest>(&message);
   const auto* response = std::get_if<VoteResponse>(&message);
@@ -102,6 +107,12 @@ void SimChecks::started(NodeId id, const driver::Recovered& recovered) {
           hard.term,
           " with a term or vote that differs from the one it made durable in term ",
           node.durable.hard.term);
+  node.lacks_entries = recovered.lost.has_value();
+  if (node.lacks_entries) {
+    node.members = {recovered.initial.membership};
+    node.applied = node.commit = recovered.initial.applied;
+    return;
+  }
   const Index last = recovered.initial.entries.empty() ? recovered.initial.base.index
                                                        : recovered.initial.entries.back().id.index;
   require(last == node.durable.last(),
@@ -162,6 +173,8 @@ void SimChecks::wrote(NodeId id,
                       const MembershipPtr& members) {
   if (is_off_) return;
   Node& node = at(id);
+  if (node.lacks_entries) check_log_repair(id, node, batch);
+  if (is_refill(batch)) return;
   require(!batch.truncate_from || state.role != Role::leader,
           "leader append-only: ",
           id,
@@ -176,6 +189,29 @@ void SimChecks::wrote(NodeId id,
   if (state.role == Role::leader) check_changes(id, node, batch);
   members_changed(id, members);
   if (batch.hard_state) commit(id, node, *batch.hard_state, state);
+}
+
+void SimChecks::check_log_repair(NodeId id, const Node& node, const PersistBatch& batch) const {
+  const LogImage& log = node.written;
+  require(
+      batch.id == driver::kLogRepair, "log repair: ", id, " writes to a log that lacks entries");
+  if (batch.snapshot) {
+    const HardState hard = batch.hard_state.value();
+    require(batch.snapshot->last > log.id_at(log.last()), "log repair: ", id, " shortens its log");
+    return require(hard.term > log.hard.term ||
+                       (hard.term == log.hard.term && hard.voted_for == log.hard.voted_for),
+                   "log repair: ",
+                   id,
+                   " forgets its vote");
+  }
+  require(
+      batch.append.back().id.index == log.last(), "log repair: ", id, " moves the end of its log");
+  for (const Entry& entry : node.is_witness ? filled(id, batch).append : batch.append)
+    require(entry.id.index <= log.base().index || entry == log.at(entry.id.index),
+            "log repair: ",
+            id,
+            " changes ",
+            entry.id);
 }
 
 void SimChecks::check_changes(NodeId id, const Node& node, const PersistBatch& batch) const {
@@ -232,7 +268,7 @@ void SimChecks::members_changed(NodeId node, const MembershipPtr& members) {
 }
 
 void SimChecks::became_durable(NodeId node, const PersistBatch& batch) {
-  if (is_off_) return;
+  if (is_off_ || is_refill(batch)) return;
   if (at(node).is_witness) {
     at(node).durable.apply(filled(node, batch), installed(batch));
   } else {
@@ -250,7 +286,7 @@ void SimChecks::became_durable(NodeId node, const PersistBatch& batch) {
 void SimChecks::compacted(NodeId id, const SnapshotMeta& snapshot, Index keep_from) {
   if (is_off_) return;
   Node& node = at(id);
-  require(snapshot.last.index <= node.applied,
+  require(snapshot.last.index <= (node.lacks_entries ? oracle_.last_chosen() : node.applied),
           "compaction: ",
           id,
           " has not applied ",
@@ -269,6 +305,10 @@ void SimChecks::sent(NodeId id, const Envelope& envelope) {
   if (is_off_) return;
   const Node& node = at(id);
   const HardState& hard = node.durable.hard;
+  require(!node.lacks_entries || envelope.term <= driver::kBootstrap.term,
+          "log repair: ",
+          id,
+          " takes part although it lacks entries");
   require(envelope.term <= hard.term || is_pre_vote(envelope.message),
           "persist before send: ",
           id,

@@ -110,6 +110,7 @@ class SimChecks {
 
     LogImage durable;  // what a crash leaves
     LogImage written;  // with all writes that were handed out
+    bool lacks_entries = false;
     bool is_witness = false;
     MembershipPtr other_founders;
     std::uint64_t life = 0;
@@ -128,6 +129,7 @@ class SimChecks {
   [[nodiscard]] HistoryHash installed(const PersistBatch& batch) const;
   /// Returns a witness's batch with whole entries.
   [[nodiscard]] PersistBatch filled(NodeId witness, PersistBatch batch) const;
+  void check_log_repair(NodeId id, const Node& node, const PersistBatch& batch) const;
   void check_changes(NodeId id, const Node& node, const PersistBatch& batch) const;
   void commit(NodeId id, Node& node, const HardState& hard, const SoftState& state);
   void check_result(NodeId node, const Command& command, const Bytes& result);

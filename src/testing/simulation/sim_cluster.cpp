@@ -166,8 +166,8 @@ void SimCluster::allow_leaders(SimFault fault) {
 
 void SimCluster::finish() {
   SimRecovery recovery(world_, operator_, faults_);
+  if (!world_.is_cut_short() && !faults_.has_left_model()) recovery.serve_again();
   if (!world_.is_cut_short() && !faults_.has_left_model()) {
-    recovery.serve_again();
     if (options_.back_up_and_restore && world_.origin == nullptr)
       world_.await(seconds(16), "no backup is taken", [this] { return backup_.has_value(); });
     recovery.converge();
@@ -176,6 +176,7 @@ void SimCluster::finish() {
     if (!world_.group(id).clients->check_history()) report_.is_history_complete = false;
     check_replay(group);
   }
+  if (world_.has_lost_last_copy || (options_.damage && faults_.has_left_model())) return;
   if (options_.seed % 4 == 0) recovery.force_new_group();
   if (options_.damage && options_.seed % 4 == 2) damage_all_copies(world_, world_.group({}));
   if (options_.damage && options_.seed % 4 == 3) remove_last_copy(world_, world_.group({}));
@@ -203,7 +204,8 @@ void SimCluster::count() {
   report_.trace_hash = report_.trace_hash * 31 + world_.trace.hash();
   report_.simulated += std::chrono::duration_cast<milliseconds>(world_.now());
   report_.fault_kinds = std::max<std::uint64_t>(report_.fault_kinds, faults_.kinds());
-  report_.has_left_model = report_.has_left_model || faults_.has_left_model();
+  report_.has_left_model =
+      report_.has_left_model || faults_.has_left_model() || world_.has_lost_last_copy;
 
   report_.marks.resize(kMarks.size());
   const auto add = [this](const SimMarks& marks) {

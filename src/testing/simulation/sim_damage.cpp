@@ -22,7 +22,7 @@ std::optional<std::string> needed_snapshot(const SimReplica& replica) {
 }
 
 bool is_whole(const SimReplica* replica) {
-  if (replica->is_witness()) return true;
+  if (replica->is_witness()) return replica->is_up() && replica->driver().is_sound();
   if (!replica->is_up() || !replica->driver().is_published() ||
       replica->driver().repairs().is_damaged() || replica->lists()->state().is_spoiled)
     return false;
@@ -30,24 +30,95 @@ bool is_whole(const SimReplica* replica) {
   return !file || replica->host().log().files().disk().exists(*file);
 }
 
+const std::vector<Entry>& log_of(const SimReplica* replica) {
+  return replica->host().log().entries_of(replica->group().id);
+}
+
+bool has_sound_state(const SimReplica* replica) {
+  return !replica->driver().repairs().is_damaged() && !replica->lists()->state().is_spoiled;
+}
+
+bool can_get_entries(const SimReplica* replica, const std::vector<SimReplica*>& sources) {
+  const std::vector<Entry>& log = log_of(replica);
+  Index last_lost;
+  bool are_stored = true;
+  for (const Entry& entry : log) {
+    if (entry.type != EntryType::lost) continue;
+    last_lost = entry.id.index;
+    are_stored = are_stored && std::ranges::any_of(sources, [&](const SimReplica* source) {
+                   const auto found = std::ranges::find(log_of(source), entry.id, &Entry::id);
+                   return found != log_of(source).end() && found->type != EntryType::lost;
+                 });
+  }
+  return are_stored || std::ranges::any_of(sources, [&](const SimReplica* source) {
+           const EntryId state = source->driver().dispatched().last;
+           const bool is_in_log = std::ranges::count(log, state, &Entry::id) > 0;
+           return has_sound_state(source) &&
+                  (is_in_log ? state.index >= last_lost : state > log.back().id);
+         });
+}
+
+/// The replica and a sound source must both be able to follow the log of a leader.
+bool can_get_state(const SimReplica* replica, const std::vector<SimReplica*>& sources) {
+  const SimReplica* leader = replica->group().leader();
+  if (leader == nullptr) {
+    return std::ranges::none_of(replica->group().members(), [](const SimReplica* each) {
+      return each->driver().repairs().lacks_entries();
+    });
+  }
+  const auto follows = [&](const SimReplica* each) {
+    return each->driver().status().commit + 1 >= leader->driver().status().first;
+  };
+  return has_sound_state(leader) ||
+         (follows(replica) && std::ranges::any_of(sources, [&](const SimReplica* source) {
+            return has_sound_state(source) && follows(source);
+          }));
+}
+
 }  // namespace
+
+bool has_other_copy(const SimReplica& replica) {
+  const SimGroup& group = replica.group();
+  return std::ranges::any_of(group.serving(), [&](const SimReplica* each) {
+    return each != &replica && group.membership().is_voter(each->id()) && is_whole(each) &&
+           each->driver().status().commit >= replica.driver().status().commit;
+  });
+}
+
+void note_damage(SimGroup& group) {
+  if (!std::exchange(group.is_damaged, true)) ++group.faults;
+  group.disturb();
+}
+
+bool is_beyond_repair(const SimGroup& group) {
+  std::vector<SimReplica*> damaged = group.members();
+  if (!std::ranges::all_of(damaged, &SimReplica::is_up)) return false;
+  std::erase_if(damaged,
+                [](const SimReplica* each) { return !each->driver().repairs().is_damaged(); });
+  return !damaged.empty() && std::ranges::none_of(damaged, [&](const SimReplica* each) {
+    return (each->driver().repairs().lacks_entries() ? can_get_entries : can_get_state)(
+        each, group.serving());
+  });
+}
+
+void require_refusals(SimWorld& world, SimGroup& group) {
+  for (SimReplica* each : group.serving()) {
+    if (each->driver().is_sound()) continue;
+    each->propose(world.spare_command(*each), [](error_code code, const ProposeResult&) {
+      require(code == Errc::damaged, "damage: a group without a sound copy does not say so");
+    });
+    each->read([] {},
+               [](error_code code) {
+                 require(code == Errc::damaged,
+                         "damage: a group without a sound copy serves a read");
+               });
+  }
+  world.run_for(seconds(1));
+}
 
 bool damage_replica(SimReplica& replica, SimFault how) {
   SimGroup& group = replica.group();
-  const auto is_other_copy = [&](const SimReplica* each) {
-    return each != &replica && !each->is_witness() && group.membership().is_voter(each->id());
-  };
-  // A lagging member may have to get its state from the leader, so the victim's could be the only
-  // one.
-  const auto is_current_copy = [&](const SimReplica* each) {
-    return is_other_copy(each) && is_whole(each) &&
-           group.checks.durable_log(each->id()).hard.commit >= replica.driver().status().last;
-  };
-  if (group.is_damaged || replica.is_witness() || !is_whole(&replica) ||
-      !group.is_membership_settled() || !group.membership().contains(replica.id()) ||
-      std::ranges::none_of(group.members(), is_current_copy))
-    return false;
-
+  if (replica.is_witness() || !is_whole(&replica)) return false;
   if (how == SimFault::spoil_state) {
     replica.lists()->spoil();
     if (replica.driver().now() % 2 == 0) replica.report_damage_and_serve();
@@ -59,9 +130,7 @@ bool damage_replica(SimReplica& replica, SimFault how) {
              !file || !replica.host().log().files().disk().remove_file(*file)) {
     return false;
   }
-  group.is_damaged = true;
-  ++group.faults;
-  group.disturb();
+  note_damage(group);
   return true;
 }
 
@@ -103,24 +172,15 @@ void damage_all_copies(SimWorld& world, SimGroup& group) {
   for (SimReplica* each : copies)
     each->lists()->spoil();
   const auto is_repairing = [](const SimReplica* each) {
-    return each->is_up() && each->driver().repairs().health() == ReplicaHealth::repairing;
+    return each->is_up() && !each->driver().is_sound();
   };
   copies.front()->compare();
   world.await(seconds(60), "damage to all copies is not noticed", [&] {
     return std::ranges::all_of(copies, is_repairing);
   });
   world.run_for(seconds(5));
-  for (SimReplica* each : copies) {
-    each->propose(world.spare_command(*each), [](error_code code, const ProposeResult&) {
-      require(code == Errc::damaged, "damage: a group without a sound copy does not say so");
-    });
-    each->read([] {},
-               [](error_code code) {
-                 require(code == Errc::damaged,
-                         "damage: a group without a sound copy serves a read");
-               });
-  }
-  world.run_for(seconds(1));
+  require(std::ranges::all_of(copies, is_repairing), "damage: a copy is repaired without a source");
+  require_refusals(world, group);
 }
 
 void remove_last_copy(SimWorld& world, SimGroup& group) {

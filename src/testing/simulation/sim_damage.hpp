@@ -5,7 +5,19 @@
 
 namespace raftkit::testing {
 
-/// Returns false, and does nothing, unless the group has another whole copy.
+/// Returns whether another voter is whole, and has committed all that `replica` has.
+[[nodiscard]] bool has_other_copy(const SimReplica& replica);
+
+/// The group counts as damaged until all of its members are whole.
+void note_damage(SimGroup& group);
+
+/// Returns whether some members are damaged, and no member has what any of them needs.
+[[nodiscard]] bool is_beyond_repair(const SimGroup& group);
+
+/// Requires that the members which have stopped serving say why.
+void require_refusals(SimWorld& world, SimGroup& group);
+
+/// Damages the state. Returns false if the replica has none that is whole.
 [[nodiscard]] bool damage_replica(SimReplica& replica, SimFault how);
 
 /// Gives the commands that a damaged group needs, and notices when it is whole again.

@@ -24,6 +24,7 @@ class SimFaults {
   void repeat_notices(std::uint32_t percent);
   /// Ends all faults.
   void heal();
+  void leave_model() { has_left_model_ = true; }
   /// After that: the host is down, mute or deaf until the next heal(), as `choice` says.
   void forsake(SimHost& host, std::uint32_t choice);
 

@@ -152,7 +152,19 @@ void SimFaults::repeat_notices(std::uint32_t percent) {
 
 bool SimFaults::strike_state(const Target& target) {
   SimReplica* replica = target.b % 2 == 0 ? target.in.leader() : target.host.find(target.in.id);
-  if (replica == nullptr || !damage_replica(*replica, target.fault)) return false;
+  // A run ends when a group has lost its last copy, so that must be rare.
+  const bool spares_last_copy = target.a / 8 % 16 != 0;
+  if (replica == nullptr || (spares_last_copy && !has_other_copy(*replica))) return false;
+  if (target.fault == SimFault::spoil_log) {
+    SimHost& host = replica->host();
+    if (host.log().files().kind() == SimLogKind::leveldb) return false;
+    go_down(host, Farewell::close, target.lasts);
+    host.log().lose_entries(world_.random.next());
+    for (auto& [id, group] : world_.groups)
+      note_damage(group);
+  } else if (!damage_replica(*replica, target.fault)) {
+    return false;
+  }
   victims_ = std::to_string(replica->host().id().value);
   if (target.fault == SimFault::lose_state && (target.in.is_on_disk || target.b / 4 % 2 == 0))
     go_down(replica->host(), Farewell::close, target.lasts);

@@ -24,7 +24,8 @@ Survivors draw_survivors(base::Random& random) {
 
 }  // namespace
 
-SimFiles::SimFiles(SimLogKind kind, const DiskImage& image) : kind_(kind) {
+SimFiles::SimFiles(SimLogKind kind, const DiskImage& image, OnDamage on_damage)
+    : kind_(kind), on_damage_(on_damage) {
   static_cast<void>(disk_.create_directories(kLog));
   for (GroupId group; group.value < kMostSimGroups; ++group.value)
     static_cast<void>(disk_.create_directories(snapshot_directory(group)));
@@ -168,7 +169,8 @@ Result<std::unique_ptr<LogStorage>> SimFiles::open_log() {
           {.directory = kLog,
            .segment_bytes = kSegmentBytes,
            .reserve_bytes = kReserve,
-           .window_bytes = kSegmentBytes / 4},
+           .window_bytes = kSegmentBytes / 4,
+           .drop_damaged_segments = on_damage_ == OnDamage::repair},
           {.background = background, .draw = [this] { return numbers_.next(); }});
   }
   return Errc::invalid_argument;

@@ -29,9 +29,14 @@ class SimFiles {
   /// The least that the logs take for what they write at a time: much happens then.
   static constexpr std::size_t kSegmentBytes = std::size_t{64} << 10;
 
-  explicit SimFiles(SimLogKind kind) : kind_(kind) { open(); }
+  enum class OnDamage : std::uint8_t { refuse, repair };
+
+  explicit SimFiles(SimLogKind kind, OnDamage on_damage = OnDamage::refuse)
+      : kind_(kind), on_damage_(on_damage) {
+    open();
+  }
   /// Closed.
-  SimFiles(SimLogKind kind, const DiskImage& image);
+  SimFiles(SimLogKind kind, const DiskImage& image, OnDamage on_damage = OnDamage::refuse);
   ~SimFiles() { close(); }  // the database waits for its own work
   SimFiles(const SimFiles&) = delete;
   SimFiles& operator=(const SimFiles&) = delete;
@@ -77,6 +82,7 @@ class SimFiles {
   [[nodiscard]] Result<Snapshots> read_snapshots(GroupId group);
 
   const SimLogKind kind_;
+  const OnDamage on_damage_;
   MemoryDisk disk_;
   DiskImage image_;
   base::Random numbers_{0x3a11};  // of logs and of their lives

@@ -84,6 +84,14 @@ void SimHost::choose_options() {
   if (before != 0 && before != options_.max_message_bytes) has_changed_limit_ = true;
 }
 
+void SimHost::raise_limit() {
+  options_.max_message_bytes = MachineOptions{}.max_message_bytes;
+  world_.faults_ended = world_.now();
+  for (auto& [id, each] : world_.groups)
+    each.disturb();
+  stop();
+}
+
 SimHost::Image SimHost::take_image() const {
   Image image{store_, log_.take_image()};
   for (const auto& [group, replica] : current_)
@@ -215,6 +223,16 @@ void SimHost::end_process() {
 
 void SimHost::require_disk_fault(const Error& error, Stage stage) {
   if (world_.images != nullptr && SimImages::is_verdict(error)) return;
+  const auto is_last_copy = [](const auto& each) {
+    const SimGroup& group = each.second->group();
+    return group.is_damaged && std::ranges::all_of(group.members(), [&](const SimReplica* other) {
+             return other == each.second || other->is_witness();
+           });
+  };
+  if (error == Errc::corrupt_data && std::ranges::any_of(current_, is_last_copy)) {
+    world_.has_lost_last_copy = true;
+    return world_.marks.hit("damage: no copy is left");
+  }
   // The runtime turns exceptions into errors, also those of the checks.
   constexpr std::string_view thrown = "exception: ";
   const std::string message = error.message();

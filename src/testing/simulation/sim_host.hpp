@@ -89,6 +89,8 @@ class SimHost final : private runtime::EngineTracer {
   void start();
   /// Stops all groups in order, and then ends.
   void stop();
+  /// Stops the process, whose next start has the default size limit.
+  void raise_limit();
   void crash(SimNetwork::Farewell farewell);
   /// Takes effect at the next start. A host adopts the log of a single Node as group 0.
   void set_node(bool is_node) { is_node_ = is_node; }

@@ -47,7 +47,11 @@ class SimLog final : public LogStorage, public SharedLog {
   };
 
   SimLog(SimWorld& world, NodeId host, SimLogKind kind, Hooks hooks)
-      : world_(world), host_(host), hooks_(std::move(hooks)), files_(kind) {}
+      : world_(world),
+        host_(host),
+        hooks_(std::move(hooks)),
+        files_(kind,
+               world.options.damage ? SimFiles::OnDamage::repair : SimFiles::OnDamage::refuse) {}
 
   Result<std::optional<LoadedLog>> load(GroupId group) override;
   Result<void> write(std::span<const PersistBatch> batches) override;
@@ -82,6 +86,14 @@ class SimLog final : public LogStorage, public SharedLog {
   void crash();
   /// Damages what the last crash has left. Returns false if there is nothing of the kind.
   bool damage(DiskDamage kind, DamageScope scope, std::uint64_t seed);
+
+  /// Damages the log that the last crash has left, and checks what it makes of that. Damage that
+  /// it refuses, or does not meet, is taken back. It is in sim_log_loss.cpp.
+  void lose_entries(std::uint64_t seed);
+  /// Returns the entries of the group, of which some may be lost.
+  [[nodiscard]] const std::vector<Entry>& entries_of(GroupId group) const {
+    return models_.at(group).written.entries;
+  }
 
   [[nodiscard]] Image take_image() const { return {files_.image(), models_, erased_}; }
   void restore(const Image& image);

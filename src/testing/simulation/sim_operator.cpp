@@ -91,6 +91,14 @@ void SimOperator::look_after(SimGroup& group) {
   next_order_[group.id] = world_.now() + milliseconds(500);
 
   if (world_.options.damage) tend_damage(group);
+  // An entry from before a limit was known cannot commit. The remedy is that of entry_too_large.
+  for (SimReplica* each : serving) {
+    if (world_.is_calm_for(seconds(10)) &&
+        each->last_too_large > group.checks.oracle().last_chosen()) {
+      each->last_too_large = {};
+      return each->host().raise_limit();
+    }
+  }
   SimReplica& by = *any_of(world_.random, serving);
   const Membership& members = group.membership();
   if (members.is_joint() && !members.auto_leave) return by.change_membership({});

@@ -34,7 +34,7 @@ bool SimOperator::may_change(const SimGroup& group) const {
   };
   if (world_.options.owned && std::ranges::any_of(group.membership().members, is_invited))
     return false;
-  return !awaits_replacements() && !group.is_damaged && !moves_.contains(group.id) &&
+  return !awaits_replacements() && !moves_.contains(group.id) &&
          !(world_.has_hosts() && group.has_single_node());
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "testing/simulation/sim_clients.hpp"
+#include "testing/simulation/sim_damage.hpp"
 #include "testing/simulation/sim_limits.hpp"
 #include "testing/simulation/sim_quiescence.hpp"
 
@@ -43,10 +44,7 @@ void SimRecovery::serve_again() {
   world_.await(20 * kLongestElection,
                "a member whose disk is lost or damaged is not replaced",
                [this] { return !operator_.awaits_replacements(); });
-  world_.await(seconds(90), "a damaged replica is not repaired", [this] {
-    return std::ranges::none_of(world_.groups,
-                                [](const auto& each) { return each.second.is_damaged; });
-  });
+  if (!await_repairs()) return faults_.leave_model();
   if (!is_plain()) await_quiescence(world_, operator_);
   if (is_plain() && options_.seed % 2 == 1) forsake_some(first);
   for (auto& [id, group] : world_.groups)
@@ -62,6 +60,26 @@ void SimRecovery::serve_again() {
   world_.await(seconds(120), "too few requests are answered", [&] {
     return clients.counts().appended + clients.counts().read >= wanted;
   });
+}
+
+bool SimRecovery::await_repairs() {
+  const SimTime began = world_.now();
+  SimTime last_chance = began;
+  const auto is_damaged = [](const auto& each) { return each.second.is_damaged; };
+  world_.await(seconds(120), "a damaged replica is not repaired", [&] {
+    // With tiny windows, a distant follower cannot catch up while the clients write.
+    if (world_.now() > began + seconds(60)) stop_clients();
+    for (const auto& [id, group] : world_.groups) {
+      if (group.is_damaged && !is_beyond_repair(world_.group(id))) last_chance = world_.now();
+    }
+    return std::ranges::none_of(world_.groups, is_damaged) ||
+           world_.now() > last_chance + seconds(20);
+  });
+  if (std::ranges::none_of(world_.groups, is_damaged)) return true;
+  world_.marks.hit("damage: no copy is left");
+  for (auto& [id, group] : world_.groups)
+    require_refusals(world_, group);
+  return false;
 }
 
 void SimRecovery::forsake_some(SimGroup& group) {

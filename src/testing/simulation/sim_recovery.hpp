@@ -22,6 +22,8 @@ class SimRecovery {
  private:
   [[nodiscard]] bool is_plain() const { return !world_.has_hosts() && !options_.witness; }
   void stop_clients();
+  /// Returns false if a group has lost what no repair can bring back.
+  [[nodiscard]] bool await_repairs();
   void forsake_some(SimGroup& group);
   void commit_everywhere(SimGroup& group);
   void await_service(SimReplica& replica, const char* otherwise);

@@ -261,6 +261,15 @@ std::string SimReplica::describe() const {
   add_if(!driver().is_published(), ", not published");
   add_if(driver().repairs().health() == ReplicaHealth::repairing, ", repairing");
   add_if(driver().repairs().health() == ReplicaHealth::suspended, ", suspended");
+  add_if(driver().is_sound() && driver().repairs().is_damaged(), ", damaged");
+  if (driver().repairs().lacks_entries()) {
+    const std::vector<Entry>& stored = host_.log().entries_of(group_->id);
+    if (!stored.empty())
+      text += ", stores " + to_string(stored.front().id) + " to " + to_string(stored.back().id) +
+              " without";
+    for (const Entry& entry : stored)
+      add_if(entry.type == EntryType::lost, " " + to_string(entry.id.index));
+  }
   add_if(driver().handover().is_stalled(), ", stalled");
   if (!world_.settings.has_ample_memory())
     text += ", holds " + std::to_string(driver().held_bytes()) + " bytes";

@@ -77,7 +77,7 @@ class SimReplica final : public runtime::GroupTracer {
     runtime_->ask([source](driver::Driver& own) { own.repairs().repair(source); });
   }
   void end_hold() {
-    runtime_->ask([](driver::Driver& own) { own.publication().hold_level({}); });
+    runtime_->ask([](driver::Driver& own) { own.hold_level({}); });
   }
   void transfer_leadership(NodeId target) {
     runtime_->ask([target](driver::Driver& own) { own.transfer_leadership(target, {}); });

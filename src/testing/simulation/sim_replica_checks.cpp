@@ -21,9 +21,11 @@ void SimReplica::check_state(Index index) const {
 
 void SimReplica::on_recovered(runtime::Group& group, const driver::Recovered& recovered) {
   const NodeOptions& options = host_.options().node;
+  if (promise_ > SimTime(0)) bound_until_ = {};  // A newer promise is committed.
   if (!options.lease_reads || promise_ > options.election_timeout)
     bound_until_ = world_.now() + promise_ * 4 / 5;  // Its clock may be fast.
-  promise_ = {};
+  if (!recovered.lost) promise_ = {};
+  world_.marks.hit_if(recovered.lost.has_value(), "damage: entries are lost");
   if (std::exchange(is_forced_, false)) checks().forced(id_);
   checks().started(id_, recovered);
   if (world_.images != nullptr) world_.guarded([this] { world_.images->on_started(*this); });
@@ -97,6 +99,9 @@ void SimReplica::on_write(PersistBatch& batch) {
   checks().wrote(id_, batch, driver().soft_state(), driver().membership());
   if (world_.options.owned) group_->check_member_ids();
   group_->marks.wrote(id_, batch, driver());
+  if (batch.id == driver::kLogRepair)
+    world_.marks.hit("damage",
+                     batch.snapshot ? "entries are replaced by a state" : "entries are sent again");
   if (batch.sync_hard_state) host_.reach(SimMoment::vote);
   if (!batch.append.empty()) host_.reach(SimMoment::append);
   if (batch.truncate_from) host_.reach(SimMoment::truncation);

@@ -127,7 +127,7 @@ class SimWorld {
 
   [[nodiscard]] SimTime now() const { return clock.now(); }
   [[nodiscard]] bool is_cut_short() const {
-    return options.until_event && clock.events() >= *options.until_event;
+    return has_lost_last_copy || (options.until_event && clock.events() >= *options.until_event);
   }
   [[nodiscard]] bool has_hosts() const { return options.groups > 0; }
   [[nodiscard]] SimGroup& group(GroupId id) { return groups.at(last_group = id); }
@@ -169,7 +169,8 @@ class SimWorld {
   SimTime faults_ended = -seconds(60);
   SimTime path_faults_ended = -seconds(60);
   SimTime tickets_disturbed =
-      -seconds(60);  ///< by a host that fell silent without a fault of a path
+      -seconds(60);                 ///< by a host that fell silent without a fault of a path
+  bool has_lost_last_copy = false;  ///< of some group, which cuts the run short
   bool is_healed = false;
   /// Disks have returned to older images, so Raft promises nothing. Only SimImages checks the
   /// members.

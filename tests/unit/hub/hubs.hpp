@@ -31,6 +31,7 @@ class FakeReplica final : public hub::ReplicaPorts {
   void restore(const SnapshotMeta& snapshot) override;
   void save_snapshot(const SnapshotMeta& snapshot) override;
   void open_snapshot(Envelope request, const SnapshotMeta& current) override;
+  void restart() override {}
   void drop_snapshot(EntryId /*last*/) override {}
   void observe(const Event& /*event*/) override {}
   void observe_stall(const driver::StallReport& /*report*/) override {}

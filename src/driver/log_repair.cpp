@@ -1,0 +1,138 @@
+#include "driver/log_repair.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "core/membership_changer.hpp"
+#include "driver/driver.hpp"
+#include "driver/recovery.hpp"
+
+namespace raftkit::driver {
+
+LogRepair::LogRepair(Driver& driver, Ports& ports, LostEntries lost)
+    : driver_(driver), ports_(ports), lost_(std::move(lost)), least_state_(lost_.last) {}
+
+Error LogRepair::describe() const {
+  return {Errc::corrupt_data,
+          "entries from index " + to_string(lost_.first) + " to " + to_string(lost_.last) +
+              " were damaged in the log"};
+}
+
+// --- asking
+
+std::vector<NodeId> LogRepair::sources() const {
+  const Membership& members = *driver_.membership();
+  std::vector<NodeId> sources = members.all();
+  std::erase_if(sources, [&](NodeId each) {
+    return members.is_witness(each) || !driver_.is_connected(each);
+  });
+  if (leader_ != NodeId{0} && !members.contains(leader_)) sources.push_back(leader_);
+  return sources;
+}
+
+void LogRepair::tick() {
+  constexpr std::uint64_t timeouts_per_source = 2;
+  const std::vector<NodeId> all = sources();
+  if (is_complete_ || all.empty()) return;
+  if (ticks_in_turn_ >= timeouts_per_source * driver_.options().raft.election_timeout_ticks)
+    try_next_source();
+  const NodeId source = all[turn_ % all.size()];
+  if (ticks_in_turn_++ == 0) ask_for_entries(source);
+  // A state costs much more than the entries, so every source is asked for those first.
+  if (futile_turns_ >= all.size())
+    driver_.reports().send(source, kBootstrap.term, HeartbeatResponse{0, least_state_});
+}
+
+void LogRepair::try_next_source() {
+  ++turn_;
+  ++futile_turns_;
+  ticks_in_turn_ = 0;
+}
+
+/// Without a tail it asks for no entry, and only learns how far the source is.
+void LogRepair::ask_for_entries(NodeId source) {
+  AppendResponse request{{}, AppendResponse::Rejection{}};
+  for (std::size_t at = missing_; at < lost_.tail.size() && lost_.tail[at].type == EntryType::lost;
+       ++at)
+    request = {lost_.tail[at].id.index, AppendResponse::Rejection{lost_.tail[missing_].id}};
+  driver_.reports().send(source, kRepairTerm, request);
+}
+
+// --- answers
+
+void LogRepair::receive(const Envelope& envelope) {
+  if (std::holds_alternative<HeartbeatRequest>(envelope.message)) leader_ = envelope.from;
+  if (is_complete_ || envelope.term != kRepairTerm ||
+      std::ranges::count(sources(), envelope.from) == 0)
+    return;
+  if (const auto* answer = std::get_if<AppendRequest>(&envelope.message))
+    take_entries(envelope.from, *answer);
+  if (const auto* offer = std::get_if<SnapshotRequest>(&envelope.message))
+    take_state(envelope.from, offer->snapshot);
+}
+
+void LogRepair::take_entries(NodeId source, const AppendRequest& answer) {
+  if (answer.entries.empty()) {
+    if (covers_loss(answer.previous)) least_state_ = std::min(least_state_, answer.previous.index);
+    if (futile_turns_ < sources().size()) try_next_source();
+    return;
+  }
+  const core::WitnessRole role{driver_.options().self.id, driver_.is_witness()};
+  std::vector<Entry>& tail = lost_.tail;
+  const std::size_t before = missing_;
+  for (const Entry& entry : answer.entries) {
+    if (missing_ == tail.size() || entry.id != tail[missing_].id || !role.may_store(entry))
+      continue;  // L3
+    tail[missing_] = entry;
+    while (missing_ < tail.size() && tail[missing_].type != EntryType::lost)
+      ++missing_;
+  }
+  if (missing_ == before) return;
+  futile_turns_ = 0;
+  ticks_in_turn_ = 1;
+  if (missing_ < tail.size()) return ask_for_entries(source);
+
+  // After the first of several batches, a crash would leave a shorter log.
+  PersistBatch batch;
+  batch.id = kLogRepair;
+  batch.truncate_from = lost_.first;
+  batch.append = std::exchange(tail, {});
+  is_complete_ = true;
+  ports_.write(std::move(batch));
+}
+
+bool LogRepair::holds(const EntryId& entry) const {
+  return entry.index <= lost_.log.last && term_of(lost_.log, entry.index) == entry.term;
+}
+
+/// L4
+bool LogRepair::covers_loss(const EntryId& state) const {
+  const LoadedLog& log = lost_.log;
+  if (holds(state)) return state.index >= lost_.last;
+  return state > EntryId{term_of(log, log.last).value(), log.last} &&
+         state.index > std::max(log.hard_state.commit, log.snapshot.last.index);
+}
+
+void LogRepair::take_state(NodeId source, const SnapshotMeta& state) {
+  const NodeId self = driver_.options().self.id;
+  if (!covers_loss(state.last) || state.membership == nullptr || !core::check(*state.membership) ||
+      !state.membership->contains(self) ||
+      state.membership->is_witness(self) != driver_.is_witness()) {
+    least_state_ = std::max(least_state_, state.last.index + 1);
+    return;
+  }
+  is_complete_ = true;
+  state_ = state;
+  state_source_ = source;
+  if (holds(state.last)) return ports_.compact(state, state.last.index + 1);
+
+  PersistBatch batch = first_batch({}, state);
+  batch.id = kLogRepair;
+  const HardState& ballot = lost_.log.hard_state;
+  if (ballot.term >= state.last.term)
+    batch.hard_state = {ballot.term, ballot.voted_for, state.last.index};
+  ports_.write(std::move(batch));
+}
+
+}  // namespace raftkit::driver

@@ -1,0 +1,45 @@
+#include "driver/survey.hpp"
+
+#include <cstddef>
+#include <utility>
+
+#include "core/membership_changer.hpp"
+#include "driver/recovery.hpp"
+
+namespace raftkit::driver {
+
+Result<Survey> survey(LogStorage& log, GroupId group, const LoadedLog& found, NodeId self) {
+  constexpr std::size_t most_tail_bytes = std::size_t{512} << 20;
+  Survey seen{{found, {}, {}}, found.snapshot, found.snapshot.membership};
+  LostEntries& lost = seen.lost;
+  std::size_t tail_bytes = 0;
+  const auto note = [&](Entry entry) -> Result<void> {
+    if (entry.type == EntryType::lost) {
+      lost.last = entry.id.index;
+      if (lost.first == Index{0}) lost.first = lost.last;
+    } else if (entry.type == EntryType::normal || entry.type == EntryType::hollow) {
+      seen.is_witness = entry.type == EntryType::hollow;
+    } else if (auto after = core::after_entry(seen.newest, entry)) {
+      seen.newest = *std::move(after);
+      if (entry.id.index <= found.hard_state.commit) seen.committed = seen.newest;
+    }
+    const auto member =
+        entry.type == EntryType::member_update ? decode_member(entry.payload) : Errc::not_found;
+    if (member && member->id == self) seen.is_witness = member->is_witness;
+    if (member && member->id != NodeId{0} && !seen.newest->contains(member->id))
+      seen.has_unknown_member = true;
+
+    if (lost.first != Index{0}) {
+      tail_bytes += entry.size_bytes() + sizeof(Entry);
+      tail_bytes <= most_tail_bytes ? lost.tail.push_back(std::move(entry)) : lost.tail.clear();
+    } else if (entry.id.index <= found.hard_state.commit) {
+      seen.intact = {entry.id, seen.newest};
+    }
+    return {};
+  };
+  auto walked = for_each_entry(log, group, found.snapshot.last.index + 1, found.last, note);
+  if (!walked) return std::move(walked).error();
+  return seen;
+}
+
+}  // namespace raftkit::driver
