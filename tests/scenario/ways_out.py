@@ -179,7 +179,7 @@ def files_that_hold_no_only_copy(cluster: Cluster) -> None:
         shutil.rmtree(data, ignore_errors=True)
         subprocess.run(["cp", "-a", "--sparse=always", original, data], check=True)
         with open(next(pathlib.Path(data).rglob(pattern)), "r+b") as file:
-            file.write(b"damaged")
+            file.truncate(2000) if pattern == "*1.wal" else file.write(b"damaged")
         cluster.start_member(0)
         expect_equal(f"the exit status with a damaged {pattern}", exit_status(cluster, 0), 1)
         expect_values(salvage(cluster)[1], LARGE | SMALL)
@@ -221,11 +221,37 @@ def alarm_without_damage_is_disarmed(cluster: Cluster) -> None:
         member.wait_for_page("/health", 200)
 
 
+def different_damage_on_each_member_is_salvaged(cluster: Cluster) -> None:
+    """Each member has another damaged value, which a transaction compares, and another damaged block of a table."""
+    put_all(start(cluster), LARGE | SMALL)
+    for number in range(3):
+        Member(cluster, number).soon("kv/range", key=b"none")
+        Member(cluster, number).must("maintenance/defragment")
+    for number in range(3):
+        cluster.terminate(number)
+        flip_bit(cluster, number, "*.val", LARGE[b"key%d" % number][100:132])
+    compare = [{"key": b"key%d" % number, "target": "VALUE", "value": LARGE[b"key%d" % number]} for number in range(3)]
+    start(cluster).post("kv/txn", compare=compare, success=[{"request_put": {"key": b"equal", "value": b"yes"}}])
+    words = ["save", f"{cluster.directory}/salvaged.db", f"--data-dir={cluster.data(0)}", "--salvage"]
+    peers = f"--peer-dirs={cluster.data(1)},{cluster.data(2)}"
+    cluster.terminate(0)
+    for wrong in peers, f"--peer-dirs={cluster.directory}":
+        expect(snapshot_command(cluster, *words, wrong, status=1), "another stopped member of this cluster")
+    cluster.stop()
+    for number in range(3):
+        flip_bit(cluster, number, "*.ldb", SMALL[b"small%04d" % (500 + 500 * number)][30:60])
+
+    listed = snapshot_command(cluster, *words, peers)
+
+    expect_equal("the losses beside the history", listed.count("salvage_lost:") - 1, 0)
+    expect_values(restore(cluster, words[1], "--bump-revision=1000", "--mark-compacted"), LARGE | SMALL | {b"equal": b"yes"})
+
+
 CASES = [
     *with_members(1, 3)(wrong_options, removed_member, damaged_value_is_overwritten, lost_value_file, write_needs_a_damaged_value,
                         alarm_without_damage_is_disarmed),
     *with_members(1)(damaged_block_of_a_table, files_that_hold_no_only_copy, check_reads_the_roles, check_reads_the_end_of_a_table),
-    damage_everywhere_leaves_members_in_service,
+    damage_everywhere_leaves_members_in_service, different_damage_on_each_member_is_salvaged,
 ]
 
 if __name__ == "__main__":

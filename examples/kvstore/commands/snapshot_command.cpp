@@ -221,7 +221,14 @@ int run_save(std::span<const std::string> arguments) {
              .help = "If the member's files are damaged, export the intact keys, leases, users and "
                      "roles without the history, and list what is lost."},
             config::bind(salvages));
+  table.add({.name = "peer-dirs",
+             .group = "Data",
+             .help = "Data directories of other stopped members, separated by commas. --salvage "
+                     "takes damaged keys and values from them."},
+            config::bind_plain(options.peer_dirs));
   table.add_check([&](config::Run&) -> Result<void> {
+    if (!salvages && !options.peer_dirs.empty())
+      return Error(Errc::invalid_option, "--peer-dirs needs --salvage");
     if (!options.data_dir.empty()) return {};
     return Error(Errc::invalid_option,
                  "--data-dir is required: set it to the data directory of a stopped member");

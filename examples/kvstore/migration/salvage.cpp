@@ -18,6 +18,22 @@
 #include "state_machine/result.hpp"
 
 namespace kvstore::migration {
+
+/// The records after `first` and up to `last` may be lost. An empty bound is none.
+struct Gap {
+  std::string file;
+  std::string first;
+  std::string last;
+  bool has_keys_from_peer = false;
+
+  [[nodiscard]] bool covers(char table) const {
+    return (first.empty() || first[0] <= table) && (last.empty() || last[0] >= table);
+  }
+  [[nodiscard]] bool contains(std::string_view record) const {
+    return first <= record && (last.empty() || record <= last);
+  }
+};
+
 namespace {
 
 using mvcc::quoted_key;
@@ -37,19 +53,17 @@ Result<std::string> find_database(Disk& disk, const std::string& directory) {
          (is_named ? *current : *std::ranges::min_element(*names, {}, &std::string::size));
 }
 
-/// Returns what a user misses if the records from `first` to `last` are lost. It may be nothing.
-std::string describe_gap(std::string_view first, std::string_view last) {
-  const auto covers = [&](char table) {
-    return (first.empty() || first[0] <= table) && (last.empty() || last[0] >= table);
-  };
+/// Returns what a user misses because of `gap`. It may be nothing.
+std::string describe_gap(const Gap& gap) {
+  const auto& [file, first, last, has_keys_from_peer] = gap;
   std::string text;
-  if (covers(mvcc::kCurrentTable)) {
+  if (gap.covers(mvcc::kCurrentTable) && !has_keys_from_peer) {
     text += ", keys";
     if (first.starts_with(mvcc::kCurrentTable)) text += " after " + quoted_key(first.substr(1));
     if (last.starts_with(mvcc::kCurrentTable)) text += " up to " + quoted_key(last.substr(1));
   }
-  if (covers(mvcc::kLeaseTable)) text += ", leases";
-  if (covers(auth::kAuthTable)) text += ", users, roles, whether authentication is enabled";
+  if (gap.covers(mvcc::kLeaseTable)) text += ", leases";
+  if (gap.covers(auth::kAuthTable)) text += ", users, roles, whether authentication is enabled";
   return text.empty() ? text : text.substr(2);
 }
 
@@ -91,8 +105,9 @@ void apply_as_server(KvStateMachine& machine, Command command) {
 /// Sorts LevelDB's writes, and copies the newest one of each record.
 class Salvage::Copier {
  public:
-  Copier(Salvage& salvage, std::string scratch)
+  Copier(Salvage& salvage, const PeerStores& peers, std::string scratch)
       : salvage_(salvage),
+        peers_(peers),
         writes_({.directory = std::move(scratch), .disk = &salvage.disk_, .reserved_bytes = 0}) {}
 
   Result<void> read(const std::string& directory) {
@@ -101,8 +116,7 @@ class Salvage::Copier {
     values_ = (*values)->files();
     const auto on_gap =
         [this](const std::string& file, std::string_view first, std::string_view last) {
-          if (const std::string lost = describe_gap(first, last); !lost.empty())
-            salvage_.lose(file + " is damaged, so these may be missing or outdated: " + lost);
+          gaps_.push_back({file, std::string(first), std::string(last)});
         };
     auto read =
         read_remains(salvage_.disk_, directory, {std::bind_front(&Copier::collect, this), on_gap});
@@ -118,6 +132,11 @@ class Salvage::Copier {
   }
 
   Result<void> write(mvcc::Store::Replacement& store) {
+    for (Gap& gap : gaps_) {
+      if (auto filled = maybe_fill(store, gap); !filled) return filled;
+      if (const std::string lost = describe_gap(gap); !lost.empty())
+        salvage_.lose(gap.file + " is damaged, so these may be missing or outdated: " + lost);
+    }
     std::string last;
     auto added =
         writes_.for_each([&](std::string_view sorted, std::string_view write) -> Result<void> {
@@ -132,8 +151,7 @@ class Salvage::Copier {
         {mvcc::kFormatKey, encode_number(mvcc::kFormatWithLevel)},
         {mvcc::kLeasesKey, encode_number(lease_count_) + encode_number(lease_sum_)},
         {mvcc::kLevelKey, mvcc::encode(mvcc::FeatureLevel{.level = number_of(kNewestLevel)})},
-        {mvcc::kRevisionKey,
-         encode_number(std::max(number(mvcc::kRevisionKey, 1), newest_revision_))}};
+        {mvcc::kRevisionKey, encode_number(revision())}};
     for (const auto& [key, value] : position) {
       if (added) added = store.add(key, value);
     }
@@ -175,6 +193,7 @@ class Salvage::Copier {
       }
       return store.add(stored, record);
     }
+    if (is_from_peer(stored)) return {};
     const auto version = mvcc::decode_version(record);
     if (!version) {
       salvage_.lose("the record of the key " + quoted_key(mvcc::key_of_current(stored)) +
@@ -183,14 +202,47 @@ class Salvage::Copier {
     }
     mvcc::KeyValue found(version->of(mvcc::key_of_current(stored)));
     if (find_deletion(deletions_, found.view()) != nullptr) return {};
-    if (!load_value(*values_, found)) {
+    return copy_version(store, std::move(found), *values_);
+  }
+
+  [[nodiscard]] bool is_from_peer(std::string_view stored) const {
+    return std::ranges::any_of(
+        gaps_, [&](const Gap& gap) { return gap.has_keys_from_peer && gap.contains(stored); });
+  }
+
+  /// The gap may hide deletions too, so the peer's keys replace all of that range.
+  Result<void> maybe_fill(mvcc::Store::Replacement& store, Gap& gap) {
+    if (!gap.covers(mvcc::kCurrentTable)) return {};
+    const std::string end = gap.last + '\0';
+    mvcc::KeyRange range;
+    if (gap.first.starts_with(mvcc::kCurrentTable)) range.begin = mvcc::key_of_current(gap.first);
+    if (end.starts_with(mvcc::kCurrentTable)) range.end = mvcc::key_of_current(end);
+    const auto as_of = static_cast<std::int64_t>(revision());
+    const auto peer = peers_.find_intact(range, as_of);
+    if (peer == nullptr) return {};
+    Result<void> copied;
+    auto scanned = peer->scan(range, as_of, [&](const mvcc::KeyValueView& version) {
+      if (!is_from_peer(mvcc::current_key(version.key)))
+        copied = copy_version(store, mvcc::KeyValue(version), peer->values());
+      return copied.has_value();
+    });
+    gap.has_keys_from_peer = true;
+    return copied ? scanned : copied;
+  }
+
+  Result<void> copy_version(mvcc::Store::Replacement& store,
+                            mvcc::KeyValue found,
+                            const mvcc::ValueFiles& files) {
+    if (!load_value(files, found) && !peers_.load_value(found)) {
       found.value = salvage_.placeholder_;
       salvage_.damaged_keys_.insert(found.key);
     }
     found.ref = {};
     std::string encoded;
     encode(mvcc::StoredVersion{found.info, 0, found.value}, encoded);
-    if (auto added = store.add(stored, encoded); !added || found.info.lease == 0) return added;
+    if (auto added = store.add(mvcc::current_key(found.key), encoded);
+        !added || found.info.lease == 0)
+      return added;
     const mvcc::Attached attached = {
         found.info.lease, found.key, found.info.mod_revision, mvcc::Tally::of(found.view()).bytes};
     return store.add(mvcc::attached_key(attached.lease, attached.key), encode(attached));
@@ -213,7 +265,13 @@ class Salvage::Copier {
     return mvcc::decode_number(meta(key)).value_or(otherwise);
   }
 
+  [[nodiscard]] std::uint64_t revision() const {
+    return std::max(number(mvcc::kRevisionKey, 1), newest_revision_);
+  }
+
   Salvage& salvage_;
+  const PeerStores& peers_;
+  std::vector<Gap> gaps_;
   backup::RecordSorter writes_;
   std::shared_ptr<const mvcc::ValueFiles> values_;
   std::map<std::string, std::pair<std::uint64_t, std::string>, std::less<>>
@@ -232,10 +290,12 @@ Salvage::Salvage(Disk& disk, raftkit::LogSink& log)
       placeholder_("damaged before " +
                    std::to_string(std::chrono::system_clock::now().time_since_epoch().count())) {}
 
-Result<bool> Salvage::copy(const std::string& directory, KvStateMachine& machine) {
+Result<bool> Salvage::copy(const std::string& directory,
+                           const PeerStores& peers,
+                           KvStateMachine& machine) {
   const auto database = find_database(disk_, directory);
   if (!database) return database.error();
-  Copier copier(*this, machine.view()->database().directory() + ".sorted");
+  Copier copier(*this, peers, machine.view()->database().directory() + ".sorted");
   auto done = copier.read(*database);
   if (done)
     done = machine.import_records(copier.applied(), std::bind_front(&Copier::write, &copier));

@@ -9,6 +9,7 @@
 #include "raftkit/disk.hpp"
 #include "raftkit/log_sink.hpp"
 
+#include "migration/peer_stores.hpp"
 #include "state_machine/kv_state_machine.hpp"
 
 namespace kvstore::migration {
@@ -23,7 +24,9 @@ class Salvage {
   /// Fills the empty `machine` from the store in `directory`. Returns whether the log can be
   /// applied to the result. A key with a damaged value exists until finish(), so that the log has
   /// the same effect as it had on the member. Errors: not_found · out_of_space · io_error.
-  [[nodiscard]] raftkit::Result<bool> copy(const std::string& directory, KvStateMachine& machine);
+  [[nodiscard]] raftkit::Result<bool> copy(const std::string& directory,
+                                           const PeerStores& peers,
+                                           KvStateMachine& machine);
   /// Lists the keys that a command of the log may set wrongly, because it compares a damaged value.
   void examine(const raftkit::Bytes& command);
   /// Deletes and lists the keys whose values are still damaged, and compacts the history. Throws as

@@ -66,7 +66,8 @@ Result<std::unique_ptr<LogStorage>> open_member_log(Disk& disk, const SaveOption
   if (are_same_store(disk, home + "/identity", member + "/identity")) {
     if (disk.exists(home + "/wal")) {
       return raftkit::storage::open_wal_log_storage(
-          disk, {.directory = home + "/wal", .log_sink = options.log});
+          disk,
+          {.directory = home + "/wal", .log_sink = options.log, .drop_damaged_segments = true});
     }
     if (disk.exists(home + "/log"))
       return raftkit::storage::open_leveldb_log_storage(disk, {.directory = home + "/log"});
@@ -79,6 +80,8 @@ Result<std::unique_ptr<LogStorage>> open_member_log(Disk& disk, const SaveOption
 Result<void> apply_entries(KvStateMachine& machine, const std::vector<raftkit::Entry>& entries) {
   std::vector<raftkit::Command> commands;
   for (const raftkit::Entry& entry : entries) {
+    if (entry.type == raftkit::EntryType::lost)
+      return Error(Errc::corrupt_data, "log entry " + to_string(entry.id.index) + " is damaged");
     if (entry.type == raftkit::EntryType::normal && !entry.payload.empty())
       commands.push_back({entry.id, entry.payload});
   }
@@ -183,13 +186,40 @@ Result<void> check_not_corrupt(const KvStateMachine& machine, const SaveOptions&
 
 using Opened = Result<std::unique_ptr<KvStateMachine>>;
 
-Opened open_as_it_is(const SaveOptions& options, Disk& overlay, const std::string& /*scratch*/) {
+Opened open_store_in(const std::string& data_dir, const SaveOptions& options, Disk& overlay) {
   mvcc::StoreOptions store;
-  store.directory = options.data_dir + "/member/state";
+  store.directory = data_dir + "/member/state";
   store.disk = &overlay;
   store.must_exist = true;
   store.log = options.log;
-  auto machine = KvStateMachine::open(store);
+  return KvStateMachine::open(store);
+}
+
+/// Returns the locks of the directories, which must be those of the same cluster.
+Result<std::vector<std::unique_ptr<raftkit::storage::FileLock>>> lock_peers(
+    const SaveOptions& options) {
+  const auto cluster_of = [](const SaveOptions& member) {
+    const auto identity = read_identity(member);
+    const std::size_t at = identity ? identity->find("\ncluster=") : std::string::npos;
+    return at == std::string::npos ? "" : identity->substr(at, identity->find('\n', at + 1) - at);
+  };
+  std::vector<std::unique_ptr<raftkit::storage::FileLock>> locks;
+  SaveOptions peer = options;
+  for (const std::string& directory : options.peer_dirs) {
+    peer.data_dir = directory;
+    auto lock = cluster_of(peer) == cluster_of(options) ? lock_member(peer) : Errc::invalid_option;
+    if (!lock) {
+      return Error(lock.error().code(),
+                   "--peer-dirs: " + directory +
+                       " is not the data directory of another stopped member of this cluster");
+    }
+    locks.push_back(*std::move(lock));
+  }
+  return locks;
+}
+
+Opened open_as_it_is(const SaveOptions& options, Disk& overlay, const std::string& /*scratch*/) {
+  auto machine = open_store_in(options.data_dir, options, overlay);
   if (!machine) return machine;
   if (auto replayed = replay_log(**machine, overlay, options); !replayed) return replayed.error();
   if (auto sound = check_not_corrupt(**machine, options); !sound) return sound.error();
@@ -203,7 +233,18 @@ Opened open_salvaged(const SaveOptions& options, Disk& overlay, const std::strin
   store.disk = options.disk;
   auto machine = KvStateMachine::open(store);
   if (!machine) return machine;
-  const auto can_replay = salvage.copy(options.data_dir + "/member/state", **machine);
+  PeerStores peers;
+  for (const std::string& directory : options.peer_dirs) {
+    if (auto peer = open_store_in(directory, options, overlay)) {
+      peers.add(*std::move(peer));
+    } else {
+      options.log->log(LogLevel::warn,
+                       "salvage_peer_unusable",
+                       "the store of another member cannot be opened, and is left out",
+                       {{"directory", directory}, {"error", peer.error().message()}});
+    }
+  }
+  const auto can_replay = salvage.copy(options.data_dir + "/member/state", peers, **machine);
   if (!can_replay) return can_replay.error();
   const auto replayed =
       *can_replay ? replay_log(**machine, overlay, options)
@@ -253,6 +294,8 @@ Result<std::int64_t> save_snapshot(const SaveOptions& options) {
   if (auto has_data = check_not_witness(options); !has_data) return has_data.error();
   const auto lock = lock_member(options);
   if (!lock) return lock.error();
+  const auto peer_locks = lock_peers(options);
+  if (!peer_locks) return peer_locks.error();
   const std::string part = options.path + ".part";
   const std::string scratch = part + ".tmp";
   auto revision = write_part(options, open_as_it_is, part, scratch);

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "raftkit/disk.hpp"
 #include "raftkit/log_sink.hpp"
@@ -21,6 +22,8 @@ struct SaveOptions {
   std::shared_ptr<raftkit::LogSink> log = raftkit::null_log_sink();
   /// If set, a member whose data cannot be exported as they are goes through this.
   Salvage* salvage = nullptr;
+  /// The data directories of other stopped members, for the salvage.
+  std::vector<std::string> peer_dirs = {};
 };
 
 /// Replaces the file at `path` atomically and durably, and returns the revision that it holds. The
