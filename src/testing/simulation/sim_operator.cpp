@@ -93,8 +93,7 @@ void SimOperator::look_after(SimGroup& group) {
   if (world_.options.damage) tend_damage(group);
   // An entry from before a limit was known cannot commit. The remedy is that of entry_too_large.
   for (SimReplica* each : serving) {
-    if (world_.is_calm_for(seconds(10)) &&
-        each->last_too_large > group.checks.oracle().last_chosen()) {
+    if (world_.is_calm_for(seconds(10)) && each->waits_for_large_entry()) {
       each->last_too_large = {};
       return each->host().raise_limit();
     }

@@ -73,8 +73,7 @@ class ProgressWatch {
              });
     };
     return replica.is_up() && replica.driver().takes_requests() && replica.driver().is_sound() &&
-           host.is_responsive() && has_healthy_disk(host) &&
-           replica.last_too_large <= group_.checks.oracle().last_chosen() &&
+           host.is_responsive() && has_healthy_disk(host) && !replica.waits_for_large_entry() &&
            std::ranges::none_of(world_.groups, blocks);
   }
 

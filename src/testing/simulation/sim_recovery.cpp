@@ -160,7 +160,19 @@ void SimRecovery::hang_leader(SimGroup& group) {
   faults_.apply({{}, SimFault::hung_leader, 0, hangs_log ? 0U : 1U, std::chrono::hours(1)});
   hung->propose(world_.spare_command(*hung), [](error_code, const ProposeResult&) {});
   // Five stall timeouts if the disk was slow a moment ago, and a few attempts to hand over.
-  world_.await(seconds(25), "a hung leader does not step down", [&] { return !hung->leads(); });
+  // A request that was still under way may add a voter, which the hung leader never contacts. It
+  // then sees no quorum for a successor, and rightly goes on committing with the others.
+  const auto voters = group.membership().voters;
+  const auto has_new_voter = [&] {
+    return !std::ranges::includes(voters, group.membership().voters);
+  };
+  world_.await(seconds(25), "a hung leader does not step down", [&] {
+    return !hung->leads() || has_new_voter();
+  });
+  if (has_new_voter()) {
+    faults_.heal();
+    return commit_everywhere(group);
+  }
 
   for (SimReplica* each : group.serving()) {
     if (each != hung && group.membership().is_voter(each->id()))

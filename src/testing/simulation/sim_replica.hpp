@@ -133,6 +133,10 @@ class SimReplica final : public runtime::GroupTracer {
   [[nodiscard]] Bytes encode(const SessionRequest& request) const;
   [[nodiscard]] std::string describe() const;
 
+  /// Returns whether it needs an entry that it cannot receive, and that no snapshot can replace
+  /// yet.
+  [[nodiscard]] bool waits_for_large_entry() const;
+
   Faults faults;
   Index last_too_large;  ///< of the entries that it cannot receive, and its leader could not know
 
@@ -153,6 +157,8 @@ class SimReplica final : public runtime::GroupTracer {
   void on_failed(const Error& error) override;
   void check_promotions(const PersistBatch& batch) const;
   void check_leases(Role role);
+  void note_large_entries();
+  [[nodiscard]] bool can_receive(const Entry& entry) const;
   void check_sizes(const PersistBatch& batch) const;
   void note_newcomers(const PersistBatch& batch);
   [[nodiscard]] bool is_expected(const Error& error) const;

@@ -25,6 +25,7 @@ void SimReplica::on_recovered(runtime::Group& group, const driver::Recovered& re
   if (!options.lease_reads || promise_ > options.election_timeout)
     bound_until_ = world_.now() + promise_ * 4 / 5;  // Its clock may be fast.
   if (!recovered.lost) promise_ = {};
+  if (host_.has_changed_limit()) note_large_entries();
   world_.marks.hit_if(recovered.lost.has_value(), "damage: entries are lost");
   if (std::exchange(is_forced_, false)) checks().forced(id_);
   checks().started(id_, recovered);
@@ -70,14 +71,33 @@ void SimReplica::check_promotions(const PersistBatch& batch) const {
   }
 }
 
+/// An entry that was chosen before the limit fell may not be known as committed to the next leader.
+void SimReplica::note_large_entries() {
+  for (const auto& [id, replica] : group_->replicas) {
+    const LogImage& log = checks().written_log(id);
+    for (Index index = log.base().index + 1; log.holds(index); index = index + 1) {
+      if (!can_receive(log.at(index))) last_too_large = std::max(last_too_large, index);
+    }
+  }
+}
+
+bool SimReplica::can_receive(const Entry& entry) const {
+  constexpr std::size_t envelope_bytes = 1024;
+  return entry.payload.size() + envelope_bytes <= host_.options().max_message_bytes || is_witness();
+}
+
+bool SimReplica::waits_for_large_entry() const {
+  const SimReplica* leader = group_->leader();
+  return last_too_large > (leader == nullptr ? group_->checks.oracle().last_chosen()
+                                             : leader->driver().status().commit);
+}
+
 /// A leader knows a limit once its member has published it.
 void SimReplica::check_sizes(const PersistBatch& batch) const {
-  constexpr std::size_t envelope_bytes = 1024;
   for (const Entry& entry : batch.append) {
     if (entry.id.term != driver().term() || !leads()) continue;
     for (const auto& [id, replica] : group_->replicas) {
-      const std::size_t limit = replica->host().options().max_message_bytes;
-      if (entry.payload.size() + envelope_bytes <= limit || replica->is_witness()) continue;
+      if (replica->can_receive(entry)) continue;
       const Member* member = driver().membership()->find(id);
       require(member == nullptr || member->settings.max_payload_bytes == 0 ||
                   replica->host().has_changed_limit(),
@@ -205,6 +225,7 @@ void SimReplica::check_leases(Role role) {
           "leases: ",
           id_,
           " campaigns although it has promised before its restart to wait");
+  if (role == Role::leader) bound_until_ = {};  // The old leader has handed over.
   // The old replicas of a forced group go on as a group of their own.
   if (role != Role::leader || group_ != &world_.groups.at(group_->id)) return;
   for (const auto& [id, other] : group_->replicas) {

@@ -43,6 +43,20 @@ TEST_CASE("A leader that removes itself names a data member as its successor", "
   CHECK(cores.messages<TimeoutNow>(1, 5).empty());
 }
 
+TEST_CASE("A leader that the remaining voters need lets one of them end the joint phase") {
+  Cores cores({3, 0}, [](RaftOptions& options) { options.hand_over_on_removal = true; });
+  const Term first = cores.status(1).term;
+  const MembershipChange change{
+      .steps = {{MemberOperation::remove, {NodeId{1}}}, {MemberOperation::remove, {NodeId{3}}}}};
+
+  REQUIRE(cores.core(1).node.propose({Proposal{EntryType::membership, encode(change)}}));
+  cores.settle();
+
+  CHECK(cores.leads(2));
+  CHECK_FALSE(cores.status(2).membership->is_joint());
+  CHECK(cores.status(1).term > first);  // It was still a voter in that election.
+}
+
 TEST_CASE("A witness counts for reads and for check-quorum", "[witness][W1]") {
   const Shape shape = GENERATE(from_range(all_shapes()));
   Cores cores(shape);
