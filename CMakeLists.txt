@@ -16,13 +16,14 @@ endif()
 # Each new compiler brings false warnings, which must not stop somebody who only wants to run or package raftkit.
 option(RAFTKIT_WARNINGS_AS_ERRORS "Treat warnings as errors" ${RAFTKIT_BUILD_TESTS})
 option(RAFTKIT_PRECOMPILE "Precompile the headers of other libraries; g++" OFF)
+option(RAFTKIT_POSIX "Use only the portable system calls, also on Linux" OFF)
 option(RAFTKIT_FUZZ "Build tests/fuzz for libFuzzer, and all else with its instrumentation; clang" OFF)
 set(RAFTKIT_SANITIZE "" CACHE STRING "Value for -fsanitize=, e.g. address,undefined or thread")
 
-if(PROJECT_IS_TOP_LEVEL AND BUILD_SHARED_LIBS)
-  message(FATAL_ERROR "BUILD_SHARED_LIBS: raftkit has static libraries only. Its classes may change with each release, so that "
-                      "a shared library could not be replaced without its programs. The static ones can be linked into "
-                      "shared libraries of yours.")
+# The program of a parent project would not start without shared libraries that nobody installs.
+set(raftkit_library_type STATIC)
+if(BUILD_SHARED_LIBS AND (PROJECT_IS_TOP_LEVEL OR RAFTKIT_INSTALL))
+  set(raftkit_library_type SHARED)
 endif()
 
 set(CMAKE_CXX_STANDARD 20)

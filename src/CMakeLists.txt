@@ -16,7 +16,8 @@ raftkit_optional_component(testing testing leveldb)
 raftkit_optional_component(config config yaml-cpp)
 raftkit_optional_component(logging logging spdlog)
 raftkit_optional_component(prometheus prometheus prometheus-cpp)
-raftkit_optional_component(assembly assembly leveldb spdlog yaml-cpp)
+raftkit_optional_component(rocksdb rocks RocksDB)
+raftkit_optional_component(assembly assembly spdlog yaml-cpp)
 raftkit_optional_component(inspect inspect leveldb spdlog yaml-cpp)
 
 raftkit_precompile(raftkit_precompiled)
@@ -28,13 +29,16 @@ foreach(target IN ITEMS raftkit_tls raftkit_runtime raftkit_transport raftkit_te
   endif()
 endforeach()
 
-# All of the above but the testing tools.
-raftkit_can_build(has_all raftkit leveldb spdlog yaml-cpp prometheus-cpp)
+# All of the above that were built, except for the testing tools and RocksDB.
+raftkit_can_build(has_all raftkit spdlog yaml-cpp)
 if(has_all)
   add_library(raftkit INTERFACE)
   add_library(raftkit::raftkit ALIAS raftkit)
-  target_link_libraries(raftkit INTERFACE raftkit_assembly raftkit_runtime raftkit_sessions raftkit_transport
-                                          raftkit_storage raftkit_config raftkit_logging raftkit_prometheus)
+  foreach(layer IN ITEMS assembly runtime sessions transport storage wal config logging prometheus)
+    if(TARGET raftkit_${layer})
+      target_link_libraries(raftkit INTERFACE raftkit_${layer})
+    endif()
+  endforeach()
 endif()
 
 if(RAFTKIT_INSTALL)

@@ -29,7 +29,7 @@ void send_all(int socket, std::string_view data) {
 template <class Stream>
 void relay(Stream& stream, const raftkit::Tunnel::AcceptHandler& hand_over) {
   std::array<int, 2> ends{};
-  if (socketpair(AF_UNIX, SOCK_STREAM, 0, ends.data()) != 0)
+  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0)
     return static_cast<void>(stream.Write({}));
   hand_over(ends[0]);
   const int socket = ends[1];

@@ -46,6 +46,7 @@ int main(int argc, char** argv) {
   const std::string url = options.member.listen_peer_urls.front().text();
   grpc::EnableDefaultHealthCheckService(true);  // It stands for the application's own services.
   grpc::ServerBuilder builder;
+  builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);  // Else two members could share a port.
   builder.AddListeningPort(url.substr(url.rfind('/') + 1), grpc::InsecureServerCredentials());
   tunnel->add_to(builder);
   const auto server = builder.BuildAndStart();

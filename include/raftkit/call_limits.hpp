@@ -4,33 +4,17 @@
 //   co_await node.async_propose(command, with_limits(limits, asio::use_awaitable));
 #pragma once
 
-#include <chrono>
 #include <functional>
 #include <memory>
-#include <optional>
-#include <stop_token>
 #include <type_traits>
 #include <utility>
 
+#include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/async_result.hpp>
 
-namespace raftkit {
+#include "raftkit/node_types.hpp"
 
-/// When a limit ends a call, the error says what has become of it:
-///
-/// * commit_unknown: a write or a change has begun, and may still take effect.
-/// * proposal_dropped or timed_out after the timeout, and asio::error::operation_aborted after a
-///   cancellation: it has had no effect and never will.
-///
-/// From Boost 1.77 on, a handler's cancellation slot works like `stop`, and
-/// `cancellation_type::total` ends only calls that have had no effect. A function that async_read()
-/// is running is not interrupted. Neither are backups, nor the calls that start, stop or erase
-/// something.
-struct CallLimits {
-  /// It counts from the start of the call. It does not extend NodeOptions::request_timeout.
-  std::optional<std::chrono::steady_clock::duration> timeout = {};
-  std::stop_token stop = {};  ///< any thread may request the stop
-};
+namespace raftkit {
 
 namespace detail {
 
@@ -48,6 +32,21 @@ struct Initiation {
 
   std::function<void()> answer;
 };
+
+/// Starts a call. Tokens such as asio::cancel_after ask it for an executor.
+template <class Start>
+struct Initiator : Start {
+  using executor_type =
+      boost::asio::any_io_executor;  // NOLINT(readability-identifier-naming): Asio's name
+  [[nodiscard]] const executor_type& get_executor() const noexcept { return executor; }
+
+  executor_type executor;
+};
+
+template <class Start>
+[[nodiscard]] Initiator<Start> initiator(boost::asio::any_io_executor executor, Start start) {
+  return {std::move(start), std::move(executor)};
+}
 
 /// A completion token, or the handler that is made of it.
 template <class Target>
@@ -75,14 +74,19 @@ class boost::asio::async_result<raftkit::detail::Limited<Token>, Signature> {
   static auto initiate(Initiation initiation,
                        raftkit::detail::Limited<Token> token,
                        Args&&... args) {
+    boost::asio::any_io_executor executor;
+    if constexpr (requires { executor = initiation.get_executor(); })
+      executor = initiation.get_executor();
     return boost::asio::async_initiate<Token, Signature>(
-        [initiation = std::move(initiation), limits = std::move(token.limits)](
-            auto handler, auto&&... given) mutable {
-          const auto starting = std::make_shared<raftkit::detail::Initiation>();
-          std::move(initiation)(
-              raftkit::detail::Limited<decltype(handler)>{limits, std::move(handler), starting},
-              std::forward<decltype(given)>(given)...);
-        },
+        raftkit::detail::initiator(
+            std::move(executor),
+            [initiation = std::move(initiation), limits = std::move(token.limits)](
+                auto handler, auto&&... given) mutable {
+              const auto starting = std::make_shared<raftkit::detail::Initiation>();
+              std::move(initiation)(
+                  raftkit::detail::Limited<decltype(handler)>{limits, std::move(handler), starting},
+                  std::forward<decltype(given)>(given)...);
+            }),
         token.target,
         std::forward<Args>(args)...);
   }

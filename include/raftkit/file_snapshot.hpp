@@ -32,6 +32,11 @@ class FileSnapshots {
   /// Errors: those of Disk.
   [[nodiscard]] static Result<FileSnapshots> open(Disk& disk, std::string directory);
 
+  /// Does the same for a state that is a whole directory, which no rename can replace, and enables
+  /// current() and make_current(). In `home`, it takes the names `staging` and `state-N`, and
+  /// removes what a crash has left of them.
+  [[nodiscard]] static Result<FileSnapshots> open_directory(Disk& disk, const std::string& home);
+
   FileSnapshots(FileSnapshots&&) noexcept = default;
   FileSnapshots& operator=(FileSnapshots&&) noexcept = default;
   FileSnapshots(const FileSnapshots&) = delete;
@@ -64,7 +69,22 @@ class FileSnapshots {
   /// `install` and of Disk.
   [[nodiscard]] std::unique_ptr<SnapshotSink> restore(Callback install);
 
+  /// Returns the path of the directory that holds the state, which is empty at first. Keep the
+  /// result for as long as the database in it is open, but no longer than the state machine. After
+  /// make_current(), the old directory is removed with the last copy, on any thread. The result is
+  /// null unless this object comes from open_directory().
+  [[nodiscard]] std::shared_ptr<const std::string> current() const;
+
+  /// Makes the directory `path` the current one, atomically and durably. Call it in the `install`
+  /// of restore(), and then open the database in current(). Readers of the old one can go on.
+  /// Errors:
+  /// - Those of Disk.
+  /// - invalid_argument: This object does not come from open_directory().
+  [[nodiscard]] Result<void> make_current(const std::string& path);
+
  private:
+  struct Generation;
+
   FileSnapshots(Disk& disk, std::string directory)
       : disk_(&disk), directory_(std::move(directory)) {}
   [[nodiscard]] std::string next_directory();
@@ -72,6 +92,7 @@ class FileSnapshots {
   Disk* disk_;
   std::string directory_;
   std::uint64_t used_directories_ = 0;
+  std::shared_ptr<Generation> current_;
 };
 
 /// Returns a source that reads the existing file or directory `path` and leaves it in place, for

@@ -15,6 +15,7 @@
 
 #include "raftkit/detail/completion.hpp"
 #include "raftkit/group_stores.hpp"
+#include "raftkit/host_types.hpp"
 #include "raftkit/node.hpp"
 #include "raftkit/seed.hpp"
 
@@ -23,53 +24,6 @@ namespace raftkit {
 namespace runtime {
 class GroupManager;
 }
-
-/// Ranks a host as the leader of a group. The voter with the highest rank is preferred. The
-/// function must give the same results on all hosts. It runs on the host's strand, and must not
-/// block. An exception counts as the rank 0.
-using LeaderRank = std::function<std::uint64_t(GroupId group, NodeId host)>;
-
-/// The settings that all groups of a host share.
-struct HostOptions {
-  ClusterId cluster;
-  /// The host's ID, data directory and addresses. `id` and `store` are required.
-  Member self;
-
-  /// These apply to every group. They may differ between hosts, as during a rolling restart.
-  std::chrono::milliseconds heartbeat_interval{100};
-  std::chrono::milliseconds election_timeout{1000};
-
-  /// The threads that run the state machines, from 1 to 256. A state machine that blocks holds one
-  /// of them. Snapshots are restored on all but one. Unless this is 1, up to 16 spare threads stand
-  /// in for those that are held for an election timeout.
-  std::size_t apply_threads = 2;
-  std::chrono::microseconds worker_spin{0};  ///< as in NodeOptions
-
-  /// While the log is larger, the host frees its oldest part: it moves the entries of small groups
-  /// and has the other groups take snapshots. At least 1 MiB.
-  std::uint64_t max_log_bytes = std::uint64_t{1} << 30;
-  /// The memory for the proposals and entries of all groups, at least 1 MiB. Above a quarter of it,
-  /// the host drops cached entries. Above half, the groups that hold more than their share refuse
-  /// proposals with `overloaded`. At the limit, all groups do. What one group holds beyond half
-  /// does not count against the others.
-  std::size_t max_held_bytes = std::size_t{512} << 20;
-  /// The host refuses to start a new group when it stores this many.
-  std::size_t max_groups = 100'000;
-  /// After a start or the loss of another host, idle groups wake only while fewer than this many
-  /// are awake. A request wakes its group at once.
-  std::size_t max_waking = 512;
-  /// How many snapshots the host sends at a time, and how many it receives.
-  std::size_t max_snapshots = 2;
-
-  /// Leaders hand over to a voter of a higher rank once its host has been reachable for 30 election
-  /// timeouts. Turn it off to place leaders with Node::async_transfer_leadership().
-  bool balance_leaders = true;
-  LeaderRank rank = {};  ///< empty: a hash of the group and the host
-  HealthOptions health = {};
-
-  /// Errors: invalid_option, naming the field, the value and the bound.
-  [[nodiscard]] Result<void> validate() const;
-};
 
 /// What a host is made of. Log, stores and transport are required.
 struct HostParts {
@@ -89,78 +43,6 @@ struct HostParts {
   /// Host::node_options() without `promote_learners`.
   std::function<void(GroupId group, NodeOptions& options)> tune_group = {};
 };
-
-/// How a replica of a group starts.
-struct GroupOptions {
-  /// Begin with Host::node_options(). For a new group set `bootstrap`, alike on all of its hosts.
-  /// For a replica that is added to a group, set `join`, and set `self.id` to the ID that
-  /// Node::async_add_learner() gave. A stored replica needs neither. A witness needs
-  /// `self.is_witness` at every start.
-  NodeOptions node;
-  /// The data of a new group. Every founder needs the same data: their member IDs include its
-  /// digest, so founders with other data do not form a group. Seed::founding is not used.
-  SeedFactory seed = {};
-  /// To found a group again on hosts that have erased it, give all founders a number that was not
-  /// used for the group before. Their member IDs include it. A replica that joins with
-  /// `bootstrap` set needs the same number, because it replays the log from these founders.
-  std::uint64_t generation = 0;
-  /// Makes a stored replica the only member of its group, for when most members are gone for good.
-  /// Everything in its log is then committed. The group ignores its old replicas from then on, but
-  /// these can still serve old data until they are erased.
-  bool force_new_group = false;
-  /// The Membership::level at which a new group begins, so that its first command already has it,
-  /// even while a founder is down. All founders need the same number, or they refuse each other,
-  /// and so does a replica that joins with `bootstrap` set. It must exceed neither
-  /// CommandVersions::newest nor NodeOptions::held_level. A stored replica ignores it, and a seed
-  /// has a level of its own.
-  std::uint32_t level = 0;
-};
-
-/// How a replica begins on a host that owns its replicas. With the defaults, a stored one starts
-/// again.
-struct ReplicaOptions {
-  std::vector<Member> founders = {};  ///< the hosts of a new group, as for founding_membership()
-  SeedFactory seed = {};              ///< as in GroupOptions
-  std::uint64_t generation = 0;       ///< as in GroupOptions
-  bool force_new_group = false;       ///< as in GroupOptions; a running replica is stopped first
-  /// The `id` and `is_witness` of a member that was added. It is needed only under a leader of
-  /// raftkit 0.3.0, which tells no host of its new member.
-  std::optional<Member> added = {};
-  std::uint32_t level = 0;  ///< as in GroupOptions
-};
-
-/// A stored replica that has stopped with an error, or could not start.
-struct FailedReplica {
-  GroupId group;
-  /// The first entry that it has not applied; 0 if it could not start. If apply() has thrown, the
-  /// error names the entries of that call.
-  Index index;
-  Error error;
-};
-
-/// The state of a host as a whole. It is at most one heartbeat interval old.
-struct HostStatus {
-  NodeId id;
-  std::size_t groups = 0;      ///< that are running
-  std::size_t leaders = 0;     ///< groups that this host leads
-  std::size_t leaderless = 0;  ///< groups whose leader is not known here
-  std::size_t awake = 0;       ///< groups that get ticks; the others cost no CPU time
-  std::size_t waiting = 0;     ///< groups that wait for their turn to wake
-  std::size_t held_bytes = 0;  ///< see HostOptions::max_held_bytes
-  std::uint64_t log_bytes = 0;
-  bool log_full = false;  ///< the log's disk is full, and all groups refuse proposals
-  /// The groups that keep the log above HostOptions::max_log_bytes, because they are not started,
-  /// cannot take snapshots or have stalled. Ascending.
-  std::vector<GroupId> holding_log = {};
-  std::optional<Error> failure = {};  ///< why the host stopped by itself, with all its groups
-  /// Ascending by group. A replica stays listed until it is started again or erased. One that its
-  /// group has removed is not listed.
-  std::vector<FailedReplica> failed = {};
-};
-
-/// Returns the membership of a new group with one voter on each of `hosts`, of which only `id`,
-/// `peer_urls` and `is_witness` are used.
-[[nodiscard]] MembershipPtr founding_membership(const std::vector<Member>& hosts);
 
 /// Runs replicas of many groups. Each is a Node, with all of its calls; Node::async_stop() stops
 /// one group and keeps its data. A group that fails stops alone. Only a failure of the log stops
@@ -213,10 +95,11 @@ class Host {
   template <class CompletionToken>
   auto async_start_replica(GroupId group, ReplicaOptions options, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(Result<void>)>(
-        [this, group](auto handler, ReplicaOptions given) {
-          detail::Completion<Result<void>> done(std::move(handler), executor());
-          start_replica(group, std::move(given), std::move(done));
-        },
+        detail::initiator(executor(),
+                          [this, group](auto handler, ReplicaOptions given) {
+                            detail::Completion<Result<void>> done(std::move(handler), executor());
+                            start_replica(group, std::move(given), std::move(done));
+                          }),
         token,
         std::move(options));
   }
@@ -233,9 +116,11 @@ class Host {
                          StateMachine& state_machine,
                          CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(Result<std::unique_ptr<Node>>)>(
-        [this, group, &state_machine](auto handler, auto given) {
-          start_group(group, std::move(given), state_machine, {std::move(handler), executor()});
-        },
+        detail::initiator(
+            executor(),
+            [this, group, &state_machine](auto handler, auto given) {
+              start_group(group, std::move(given), state_machine, {std::move(handler), executor()});
+            }),
         token,
         std::move(options));
   }
@@ -260,11 +145,38 @@ class Host {
   template <class CompletionToken>
   auto async_erase_group(GroupId group, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(Result<void>)>(
-        [this, group](auto handler) {
-          erase_group(group, {std::move(handler), executor()});
-        },
+        detail::initiator(executor(),
+                          [this, group](auto handler) {
+                            erase_group(group, {std::move(handler), executor()});
+                          }),
         token);
   }
+
+  /// Moves the replicas of the host `from` to the hosts `to`, in all groups that this host stores,
+  /// and completes with void(Result<void>). `from` may be this host, or a dead one. The hosts of
+  /// `to` take turns, and a group skips those on which it has a voter. A learner on `from` is
+  /// removed. Each move is that of Node::async_move_replica(), and is logged as `drain_progress`.
+  ///
+  /// One group's error does not end the call. The result has the first error, and counts the groups
+  /// that are left. Repeat the call to continue. Errors:
+  /// - Those of Node::async_move_replica().
+  /// - already_exists: A group has a voter on each host of `to`.
+  /// - is_witness: This host has only a witness of a group, so call a host with a data member.
+  /// - stopped: This host's replica of a group is not running.
+  template <class CompletionToken>
+  auto async_drain(NodeId from, std::vector<Member> to, CompletionToken&& token) {
+    return boost::asio::async_initiate<CompletionToken, void(Result<void>)>(
+        detail::initiator(executor(),
+                          [this, from](auto handler, std::vector<Member> targets) {
+                            drain(from, std::move(targets), {std::move(handler), executor()});
+                          }),
+        token,
+        std::move(to));
+  }
+
+  /// Replaces NodeOptions::held_level in all groups that run here, or start here later, until the
+  /// host stops. Without a value it ends the hold. Threads: any.
+  void hold_level(std::optional<std::uint32_t> level);
 
   /// Stops every group as Node::async_stop() does, and closes the connections. Completes with
   /// void(error_code), never with an error, when none of raftkit's threads is left in the
@@ -272,9 +184,10 @@ class Host {
   template <class CompletionToken>
   auto async_stop(CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(
-        [this](auto handler) {
-          stop({std::move(handler), executor()});
-        },
+        detail::initiator(executor(),
+                          [this](auto handler) {
+                            stop({std::move(handler), executor()});
+                          }),
         token);
   }
 
@@ -295,6 +208,7 @@ class Host {
                    detail::Completion<Result<std::unique_ptr<Node>>> done);
   void start_replica(GroupId group, ReplicaOptions options, detail::Completion<Result<void>> done);
   void erase_group(GroupId group, detail::Completion<Result<void>> done);
+  void drain(NodeId from, std::vector<Member> to, detail::Completion<Result<void>> done);
   void stop(detail::Completion<error_code> done);
 
   std::shared_ptr<runtime::GroupManager> impl_;

@@ -14,6 +14,7 @@
 
 #include "raftkit/config.hpp"
 #include "raftkit/disk.hpp"
+#include "raftkit/launch_options.hpp"
 #include "raftkit/log_sink.hpp"
 #include "raftkit/metrics_sink.hpp"
 #include "raftkit/node.hpp"
@@ -23,53 +24,6 @@
 #include "raftkit/tcp_transport.hpp"
 
 namespace raftkit {
-
-/// Where a state machine may keep its data.
-struct StateMachineHome {
-  /// For a state machine on disk; to be created if it does not exist.
-  std::string directory;
-  /// This is the member's first start. Otherwise missing data are damage, and must be refused.
-  bool is_first_start = false;
-  /// LaunchOptions::disk, or, with --unsafe-no-fsync, one in front of it. Outlives the state
-  /// machine.
-  storage::Disk* disk = nullptr;
-};
-
-/// Makes or opens the state machine. Called once, by launch(), after the data directory is locked
-/// and the log opened. An exception counts as state_machine_failed.
-using StateMachineFactory =
-    std::function<Result<std::unique_ptr<StateMachine>>(const StateMachineHome& home)>;
-
-/// Makes or opens a log of the embedder's own. It must create `directory`: if that is missing
-/// later, the log is taken for lost.
-using LogFactory = std::function<Result<std::unique_ptr<LogStorage>>(storage::Disk& disk,
-                                                                     const std::string& directory)>;
-
-struct LaunchOptions {
-  config::MemberOptions member;       ///< completed and validated by launch()
-  StateMachineFactory state_machine;  ///< must be set, except for a witness
-
-  /// What all members shall know about this one, e.g. where clients reach it
-  /// (kClientUrlsAttribute).
-  std::map<std::string, std::string> attributes;
-  /// What GET /version on the peer port answers; empty: as TcpTransportOptions.
-  std::string version_json;
-  std::size_t max_command_bytes = NodeOptions{}.max_command_bytes;
-  /// The last word on everything else, e.g. `[](NodeOptions& node) { node.retained_bytes = 0; }`;
-  /// but not on who the member is: changing that is an error.
-  std::function<void(NodeOptions&)> tune;
-
-  std::shared_ptr<LogSink> log_sink = null_log_sink();
-  std::shared_ptr<MetricsSink> metrics;
-  storage::Disk* disk = nullptr;      ///< null: the operating system's
-  RequestAnswer answer = {};          ///< as NodeOptions::answer
-  LogFactory log = {};                ///< in place of --log-storage, for members that begin with it
-  std::uint32_t program_version = 0;  ///< as in TcpTransportOptions
-  AdmitProgram admit_program = {};    ///< as in TcpTransportOptions
-  std::string admin_tool = {};        ///< as in TcpTransportOptions
-  SeedFactory seed = {};              ///< the data of a new cluster; empty: it starts without any
-  std::shared_ptr<Tunnel> tunnel = nullptr;  ///< as in TcpTransportOptions
-};
 
 /// A running member and what it stands on. Destroying it ends the node abruptly; stop it first with
 /// node().async_stop(). The lock on the data directory lasts as long as this.

@@ -19,54 +19,6 @@
 
 namespace raftkit {
 
-/// The arguments of launch_host().
-struct HostLaunchOptions {
-  /// launch_host() completes and validates them. It refuses the options that concern a single
-  /// group: --force-new-cluster, --initial-backup, --backup-file and --log-storage leveldb.
-  config::MemberOptions member;
-  /// Changes the other settings, e.g. `[](HostOptions& host) { host.apply_threads = 4; }`. It must
-  /// not change `cluster`, `self.id` or `self.store`.
-  std::function<void(HostOptions&)> tune = {};
-
-  std::shared_ptr<LogSink> log_sink = null_log_sink();
-  std::shared_ptr<MetricsSink> metrics = nullptr;
-  storage::Disk* disk = nullptr;  ///< null: the operating system's
-  /// As in WalLogOptions. Keep it well below HostOptions::max_log_bytes, because the host frees
-  /// whole segments.
-  std::uint64_t segment_bytes = storage::WalLogOptions{}.segment_bytes;
-  /// The default for all groups. The transport is sized for it, and a group's limit is lowered to
-  /// what it carries.
-  std::size_t max_command_bytes = NodeOptions{}.max_command_bytes;
-
-  std::map<std::string, std::string> attributes = {};  ///< as in LaunchOptions
-  std::string version_json = {};                       ///< as in LaunchOptions
-  std::uint32_t program_version = 0;                   ///< as in TcpTransportOptions
-  AdmitProgram admit_program = {};                     ///< as in TcpTransportOptions
-  std::string admin_tool = {};                         ///< as in TcpTransportOptions
-
-  /// With this factory the host owns its replicas; see HostParts::state_machine. The home's
-  /// directory exists only if the state machine creates it.
-  std::function<Result<std::unique_ptr<StateMachine>>(GroupId, const StateMachineHome&)>
-      state_machine = {};
-  /// As in HostParts. The options begin with the settings of --pre-vote, --snapshot-count and the
-  /// like.
-  std::function<void(GroupId, NodeOptions&)> tune_group = {};
-
-  // Parts of the application's own. HostParts says which interfaces they need.
-  std::shared_ptr<Tunnel> tunnel = nullptr;  ///< as in TcpTransportOptions
-  LogFactory log = {};  ///< it must be set at the first start and all later ones, or never
-  /// Opens the stores for `directory`. Their erase() must also remove the files of the group's
-  /// state machine.
-  std::function<Result<std::unique_ptr<GroupStores>>(storage::Disk& disk,
-                                                     const std::string& directory)>
-      stores = {};
-  TransportFactory transport =
-      {};  ///< the options of the peer port, TLS included, do not apply to it
-  /// The cluster that a new host joins, with --initial-cluster-state existing. It then asks no
-  /// other host for the ID, which it could not do through `transport`.
-  std::optional<ClusterId> cluster = {};
-};
-
 /// A running host and its data directory, which is locked while this object exists. Stop the host
 /// with host().async_stop(), and destroy the groups' Nodes and state machines before this object.
 /// Thread-safe.

@@ -8,6 +8,7 @@
 
 #include <boost/asio/any_io_executor.hpp>
 
+#include "raftkit/detail/asio_check.hpp"
 #include "raftkit/log_sink.hpp"
 #include "raftkit/transport.hpp"
 

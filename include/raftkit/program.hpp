@@ -36,30 +36,6 @@ namespace raftkit {
 
 class HostInstance;
 
-/// The exit status of a member that was removed from the cluster. Restarting such a member is
-/// useless, so list this status in RestartPreventExitStatus= of a systemd unit.
-inline constexpr int kRemovedExitStatus = 3;
-
-struct ProgramStart {
-  std::shared_ptr<LogSink> log;         ///< writes to --log-outputs
-  std::optional<int> exit_status = {};  ///< if set, exit with this status; `log` is null
-};
-
-/// Parses the command line, the environment and the configuration file into the variables that
-/// `table` is bound to. Prints the help text, the version or the error, if there is one. Otherwise
-/// opens the log and logs which options are set. `member` is the object that was passed to
-/// config::add_member_options().
-///
-/// Also ignores SIGPIPE and SIGXFSZ, so that a write to a closed pipe, or to a file at its size
-/// limit, fails instead of killing the process.
-[[nodiscard]] ProgramStart start_program(const config::OptionTable& table,
-                                         const config::MemberOptions& member,
-                                         int argc,
-                                         const char* const* argv);
-
-/// Logs why the process cannot start. Returns the exit status 1.
-[[nodiscard]] int report(LogSink& log, const Error& error);
-
 /// Opens a listening socket for clients. Call it before launch(), so that a first start that fails
 /// here can be repeated with other options. `option` is the name of the option that supplied the
 /// URL, without the leading dashes.

@@ -24,6 +24,9 @@
 
 namespace raftkit {
 
+/// The name, description and labels of a series. A character that Prometheus does not allow in a
+/// name becomes `_`, and a name with a wrong beginning gets an `x` in front. If a metric of another
+/// type has the name already, `_2` is appended.
 struct MetricName {
   std::string name;
   std::string help;

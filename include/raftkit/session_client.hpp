@@ -18,20 +18,6 @@
 
 namespace raftkit {
 
-/// A cluster clock on this process' steady clock.
-[[nodiscard]] std::shared_ptr<ClusterClock> make_cluster_clock();
-
-struct SessionClientOptions {
-  SessionOptions session = {};
-  /// How long an operation goes on proposing; from 0 to 30 days. The last attempt is waited for:
-  /// see NodeOptions::request_timeout. A command that has its place in the log is not repeated in
-  /// the same term, however slowly it reaches the other members.
-  std::chrono::milliseconds retry_for{30'000};
-
-  /// Errors: invalid_option, naming the field, the value and the bound.
-  [[nodiscard]] Result<void> validate() const;
-};
-
 /// An open session. Proposes through one node, whose state machine must be a SessionStateMachine,
 /// or use StoredSessions, on all members. What this node cannot take now, or may have taken, is
 /// proposed again under the same number until it is answered.
@@ -52,6 +38,13 @@ struct SessionClientOptions {
 class Session {
  public:
   Session() = default;
+  /// Makes a session that opens itself with its first command, and again after it has expired. It
+  /// repeats a command in the new session only if the old one has certainly not applied it. It
+  /// sends nothing while it is idle, so its group may sleep. Its commands can also fail with the
+  /// errors of async_open(), and id() is 0.
+  Session(Node& node,
+          std::shared_ptr<ClusterClock> clock,
+          const SessionClientOptions& options = {});
   Session(Session&&) noexcept = default;
   Session& operator=(Session&&) noexcept = default;
   Session(const Session&) = delete;
@@ -72,13 +65,15 @@ class Session {
                          SessionClientOptions options,
                          CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, Session)>(
-        [&node](
-            auto handler, std::shared_ptr<ClusterClock> on, const SessionClientOptions& wanted) {
-          open(node,
-               std::move(on),
-               wanted,
-               {std::move(handler), executor_of(node), detail::Effect::unknown});
-        },
+        detail::initiator(executor_of(node),
+                          [&node](auto handler,
+                                  std::shared_ptr<ClusterClock> on,
+                                  const SessionClientOptions& wanted) {
+                            open(node,
+                                 std::move(on),
+                                 wanted,
+                                 {std::move(handler), executor_of(node), detail::Effect::unknown});
+                          }),
         token,
         std::move(clock),
         options);
@@ -87,19 +82,23 @@ class Session {
   /// Proposes the request of a client in another process, which keeps its own session and repeats
   /// the request itself. Completes with void(error_code, ProposeResult); after OpenSession, the
   /// index is the session's ID. `clock` and `node` are as for async_open(). Errors: those of
-  /// async_propose() and of encode_session_request().
+  /// async_propose() and of encode_session_request(). They speak of this copy of the request alone.
+  /// If an earlier copy ended with commit_unknown, then the command may have been applied whatever
+  /// error follows, session_expired included.
   template <class CompletionToken>
   static auto async_forward(Node& node,
                             std::shared_ptr<ClusterClock> clock,
                             SessionRequest request,
                             CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, ProposeResult)>(
-        [&node](auto handler, std::shared_ptr<ClusterClock> on, SessionRequest given) {
-          forward(node,
-                  std::move(on),
-                  std::move(given),
-                  {std::move(handler), executor_of(node), detail::Effect::unknown});
-        },
+        detail::initiator(
+            executor_of(node),
+            [&node](auto handler, std::shared_ptr<ClusterClock> on, SessionRequest given) {
+              forward(node,
+                      std::move(on),
+                      std::move(given),
+                      {std::move(handler), executor_of(node), detail::Effect::write});
+            }),
         token,
         std::move(clock),
         std::move(request));
@@ -119,11 +118,12 @@ class Session {
   template <class CompletionToken>
   auto async_propose(Bytes command, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, ProposeResult)>(
-        [impl = impl_](auto handler, Bytes bytes) {
-          propose(impl,
-                  std::move(bytes),
-                  {std::move(handler), executor_of(impl), detail::Effect::write});
-        },
+        detail::initiator(executor_of(impl_),
+                          [impl = impl_](auto handler, Bytes bytes) {
+                            propose(impl,
+                                    std::move(bytes),
+                                    {std::move(handler), executor_of(impl), detail::Effect::write});
+                          }),
         token,
         std::move(command));
   }
@@ -134,9 +134,11 @@ class Session {
   template <class CompletionToken>
   auto async_close(CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(
-        [impl = impl_](auto handler) {
-          close(impl, {std::move(handler), executor_of(impl), detail::Effect::unknown});
-        },
+        detail::initiator(
+            executor_of(impl_),
+            [impl = impl_](auto handler) {
+              close(impl, {std::move(handler), executor_of(impl), detail::Effect::unknown});
+            }),
         token);
   }
 

@@ -223,6 +223,7 @@ class SessionStateMachine final : public StateMachine {
   [[nodiscard]] StateMachine& machine() { return *machine_; }
   [[nodiscard]] const StateMachine& machine() const { return *machine_; }
   [[nodiscard]] const std::shared_ptr<ClusterClock>& clock() const { return clock_; }
+  [[nodiscard]] std::shared_ptr<ClusterClock> clock_of_sessions() const override { return clock_; }
 
  private:
   class Impl;
@@ -234,6 +235,20 @@ class SessionStateMachine final : public StateMachine {
   StateMachine* machine_;
   std::shared_ptr<ClusterClock> clock_;
   std::unique_ptr<Impl> impl_;
+};
+
+/// A cluster clock on this process' steady clock.
+[[nodiscard]] std::shared_ptr<ClusterClock> make_cluster_clock();
+
+struct SessionClientOptions {
+  SessionOptions session = {};
+  /// How long an operation goes on proposing; from 0 to 30 days. The last attempt is waited for:
+  /// see NodeOptions::request_timeout. A command that has its place in the log is not repeated in
+  /// the same term, however slowly it reaches the other members.
+  std::chrono::milliseconds retry_for{30'000};
+
+  /// Errors: invalid_option, naming the field, the value and the bound.
+  [[nodiscard]] Result<void> validate() const;
 };
 
 }  // namespace raftkit

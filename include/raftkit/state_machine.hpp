@@ -16,6 +16,11 @@
 
 namespace raftkit {
 
+class ClusterClock;
+namespace storage {
+class Disk;
+}
+
 /// One committed command.
 struct Command {
   EntryId id;
@@ -123,6 +128,23 @@ class StateMachine {
   /// depend on the order of a hash table or the layout of a file.
   [[nodiscard]] virtual Result<std::unique_ptr<DigestSource>> capture_digest(
       const SnapshotMeta& meta);
+
+  /// A state machine with sessions returns their clock, so that Service proposes its commands in a
+  /// session. Threads: any.
+  [[nodiscard]] virtual std::shared_ptr<ClusterClock> clock_of_sessions() const { return nullptr; }
+};
+
+/// Where a state machine may keep its data.
+struct StateMachineHome {
+  /// For a state machine on disk; to be created if it does not exist.
+  std::string directory;
+  /// This is the member's first start. Otherwise missing data are damage, and must be refused.
+  bool is_first_start = false;
+  /// LaunchOptions::disk, or, with --unsafe-no-fsync, one in front of it. Outlives the state
+  /// machine.
+  storage::Disk* disk = nullptr;
+  /// Only the simulator sets this clock for sessions, in testing::SimMember::home().
+  std::shared_ptr<ClusterClock> simulated_clock = nullptr;
 };
 
 /// Returns the empty state machine that every witness runs. Pass it wherever a witness has to name

@@ -18,6 +18,7 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/system_executor.hpp>
 
+#include "raftkit/detail/asio_check.hpp"
 #include "raftkit/log_sink.hpp"
 #include "raftkit/result.hpp"
 #include "raftkit/tls_options.hpp"

@@ -15,6 +15,7 @@
 
 #include <boost/asio/any_io_executor.hpp>
 
+#include "raftkit/detail/asio_check.hpp"
 #include "raftkit/log_sink.hpp"
 #include "raftkit/membership.hpp"
 #include "raftkit/result.hpp"
@@ -27,17 +28,6 @@ namespace raftkit {
 /// Finds the addresses of a host name, as text, the best first. It may block for as long as it
 /// likes: each name is looked up on a thread of its own, which may outlive the transport.
 using NameLookup = std::function<Result<std::vector<std::string>>(const std::string& host)>;
-
-/// The program at the other end of a connection, as its handshake describes it.
-struct PeerProgram {
-  NodeId node;
-  std::uint32_t version = 0;  ///< its TcpTransportOptions::program_version; 0: it tells none
-  std::uint32_t protocol_version = 0;  ///< of raftkit's peer protocol: 1 in raftkit 0.1.0
-};
-
-/// Returns an error to refuse the peer; both sides log its message. It is called on the transport's
-/// executor for each handshake and each message, so it must be quick, and may change its answer.
-using AdmitProgram = std::function<Result<void>(const PeerProgram& peer)>;
 
 /// How a TCP transport is tuned. Only `listen_urls` has no useful default.
 struct TcpTransportOptions {

@@ -182,4 +182,15 @@ class Transport {
   [[nodiscard]] virtual std::size_t max_message_bytes() const { return 0; }
 };
 
+/// The program at the other end of a connection, as its handshake describes it.
+struct PeerProgram {
+  NodeId node;
+  std::uint32_t version = 0;  ///< its TcpTransportOptions::program_version; 0: it tells none
+  std::uint32_t protocol_version = 0;  ///< of raftkit's peer protocol: 1 in raftkit 0.1.0
+};
+
+/// Returns an error to refuse the peer; both sides log its message. It is called on the transport's
+/// executor for each handshake and each message, so it must be quick, and may change its answer.
+using AdmitProgram = std::function<Result<void>(const PeerProgram& peer)>;
+
 }  // namespace raftkit

@@ -1,8 +1,16 @@
+set(stores raftkit::wal)
+if(raftkit_has_leveldb)
+  set(stores raftkit::storage)
+endif()
 raftkit_layer(assembly
   SOURCES admission.cpp advertised_urls.cpp backup_task.cpp data_directory.cpp first_start.cpp forced_cluster.cpp
           host_directory.cpp identity.cpp initialisation.cpp launch.cpp launch_host.cpp listen.cpp listen_probe.cpp
-          log_kinds.cpp log_place.cpp program.cpp seeding.cpp signal_backups.cpp source_seed.cpp witness.cpp
+          log_kinds.cpp log_place.cpp program.cpp running_service.cpp seeding.cpp service.cpp signal_backups.cpp
+          source_seed.cpp witness.cpp
   PUBLIC raftkit::runtime raftkit::config
-  PRIVATE raftkit::logging raftkit::storage raftkit::transport raftkit::wire)
+  PRIVATE raftkit::logging ${stores} raftkit::transport raftkit::wire)
+if(NOT raftkit_has_leveldb)
+  target_compile_definitions(raftkit_assembly PRIVATE RAFTKIT_WITHOUT_LEVELDB)
+endif()
 
 raftkit_uses_asio(raftkit_assembly)

@@ -108,7 +108,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
 
     NodeOptions limits;
     limits.max_command_bytes = options_.max_command_bytes;
-    auto tcp = options_.transport ? options_.transport : transport(limits);
+    auto tcp = options_.transport ? TransportFactory(options_.transport) : transport(limits);
     if (!tcp) return std::move(tcp).error();
     transport_ = *std::move(tcp);
 

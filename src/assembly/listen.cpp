@@ -6,6 +6,7 @@
 #include "raftkit/program.hpp"
 
 #include "assembly/listen_probe.hpp"
+#include "transport/asio.hpp"
 
 namespace raftkit {
 
@@ -43,7 +44,7 @@ Result<tcp::acceptor> listen(const boost::asio::any_io_executor& executor,
       boost::asio::ip::make_address(url.host() == "localhost" ? "127.0.0.1" : url.host(), failed);
   const tcp::endpoint endpoint(address, *port);
   tcp::acceptor acceptor(executor);
-  if (!failed) acceptor.open(endpoint.protocol(), failed);
+  if (!failed) failed = transport::open_socket(acceptor, endpoint.protocol());
   // A restarted process must not wait for its old connections to be forgotten.
   if (!failed) acceptor.set_option(tcp::acceptor::reuse_address(true), failed);
   // As in etcd, [::] stands for the addresses of IPv4, too, whatever the system's default is.

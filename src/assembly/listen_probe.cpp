@@ -7,6 +7,8 @@
 
 #include "raftkit/program.hpp"
 
+#include "transport/asio.hpp"
+
 namespace raftkit::assembly {
 
 using boost::asio::ip::tcp;
@@ -27,7 +29,7 @@ bool is_own_address(const std::string& host) {
   if (failed) return false;
   boost::asio::io_context io;
   tcp::socket socket(io);
-  socket.open(tcp::endpoint(address, 0).protocol(), failed);
+  failed = transport::open_socket(socket, tcp::endpoint(address, 0).protocol());
   if (!failed) socket.bind({address, 0}, failed);
   return !failed;
 }

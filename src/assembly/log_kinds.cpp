@@ -25,11 +25,18 @@ Opened open_wal(storage::Disk& disk, const LogSettings& settings) {
   return storage::open_wal_log_storage(disk, options);
 }
 
-Opened open_leveldb(storage::Disk& disk, const LogSettings& settings) {
+Opened open_leveldb([[maybe_unused]] storage::Disk& disk, const LogSettings& settings) {
+#ifdef RAFTKIT_WITHOUT_LEVELDB
+  return Error(Errc::not_supported,
+               settings.directory +
+                   " is a LevelDB log, and raftkit was built without LevelDB. Build it with "
+                   "LevelDB, or start a new member with --log-storage wal");
+#else
   return storage::open_leveldb_log_storage(disk,
                                            {.directory = settings.directory,
                                             .write_buffer_bytes = settings.write_buffer_bytes,
                                             .state_directory = settings.state_directory});
+#endif
 }
 
 Opened open_own(storage::Disk& disk, const LogSettings& settings) {

@@ -16,6 +16,7 @@
 
 #include "raftkit/launch_host.hpp"
 #include "raftkit/logging.hpp"
+#include "raftkit/version.hpp"
 
 #include "assembly/signal_backups.hpp"
 
@@ -128,6 +129,19 @@ ProgramStart start_program(const config::OptionTable& table,
   config::log_notices(**log, run.notices);
   config::log_options(**log, table, run);
   return {*std::move(log)};
+}
+
+std::optional<int> start_program(LaunchOptions& options, int argc, const char* const* argv) {
+  const std::string path = argc > 0 ? *argv : "raftkit";
+  const std::string version = std::to_string(RAFTKIT_VERSION_MAJOR) + "." +
+                              std::to_string(RAFTKIT_VERSION_MINOR) + "." +
+                              std::to_string(RAFTKIT_VERSION_PATCH);
+  config::OptionTable table(
+      {.name = path.substr(path.rfind('/') + 1), .version_text = "raftkit " + version + "\n"});
+  config::add_member_options(table, options.member);
+  const ProgramStart start = start_program(table, options.member, argc, argv);
+  if (start.log != nullptr) options.log_sink = start.log;
+  return start.exit_status;
 }
 
 int report(LogSink& log, const Error& error) {

@@ -58,6 +58,9 @@ const char* sentence(Errc code) {
 #pragma GCC diagnostic ignored "-Wnon-virtual-dtor"
 class Category final : public boost::system::error_category {
  public:
+  /// Without an ID, the copies in two shared libraries would be different categories.
+  constexpr Category() : boost::system::error_category(0x72616674'6b69741dULL) {}
+
   const char* name() const noexcept override { return "raftkit"; }
   std::string message(int value) const override { return sentence(static_cast<Errc>(value)); }
 };

@@ -16,7 +16,7 @@
 #include "raftkit/result.hpp"
 
 #include "base/scheduler.hpp"
-#include "base/thread_name_linux.hpp"
+#include "base/thread_name_posix.hpp"
 
 namespace raftkit::base {
 

@@ -1,8 +1,9 @@
 # How raftkit finds the libraries that it uses. The build includes this file, and so does the installed package.
 
 # raftkit_find(<library>)
-# Looks for Threads, Boost, protobuf, OpenSSL, leveldb, spdlog, yaml-cpp or prometheus-cpp, and never fails. It sets
-# raftkit_has_<library>, and raftkit_version_of_<library> for Boost and protobuf.
+# Looks for Threads, Boost, protobuf, OpenSSL, leveldb, spdlog, yaml-cpp, prometheus-cpp or RocksDB, and never fails. A target
+# that a parent project has made comes first. It sets raftkit_has_<library>, and raftkit_version_of_<library> for Boost and
+# protobuf, which is empty if the parent project builds that library and does not say which release it is.
 macro(raftkit_find library)
   cmake_language(CALL raftkit_find_${library})
   if(TARGET ${raftkit_target_of_${library}})
@@ -31,6 +32,19 @@ function(raftkit_describe_missing variable)
   endif()
 endfunction()
 
+# raftkit_is_built_here(<variable> <target>...): whether one of the targets exists, and is not imported.
+function(raftkit_is_built_here variable)
+  set(${variable} FALSE PARENT_SCOPE)
+  foreach(target IN LISTS ARGN)
+    if(TARGET ${target})
+      get_target_property(is_imported ${target} IMPORTED)
+      if(NOT is_imported)
+        set(${variable} TRUE PARENT_SCOPE)
+      endif()
+    endif()
+  endforeach()
+endfunction()
+
 set(raftkit_target_of_Threads Threads::Threads)
 set(raftkit_debian_package_of_Threads libc6-dev)
 macro(raftkit_find_Threads)
@@ -40,7 +54,8 @@ endmacro()
 set(raftkit_target_of_Boost Boost::headers)
 set(raftkit_debian_package_of_Boost libboost-dev)
 macro(raftkit_find_Boost)
-  if(NOT TARGET Boost::headers OR NOT Boost_VERSION_STRING)
+  raftkit_is_built_here(raftkit_has_own_Boost Boost::headers)
+  if(NOT raftkit_has_own_Boost AND (NOT TARGET Boost::headers OR NOT Boost_VERSION_STRING))
     find_package(Boost CONFIG QUIET)
   endif()
   if(NOT TARGET Boost::headers AND CMAKE_VERSION VERSION_LESS 3.30)
@@ -49,16 +64,19 @@ macro(raftkit_find_Boost)
   string(REGEX MATCH "^[0-9]+\\.[0-9]+" raftkit_version_of_Boost "${Boost_VERSION_STRING}")
 endmacro()
 
-set(raftkit_target_of_protobuf protobuf::libprotobuf-lite)
+set(raftkit_target_of_protobuf RaftkitDependency::protobuf)
 set(raftkit_debian_package_of_protobuf libprotobuf-dev protobuf-compiler)
 macro(raftkit_find_protobuf)
   # Since release 22 protobuf needs Abseil, which only its own package links. Debian does not ship that package.
-  if(NOT TARGET protobuf::libprotobuf-lite OR NOT Protobuf_VERSION)
+  raftkit_is_built_here(raftkit_has_own_protobuf protobuf::libprotobuf-lite protobuf::libprotobuf)
+  if(NOT raftkit_has_own_protobuf
+     AND NOT (Protobuf_VERSION AND (TARGET protobuf::libprotobuf-lite OR TARGET protobuf::libprotobuf)))
     find_package(Protobuf CONFIG QUIET)
     if(NOT Protobuf_FOUND)
       find_package(Protobuf MODULE QUIET)
     endif()
   endif()
+  raftkit_name_target(RaftkitDependency::protobuf protobuf::libprotobuf-lite protobuf::libprotobuf)
   # Release 21.12 also calls itself 3.21.12, and 35.1 calls itself 35.1.0 or 7.35.1.
   string(REGEX REPLACE "^([0-9]\\.)?([0-9][0-9]+\\.[0-9]+).*" "\\2" raftkit_version_of_protobuf "${Protobuf_VERSION}")
 endmacro()
@@ -66,12 +84,15 @@ endmacro()
 set(raftkit_target_of_OpenSSL OpenSSL::SSL)
 set(raftkit_debian_package_of_OpenSSL libssl-dev)
 macro(raftkit_find_OpenSSL)
-  find_package(OpenSSL 3 QUIET)  # by CMake's module: OpenSSL has had a package only since 3.3
+  if(NOT TARGET OpenSSL::SSL)
+    find_package(OpenSSL 3 QUIET)  # by CMake's module: OpenSSL has had a package only since 3.3
+  endif()
 endmacro()
 
 set(raftkit_target_of_leveldb leveldb::leveldb)
 set(raftkit_debian_package_of_leveldb libleveldb-dev)
 macro(raftkit_find_leveldb)
+  raftkit_name_target(leveldb::leveldb leveldb)  # LevelDB's own build has no alias
   if(NOT TARGET leveldb::leveldb)
     find_package(leveldb CONFIG QUIET)
   endif()
@@ -126,6 +147,17 @@ macro(raftkit_find_prometheus-cpp)
     endif()
   endif()
   raftkit_name_target(RaftkitDependency::prometheus-cpp prometheus-cpp::core PkgConfig::PROMETHEUS)
+endmacro()
+
+set(raftkit_target_of_RocksDB RaftkitDependency::RocksDB)
+set(raftkit_debian_package_of_RocksDB librocksdb-dev)
+macro(raftkit_find_RocksDB)
+  set(raftkit_RocksDB_targets rocksdb-shared rocksdb RocksDB::rocksdb-shared RocksDB::rocksdb)
+  raftkit_name_target(RaftkitDependency::RocksDB ${raftkit_RocksDB_targets})
+  if(NOT TARGET RaftkitDependency::RocksDB)
+    find_package(RocksDB CONFIG QUIET)
+    raftkit_name_target(RaftkitDependency::RocksDB ${raftkit_RocksDB_targets})
+  endif()
 endmacro()
 
 # raftkit_leave_out(<component> <library>...): raftkit::<component> was not built, since these libraries were missing. A

@@ -25,6 +25,16 @@ endif()
 # Without this g++ inlines none of them.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition>)
 
+if(RAFTKIT_POSIX)
+  add_compile_definitions(RAFTKIT_POSIX)
+endif()
+
+# The shared libraries and the programs find each other wherever the installation is moved.
+if(raftkit_library_type STREQUAL "SHARED" AND NOT DEFINED CMAKE_INSTALL_RPATH AND NOT APPLE)
+  file(RELATIVE_PATH bin_to_lib ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBDIR})
+  set(CMAKE_INSTALL_RPATH $ORIGIN $ORIGIN/${bin_to_lib})
+endif()
+
 string(LENGTH "${RAFTKIT_SANITIZE}" is_sanitized)  # its commas would split a generator expression
 add_library(raftkit_warnings INTERFACE)
 target_compile_options(raftkit_warnings INTERFACE
@@ -71,14 +81,22 @@ function(raftkit_uses_asio)
 endfunction()
 
 # raftkit_layer(<name> [COMPONENT <component>] SOURCES ... [PUBLIC targets...] [PRIVATE targets...])
-# A static library raftkit_<name>, alias raftkit::<name>, installed as a part of the package. COMPONENT core:
+# A library raftkit_<name>, alias raftkit::<name>, installed as a part of the package. COMPONENT core:
 # usable without Asio, protobuf and LevelDB; all other layers are in the component "full".
 function(raftkit_layer name)
   cmake_parse_arguments(ARG "" "COMPONENT" "SOURCES;PUBLIC;PRIVATE" ${ARGN})
   if(NOT ARG_COMPONENT)
     set(ARG_COMPONENT full)
   endif()
-  add_library(raftkit_${name} STATIC ${ARG_SOURCES})
+  add_library(raftkit_${name} ${raftkit_library_type} ${ARG_SOURCES})
+  if(raftkit_library_type STREQUAL "SHARED")
+    # Classes may change with any release, so each has its own soname.
+    set_target_properties(raftkit_${name} PROPERTIES SOVERSION ${PROJECT_VERSION})
+    # A program gets the same symbols from a component as it does from the static one.
+    foreach(library IN LISTS ARG_PRIVATE)
+      target_link_libraries(raftkit_${name} INTERFACE $<LINK_ONLY:${library}>)
+    endforeach()
+  endif()
   add_library(raftkit::${name} ALIAS raftkit_${name})
   set_target_properties(raftkit_${name} PROPERTIES EXPORT_NAME ${name})
   target_compile_features(raftkit_${name} PUBLIC cxx_std_20)
@@ -90,6 +108,6 @@ function(raftkit_layer name)
   set_property(GLOBAL APPEND PROPERTY RAFTKIT_LAYERS ${name})
   if(RAFTKIT_INSTALL)
     install(TARGETS raftkit_${name} EXPORT raftkit-${ARG_COMPONENT}
-            ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT raftkit_library)
+            DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT raftkit_library)
   endif()
 endfunction()

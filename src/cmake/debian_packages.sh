@@ -11,7 +11,8 @@ build_packages=(
 # examples/kvstore, and etcd's client to talk to it.
 kvstore_packages=(libcrypt-dev libnghttp2-dev zlib1g-dev etcd-client)
 # The quick lane of the tests. gRPC's own client judges kvstore's server.
-quick_test_packages=(catch2 librapidcheck-dev libgrpc++-dev protobuf-compiler-grpc libsqlite3-dev python3 git patch curl)
+quick_test_packages=(catch2 librapidcheck-dev libgrpc++-dev protobuf-compiler-grpc libsqlite3-dev librocksdb-dev
+  python3 git patch curl)
 # All tests.
 test_packages=(
   "${quick_test_packages[@]}" golang-go golang-etcd-server-dev

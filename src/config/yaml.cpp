@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <fstream>
 #include <system_error>
 #include <yaml-cpp/yaml.h>
 
+#include "base/small_file.hpp"
 #include "base/text/lookalike.hpp"
 #include "base/text/text.hpp"
 #include "config/assign.hpp"
@@ -19,20 +19,6 @@
 namespace raftkit::config {
 
 namespace {
-
-constexpr std::size_t kMaxFileBytes = std::size_t{1} << 20;
-
-Result<std::string> read_text(const std::string& path) {
-  errno = 0;
-  std::ifstream file(path, std::ios::binary);
-  std::string content(kMaxFileBytes + 1, '\0');
-  if (file) file.read(content.data(), static_cast<std::streamsize>(content.size()));
-  if (!file.is_open() || file.bad())
-    return Error(Errc::io_error, std::generic_category().message(errno));
-  content.resize(static_cast<std::size_t>(file.gcount()));
-  if (content.size() > kMaxFileBytes) return Error(Errc::invalid_option, "it is larger than 1 MiB");
-  return content;
-}
 
 std::string_view expectation(FileType type) {
   switch (type) {
@@ -236,7 +222,7 @@ Result<void> apply_text(const OptionTable& table,
 }
 
 Result<void> apply_content(const OptionTable& table, const std::string& path, Run& run) {
-  auto content = read_text(path);
+  auto content = base::read_small_file(path, 1);
   if (!content) return content.error();
   const auto text = decode(*std::move(content));
   if (!text) return text.error();

@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "raftkit/detail/call.hpp"
 #include "raftkit/error.hpp"
 #include "raftkit/types.hpp"
 
@@ -22,9 +23,9 @@ class AppliedWaits {
   explicit AppliedWaits(std::size_t limit) : limit_(limit) {}
 
   /// `deadline` is in ticks. Answers with `overloaded` at once if too many callers wait.
-  void add(Index index, std::uint64_t deadline, Handler handler) {
+  void add(Index index, std::uint64_t deadline, Handler handler, detail::CallPtr call = {}) {
     if (waiters_.size() >= limit_) return handler(Errc::overloaded, {});
-    waiters_.emplace(index, Waiter{std::move(handler), deadline});
+    waiters_.emplace(index, Waiter{std::move(handler), deadline, std::move(call)});
   }
 
   void on_applied(Index applied) {
@@ -34,7 +35,8 @@ class AppliedWaits {
 
   void tick(std::uint64_t now) {
     erase_over(waiters_, [now](auto& item) {
-      if (item.second.deadline > now) return false;
+      const detail::CallPtr& call = item.second.call;
+      if (item.second.deadline > now && (call == nullptr || !call->has_ended())) return false;
       item.second.handler(Errc::timed_out, {});
       return true;
     });
@@ -51,6 +53,7 @@ class AppliedWaits {
   struct Waiter {
     Handler handler;
     std::uint64_t deadline = 0;
+    detail::CallPtr call;
   };
 
   std::size_t limit_;

@@ -96,21 +96,24 @@ void Driver::propose(Bytes command, ProposeHandler handler, const ProposalTerms&
   proposals_.add({EntryType::normal, std::move(command)}, std::move(handler), terms);
 }
 
-void Driver::read_index(ReadHandler handler) {
+void Driver::read_index(ReadHandler handler, detail::CallPtr call) {
   if (!life_.takes_requests()) return reads_.refuse(std::move(handler), Errc::stopped);
   if (is_witness()) return reads_.refuse(std::move(handler), Errc::is_witness);
   if (!is_sound()) return reads_.refuse(std::move(handler), Errc::damaged);
-  reads_.add(std::move(handler));
+  reads_.add(std::move(handler), std::move(call));
 }
 
-void Driver::wait_applied(Index index, std::uint64_t timeout_ticks, AppliedWaits::Handler handler) {
+void Driver::wait_applied(Index index,
+                          std::uint64_t timeout_ticks,
+                          AppliedWaits::Handler handler,
+                          detail::CallPtr call) {
   if (!life_.takes_requests()) return handler(Errc::stopped, {});
   if (is_witness()) return handler(Errc::is_witness, {});
   if (!is_sound()) return handler(Errc::damaged, {});
   if (index <= applied_) return handler({}, applied_);
   if (timeout_ticks == 0) return handler(Errc::timed_out, {});
   // The next tick may be due at once, so it does not count.
-  applied_waits_.add(index, now_ + timeout_ticks + 1, std::move(handler));
+  applied_waits_.add(index, now_ + timeout_ticks + 1, std::move(handler), std::move(call));
 }
 
 void Driver::begin_stop(base::UniqueFunction<void()> done, HandOver hand_over) {

@@ -109,10 +109,13 @@ class Driver {
   // calls.
 
   void propose(Bytes command, ProposeHandler handler, const ProposalTerms& terms = {});
-  void read_index(ReadHandler handler);
+  void read_index(ReadHandler handler, detail::CallPtr call = {});
   /// Answered with the applied index once it has reached `index`. Errors: timed_out · overloaded ·
   /// stopped.
-  void wait_applied(Index index, std::uint64_t timeout_ticks, AppliedWaits::Handler handler);
+  void wait_applied(Index index,
+                    std::uint64_t timeout_ticks,
+                    AppliedWaits::Handler handler,
+                    detail::CallPtr call = {});
   /// Hands leadership to `target`, or to the voter that is furthest. Answers: ok; not_leader;
   /// transfer_aborted after an election timeout; peer_not_found.
   void transfer_leadership(std::optional<NodeId> target, TransferHandler handler);

@@ -52,12 +52,14 @@ void LogRetention::flush() {
 
 // --- callers
 
-void LogRetention::request_snapshot(Handler handler) {
+void LogRetention::request_snapshot(Handler handler, detail::CallPtr call) {
   constexpr std::size_t most_callers = 1'000;
   const auto state = driver_.state_to_capture();
   if (!state) return handler(state.error().code(), {});
+  waiters_.remove_if(
+      [](const Waiter& each) { return each.call != nullptr && each.call->has_ended(); });
   if (waiters_.size() >= most_callers) return handler(Errc::overloaded, {});
-  waiters_.push_back({state->last.index, std::move(handler)});
+  waiters_.push_back({state->last.index, std::move(handler), std::move(call)});
 }
 
 void LogRetention::answer(Index up_to, error_code code) {
@@ -161,7 +163,30 @@ void LogRetention::cut_log(const SnapshotMeta& newest) {
   if (driver_.is_log_full()) schedule_.forget_all();
   follow_transfers(snapshot);
   files_.compacting(newest.last);
-  ports_.compact(newest, schedule_.keep_from(snapshot, std::exchange(next_cut_, {})));
+  const Index cut = std::exchange(next_cut_, {});
+  Index keep_from = schedule_.keep_from(snapshot, cut);
+  for (const Index needed : needs_of_voters()) {
+    if (cut <= needed && schedule_.is_worth_keeping(needed))
+      keep_from = std::min(keep_from, needed);
+  }
+  ports_.compact(newest, keep_from);
+}
+
+std::vector<Index> LogRetention::needs_of_voters() const {
+  std::vector<Index> needs;
+  if (driver_.is_log_full() || driver_.options().snapshots.retained_bytes == 0) return needs;
+  const RaftStatus status = driver_.status();
+  for (const ProgressStatus& each : status.progress) {
+    if (!each.learner && !each.witness && each.match + 1 >= status.first)
+      needs.push_back(each.match + 1);
+  }
+  return needs;
+}
+
+bool LogRetention::would_outrun_voter() const {
+  const Index keep_from = schedule_.keep_from(driver_.dispatched().last.index);
+  return std::ranges::any_of(needs_of_voters(),
+                             [keep_from](Index needed) { return needed < keep_from; });
 }
 
 void LogRetention::follow_transfers(Index snapshot) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <list>
 
+#include "raftkit/detail/call.hpp"
 #include "raftkit/raw_node.hpp"
 
 #include "base/unique_function.hpp"
@@ -27,7 +28,7 @@ class LogRetention {
 
   /// Answered with the index of a snapshot that includes Driver::state_to_capture(), once the log
   /// on disk starts from it. Errors: those of state_to_capture() and of saving · overloaded.
-  void request_snapshot(Handler handler);
+  void request_snapshot(Handler handler, detail::CallPtr call = {});
   /// As Node::shrink_log().
   void shrink_log();
   /// Drops the entries before `keep_from`, even retained ones, and takes a snapshot first if it
@@ -50,6 +51,9 @@ class LogRetention {
   [[nodiscard]] const SnapshotMeta& offered() const { return offered_; }
   /// Returns whether a follower cannot catch up until a snapshot has been saved.
   [[nodiscard]] bool is_snapshot_awaited() const { return schedule_.is_awaited(); }
+  /// Returns whether the next compaction would drop entries that a voter lacks. The schedule then
+  /// needs Snapshotter::set_worth().
+  [[nodiscard]] bool would_outrun_voter() const;
   [[nodiscard]] bool is_busy() const { return files_.is_busy(); }
   [[nodiscard]] bool has_callers() const { return !waiters_.empty(); }
 
@@ -58,11 +62,14 @@ class LogRetention {
   struct Waiter {
     Index goal;
     Handler handler;
+    detail::CallPtr call;
   };
 
   [[nodiscard]] bool may_spare(Index cut);
   [[nodiscard]] bool take_snapshot_for_room();
   void cut_log(const SnapshotMeta& newest);
+  /// Returns the next entry of each data voter for which this leader may keep its log.
+  [[nodiscard]] std::vector<Index> needs_of_voters() const;
   void follow_transfers(Index snapshot);
   /// Answers the callers that a snapshot at `up_to` satisfies, or would have satisfied.
   void answer(Index up_to, error_code code);

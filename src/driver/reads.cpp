@@ -6,13 +6,13 @@
 
 namespace raftkit::driver {
 
-void Reads::add(ReadHandler handler) {
+void Reads::add(ReadHandler handler, detail::CallPtr call) {
   if (pending_ >= limits_.pending) {
     refuse(std::move(handler), Errc::overloaded);
     return;
   }
   ++pending_;
-  queue_.push_back({std::move(handler), now_ + limits_.timeout_ticks});
+  queue_.push_back({std::move(handler), now_ + limits_.timeout_ticks, std::move(call)});
 }
 
 void Reads::refuse(ReadHandler handler, error_code code) {
@@ -77,7 +77,8 @@ void Reads::tick(bool has_leader) {
     return true;
   });
   const auto expire = [&](Waiter& waiter) {
-    if (waiter.deadline > now_) return false;
+    if (waiter.deadline > now_ && (waiter.call == nullptr || !waiter.call->has_ended()))
+      return false;
     answer(waiter, has_leader ? Errc::timed_out : Errc::no_leader);
     return true;
   };

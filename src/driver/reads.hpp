@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "raftkit/detail/call.hpp"
 #include "raftkit/raw_node.hpp"
 #include "raftkit/result.hpp"
 
@@ -36,7 +37,7 @@ class Reads {
   explicit Reads(Limits limits) : limits_(limits), next_read_(limits.first) {}
 
   /// Answers with `overloaded` at once if too many wait.
-  void add(ReadHandler handler);
+  void add(ReadHandler handler, detail::CallPtr call = {});
   /// Answers one that is not even taken.
   void refuse(ReadHandler handler, error_code code);
   /// Starts a round for those that wait, unless enough rounds are under way.
@@ -57,6 +58,7 @@ class Reads {
   struct Waiter {
     ReadHandler handler;
     std::uint64_t deadline = 0;
+    detail::CallPtr call;
   };
   struct Round {
     std::uint64_t started = 0;

@@ -49,6 +49,10 @@ void ReplicaMoves::add(MoveRequest request, Handler handler) {
       Move{std::move(request), std::move(handler), driver_.now(), driver_.now()}));
 }
 
+bool ReplicaMoves::is_successor(NodeId member, NodeId from) {
+  return marked_as_successor(member, from) == member;
+}
+
 void ReplicaMoves::tick() {
   for (Move& move : moves_) {
     if (move.handler && !move.is_busy) begin_step(move);
@@ -89,8 +93,7 @@ void ReplicaMoves::take_step(Move& move) {
   if (target->store == StoreId{0}) return end_step(move, Errc::not_caught_up);
   if (source == nullptr) return finish(move, {});
   // Unless the leader has promoted the learner by itself, this move would only lose a replica.
-  if (!driver_.options().promote_learners &&
-      marked_as_successor(target->id, move.from) != target->id)
+  if (!driver_.options().promote_learners && !is_successor(target->id, move.from))
     return finish(move, Errc::already_exists);
   const bool is_there = target->id == driver_.options().self.id || driver_.is_connected(target->id);
   driver_.ask_for_progress(target->id);

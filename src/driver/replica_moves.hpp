@@ -28,6 +28,8 @@ class ReplicaMoves {
   explicit ReplicaMoves(Driver& driver) : driver_(driver) {}
 
   void add(MoveRequest request, Handler handler);
+  /// Returns whether a move from the host `from` has added `member`.
+  [[nodiscard]] static bool is_successor(NodeId member, NodeId from);
   void tick();
   void fail_all();
   [[nodiscard]] bool is_empty() const { return moves_.empty(); }

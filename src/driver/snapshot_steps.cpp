@@ -33,7 +33,10 @@ auto copy_step(bool is_embedders, Call&& call) {
 }
 
 /// Copies all of it and commits.
-Result<void> copy(SnapshotSource& from, SnapshotSink& to, Embedders embedders) {
+Result<void> copy(SnapshotSource& from,
+                  SnapshotSink& to,
+                  Embedders embedders,
+                  std::uint64_t* bytes = nullptr) {
   const bool source = embedders == Embedders::source;
   std::vector<std::byte> buffer(kCopyBytes);
   while (true) {
@@ -42,6 +45,7 @@ Result<void> copy(SnapshotSource& from, SnapshotSink& to, Embedders embedders) {
     if (*count == 0) return copy_step(!source, [&] { return to.commit(); });
     auto written = copy_step(!source, [&] { return to.write({buffer.data(), *count}); });
     if (!written) return written;
+    if (bytes != nullptr) *bytes += *count;
   }
 }
 
@@ -70,11 +74,13 @@ Result<std::unique_ptr<SnapshotSource>> SnapshotSteps::capture(const SnapshotMet
   return state_machine_failure(held.error());
 }
 
-Result<void> SnapshotSteps::write(SnapshotSource& held, const SnapshotMeta& snapshot) const {
+Result<void> SnapshotSteps::write(SnapshotSource& held,
+                                  const SnapshotMeta& snapshot,
+                                  std::uint64_t* bytes) const {
   return no_throw(Errc::io_error, [&]() -> Result<void> {
     auto sink = not_null(Errc::io_error, "SnapshotStore::create", snapshots_.create(snapshot));
     if (!sink) return std::move(sink).error();
-    return copy(held, **sink, Embedders::source);
+    return copy(held, **sink, Embedders::source, bytes);
   });
 }
 

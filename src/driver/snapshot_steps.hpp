@@ -28,7 +28,9 @@ class SnapshotSteps {
   /// fail with not_supported.
   [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& snapshot) const;
   /// Writes the captured state to the store. Later commands may be applied meanwhile.
-  [[nodiscard]] Result<void> write(SnapshotSource& held, const SnapshotMeta& snapshot) const;
+  [[nodiscard]] Result<void> write(SnapshotSource& held,
+                                   const SnapshotMeta& snapshot,
+                                   std::uint64_t* bytes = nullptr) const;
 
   /// Makes an on-disk state machine durable. `done` is called on any thread. May also fail with
   /// not_supported.

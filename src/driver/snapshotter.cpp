@@ -11,7 +11,7 @@ void Snapshotter::on_dispatched(Index index, std::size_t bytes) {
   bytes_ += bytes;
   // One mark beyond the retained bytes is enough to know where they begin.
   constexpr std::size_t most_marks = 65'536;
-  const std::uint64_t needed = most_bytes(kTransferFactor);
+  const std::uint64_t needed = std::max(most_bytes(kTransferFactor), worth_bytes_);
   const std::uint64_t covered =
       std::max(limits_.retained_bytes, std::min(needed, most_marks * kMarkEvery));
   while (marks_.size() > 1 && bytes_ - std::next(marks_.begin())->bytes >= covered)
@@ -23,6 +23,12 @@ Index Snapshotter::begin_of_newest(std::uint64_t bytes) const {
     return bytes_ - mark.bytes >= bytes;
   });
   return found == marks_.rend() ? Index{0} : found->index;
+}
+
+bool Snapshotter::is_worth_keeping(Index first) const {
+  const auto before = std::find_if(
+      marks_.rbegin(), marks_.rend(), [first](const Mark& mark) { return mark.index <= first; });
+  return before != marks_.rend() && bytes_ - before->bytes < worth_bytes_;
 }
 
 std::uint64_t Snapshotter::most_bytes(std::uint64_t factor) const {

@@ -68,6 +68,11 @@ class Snapshotter {
   /// `cut`.
   [[nodiscard]] Index keep_from(Index snapshot, Index cut = {}) const;
 
+  /// Up to this much log is cheaper for a voter than a snapshot, and fits on the disk.
+  void set_worth(std::uint64_t bytes) { worth_bytes_ = bytes; }
+  /// Returns whether the log from `first` on is known to be within that size.
+  [[nodiscard]] bool is_worth_keeping(Index first) const;
+
   /// A snapshot goes to `peer`, and at `snapshot` the log has to go on for it.
   void transfer_started(NodeId peer, Index snapshot) { transfers_[peer] = {snapshot}; }
   /// It has arrived, so that `peer` needs the log behind it; or it has not, as far as is known.
@@ -108,6 +113,7 @@ class Snapshotter {
   bool is_awaited_ = false;
   std::uint64_t bytes_ = 0;  // handed to the state machine since the start
   std::uint64_t bytes_at_attempt_ = 0;
+  std::uint64_t worth_bytes_ = 0;
   std::list<Mark> marks_;  // about one per MiB, covering all that may be retained
   std::map<NodeId, Transfer> transfers_;
 };

@@ -1,8 +1,53 @@
+#include <algorithm>
+#include <cmath>
 #include <prometheus/text_serializer.h>
+#include <stdexcept>
 
 #include "raftkit/prometheus.hpp"
 
 namespace raftkit {
+
+namespace {
+
+// prometheus-cpp throws whatever it dislikes, so these give it only what it takes.
+
+std::string valid_name(std::string name, std::string_view punctuation) {
+  const auto is_digit = [](char each) { return each >= '0' && each <= '9'; };
+  for (char& each : name) {
+    const bool is_letter = (each >= 'a' && each <= 'z') || (each >= 'A' && each <= 'Z');
+    if (!is_letter && !is_digit(each) && punctuation.find(each) == std::string_view::npos)
+      each = '_';
+  }
+  return name.empty() || is_digit(name.front()) || name.starts_with("__") ? "x" + name : name;
+}
+
+std::map<std::string, std::string> labels_of(const MetricName& name,
+                                             std::string_view reserved = {}) {
+  std::map<std::string, std::string> labels;
+  for (const auto& [label, value] : name.labels)
+    labels.emplace(valid_name(label == reserved ? label + "_" : label, "_"), value);
+  return labels;
+}
+
+std::vector<double> ascending(std::vector<double> bounds) {
+  std::erase_if(bounds, [](double bound) { return std::isnan(bound); });
+  std::ranges::sort(bounds);
+  bounds.erase(std::unique(bounds.begin(), bounds.end()), bounds.end());
+  return bounds;
+}
+
+template <class Builder>
+auto& family_of(Builder builder, const MetricName& name, prometheus::Registry& registry) {
+  for (std::string valid = valid_name(name.name, "_:");; valid += "_2") {
+    try {
+      return builder.Name(valid).Help(name.help).Register(registry);
+    } catch (const std::invalid_argument&) {
+      continue;  // A metric of another type has this name.
+    }
+  }
+}
+
+}  // namespace
 
 std::vector<double> doubling(double first, int count) {
   std::vector<double> bounds;
@@ -14,19 +59,17 @@ std::vector<double> doubling(double first, int count) {
 }
 
 prometheus::Counter& Metrics::counter(const MetricName& name) {
-  return prometheus::BuildCounter().Name(name.name).Help(name.help).Register(registry_).Add(
-      name.labels);
+  return family_of(prometheus::BuildCounter(), name, registry_).Add(labels_of(name));
 }
 
 prometheus::Gauge& Metrics::gauge(const MetricName& name) {
-  return prometheus::BuildGauge().Name(name.name).Help(name.help).Register(registry_).Add(
-      name.labels);
+  return family_of(prometheus::BuildGauge(), name, registry_).Add(labels_of(name));
 }
 
 prometheus::Histogram& Metrics::histogram(const MetricName& name,
                                           const std::vector<double>& bounds) {
-  return prometheus::BuildHistogram().Name(name.name).Help(name.help).Register(registry_).Add(
-      name.labels, bounds);
+  return family_of(prometheus::BuildHistogram(), name, registry_)
+      .Add(labels_of(name, "le"), ascending(bounds));
 }
 
 // A family gives the same series to all who ask with the same labels, such as two nodes of one
@@ -50,20 +93,18 @@ std::shared_ptr<Series> Metrics::hold(prometheus::Family<Series>& family,
 }
 
 std::shared_ptr<prometheus::Counter> Metrics::temporary_counter(const MetricName& name) {
-  return hold(prometheus::BuildCounter().Name(name.name).Help(name.help).Register(registry_),
-              name.labels);
+  return hold(family_of(prometheus::BuildCounter(), name, registry_), labels_of(name));
 }
 
 std::shared_ptr<prometheus::Gauge> Metrics::temporary_gauge(const MetricName& name) {
-  return hold(prometheus::BuildGauge().Name(name.name).Help(name.help).Register(registry_),
-              name.labels);
+  return hold(family_of(prometheus::BuildGauge(), name, registry_), labels_of(name));
 }
 
 std::shared_ptr<prometheus::Histogram> Metrics::temporary_histogram(
     const MetricName& name, const std::vector<double>& bounds) {
-  return hold(prometheus::BuildHistogram().Name(name.name).Help(name.help).Register(registry_),
-              name.labels,
-              bounds);
+  return hold(family_of(prometheus::BuildHistogram(), name, registry_),
+              labels_of(name, "le"),
+              ascending(bounds));
 }
 
 void Metrics::counter(const MetricName& name, Read total) {

@@ -62,8 +62,16 @@ void ApplyPool::tick(std::uint32_t overdue_ticks) {
   }
   admit_restore();
   if (!ready_.empty() && threads_.size() < width_ + overdue_) add_thread();
-  if (++write_ticks_ < overdue_ticks || next_write() == waiting_writes_.end()) return;
-  if (writing_.size() == writers_.size() && writers_.size() < kMostWriters) add_writer();
+  constexpr std::uint32_t many_writes = 4;
+  const auto next = next_write();
+  const bool is_waiting = next != waiting_writes_.end();
+  const bool are_slow = std::exchange(writes_in_tick_, 0) < many_writes * writing_.size();
+  const bool is_held_up = std::exchange(were_writes_waiting_, is_waiting) && is_waiting &&
+                          are_slow &&
+                          (next->lane == nullptr || std::ranges::count(writing_, nullptr) > 0);
+  if ((++write_ticks_ < overdue_ticks && !is_held_up) || !is_waiting) return;
+  if (writing_.size() == writers_.size() && writers_.size() < kMostWriters + kMostSpareThreads)
+    add_writer();
   wake_writer();
 }
 
@@ -206,8 +214,11 @@ void ApplyPool::wake_writer() {
 }
 
 std::deque<ApplyPool::Write>::iterator ApplyPool::next_write() {
-  return std::ranges::find_if(waiting_writes_, [this](const Write& write) {
-    return std::ranges::find(writing_, write.lane) == writing_.end();
+  const auto without_lane = static_cast<std::size_t>(std::ranges::count(writing_, nullptr));
+  return std::ranges::find_if(waiting_writes_, [&](const Write& write) {
+    if (write.lane == nullptr) return without_lane < kMostSpareThreads;
+    return writing_.size() - without_lane < kMostWriters &&
+           std::ranges::count(writing_, write.lane) == 0;
   });
 }
 
@@ -217,6 +228,7 @@ void ApplyPool::serve_writes(std::size_t writer, std::unique_lock<std::mutex> lo
     waiting_writes_.erase(next);
     writing_.push_back(write.lane);
     write_ticks_ = 0;
+    ++writes_in_tick_;
     if (scheduler_ != nullptr) {
       base::Scheduler::Task task{TaskKind::background};
       if (write.lane != nullptr) task = {TaskKind::save, write.lane->group_};
@@ -237,7 +249,7 @@ void ApplyPool::run_taken(Write& write, std::unique_lock<std::mutex>& lock) {
   if (is_wanted) write.job();
   write.job = nullptr;  // it holds a state of the state machine, which close() must outlast
   lock.lock();
-  std::erase(writing_, write.lane);
+  writing_.erase(std::ranges::find(writing_, write.lane));
   if (write.lane != nullptr) --write.lane->writes_;
   lane_rests_.notify_all();
 }

@@ -87,7 +87,9 @@ class ApplyPool {
   void write(Lane& lane, std::function<void()> job);
   /// Calls `done` when the lane's earlier write() jobs have ended, or drops it like one of them.
   void after_writes(Lane& lane, std::function<void()> done);
-  /// Runs a long job that belongs to no lane on the writer's thread.
+  /// Runs a job that belongs to no lane, such as the opening of a state machine, on a writer's
+  /// thread. Such jobs may run at the same time, and get a further thread at each tick while they
+  /// are slow.
   void write(std::function<void()> job) { add_write({nullptr, std::move(job)}); }
 
   /// Drops the lane's jobs, and waits for those that are running. Not from one of those.
@@ -104,7 +106,7 @@ class ApplyPool {
 
   using Thread = base::Worker<Nudge>;
   static constexpr std::size_t kMostSpareThreads = 16;
-  static constexpr std::size_t kMostWriters = 4;
+  static constexpr std::size_t kMostWriters = 4;  // for the jobs of lanes
 
   void add_thread();
   void add_writer();
@@ -140,6 +142,8 @@ class ApplyPool {
   std::vector<Lane*> writing_;
   std::vector<std::size_t> idle_writers_;
   std::uint32_t write_ticks_ = 0;  // since a write last began
+  std::uint32_t writes_in_tick_ = 0;
+  bool were_writes_waiting_ = false;  // at the last tick
 
   std::vector<std::unique_ptr<Thread>> writers_;
   std::vector<std::unique_ptr<Thread>> threads_;  // last: they use the others

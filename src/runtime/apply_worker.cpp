@@ -124,7 +124,9 @@ void ApplyWorker::save_now(const SnapshotMeta& snapshot) {
   // The state is held; writing it down must not keep the next commands waiting.
   pool_.write(*this, [this, snapshot, held = std::shared_ptr(std::move(*source))] {
     const auto begin = std::chrono::steady_clock::now();
-    auto outcome = steps_.write(*held, snapshot);
+    std::uint64_t bytes = 0;
+    auto outcome = steps_.write(*held, snapshot, &bytes);
+    if (outcome) saved_bytes_ = bytes;
     if (outcome) saved_->measure(begin);
     (*saved_)(snapshot, std::move(outcome));
   });

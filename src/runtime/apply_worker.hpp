@@ -1,6 +1,7 @@
 // One group's state machine, as the apply threads run it.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <memory>
@@ -60,6 +61,8 @@ class ApplyWorker final : private ApplyPool::Lane {
   void look(std::function<void(const Result<void>&)> read) {
     pool_.add(*this, [this, read = std::move(read)] { read(state_); });
   }
+  /// Returns the size of the last snapshot that a state machine in memory has saved.
+  [[nodiscard]] std::uint64_t saved_bytes() const { return saved_bytes_; }
   /// Add to them only from look().
   [[nodiscard]] Scans& scans() { return scans_; }
   /// Takes one step of a scan on the thread that saves snapshots. Calls `again` if it needs
@@ -111,6 +114,7 @@ class ApplyWorker final : private ApplyPool::Lane {
   Reports& reports_;
   std::shared_ptr<SavedReport> saved_;
   Scans scans_;
+  std::atomic<std::uint64_t> saved_bytes_ = 0;
   /// The first failure; used by the thread that runs the lane. A state machine that has missed a
   /// command must not apply the next one, and a snapshot of its state would be wrong.
   Result<void> state_;

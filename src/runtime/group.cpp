@@ -51,15 +51,19 @@ Result<void> GroupParts::ask_state_machine() {
   });
 }
 
+const Result<Index>& GroupParts::applied_index() {
+  if (!applied)
+    applied.emplace(base::no_throw(Errc::state_machine_failed,
+                                   [this] { return state_machine.applied_index(); }));
+  return *applied;
+}
+
 Result<driver::Recovered> recover(Engine& engine,
                                   GroupId group,
                                   const Member& self,
                                   GroupParts& parts,
                                   const std::function<Result<void>()>& prepare_log) {
-  if (!parts.applied)
-    parts.applied.emplace(base::no_throw(Errc::state_machine_failed,
-                                         [&] { return parts.state_machine.applied_index(); }));
-  const Result<Index>& applied = *parts.applied;
+  const Result<Index>& applied = parts.applied_index();
   if (!applied && applied.error() != Errc::damaged) return applied.error();
   return base::no_throw(Errc::storage_failed, [&]() -> Result<driver::Recovered> {
     if (auto prepared = prepare_log ? prepare_log() : Result<void>(); !prepared)
@@ -125,7 +129,16 @@ Group::Group(std::shared_ptr<Engine> engine, GroupId id, NodeOptions& options, G
              *this,
              id) {}
 
+void Group::check_priority(std::uint32_t priority) {
+  if (priority == 0 || !engine_->is_hosted() || !engine_->options().hub.balance_leaders) return;
+  log_.log(LogLevel::warn,
+           "priority_overridden",
+           "the host moves leaders by HostOptions::rank, whatever their priority is; set that, or "
+           "turn balance_leaders off");
+}
+
 void Group::start() {
+  check_priority(replica_->driver().options().raft.priority);
   replica_->start();
   if (first_wait_ != nullptr) first_wait_->on_start(driver());
 }

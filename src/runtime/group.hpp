@@ -34,10 +34,12 @@ struct GroupParts {
   bool is_forced = false;  ///< as in driver::RecoverOptions
   bool may_unpack = true;  ///< false if `snapshots` is known to keep file snapshots as streams
   std::uint32_t digest_version = 0;
-  std::optional<Result<Index>> applied = {};  ///< recover() asks the state machine only once
+  std::optional<Result<Index>> applied = {};  ///< see applied_index()
 
   /// Sets `kind` and the versions. Errors: state_machine_failed.
   [[nodiscard]] Result<void> ask_state_machine();
+  /// Asks the state machine at the first call, which may block.
+  const Result<Index>& applied_index();
 };
 
 /// Returns the state machine that the member `self` runs.
@@ -96,7 +98,7 @@ class Group final : private hub::ReplicaPorts,
                detail::Completion<error_code, ProposeResult> done,
                std::optional<Term> only_in = {},
                std::chrono::milliseconds patience = {});
-  void read_state(const std::shared_ptr<StateRead>& read);
+  void read_state(const std::shared_ptr<StateRead>& read, detail::CallPtr call = {});
   void read_local(const std::shared_ptr<StateRead>& read);
   void capture(detail::Completion<error_code, std::unique_ptr<SnapshotSource>> done);
   void change_membership(const MembershipChange& change,
@@ -127,6 +129,8 @@ class Group final : private hub::ReplicaPorts,
 
   void start();
   void on_peer(const PeerReport& report);
+  /// Warns if the host's balancing will undo this priority.
+  void check_priority(std::uint32_t priority);
   /// Returns whether requests or reads are still pending.
   [[nodiscard]] bool tick_requests();
   /// The steps of Engine::close().
@@ -145,7 +149,7 @@ class Group final : private hub::ReplicaPorts,
   void read_entries(const FetchRequest& request) override;
   void apply(driver::ApplyBatch batch) override;
   void restore(const SnapshotMeta& snapshot) override;
-  void save_snapshot(const SnapshotMeta& snapshot) override { apply_.save(snapshot); }
+  void save_snapshot(const SnapshotMeta& snapshot) override;
   void rebuild_state(const SnapshotMeta& snapshot, EntryId last) override;
   void compute_digest(const SnapshotMeta& state, std::uint64_t round) override {
     checks_.compute_digest(state, round);

@@ -83,10 +83,11 @@ void Group::report_damage(Error damage, UntilRepaired meanwhile) {
   });
 }
 
-void Group::read_state(const std::shared_ptr<StateRead>& read) {
-  ask([this, read](driver::Driver& own) {
+void Group::read_state(const std::shared_ptr<StateRead>& read, detail::CallPtr call) {
+  ask([this, read, call = std::move(call)](driver::Driver& own) {
     own.read_index(
-        [this, read](error_code failed, Index) { failed ? read->end(failed) : queue_read(read); });
+        [this, read](error_code failed, Index) { failed ? read->end(failed) : queue_read(read); },
+        call);
   });
 }
 

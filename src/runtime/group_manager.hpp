@@ -58,6 +58,9 @@ class GroupManager final : private EngineListener,
   }
   [[nodiscard]] std::vector<NodeStatus> replicas() const;
   void stop(detail::Completion<error_code> done);
+  void hold_level(std::optional<std::uint32_t> level);
+  /// It is in host_drain.cpp.
+  void drain(NodeId from, std::vector<Member> to, detail::Completion<Result<void>> done);
   [[nodiscard]] std::vector<GroupId> stored_groups() const;
   [[nodiscard]] bool is_stored(GroupId group) const;
   [[nodiscard]] HostStatus status() const;
@@ -125,6 +128,7 @@ class GroupManager final : private EngineListener,
   std::map<GroupId, EraseCompletion> erasures_;
   std::map<GroupId, FailedReplica> failed_;
   Observers observers_;
+  std::optional<std::optional<std::uint32_t>> held_level_;  // once hold_level() has been called
 
   bool is_stopping_ = false;
   std::vector<GroupId> left_to_stop_;

@@ -66,6 +66,22 @@ void Group::on_restored(SnapshotMeta snapshot, Result<void> outcome) {
   });
 }
 
+void Group::save_snapshot(const SnapshotMeta& snapshot) {
+  if (replica_->driver().retention().would_outrun_voter()) {
+    apply_.look([this, snapshot](const Result<void>& state) {
+      const auto worth = base::no_throw(Errc::state_machine_failed, [&]() -> Result<std::uint64_t> {
+        const auto free = snapshots_->free_bytes();
+        if (!state || !free) return std::uint64_t{0};
+        const auto source = capture_now(snapshot);
+        return std::min(*free / 2,
+                        std::max(source ? (*source)->state_bytes() : 0, apply_.saved_bytes()));
+      });
+      in_strand([this, worth] { driver().retention().schedule().set_worth(worth ? *worth : 0); });
+    });
+  }
+  apply_.save(snapshot);
+}
+
 void Group::on_saved(SnapshotMeta snapshot, Result<void> outcome) {
   if (tracer_ != nullptr) tracer_->on_saved(snapshot, outcome);
   in_strand([this, snapshot = std::move(snapshot), outcome = std::move(outcome)] {

@@ -113,6 +113,14 @@ void Host::erase_group(GroupId group, detail::Completion<Result<void>> done) {
   impl_->erase_group(group, std::move(done));
 }
 
+void Host::drain(NodeId from, std::vector<Member> to, detail::Completion<Result<void>> done) {
+  impl_->drain(from, std::move(to), std::move(done));
+}
+
+void Host::hold_level(std::optional<std::uint32_t> level) {
+  impl_->hold_level(level);
+}
+
 void Host::stop(detail::Completion<error_code> done) {
   impl_->stop(std::move(done));
 }
@@ -171,6 +179,14 @@ Errc GroupManager::failure_of(const ReplicaId& replica) const {
     return owner_ ? owner_->failure_of(replica) : Errc{};
   const auto failed = failed_.find(replica.group);
   return failed == failed_.end() ? Errc{} : driver::code_of(failed->second.error);
+}
+
+void GroupManager::hold_level(std::optional<std::uint32_t> level) {
+  in_strand([this, level] {
+    held_level_.emplace(level);
+    for (const auto& group : engine_->groups())
+      group->ask([level](driver::Driver& own) { own.hold_level(level); });
+  });
 }
 
 void GroupManager::on_tick() {

@@ -182,6 +182,7 @@ void GroupManager::start_group(GroupId group,
 }
 
 void GroupManager::begin_start(Start& start) {
+  if (held_level_) start.options.node.held_level = *held_level_;
   const NodeId host = options_.self.id;
   const auto stored = engine_->hub().catalog().member_of(start.group);
   if (stored) warn_of_ignored(start.group, start.options, host, *stored, engine_->log_sink());
@@ -189,23 +190,19 @@ void GroupManager::begin_start(Start& start) {
                       : resolve_new(start.group, start.options, host);
   if (valid) valid = check_group_options(start.options.node, options_);
   if (!valid) return end_start(start, std::move(valid).error());
-  if (stored) {
-    return engine_->in_background(
-        [this, &start] { then(start, open_stores(start), &GroupManager::recover); });
-  }
-  const auto prepare = [this, &start, host] {
+  // The application's code may take long, and other groups wait for the background thread.
+  engine_->apply_pool().write([this, &start, host, is_new = !stored] {
     auto outcome = base::no_throw(Errc::state_machine_failed, [&]() -> Result<void> {
-      if (auto opened = open_stores(start); !opened) return opened;
+      if (auto opened = open_stores(start); !opened || !is_new) return opened;
       const auto beginning = prepare_beginning(start.options, start.parts, host);
       if (!beginning) return beginning.error();
       start.first = driver::first_batch(start.group, *beginning);
       if (start.options.seed) start.seed = beginning->last;
       return {};
     });
-    then(start, std::move(outcome), &GroupManager::create_log);
-  };
-  // A seed may take long, and other groups' followers wait for the background thread.
-  start.options.seed ? engine_->apply_pool().write(prepare) : engine_->in_background(prepare);
+    if (outcome) start.parts.applied_index();
+    then(start, std::move(outcome), is_new ? &GroupManager::create_log : &GroupManager::recover);
+  });
 }
 
 Result<void> GroupManager::open_stores(Start& start) {
@@ -266,6 +263,7 @@ void GroupManager::force(Start& start) {
 void GroupManager::run(Start& start) {
   // On a host, the voter with the highest rank campaigns at once.
   start.options.node.shorten_first_wait = false;
+  if (held_level_) start.options.node.held_level = *held_level_;
   auto group = Group::create(engine_,
                              start.group,
                              std::move(start.options.node),

@@ -81,6 +81,11 @@ Subscription Node::subscribe(boost::asio::any_io_executor on,
   return Subscription(std::move(token));
 }
 
+void Subscription::end() {
+  if (token_ != nullptr && observer_ != nullptr) observer_->end();
+  token_.reset();
+}
+
 boost::asio::any_io_executor Node::executor() const {
   return impl_->executor();
 }
@@ -96,14 +101,19 @@ void Node::propose_in_term(Term term,
 }
 
 void Node::read_index(detail::Completion<error_code, Index> done) {
-  impl_->ask([done = std::move(done)](Driver& own) mutable { own.read_index(std::move(done)); });
+  impl_->ask([done = std::move(done)](Driver& own) mutable {
+    detail::CallPtr call = done.call();
+    own.read_index(std::move(done), std::move(call));
+  });
 }
 
 void Node::read_state(Consistency consistency,
+                      detail::CallPtr call,
                       std::function<void(const ReadPosition&)> read,
                       std::function<void(error_code)> done) {
   const auto asked = std::make_shared<runtime::StateRead>(std::move(read), std::move(done));
-  consistency == Consistency::local ? impl_->read_local(asked) : impl_->read_state(asked);
+  consistency == Consistency::local ? impl_->read_local(asked)
+                                    : impl_->read_state(asked, std::move(call));
 }
 
 void Node::request_leadership(detail::Completion<error_code> done) {
@@ -116,7 +126,10 @@ void Node::request_leadership(detail::Completion<error_code> done) {
 }
 
 void Node::set_priority(std::uint32_t priority) {
-  impl_->in_strand([&group = *impl_, priority] { group.driver().set_priority(priority); });
+  impl_->in_strand([&group = *impl_, priority] {
+    group.check_priority(priority);
+    group.driver().set_priority(priority);
+  });
 }
 
 void Node::transfer_leadership(std::optional<NodeId> target, detail::Completion<error_code> done) {
@@ -176,14 +189,15 @@ void Node::wait_applied(Index index,
   const auto interval = impl_->engine().options().heartbeat_interval;
   const auto ticks =
       static_cast<std::uint64_t>(timeout / interval) + ((timeout % interval).count() > 0 ? 1U : 0U);
+  const detail::CallPtr call = done.call();
   auto answer = [&status = impl_->status(), done = std::move(done)](error_code code,
                                                                     Index applied) mutable {
     // The caller may look at status() before the next flush has published it.
     if (status.latest().applied < applied) status.publish();
     done(code, applied);
   };
-  impl_->ask([index, ticks, answer = std::move(answer)](Driver& own) mutable {
-    own.wait_applied(index, ticks, std::move(answer));
+  impl_->ask([index, ticks, call, answer = std::move(answer)](Driver& own) mutable {
+    own.wait_applied(index, ticks, std::move(answer), call);
   });
 }
 
@@ -192,13 +206,14 @@ void Node::capture(detail::Completion<error_code, std::unique_ptr<SnapshotSource
 }
 
 void Node::snapshot(detail::Completion<error_code, Index> done) {
+  const detail::CallPtr call = done.call();
   auto answer = [&status = impl_->status(), done = std::move(done)](error_code code,
                                                                     Index index) mutable {
     if (!code) status.publish();  // so that the caller sees the compacted log
     done(code, index);
   };
-  impl_->ask([answer = std::move(answer)](Driver& own) mutable {
-    own.retention().request_snapshot(std::move(answer));
+  impl_->ask([call, answer = std::move(answer)](Driver& own) mutable {
+    own.retention().request_snapshot(std::move(answer), call);
   });
 }
 

@@ -1,11 +1,14 @@
 // Who wants to know about status changes.
 #pragma once
 
+#include <condition_variable>
 #include <deque>
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -32,6 +35,15 @@ class Observer : public std::enable_shared_from_this<Observer> {
     call_next();
   }
 
+  /// As Subscription::end().
+  void end() {
+    std::unique_lock lock(mutex_);
+    has_ended_ = true;
+    returned_.wait(lock, [this] {
+      return caller_ == std::thread::id() || caller_ == std::this_thread::get_id();
+    });
+  }
+
  private:
   static constexpr std::size_t kMostOutdated = 65'536;
 
@@ -50,7 +62,7 @@ class Observer : public std::enable_shared_from_this<Observer> {
       const auto self = weak.lock();
       if (self == nullptr) return;
       const Turn turn{*self};
-      self->call_(self->next());
+      if (const auto status = self->next()) self->call_(*status);
     });
   }
   /// Its end lets the next call begin, also if this one throws.
@@ -63,15 +75,19 @@ class Observer : public std::enable_shared_from_this<Observer> {
     Turn(const Turn&) = delete;
     Turn& operator=(const Turn&) = delete;
   };
-  NodeStatus next() {
+  std::optional<NodeStatus> next() {
     const std::lock_guard lock(mutex_);
+    if (has_ended_) return std::nullopt;
+    caller_ = std::this_thread::get_id();
     NodeStatus status = std::move(waiting_.front());
     waiting_.pop_front();
     return status;
   }
   bool has_more() {
     const std::lock_guard lock(mutex_);
-    is_busy_ = !waiting_.empty();
+    caller_ = {};
+    returned_.notify_all();
+    is_busy_ = !has_ended_ && !waiting_.empty();
     return is_busy_;
   }
 
@@ -81,27 +97,38 @@ class Observer : public std::enable_shared_from_this<Observer> {
   std::deque<NodeStatus> waiting_;
   std::size_t most_waiting_ = kMostOutdated;
   bool is_busy_ = false;  // a call is planned, or runs
+  bool has_ended_ = false;
+  std::thread::id caller_;  // while a call runs
+  std::condition_variable returned_;
 };
 
 /// Owner: node strand.
 class Observers {
  public:
   void add(const std::weak_ptr<Observer>& observer, const NodeStatus& now) {
-    observers_.push_back(observer);
+    add(observer);
     if (const auto alive = observer.lock()) alive->tell(now);
   }
 
   /// Adds an observer that is not told anything yet.
-  void add(const std::weak_ptr<Observer>& observer) { observers_.push_back(observer); }
+  void add(const std::weak_ptr<Observer>& observer) {
+    // A quiet group notifies nobody, and would keep all subscriptions that have ended.
+    if (observers_.size() == observers_.capacity()) forget_ended();
+    observers_.push_back(observer);
+  }
 
   void notify(const NodeStatus& status) {
-    std::erase_if(observers_, [](const auto& observer) { return observer.expired(); });
+    forget_ended();
     for (const auto& observer : observers_) {
       if (const auto alive = observer.lock()) alive->tell(status);
     }
   }
 
  private:
+  void forget_ended() {
+    std::erase_if(observers_, [](const auto& observer) { return observer.expired(); });
+  }
+
   std::vector<std::weak_ptr<Observer>> observers_;
 };
 

@@ -4,6 +4,7 @@
 #include <functional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include <boost/asio/bind_executor.hpp>
 
@@ -55,6 +56,13 @@ class Session::Attempts : public std::enable_shared_from_this<Session::Attempts>
   using Make = std::function<SessionRequest()>;
   /// With an error, the answer is the one that it follows from, if there was any.
   using Done = base::UniqueFunction<void(error_code, const SessionAnswer&)>;
+
+  static Way way_through(Node& node, std::shared_ptr<ClusterClock> clock) {
+    return {boost::asio::make_strand(node.executor()),
+            node.impl_,
+            std::move(clock),
+            std::make_shared<steady_clock::time_point>()};
+  }
 
   Attempts(Way way, milliseconds retry_for, Make make, Done done, detail::CallPtr call = {})
       : way_(std::move(way)),
@@ -142,7 +150,9 @@ class Session::Impl : public std::enable_shared_from_this<Session::Impl> {
         executor_(std::move(executor)),
         options_(options),
         id_(id),
-        keep_alive_timer_(way_.strand) {}
+        keep_alive_timer_(way_.strand) {
+    if (!opens_itself()) open_ = std::make_shared<Numbers>(Numbers{id});
+  }
 
   [[nodiscard]] SessionId id() const { return id_; }
   [[nodiscard]] const boost::asio::any_io_executor& executor() const { return executor_; }
@@ -158,11 +168,12 @@ class Session::Impl : public std::enable_shared_from_this<Session::Impl> {
   }
 
   void propose(Bytes command, detail::Completion<error_code, ProposeResult> done) {
-    boost::asio::post(
-        way_.strand,
-        [self = shared_from_this(),
-         command = std::move(command),
-         done = std::move(done)]() mutable { self->begin(std::move(command), std::move(done)); });
+    boost::asio::post(way_.strand,
+                      [self = shared_from_this(),
+                       command = std::move(command),
+                       done = std::move(done)]() mutable {
+                        self->begin({std::move(command), std::move(done)});
+                      });
   }
 
   void close(detail::Completion<error_code> done) {
@@ -170,14 +181,33 @@ class Session::Impl : public std::enable_shared_from_this<Session::Impl> {
       // Also when it was closed before: nobody may have heard of it.
       self->is_over_ = true;
       self->keep_alive_timer_.cancel();
+      if (self->open_ == nullptr) return done({});
       self->start(
           self->options_.retry_for,
-          [id = self->id_]() -> SessionRequest { return CloseSession{id}; },
+          [id = self->open_->id]() -> SessionRequest { return CloseSession{id}; },
           [done = std::move(done)](error_code code, const SessionAnswer&) mutable { done(code); });
     });
   }
 
  private:
+  /// The sequence numbers of one session on the members.
+  struct Numbers {
+    SessionId id;
+    std::uint64_t next = 1;
+    std::set<std::uint64_t> unanswered = {};
+
+    [[nodiscard]] std::uint64_t first_unanswered() const {
+      return unanswered.empty() ? next : *unanswered.begin();
+    }
+  };
+  struct Request {
+    Bytes command;
+    detail::Completion<error_code, ProposeResult> done;
+    bool is_repeated = false;  // in a second session
+  };
+
+  [[nodiscard]] bool opens_itself() const { return id_ == SessionId{0}; }
+
   void start(milliseconds retry_for,
              Attempts::Make make,
              Attempts::Done done,
@@ -186,30 +216,71 @@ class Session::Impl : public std::enable_shared_from_this<Session::Impl> {
         ->start();
   }
 
-  [[nodiscard]] std::uint64_t first_unanswered() const {
-    return unanswered_.empty() ? next_sequence_ : *unanswered_.begin();
+  void begin(Request request) {
+    if (is_over_) return request.done(Errc::session_expired, {});
+    if (request.command.empty()) return request.done(Errc::invalid_argument, {});
+    // A session that expired under a command would leave its outcome unknown.
+    if (opens_itself() && !request.is_repeated &&
+        steady_clock::now() > *way_.last_use + options_.session.timeout / 2)
+      open_.reset();
+    if (open_ == nullptr) return open_for(std::move(request));
+    send(std::move(request));
   }
 
-  void begin(Bytes command, detail::Completion<error_code, ProposeResult> done) {
-    if (is_over_) return done(Errc::session_expired, {});
-    if (command.empty()) return done(Errc::invalid_argument, {});
-    if (next_sequence_ - first_unanswered() >= options_.session.max_unanswered)
-      return done(Errc::overloaded, {});
-    const std::uint64_t sequence = next_sequence_++;
-    unanswered_.insert(sequence);
-    const detail::CallPtr call = done.call();
+  void send(Request request) {
+    if (open_->next - open_->first_unanswered() >= options_.session.max_unanswered)
+      return request.done(Errc::overloaded, {});
+    const std::uint64_t sequence = open_->next++;
+    open_->unanswered.insert(sequence);
+    const detail::CallPtr call = request.done.call();
+    auto make = [numbers = open_, sequence, command = request.command]() -> SessionRequest {
+      return SessionCommand{numbers->id, sequence, numbers->first_unanswered(), command};
+    };
+    auto answered =
+        [self = shared_from_this(), numbers = open_, sequence, request = std::move(request)](
+            error_code code, const SessionAnswer& answer) mutable {
+          numbers->unanswered.erase(sequence);
+          if (answer.status == SessionStatus::expired)
+            return self->on_expired(numbers, code, std::move(request));
+          request.done(code, {answer.index, answer.response});
+        };
+    start(options_.retry_for, std::move(make), std::move(answered), call);
+  }
+
+  void on_expired(const std::shared_ptr<Numbers>& numbers, error_code code, Request request) {
+    if (!opens_itself()) is_over_ = true;
+    if (!is_over_ && open_ == numbers) open_.reset();
+    if (code != Errc::session_expired || std::exchange(request.is_repeated, true))
+      return request.done(code, {});
+    if (const auto call = request.done.call()) call->take_back();
+    begin(std::move(request));
+  }
+
+  void open_for(Request request) {
+    if (way_.clock == nullptr) return request.done(Errc::invalid_argument, {});
+    if (auto fits = options_.validate(); !fits) return request.done(fits.error().code(), {});
+    const bool is_opening = !waiting_.empty();
+    std::erase_if(waiting_, [](const Request& each) {
+      return each.done.call() && each.done.call()->has_ended();
+    });
+    if (waiting_.size() >= options_.session.max_unanswered)
+      return request.done(Errc::overloaded, {});
+    waiting_.push_back(std::move(request));
+    if (is_opening) return;
     start(
         options_.retry_for,
-        [self = shared_from_this(), sequence, command = std::move(command)]() -> SessionRequest {
-          return SessionCommand{self->id_, sequence, self->first_unanswered(), command};
-        },
-        [self = shared_from_this(), sequence, done = std::move(done)](
-            error_code code, const SessionAnswer& answer) mutable {
-          self->unanswered_.erase(sequence);
-          if (answer.status == SessionStatus::expired) self->is_over_ = true;
-          done(code, {answer.index, answer.response});
-        },
-        call);
+        [session = options_.session]() -> SessionRequest { return OpenSession{session}; },
+        [self = shared_from_this()](error_code code, const SessionAnswer& answer) {
+          self->on_opened(code, answer);
+        });
+  }
+
+  void on_opened(error_code code, const SessionAnswer& answer) {
+    if (code == Errc::commit_unknown) code = Errc::proposal_dropped;  // No command has been sent.
+    if (is_over_) code = Errc::session_expired;
+    if (!code) open_ = std::make_shared<Numbers>(Numbers{SessionId{answer.index.value}});
+    for (Request& each : std::exchange(waiting_, {}))
+      code ? each.done(code, {}) : send(std::move(each));
   }
 
   [[nodiscard]] steady_clock::time_point keep_alive_due() const {
@@ -220,7 +291,7 @@ class Session::Impl : public std::enable_shared_from_this<Session::Impl> {
     if (steady_clock::now() < keep_alive_due()) return arm_keep_alive();
     start(
         options_.session.timeout / 3,
-        [id = id_, first = first_unanswered()]() -> SessionRequest {
+        [id = id_, first = open_->first_unanswered()]() -> SessionRequest {
           return KeepSessionAlive{id, first};
         },
         [weak = weak_from_this()](error_code code, const SessionAnswer& answer) {
@@ -241,14 +312,20 @@ class Session::Impl : public std::enable_shared_from_this<Session::Impl> {
   SessionClientOptions options_;
   SessionId id_;
   boost::asio::steady_timer keep_alive_timer_;
-  std::uint64_t next_sequence_ = 1;
-  std::set<std::uint64_t> unanswered_;
-  bool is_over_ = false;  // closed, or expired
+  std::shared_ptr<Numbers> open_;  // null: the next command opens a session
+  std::vector<Request> waiting_;   // for the session that is being opened
+  bool is_over_ = false;           // closed, or expired
 };
 
 // --- the front door
 
 Session::Session(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
+
+Session::Session(Node& node,
+                 std::shared_ptr<ClusterClock> clock,
+                 const SessionClientOptions& options)
+    : impl_(std::make_shared<Impl>(
+          Attempts::way_through(node, std::move(clock)), node.executor(), options, SessionId{0})) {}
 
 SessionId Session::id() const {
   return impl_->id();
@@ -268,10 +345,7 @@ void Session::open(Node& node,
                    detail::Completion<error_code, Session> done) {
   if (clock == nullptr) return done(Errc::invalid_argument, Session());
   if (auto fits = options.validate(); !fits) return done(fits.error().code(), Session());
-  const Attempts::Way way{boost::asio::make_strand(node.executor()),
-                          node.impl_,
-                          std::move(clock),
-                          std::make_shared<steady_clock::time_point>()};
+  const Attempts::Way way = Attempts::way_through(node, std::move(clock));
   boost::asio::post(
       way.strand, [way, executor = node.executor(), options, done = std::move(done)]() mutable {
         auto opened = [way, executor, options, done = std::move(done)](
@@ -294,18 +368,16 @@ void Session::forward(Node& node,
                       SessionRequest request,
                       detail::Completion<error_code, ProposeResult> done) {
   if (clock == nullptr) return done(Errc::invalid_argument, {});
-  Attempts::Way way{boost::asio::make_strand(node.executor()),
-                    node.impl_,
-                    std::move(clock),
-                    std::make_shared<steady_clock::time_point>()};
+  const detail::CallPtr call = done.call();
   auto answer = [done = std::move(done)](error_code code, const SessionAnswer& given) mutable {
     done(code, {given.index, given.response});
   };
   std::make_shared<Attempts>(
-      std::move(way),
+      Attempts::way_through(node, std::move(clock)),
       milliseconds(0),
       [request = std::move(request)] { return request; },
-      std::move(answer))
+      std::move(answer),
+      call)
       ->start();
 }
 

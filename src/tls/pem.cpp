@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <fstream>
 #include <sstream>
 #include <string_view>
 #include <system_error>
@@ -10,6 +9,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
+#include "base/small_file.hpp"
 #include "base/text/text.hpp"
 
 namespace raftkit::tls {
@@ -23,14 +23,11 @@ Error unusable(const std::string& path, const std::string& why) {
 }
 
 Result<std::string> read_bytes(const std::string& path) {
-  errno = 0;
-  std::ifstream file(path, std::ios::binary);
-  std::ostringstream content;
-  if (!file || !(content << file.rdbuf())) {
-    const int error = errno;
-    return unusable(path, error == 0 ? "it is empty" : std::system_category().message(error));
-  }
-  return content.str();
+  constexpr std::size_t most_mib = 256;  // A CRL can be large.
+  auto content = base::read_small_file(path, most_mib);
+  if (!content) return unusable(path, content.error().message());
+  if (content->empty()) return unusable(path, "it is empty");
+  return content;
 }
 
 /// Undoes what editors, templates and `cat` do to PEM, and OpenSSL would refuse or skip: UTF-16,

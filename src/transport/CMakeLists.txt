@@ -1,8 +1,8 @@
 raftkit_layer(transport
-  SOURCES asio.cpp context.cpp remote_error.cpp tcp_socket_linux.cpp url.cpp
+  SOURCES asio.cpp context.cpp remote_error.cpp tcp_socket_posix.cpp url.cpp
           http/connect_race.cpp http/handshake.cpp http/http.cpp http/http_call.cpp http/json.cpp
           http/members_client.cpp http/peer_pages.cpp http/resolver.cpp
-          loopback/loopback_hub.cpp loopback/loopback_node.cpp loopback/loopback_transport.cpp loopback/socket_pair_linux.cpp
+          loopback/loopback_hub.cpp loopback/loopback_node.cpp loopback/loopback_transport.cpp
           peer/message_source.cpp peer/peer_driver.cpp peer/peer_link.cpp peer/peer_meter.cpp peer/peer_set.cpp
           snapshots/blocking_socket.cpp snapshots/snapshot_stream.cpp snapshots/snapshot_transfers.cpp
           snapshots/worker_threads.cpp

@@ -1,9 +1,12 @@
 // The parts of Asio that the TCP transport is made of, and what all its connections have in common.
 #pragma once
 
+#include <array>
+#include <cerrno>
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <unistd.h>
 #include <utility>  // before Asio: Boost 1.74 forgets it
 
 #include <boost/asio/any_io_executor.hpp>
@@ -11,13 +14,37 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 
-#include "raftkit/error.hpp"
+#include "raftkit/result.hpp"
 
 namespace raftkit::transport {
 
 namespace asio = boost::asio;
 using asio::ip::tcp;
 using Clock = std::chrono::steady_clock;
+
+// The sockets that Asio opens or accepts survive exec, so that a child process would keep the peer
+// port. These three return a descriptor that does not, or -1 with errno.
+int make_private(int descriptor);
+[[nodiscard]] int open_descriptor(const tcp& protocol);
+[[nodiscard]] int accept_descriptor(tcp::acceptor& acceptor);
+/// Returns two connected descriptors, which the caller must close. Errors: peer_unreachable.
+[[nodiscard]] Result<std::array<int, 2>> open_socket_pair();
+
+/// Gives `socket` the result of one of the functions above.
+template <class Socket>
+[[nodiscard]] error_code adopt(Socket& socket, const tcp& protocol, int descriptor) {
+  error_code failed;
+  if (descriptor < 0) return {errno, boost::system::system_category()};
+  socket.assign(protocol, descriptor, failed);
+  if (failed) ::close(descriptor);
+  return failed;
+}
+
+/// Use this instead of the open() of a socket or an acceptor.
+template <class Socket>
+[[nodiscard]] error_code open_socket(Socket& socket, const tcp& protocol) {
+  return adopt(socket, protocol, open_descriptor(protocol));
+}
 
 /// Sets what every connection to or from a peer needs: no delay for small messages, an early end
 /// when the other side has vanished (`unanswered`: bytes that nobody acknowledges for so long), and

@@ -53,7 +53,7 @@ class SocketInbox {
       }
       tcp::socket socket(receiver->executor);
       if (!failed) {
-        socket.assign(tcp::v4(), descriptor, failed);
+        socket.assign(tcp::v4(), make_private(descriptor), failed);
         if (failed) ::close(descriptor);
       }
       asio::post(receiver->executor,

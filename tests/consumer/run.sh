@@ -56,6 +56,8 @@ done
 "$scratch/full/consumer" "$scratch/data" "$port"
 "$scratch/raw_node/raw_node" | diff "$root/examples/raw_node/expected.txt" -
 
+"$here/readme.sh" "$scratch/readme" "$port"
+
 echo "--- docs/embedding.md, step by step"
 "$here/guide.sh" "$scratch/guide" "$port"
 
@@ -124,10 +126,5 @@ if find "$scratch/program" -type f ! -name consumer | grep .; then
   exit 1
 fi
 
-if cmake -G Ninja -S "$root" -B "$scratch/shared" -DBUILD_SHARED_LIBS=ON >"$scratch/shared.log" 2>&1 ||
-  ! grep -q 'static libraries only' "$scratch/shared.log"; then
-  echo "shared libraries are not refused"
-  exit 1
-fi
 rm -r "$scratch"
 echo "all consumers work: from an installation, and with fetched sources"

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Fails when the library or kvstore uses something that only Linux has outside a file named *_linux.cpp or *_linux.hpp,
+"""Fails when the library or kvstore uses something that only Linux has outside a file named *_posix.* or *_linux.*,
 or when such a file is large or missing from the table in docs/ARCHITECTURE.md.
 
 usage: check_platform.py ROOT
@@ -32,11 +32,11 @@ STRING_OR_COMMENT = re.compile(r'''("(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])')|//.*''')
 
 def problems(root):
     page = (root / "docs/ARCHITECTURE.md").read_text()
-    unseen = set(re.findall(r"`([\w/]+_linux\.[ch]pp)`", page))
+    unseen = set(re.findall(r"`([\w/]+_(?:linux|posix)\.[ch]pp)`", page))
     for file in sorted(file for folder in FOLDERS for file in (root / folder).rglob("*.[ch]pp")):
         name = file.relative_to(root).as_posix()
         lines = file.read_text().splitlines()
-        if file.stem.endswith("_linux"):
+        if file.stem.endswith(("_linux", "_posix")):
             if name not in unseen:
                 yield f"{name}: add this file to the table in docs/ARCHITECTURE.md"
             unseen.discard(name)
@@ -45,7 +45,7 @@ def problems(root):
             continue
         for number, line in enumerate(lines, 1):
             if found := LINUX_ONLY.search(STRING_OR_COMMENT.sub(r"\1", line)):
-                yield f"{name}:{number}: {found[0]} is not portable; move it into a *_linux.cpp file"
+                yield f"{name}:{number}: {found[0]} is not portable; move it into a *_posix.cpp file, beside a portable version"
     for name in sorted(unseen):
         yield f"docs/ARCHITECTURE.md: {name} does not exist"
 
@@ -54,7 +54,7 @@ def main():
     if len(sys.argv) != 2:
         sys.exit(__doc__)
     found = list(problems(pathlib.Path(sys.argv[1])))
-    print("\n".join(found) or "only the *_linux files use what only Linux has")
+    print("\n".join(found) or "only the *_posix and *_linux files use what only Linux has")
     return 1 if found else 0
 
 

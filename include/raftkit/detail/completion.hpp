@@ -10,11 +10,13 @@
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/associated_executor.hpp>
 #include <boost/asio/execution/outstanding_work.hpp>
+#include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/prefer.hpp>
 #include <boost/asio/use_future.hpp>
 
 #include "raftkit/call_limits.hpp"
+#include "raftkit/detail/asio_check.hpp"
 #include "raftkit/detail/interruption.hpp"
 
 namespace raftkit::detail {
@@ -109,25 +111,47 @@ class Completion {
     using Own = boost::asio::associated_executor_t<Handler, Any>;
     // use_future's own is not convertible.
     using Executor = std::conditional_t<std::is_convertible_v<Own, Any>, Any, Own>;
+    // That of an any_completion_handler may run the handler inline, so it needs a relay.
+    static constexpr bool kCanPost =
+        !boost::asio::execution::is_executor<Executor>::value ||
+        boost::asio::can_require<const Executor&,
+                                 boost::asio::execution::blocking_t::never_t>::value;
     static auto track(const Executor& executor) {
-      return boost::asio::prefer(executor, boost::asio::execution::outstanding_work.tracked);
+      if constexpr (boost::asio::execution::is_executor<Executor>::value) {
+        return boost::asio::prefer(executor, boost::asio::execution::outstanding_work.tracked);
+      } else {
+        return boost::asio::executor_work_guard<Executor>(executor);  // such as io_context::strand
+      }
     }
 
     Model(Handler held, const Any& fallback)
         : work(track(boost::asio::get_associated_executor(held, fallback))),
+          relay(kCanPost ? Any()
+                         : Any(boost::asio::prefer(
+                               fallback, boost::asio::execution::outstanding_work.tracked))),
           handler(std::move(held)) {}
 
     void complete(Args... args) override {
-      boost::asio::post(
-          work, [handler = std::move(handler), values = std::tuple(std::move(args)...)]() mutable {
-            std::apply(std::move(handler), std::move(values));
-          });
+      auto call = [handler = std::move(handler),
+                   values = std::tuple(std::move(args)...)]() mutable {
+        std::apply(std::move(handler), std::move(values));
+      };
+      if constexpr (!boost::asio::execution::is_executor<Executor>::value) {
+        boost::asio::post(work.get_executor(), std::move(call));
+      } else if constexpr (kCanPost) {
+        boost::asio::post(work, std::move(call));
+      } else {
+        boost::asio::post(relay, [own = std::move(work), call = std::move(call)]() mutable {
+          own.execute(std::move(call));
+        });
+      }
     }
 
     // In this order: what is left of the handler may belong to the context, which may be gone with
     // the last work for it. Not a work guard: that of Boost 1.74 keeps a copy for longer than the
     // work, and does not compile for strands of an any_io_executor.
     std::decay_t<decltype(track(std::declval<Executor>()))> work;
+    Any relay;
     Handler handler;
   };
 

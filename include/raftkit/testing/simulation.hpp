@@ -142,6 +142,9 @@ struct SimMember {
   /// The clock to pass to SessionStateMachine or StoredSessions. It runs in simulated time.
   std::shared_ptr<ClusterClock> clock = {};
   GroupId group = {};  ///< Members of different groups may have the same ID.
+
+  /// Returns the argument for a state machine that is made as launch() makes it.
+  [[nodiscard]] StateMachineHome home() const { return {directory, is_new, &disk, clock}; }
 };
 
 /// What a simulated client has learned about one of its commands.

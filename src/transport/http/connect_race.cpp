@@ -43,12 +43,16 @@ void ConnectRace::begin_next() {
   const std::size_t next = sockets_.size();
   if (next == endpoints_.size()) return;
   tcp::socket& socket = sockets_.emplace_back(executor_);
-  socket.async_connect(endpoints_[next],
-                       [self = shared_from_this(), &socket](boost::system::error_code ec) {
-                         if (!self->on_end_) return;
-                         if (ec) return self->on_failed(ec);
-                         self->end(ec, std::move(socket));
-                       });
+  const auto on_connect = [self = shared_from_this(), &socket](boost::system::error_code ec) {
+    if (!self->on_end_) return;
+    if (ec) return self->on_failed(ec);
+    self->end(ec, std::move(socket));
+  };
+  if (const error_code failed = open_socket(socket, endpoints_[next].protocol())) {
+    asio::post(executor_, [on_connect, failed] { on_connect(failed); });
+  } else {
+    socket.async_connect(endpoints_[next], on_connect);
+  }
   timer_.expires_after(head_start_);
   timer_.async_wait([self = shared_from_this()](boost::system::error_code ec) {
     if (!ec && self->on_end_) self->begin_next();

@@ -1,7 +1,6 @@
 #include "transport/loopback/loopback_node.hpp"
 
 #include "base/founders.hpp"
-#include "transport/loopback/socket_pair.hpp"
 #include "wire/codec.hpp"
 
 namespace raftkit::transport {

@@ -87,7 +87,8 @@ Result<std::unique_ptr<Listener::Address>> Listener::open(const std::string& url
                                                    asio::steady_timer(context_->executor)});
   const tcp::endpoint endpoint(ip, parsed->port);
   tcp::acceptor& acceptor = address->acceptor;
-  acceptor.open(endpoint.protocol(), ec);
+  ec = open_socket(acceptor, endpoint.protocol());
+  if (!ec) acceptor.non_blocking(true, ec);
   // A restarted node must not wait for its old connections to be forgotten.
   if (!ec) acceptor.set_option(tcp::acceptor::reuse_address(true), ec);
   // As in etcd, [::] stands for the addresses of IPv4, too, whatever the system's default is.
@@ -99,10 +100,15 @@ Result<std::unique_ptr<Listener::Address>> Listener::open(const std::string& url
 }
 
 void Listener::accept(Address& address) {
-  address.acceptor.async_accept(
-      [self = shared_from_this(), &address](boost::system::error_code ec, tcp::socket socket) {
+  address.acceptor.async_wait(
+      tcp::acceptor::wait_read,
+      [self = shared_from_this(), &address](boost::system::error_code ec) {
         if (!self->on_accept_) return;
-        if (ec && ec != asio::error::connection_aborted) return self->accept_later(address, ec);
+        tcp::socket socket(address.acceptor.get_executor());
+        const tcp protocol = ec ? tcp::v4() : address.acceptor.local_endpoint(ec).protocol();
+        if (!ec) ec = adopt(socket, protocol, accept_descriptor(address.acceptor));
+        if (ec && ec != asio::error::connection_aborted && ec != asio::error::would_block)
+          return self->accept_later(address, ec);
         address.is_failing = false;
         if (!ec)
           self->on_accept_(address.is_encrypted

@@ -1,9 +1,12 @@
+#include <cerrno>
 #include <fcntl.h>
 #include <unistd.h>
 
 #include "storage/disk/file_calls.hpp"
 
 namespace raftkit::storage::posix {
+
+#if defined(__linux__) && !defined(RAFTKIT_POSIX)
 
 int sync_data(int descriptor) {
   return ::fdatasync(descriptor);
@@ -17,5 +20,24 @@ int reserve_space(int descriptor, std::uint64_t offset, std::uint64_t bytes) {
   // Not posix_fallocate: where the file system cannot allocate, it writes one byte per block.
   return ::fallocate(descriptor, 0, static_cast<off_t>(offset), static_cast<off_t>(bytes));
 }
+
+#else
+
+int sync_data(int descriptor) {
+#ifdef F_FULLFSYNC
+  return ::fcntl(descriptor, F_FULLFSYNC);  // macOS's fsync() leaves the data in the drive's cache.
+#else
+  return ::fsync(descriptor);
+#endif
+}
+
+void start_writeback(int /*descriptor*/) {}
+
+int reserve_space(int /*descriptor*/, std::uint64_t /*offset*/, std::uint64_t /*bytes*/) {
+  errno = EOPNOTSUPP;
+  return -1;
+}
+
+#endif
 
 }  // namespace raftkit::storage::posix

@@ -1,9 +1,13 @@
-// Reads the environment variables of this process on Linux, where <unistd.h> declares `environ`.
+// Reads the environment variables of this process.
 #include <unistd.h>
 
 #include "raftkit/config_parse.hpp"
 
 #include "base/text/text.hpp"
+
+extern "C" char**
+    environ;  // NOLINT(readability-redundant-declaration,cppcoreguidelines-avoid-non-const-global-variables):
+              // POSIX puts it in no header
 
 namespace raftkit::config {
 

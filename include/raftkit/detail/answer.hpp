@@ -1,0 +1,47 @@
+// Turns a call with a callback into one that blocks.
+#pragma once
+
+#include <condition_variable>
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <utility>
+
+#include "raftkit/result.hpp"
+
+namespace raftkit::detail {
+
+/// Stands where a blocking call has no callback.
+struct Wait {};
+
+/// Receives the result of a call.
+template <class T>
+struct Answer {
+  std::function<void(Result<T>)> give;
+  bool is_callback = false;  ///< `give` is the application's code, and may block.
+};
+
+/// Calls `start` with an Answer that leads to `done`.
+template <class T, class Done, class Start>
+void answer_to(Done done, const Start& start) {
+  start(Answer<T>{std::move(done), true});
+}
+
+/// Calls `start` with an Answer, and waits until it is given.
+template <class T, class Start>
+Result<T> answer_to(Wait /*done*/, const Start& start) {
+  std::mutex mutex;  // guards result
+  std::optional<Result<T>> result;
+  std::condition_variable is_given;
+  start(Answer<T>{[&](Result<T> given) {
+    const std::lock_guard lock(mutex);
+    result.emplace(std::move(given));
+    is_given.notify_one();
+  }});
+  std::unique_lock lock(mutex);
+  while (!result)
+    is_given.wait(lock);
+  return *std::move(result);
+}
+
+}  // namespace raftkit::detail

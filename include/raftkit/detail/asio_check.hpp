@@ -1,0 +1,59 @@
+// Makes the linker refuse a program whose Asio has another layout than raftkit's.
+//
+// Asio is compiled into both, and they share its objects and inline functions. The error is an
+// undefined reference to build_raftkit_with_this_boost_release_and_these_asio_macros().
+#pragma once
+
+#include <boost/version.hpp>
+
+namespace raftkit::detail {
+
+inline constexpr unsigned long long kAsioMacros =
+    0
+#if defined(BOOST_ASIO_ENABLE_HANDLER_TRACKING) || defined(BOOST_ASIO_CUSTOM_HANDLER_TRACKING)
+    + 1
+#endif
+#if defined(BOOST_ASIO_DISABLE_THREADS) || defined(BOOST_DISABLE_THREADS)
+    + 2
+#endif
+#ifdef BOOST_ASIO_DISABLE_EPOLL
+    + 4
+#endif
+#ifdef BOOST_ASIO_DISABLE_KQUEUE
+    + 8
+#endif
+#ifdef BOOST_ASIO_HAS_IO_URING
+    + 16
+#endif
+#ifdef BOOST_ASIO_USE_TS_EXECUTOR_AS_DEFAULT
+    + 32
+#endif
+#if defined(BOOST_ASIO_ENABLE_BUFFER_DEBUGGING) || defined(_GLIBCXX_DEBUG)
+    + 64
+#endif
+#ifdef BOOST_ASIO_DISABLE_SMALL_BLOCK_RECYCLING
+    + 128
+#endif
+#ifdef BOOST_ASIO_DISABLE_THREAD_KEYWORD_EXTENSION
+    + 256
+#endif
+#ifdef BOOST_ASIO_DISABLE_STD_ALIGNED_ALLOC
+    + 512
+#endif
+#ifdef BOOST_ASIO_STRAND_IMPLEMENTATIONS
+    + 1'000'000ULL * BOOST_ASIO_STRAND_IMPLEMENTATIONS
+#endif
+// Asio defines this one itself, as 2.
+#if defined(BOOST_ASIO_RECYCLING_ALLOCATOR_CACHE_SIZE) && \
+    BOOST_ASIO_RECYCLING_ALLOCATOR_CACHE_SIZE != 2
+    + 1'024ULL * BOOST_ASIO_RECYCLING_ALLOCATOR_CACHE_SIZE
+#endif
+    ;
+
+template <int BoostRelease, unsigned long long AsioMacros>
+bool build_raftkit_with_this_boost_release_and_these_asio_macros() noexcept;
+
+static const bool kIsAsioChecked =
+    build_raftkit_with_this_boost_release_and_these_asio_macros<BOOST_VERSION / 100, kAsioMacros>();
+
+}  // namespace raftkit::detail

@@ -1,0 +1,102 @@
+// A state machine on RocksDB, of which the application writes only the commands. Link
+// raftkit::rocksdb.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <rocksdb/db.h>
+#include <rocksdb/utilities/write_batch_with_index.h>
+#include <string>
+#include <vector>
+
+#include "raftkit/state_machine.hpp"
+
+namespace raftkit {
+
+/// The options of a RocksDbStateMachine.
+struct RocksDbOptions {
+  /// The options of the database and of its default column family. raftkit sets those that create
+  /// the database, and `atomic_flush`. It refuses `wal_dir`, `db_paths` and `cf_paths`, because a
+  /// snapshot is one directory. Nothing but commands may change the data, so use no TTL and no
+  /// compaction filter that drops live keys.
+  rocksdb::Options database = {};
+  /// Further column families, which are created if they are missing. The name `raftkit` is taken.
+  std::vector<rocksdb::ColumnFamilyDescriptor> families = {};
+  /// Whether commands come in sessions, which apply each one once. It must be the same on all
+  /// members and at each start. Service uses sessions by itself; on a Node, propose through
+  /// Session.
+  bool sessions = true;
+  /// The versions of the application's commands, for rolling upgrades.
+  CommandVersions versions = {};
+};
+
+/// Keeps a replicated state in RocksDB. It stores the applied index and the sessions together with
+/// each command's writes, sends checkpoints as snapshots, computes digests, and reports damage so
+/// that the replica is repaired. RocksDB writes no log of its own, because Raft's log replaces it.
+///
+///     struct Notes : RocksDbStateMachine {
+///       using RocksDbStateMachine::RocksDbStateMachine;
+///       Bytes apply_command(const Command& command, const Database&, Batch& batch) override {
+///         check(batch.Put("note", command.payload.view()));
+///         return {};
+///       }
+///     };
+///
+/// Threads: as for StateMachine, except for database() and check().
+class RocksDbStateMachine : public StateMachine {
+ public:
+  /// The writes of one command. To delete a range, use its GetWriteBatch().
+  using Batch = rocksdb::WriteBatchWithIndex;
+
+  /// An open database. Only read from it: all writes go through a Batch.
+  struct Database {
+    rocksdb::DB* db = nullptr;  ///< RocksDB's own object, which is never null.
+    std::map<std::string, rocksdb::ColumnFamilyHandle*, std::less<>>
+        families;  ///< The column families by name.
+  };
+
+  /// Opens the database, or creates it at the first start. If that fails, the member's start
+  /// reports the error, or repairs the replica if the error is damage.
+  explicit RocksDbStateMachine(const StateMachineHome& home, RocksDbOptions options = {});
+  RocksDbStateMachine(const RocksDbStateMachine&) = delete;
+  RocksDbStateMachine(RocksDbStateMachine&&) = delete;
+  RocksDbStateMachine& operator=(const RocksDbStateMachine&) = delete;
+  RocksDbStateMachine& operator=(RocksDbStateMachine&&) = delete;
+  ~RocksDbStateMachine() override;
+
+  /// Returns the database, on any thread. Keep the result for one read: it stays open even if a
+  /// snapshot replaces it meanwhile. Throws StateDamaged if the database could not be opened.
+  [[nodiscard]] std::shared_ptr<const Database> database() const;
+
+  /// Returns true for a success, and false if a key was not found. Throws StateDamaged for a wrong
+  /// checksum, a missing file or an unreadable sector, and std::runtime_error for any other error.
+  static bool check(const rocksdb::Status& status);
+
+  void apply(std::span<const Command> commands, EntryId last, std::span<Bytes> results) override;
+  [[nodiscard]] StateMachineKind kind() const override { return StateMachineKind::on_disk; }
+  [[nodiscard]] Result<Index> applied_index() override;
+  void async_sync(std::function<void(Result<Index>)> done) override;
+  [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override;
+  [[nodiscard]] Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& meta) override;
+  [[nodiscard]] bool has_file_snapshots() const override { return true; }
+  [[nodiscard]] CommandVersions command_versions() const override;
+  [[nodiscard]] std::uint32_t digest_version() const override { return 1; }
+  [[nodiscard]] Result<std::unique_ptr<DigestSource>> capture_digest(
+      const SnapshotMeta& meta) override;
+  [[nodiscard]] std::shared_ptr<ClusterClock> clock_of_sessions() const override;
+
+ protected:
+  /// Adds the writes of `command` to `batch`, and returns the answer for its proposer. `database`
+  /// holds the writes of all earlier commands. The function must be deterministic, and should pass
+  /// each status to check(). Answer an invalid command instead of throwing: an exception stops the
+  /// replica on every member.
+  virtual Bytes apply_command(const Command& command, const Database& database, Batch& batch) = 0;
+
+ private:
+  struct Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace raftkit

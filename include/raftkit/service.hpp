@@ -1,0 +1,284 @@
+// A member or a host on threads of its own, for programs that do not use Asio.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "raftkit/detail/answer.hpp"
+#include "raftkit/detail/asio_check.hpp"
+#include "raftkit/launch_options.hpp"
+#include "raftkit/membership_change.hpp"
+#include "raftkit/sessions.hpp"
+
+namespace raftkit {
+
+class Node;
+namespace assembly {
+class RunningService;
+}
+
+/// The calls on one group's replica in a Service.
+///
+/// A call blocks and returns a Result. If its last argument is a callback, it returns at once, and
+/// the callback gets that Result. Callbacks run one at a time on a thread that does nothing else,
+/// so they may block and make blocking calls. They must not throw. A state machine must make no
+/// blocking call.
+///
+/// Each call has the errors of the call of Node that it names, and those of CallLimits. It fails
+/// with `stopped` while the replica is not running. That includes the time after the Service's
+/// destructor has begun, when a callback runs inside its call.
+///
+/// A Replica is cheap to copy, and stays valid when a host restarts the replica. Thread-safe.
+class Replica {
+ public:
+  /// Replicates `command` as Node::async_propose() does, and gives a Result<ProposeResult>. If the
+  /// state machine has sessions, the command goes through a Session, which repeats it safely.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto propose(Bytes command, const CallLimits& limits = {}, Done done = {}) const {
+    return call(std::move(done), &Replica::start_propose, limits, std::move(command));
+  }
+
+  /// Proposes the request of a client that has its own session, as Session::async_forward() does.
+  /// Gives a Result<ProposeResult>.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto forward(SessionRequest request,
+                             const CallLimits& limits = {},
+                             Done done = {}) const {
+    return call(std::move(done), &Replica::start_forward, limits, std::move(request));
+  }
+
+  /// Makes a linearizable read as Node::async_read() does. It calls `look` with the state machine
+  /// as a `const Machine&`, between two batches of commands, and gives a Result of what `look`
+  /// returns. `Machine` is the type that the factory makes or, with RTTI, the one in its
+  /// SessionStateMachine. `look` never runs after the call has ended.
+  template <class Machine, class Look, class Done = detail::Wait>
+  [[nodiscard]] auto read(Look look, const CallLimits& limits = {}, Done done = {}) const {
+    using Value = std::decay_t<std::invoke_result_t<Look&, const Machine&>>;
+    return detail::answer_to<Value>(std::move(done), [&](detail::Answer<Value> answer) {
+      const auto value = std::make_shared<Result<Value>>(Errc::stopped);
+      const auto give = [value, to = std::move(answer.give)](const Result<void>& outcome) {
+        outcome ? to(std::move(*value)) : to(outcome.error());
+      };
+      start_read(
+          {give, answer.is_callback}, limits, [value, look](const StateMachine& machine) mutable {
+            look_at<Machine>(machine, look, *value);
+          });
+    });
+  }
+
+  /// Does what a blocking read() does, but calls `look` on the calling thread, while commands are
+  /// applied and other reads run. Use it for a state machine that is thread-safe, as
+  /// RocksDbStateMachine is. If `look` throws StateDamaged, the replica is repaired, and the error
+  /// is `damaged`. Any other exception reaches the caller.
+  template <class Machine, class Look>
+  [[nodiscard]] auto read_in_parallel(Look look, const CallLimits& limits = {}) const {
+    Result<std::decay_t<std::invoke_result_t<Look&, const Machine&>>> value = Errc::stopped;
+    const auto outcome = read_here(
+        limits, [&](const StateMachine& machine) { look_at<Machine>(machine, look, value); });
+    if (!outcome) value = outcome.error();
+    return value;
+  }
+
+  /// Adds a member as Node::async_add_learner() does, and gives its ID as a Result<NodeId>.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto add_learner(const std::string& peer_urls,
+                                 const CallLimits& limits = {},
+                                 Done done = {}) const {
+    return call(std::move(done), &Replica::start_add_learner, limits, peer_urls);
+  }
+
+  /// Makes a voter of a learner as Node::async_promote() does, and gives a Result<void>.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto promote(NodeId learner, const CallLimits& limits = {}, Done done = {}) const {
+    return call(std::move(done), &Replica::start_promote, limits, learner);
+  }
+
+  /// Removes a member as Node::async_remove() does, and gives a Result<void>.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto remove(NodeId member, const CallLimits& limits = {}, Done done = {}) const {
+    return call(std::move(done), &Replica::start_remove, limits, member);
+  }
+
+  /// Makes any other change as Node::async_change_membership() does, and gives a
+  /// Result<MembershipPtr>.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto change_membership(const MembershipChange& change,
+                                       const CallLimits& limits = {},
+                                       Done done = {}) const {
+    return call(std::move(done), &Replica::start_change, limits, change);
+  }
+
+  /// Moves a replica to another host as Node::async_move_replica() does, and gives a Result<void>.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto move_replica(NodeId from,
+                                  const Member& to,
+                                  const CallLimits& limits = {},
+                                  Done done = {}) const {
+    return call(std::move(done), &Replica::start_move, limits, from, to);
+  }
+
+  /// Compacts the log as Node::async_snapshot() does, and gives a Result<Index>.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto snapshot(const CallLimits& limits = {}, Done done = {}) const {
+    return call(std::move(done), &Replica::start_snapshot, limits);
+  }
+
+  /// Compares the replicas as Node::async_compare() does, and gives a Result<DigestComparison>.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto compare(const CallLimits& limits = {}, Done done = {}) const {
+    return call(std::move(done), &Replica::start_compare, limits);
+  }
+
+  /// Returns what the replica knows now, without waiting.
+  [[nodiscard]] Result<NodeStatus> status() const;
+
+  /// Returns the Node for all further calls, or null unless the replica is running. Using it needs
+  /// node.hpp. Keep the result for one request, because the Service's destructor waits for it.
+  [[nodiscard]] std::shared_ptr<Node> node() const;
+
+ private:
+  friend class Service;
+  using Reader = std::function<void(const StateMachine&)>;
+
+  Replica(std::shared_ptr<assembly::RunningService> service, GroupId group)
+      : service_(std::move(service)), group_(group) {}
+
+  template <class Done, class T, class... Parameters, class... Arguments>
+  [[nodiscard]] auto call(Done done,
+                          void (Replica::*start)(detail::Answer<T>, Parameters...) const,
+                          Arguments&&... arguments) const {
+    return detail::answer_to<T>(std::move(done), [&](detail::Answer<T> answer) {
+      (this->*start)(std::move(answer), std::forward<Arguments>(arguments)...);
+    });
+  }
+
+  template <class Machine, class Look, class Value>
+  static void look_at(const StateMachine& machine, Look& look, Result<Value>& value) {
+#ifdef __cpp_rtti
+    const auto* own = dynamic_cast<const Machine*>(&machine);
+    if (const auto* outer =
+            own == nullptr ? dynamic_cast<const SessionStateMachine*>(&machine) : nullptr)
+      own = dynamic_cast<const Machine*>(&outer->machine());
+#else
+    const auto* own = static_cast<const Machine*>(&machine);
+#endif
+    if (own == nullptr) {
+      value =
+          Error(Errc::invalid_argument, "the read names another type than the factory has made");
+    } else if constexpr (std::is_void_v<Value>) {
+      look(*own);
+      value = {};
+    } else {
+      value = look(*own);
+    }
+  }
+
+  void start_propose(detail::Answer<ProposeResult> answer,
+                     const CallLimits& limits,
+                     Bytes command) const;
+  void start_forward(detail::Answer<ProposeResult> answer,
+                     const CallLimits& limits,
+                     SessionRequest request) const;
+  void start_read(detail::Answer<void> answer, const CallLimits& limits, Reader look) const;
+  [[nodiscard]] Result<void> read_here(const CallLimits& limits, const Reader& look) const;
+  void start_add_learner(detail::Answer<NodeId> answer,
+                         const CallLimits& limits,
+                         const std::string& peer_urls) const;
+  void start_promote(detail::Answer<void> answer, const CallLimits& limits, NodeId learner) const;
+  void start_remove(detail::Answer<void> answer, const CallLimits& limits, NodeId member) const;
+  void start_change(detail::Answer<MembershipPtr> answer,
+                    const CallLimits& limits,
+                    const MembershipChange& change) const;
+  void start_move(detail::Answer<void> answer,
+                  const CallLimits& limits,
+                  NodeId from,
+                  const Member& to) const;
+  void start_snapshot(detail::Answer<Index> answer, const CallLimits& limits) const;
+  void start_compare(detail::Answer<DigestComparison> answer, const CallLimits& limits) const;
+
+  std::shared_ptr<assembly::RunningService> service_;
+  GroupId group_;
+};
+
+/// What Service::start() takes besides the options of the member or the host. The callbacks follow
+/// the rules of Replica, and may run before start() has returned.
+struct ServiceOptions {
+  /// The service calls this once if the member, or the host as a whole, cannot go on. The error is
+  /// Errc::removed for a member that the cluster has removed.
+  std::function<void(const Error&)> on_failure = {};
+  /// The service calls this whenever Node::subscribe() would, for the replicas of all groups.
+  std::function<void(const NodeStatus&)> on_status = {};
+  /// The options of the sessions that Replica::propose() opens.
+  SessionClientOptions sessions = {.session = {.max_unanswered = 1024}};
+};
+
+/// A running member or host, which owns its threads. The calls that it inherits from Replica go to
+/// group 0, which is the only group of a member. Thread-safe.
+class Service : public Replica {
+ public:
+  /// Starts a member. It blocks and fails as launch() does.
+  [[nodiscard]] static Result<Service> start(LaunchOptions member, ServiceOptions options = {});
+  /// Starts a host, which needs HostLaunchOptions::state_machine. It blocks and fails as
+  /// launch_host() does.
+  [[nodiscard]] static Result<Service> start(HostLaunchOptions host, ServiceOptions options = {});
+
+  /// `other` may only be destroyed afterwards.
+  Service(Service&& other) noexcept = default;
+  Service(const Service&) = delete;
+  Service& operator=(const Service&) = delete;
+  Service& operator=(Service&&) = delete;
+  /// Stops as Node::async_stop() does, answers all calls, waits for the callbacks and destroys the
+  /// state machines. It must not run in a callback.
+  ~Service();
+
+  /// Blocks until SIGINT or SIGTERM arrives or the service fails, and then stops it. The exit
+  /// status that it returns, and the other signals, are those of raftkit::run_until_signal(). No
+  /// other call of this class handles signals. Call it at most once.
+  [[nodiscard]] int run_until_signal();
+
+  /// Does what Node::hold_level() or Host::hold_level() does.
+  void hold_level(std::optional<std::uint32_t> level);
+
+  /// Returns the calls on a host's replica of `group`, which need not exist yet.
+  [[nodiscard]] Replica replica(GroupId group) const { return {service_, group}; }
+
+  /// Founds or restores a replica as Host::async_start_replica() does, and gives a Result<void>. On
+  /// a member the error is not_supported.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto start_replica(GroupId group, ReplicaOptions options, Done done = {}) {
+    return detail::answer_to<void>(std::move(done), [&](detail::Answer<void> answer) {
+      begin_replica(std::move(answer), group, std::move(options));
+    });
+  }
+
+  /// Moves all replicas off a host as Host::async_drain() does, and gives a Result<void>. On a
+  /// member the error is not_supported.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto drain(NodeId from, std::vector<Member> to, Done done = {}) {
+    return detail::answer_to<void>(std::move(done), [&](detail::Answer<void> answer) {
+      begin_drain(std::move(answer), from, std::move(to));
+    });
+  }
+
+  /// Returns HostInstance::founding_hosts(). The list is empty on a member.
+  [[nodiscard]] std::vector<Member> founding_hosts() const;
+  /// Returns Host::replicas(), or the one status of a member.
+  [[nodiscard]] std::vector<NodeStatus> replicas() const;
+  /// Returns Host::status(). On a member the error is not_supported.
+  [[nodiscard]] Result<HostStatus> host_status() const;
+
+ private:
+  explicit Service(std::shared_ptr<assembly::RunningService> service)
+      : Replica(std::move(service), GroupId{0}) {}
+
+  void begin_replica(detail::Answer<void> answer, GroupId group, ReplicaOptions options);
+  void begin_drain(detail::Answer<void> answer, NodeId from, std::vector<Member> to);
+};
+
+}  // namespace raftkit

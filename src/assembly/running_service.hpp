@@ -1,0 +1,75 @@
+// The threads of a Service, and the order in which its parts end.
+#pragma once
+
+#include <condition_variable>
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <utility>
+
+#include <boost/asio/io_context.hpp>
+
+#include "raftkit/launch_host.hpp"
+#include "raftkit/service.hpp"
+#include "raftkit/session_client.hpp"
+
+namespace raftkit::assembly {
+
+/// It outlives its Service while a Replica exists, but holds no thread or file after stop().
+/// Thread-safe.
+class RunningService {
+ public:
+  /// Throws if the system has no thread or descriptor left.
+  explicit RunningService(ServiceOptions options);
+  RunningService(const RunningService&) = delete;
+  RunningService(RunningService&&) = delete;
+  RunningService& operator=(const RunningService&) = delete;
+  RunningService& operator=(RunningService&&) = delete;
+  ~RunningService();
+
+  [[nodiscard]] Result<void> start(LaunchOptions options);
+  [[nodiscard]] Result<void> start(HostLaunchOptions options);
+  [[nodiscard]] int run_until_signal();
+  void stop();
+
+  /// stop() waits until all copies of a use are gone. The result is null once stop() has begun.
+  using Use = std::shared_ptr<void>;
+  [[nodiscard]] Use use();
+
+  // These need a use, or a Service that is not being destroyed.
+  [[nodiscard]] HostInstance* host() const { return host_.get(); }
+  [[nodiscard]] std::shared_ptr<Node> find(GroupId group) const;
+  /// `node` is a result of find(). Returns null if its state machine has no sessions.
+  [[nodiscard]] std::shared_ptr<Session> session(GroupId group, const std::shared_ptr<Node>& node);
+  void call_back(std::function<void()> callback);
+
+ private:
+  class Thread;
+  struct OwnSession {
+    std::weak_ptr<Node> node;
+    std::shared_ptr<Session> session;
+  };
+
+  void report_failure(const Error& error);
+  void watch_host();
+
+  ServiceOptions options_;  // Only the thread for callbacks uses the callbacks in it.
+  std::optional<boost::asio::io_context> signals_;
+  std::unique_ptr<Thread> callbacks_;
+  std::unique_ptr<Thread> network_;
+  std::shared_ptr<Instance> member_;
+  std::unique_ptr<HostInstance> host_;
+  Subscription subscription_;
+
+  std::mutex mutex_;  // guards the members below
+  std::condition_variable is_unused_;
+  std::size_t uses_ = 0;
+  bool is_stopping_ = false;
+  std::map<GroupId, OwnSession> sessions_;
+  std::size_t prune_at_ = 0;  // the number of sessions at which those of ended replicas are dropped
+};
+
+}  // namespace raftkit::assembly
