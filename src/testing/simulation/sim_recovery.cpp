@@ -207,7 +207,8 @@ void SimRecovery::compare_states(SimGroup& group) {
   world_.await(10 * kLongestElection, "the members do not converge to the same state", [&] {
     const auto members = world_.group(group.id).members();
     return std::ranges::all_of(members, [&](const SimReplica* each) {
-      return each->is_up() && each->driver().applied_index() == each->applied() &&
+      return each->is_up() && each->driver().is_sound() &&
+             each->driver().applied_index() == each->applied() &&
              each->applied() == members.front()->applied();
     });
   });
