@@ -1,6 +1,7 @@
 """A cluster of kvstore or etcd on loopback, and the measurement of what a load costs its members."""
 import collections
 import contextlib
+import json
 import os
 import pathlib
 import re
@@ -45,6 +46,13 @@ def parse_system(system):
     """Splits PROGRAM+FEATURE+... into the program and the set of features."""
     name, features = re.fullmatch(rf"(.*?)((?:\+(?:{'|'.join(['tls', *bench_auth.TOKEN_KINDS])}))*)", system).groups()
     return name, set(features.split("+")[1:])
+
+
+def machine_us() -> float:
+    """Returns the CPU time of the whole machine so far, without this program's clients that have ended."""
+    user, nice, system, _, _, interrupts, soft = map(int, pathlib.Path("/proc/stat").read_text().split()[1:8])
+    own = os.times()
+    return 1e6 * ((user + nice + system + interrupts + soft) / os.sysconf("SC_CLK_TCK") - sum(own[:4]))
 
 
 class MeasuredCluster(Cluster):
@@ -162,18 +170,25 @@ class MeasuredCluster(Cluster):
         costs = {unit: float(value) for value, unit in re.findall(r"([\d.]+) ([^,\n]+)", line.partition("\n")[2])}
         return {"/s": rate, "us median": median, "us p99": p99, **costs, "us cpu": cpu, "failed": failed, "done": done}
 
+    def send_with_go(self, arguments: str, endpoints: list[str] | None = None) -> dict[str, float]:
+        """Runs go-bench and returns its figures."""
+        if not (BIN / "go-bench").exists():
+            sys.exit(f"no {BIN}/go-bench: cmake --build --preset release --target go-bench")
+        endpoints = endpoints or self.endpoints()
+        return json.loads(subprocess.check_output([BIN / "go-bench", "--endpoints", ",".join(endpoints), *arguments.split()]))
+
     def cost_since(self, before, operations):
         """Waits for the background work. Returns the CPU time of all members and the bytes of one member, per operation."""
         cpu, written = self.wait_until_quiet()
         return {"us cpu": (cpu - before[0]) / operations, "B written": (written - before[1]) / operations / len(self.members)}
 
-    def load(self, arguments):
-        """Runs kv-bench. Returns its figures and what an operation costs the members."""
-        syncs, before = self.syncs(), self.use()
-        figures = self.send(arguments)
+    def load(self, arguments, send=None):
+        """Runs kv-bench, or `send`. Returns its figures and what an operation costs the members."""
+        syncs, before, machine = self.syncs(), self.use(), machine_us()
+        figures = (send or self.send)(arguments)
         done, failed = figures.pop("done"), figures.pop("failed")
-        return {**figures, **self.cost_since(before, done), "MiB": self.memory_mib("VmRSS"), "failed": failed,
-                "syncs": self.syncs() - syncs}
+        return {**figures, **self.cost_since(before, done), "us machine": (machine_us() - machine) / done,
+                "MiB": self.memory_mib("VmRSS"), "failed": failed, "syncs": self.syncs() - syncs, "done": done}
 
     def idle(self, seconds):
         before, _ = self.use()
@@ -200,10 +215,11 @@ class MeasuredCluster(Cluster):
 
 
 @contextlib.contextmanager
-def fresh_cluster(system, port, options, quota=8 << 30):
+def fresh_cluster(system, port, options, quota=8 << 30, flags=()):
     """Yields a cluster that runs and is quiet. Afterwards it kills the members and removes their data."""
     with tempfile.TemporaryDirectory(prefix="compare-etcd.", dir=options.dir) as directory:
         cluster = MeasuredCluster(system, directory, port, options.members, quota)
+        cluster.flags += flags
         try:
             cluster.start_timed(cluster.members)
             if cluster.has_auth:

@@ -1,10 +1,11 @@
 """Measures clusters of kvstore and of etcd with the same flags and the same load.
 
-Each round has new clusters, which take each load in turn; from round to round their order is reversed. Prints the medians of the
-turns, and the ratio of each system to the last: the median of the ratios of neighbouring turns, which the machine's changing speed
-moves least. "us cpu" is the CPU time of all members per operation, and "B written" is what one member writes to disk per
-operation. Both include the background work that follows the load. "us machine", "switches" and "packets" are those of the whole
-machine during the load, and "us thread" is the CPU time of the busiest server thread."""
+Each round has new clusters, which take each load in turn; from round to round their order is reversed. Prints the totals of all
+turns, and the ratio of each system to the last. A median would hide the turns in which LevelDB merges its tables. The quartiles are
+those of the ratios of neighbouring turns. "us cpu" is the CPU time of all members per operation, "us machine" is that of the whole
+machine without the clients, and "B written" is what one member writes to disk per operation. All three include the background work
+that follows the load. "switches" and "packets" are those of the whole machine during the load, and "us thread" is the CPU time of the
+busiest server thread. Latencies are the medians of the turns."""
 import argparse
 import collections
 import contextlib
@@ -15,6 +16,7 @@ import resource
 import statistics
 import sys
 
+import storm
 import value_loads
 from bench_auth import TOKEN_KINDS
 from bench_cluster import BIN, fresh_cluster, parse_system
@@ -32,6 +34,12 @@ EXAMPLES = """examples:
       puts and gets with auth on, compared with auth off
   --loads registry,small-registry --systems kvstore+tls+simple,etcd+tls+simple
       leases, watchers and instances that come and go; kv_registry.hpp describes the load
+  --loads go
+      puts and gets through etcd's own Go client
+  --loads storm --seconds 20 --rounds 1
+      a service registry while 40 clients keep listing
+  --memory 256 --systems kvstore
+      the peak memory of members with that limit and a store of 1 GiB
   --steady-state 400,4096 --systems kvstore --members 1
       disk space, CPU time and memory under overwrites of 400 MiB and of 4 GiB
 
@@ -63,7 +71,15 @@ def registry_measurements(cluster, group, options):
     yield f"event in a registry of {REGISTRIES[group]} instances", figures
 
 
-def basic_measurements(cluster, options):
+def go_measurements(cluster, _group, options):
+    cluster.send_with_go("--op fill")
+    cluster.come_to_rest()
+    for name in filter(re.compile(options.only).search, (name for name in LOADS if name.startswith(("put", "linearizable")))):
+        for _ in range(options.turns):
+            yield f"Go client: {name}", cluster.load(f"{LOADS[name]} --seconds {options.seconds}", cluster.send_with_go)
+
+
+def basic_measurements(cluster, _group, options):
     """Yields (name, figures by unit)."""
     is_wanted = re.compile(options.only).search
     if is_wanted("idle"):
@@ -83,13 +99,15 @@ def basic_measurements(cluster, options):
         yield "large: all start after kill -9", {"ms": 1000 * seconds}
 
 
+GROUPS = {"basic": basic_measurements, "go": go_measurements, "storm": storm.measurements,
+          **dict.fromkeys(REGISTRIES, registry_measurements), **dict.fromkeys(value_loads.SIZES, value_loads.measurements)}
+
+
 def run_round(systems, group, options, table):
     """Runs one group of loads on new clusters."""
     def steps(system, port):
         with fresh_cluster(system, port, options) as cluster:
-            measure = registry_measurements if group in REGISTRIES else value_loads.measurements
-            results = basic_measurements(cluster, options) if group == "basic" else measure(cluster, group, options)
-            for name, figures in results:
+            for name, figures in GROUPS[group](cluster, group, options):
                 table[name][system].append(figures)
                 os.sync()
                 yield
@@ -101,14 +119,25 @@ def run_round(systems, group, options, table):
             pass
 
 
-def show_ratios(title, first, last):
-    ratios = {unit: [ours[unit] / theirs[unit] for ours, theirs in zip(first, last) if theirs[unit]] for unit in first[0]}
+def totals(turns):
+    def total(unit):
+        values = [each[unit] for each in turns]
+        if unit in ("failed", "expired", "done"):
+            return sum(values)
+        if re.search("median|p99|MiB", unit):
+            return statistics.median(values)
+        is_per_turn = unit.endswith("/s") or unit == "syncs"
+        return statistics.fmean(values, [1 if is_per_turn else each.get("done", 1) for each in turns])
+    return {unit: total(unit) for unit in turns[0]}
 
-    def show_row(label, pick):
-        cells = ((f"{pick(values):.2f}" if len(values) == len(first) else "", " " * len(unit)) for unit, values in ratios.items())
+
+def show_ratios(title, first, last):
+    def show_row(label, pick, pairs=tuple(zip(first, last))):
+        ratios = {unit: [ours[unit] / theirs[unit] for ours, theirs in pairs if theirs[unit]] for unit in first[0]}
+        cells = ((f"{pick(values):.2f}" if len(values) == len(pairs) else "", " " * len(unit)) for unit, values in ratios.items())
         print(f"  {label:14}", " ".join(f"{ratio:>7} {gap}" for ratio, gap in cells).rstrip())
 
-    show_row(title, statistics.median)
+    show_row(title, sum, [(totals(first), totals(last))])
     if len(first) >= 4:
         show_row("1st quartile", lambda values: statistics.quantiles(values)[0])
         show_row("3rd quartile", lambda values: statistics.quantiles(values)[2])
@@ -117,7 +146,7 @@ def show_ratios(title, first, last):
 def show(name, turns_by_system):
     print(name)
     for system, turns in turns_by_system.items():
-        figures = {unit: (max if unit == "failed" else statistics.median)(each[unit] for each in turns) for unit in turns[0]}
+        figures = totals(turns)
         print(f"  {system[-14:]:14}", *(f"{value:7.{2 if 0 < value < 10 else 0}f} {unit}" for unit, value in figures.items()))
     *others, last = turns_by_system.values()
     for number, turns in enumerate(others, 1):
@@ -139,7 +168,7 @@ def parse():
                              "auth with that kind of token, and the clients log in as a user who may use one prefix")
     parser.add_argument("--only", default="", help="a regular expression for the names of figures")
     parser.add_argument("--quick", action="store_true", help="one short round")
-    groups = ["basic", *REGISTRIES, *value_loads.SIZES]
+    groups = list(GROUPS)
     parser.add_argument("--loads", default="basic", type=lambda text: text.split(","),
                         help=f"groups of loads, each on new clusters: {','.join(groups)} (default basic)")
     parser.add_argument("--scale", type=float, default=1, help="multiplies the puts that --loads SIZE and --steady-state measure")
@@ -147,7 +176,10 @@ def parse():
     parser.add_argument("--steady-state", metavar="MIB,...", type=lambda text: [int(mib) for mib in text.split(",")],
                         help="instead of --loads: stores this many MiB of 4 KiB values and overwrites them with compaction")
     parser.add_argument("--soak", metavar="MINUTES", type=int, help="instead of --loads: overwrites small values, and reports each minute")
+    parser.add_argument("--memory", metavar="MIB", type=int, help="instead of --loads: the peak memory of members with this limit")
     options = parser.parse_args()
+    if "+" in options.systems and (options.memory or {"go", "storm"} & set(options.loads)):
+        parser.error("the loads of the Go client have neither TLS nor auth")
     if not set(options.loads) <= set(groups):
         parser.error(f"--loads {','.join(options.loads)}: choose among {','.join(groups)}")
     if options.scale <= 0 or min(options.steady_state or [1]) <= 0:
@@ -167,6 +199,8 @@ def main():
     resource.setrlimit(resource.RLIMIT_NOFILE, resource.getrlimit(resource.RLIMIT_NOFILE)[1:] * 2)
     os.makedirs(options.dir, exist_ok=True)
     systems = options.systems.split(",")
+    if options.memory:
+        return storm.report_memory(systems[0], FIRST_PORT, options)
     if options.steady_state or options.soak:
         for system in systems:
             (report_soak if options.soak else report_steady_state)(system, FIRST_PORT, options)

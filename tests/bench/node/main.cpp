@@ -22,7 +22,7 @@ Three durable members in three processes, new for each measurement, commit rando
   --in-flight N,...  proposals that handlers keep going (default 1,1024; 0: none)
   --seconds S        for each figure in each round (default 2)
   --rounds N         medians of so many are printed (default 3)
-  --on-strand 1      NodeOptions::apply_on_strand
+  --on-strand 0      leaves out raftkit with NodeOptions::apply_on_strand
   --spin US          NodeOptions::worker_spin
   --syscalls 1       counts system calls and calls of malloc, which slows them down; needs root
   --commits N        only commits N commands with raftkit, one at a time, for a profiler
@@ -41,6 +41,7 @@ struct Options {
   std::size_t commits = 0;
   bool has_floor = true;
   bool has_peer = true;
+  bool has_on_strand = true;
   bool counts_calls = false;
 };
 
@@ -72,7 +73,7 @@ Options parse(std::span<char*> words) {
       {"--seconds", [&](auto& value) { options.time = Seconds(std::stod(value)); }},
       {"--commits", [&](auto& value) { options.commits = std::stoul(value); }},
       {"--rounds", [&](auto& value) { options.rounds = std::stoi(value); }},
-      {"--on-strand", [&](auto& value) { options.cluster.apply_on_strand = value != "0"; }},
+      {"--on-strand", [&](auto& value) { options.has_on_strand = value != "0"; }},
       {"--spin",
        [&](auto& value) {
          options.cluster.worker_spin = std::chrono::microseconds(std::stoi(value));
@@ -144,8 +145,15 @@ struct Library {
   std::unique_ptr<Cluster> (*start)(const ClusterOptions&);
 };
 
+std::unique_ptr<Cluster> start_on_strand(const ClusterOptions& options) {
+  ClusterOptions changed = options;
+  changed.apply_on_strand = true;
+  return start_raftkit(changed);
+}
+
 std::vector<Library> libraries_of(const Options& options) {
   std::vector<Library> libraries = {{"raftkit", start_raftkit}};
+  if (options.has_on_strand) libraries.push_back({"on strand", start_on_strand});
   if (!options.has_peer) return libraries;
 #ifdef RAFTKIT_BENCH_LIBRAFT
   libraries.push_back({"libraft", start_libraft});

@@ -21,8 +21,12 @@ if(NOT cache)
   set(cache $ENV{HOME}/.cache)
 endif()
 # Most of the time goes into etcd's client; not optimised it is as good a judge.
-# go_program(<name> <directory>)
+# go_program(<name> <directory> [BENCHMARK])
 function(go_program name directory)
+  if(NOT "BENCHMARK" IN_LIST ARGN)
+    set(unoptimised "-gcflags=all=-N -l")
+    set(all ALL)
+  endif()
   set(program ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/${name})
   file(GLOB sources CONFIGURE_DEPENDS ${directory}/*.go)
   if(import_script)
@@ -34,14 +38,15 @@ function(go_program name directory)
     OUTPUT ${program}
     ${rewrite_imports}
     COMMAND ${CMAKE_COMMAND} -E env GO111MODULE=off GOPATH=${go_path} GOCACHE=${cache}/raftkit/go GOFLAGS= GOGC=400
-            CGO_ENABLED=0 ${GO} build -trimpath "-gcflags=all=-N -l" "-ldflags=-s -w" -o ${program} .
+            CGO_ENABLED=0 ${GO} build -trimpath ${unoptimised} "-ldflags=-s -w" -o ${program} .
     WORKING_DIRECTORY ${directory}
     DEPENDS ${sources} ${import_script}
     VERBATIM)
-  add_custom_target(${name} ALL DEPENDS ${program})
+  add_custom_target(${name} ${all} DEPENDS ${program})
 endfunction()
 
 go_program(go-clients ${CMAKE_CURRENT_SOURCE_DIR})
 go_program(go-calls ${CMAKE_CURRENT_SOURCE_DIR}/calls)  # the client of tests/scenario/harness/calls.py
 add_dependencies(go-calls go-clients)  # else both would compile etcd's client at the same time
 add_dependencies(go-programs go-calls)
+go_program(go-bench ${PROJECT_SOURCE_DIR}/tests/bench/go BENCHMARK)
