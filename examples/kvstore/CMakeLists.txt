@@ -70,7 +70,7 @@ kvstore_layer(server
           rpc/access.cpp rpc/alarms.cpp rpc/cluster_service.cpp rpc/health_service.cpp rpc/kv/kv_service.cpp rpc/propose.cpp
           rpc/readers.cpp rpc/reconfiguration.cpp rpc/required_leader.cpp rpc/member_progress.cpp rpc/quota_check.cpp rpc/status.cpp
           rpc/refusal_log.cpp rpc/unary_call.cpp rpc/version.cpp rpc/watch_service.cpp
-          rpc/kv/range_stream.cpp
+          rpc/kv/range_stream.cpp rpc/kv/scan.cpp rpc/kv/write_room.cpp metrics/read_storms.cpp
           rpc/auth/access_guard.cpp rpc/auth/auth_changes.cpp rpc/auth/auth_service.cpp rpc/auth/guarded_stream.cpp
           rpc/auth/identify.cpp rpc/auth/login_queue.cpp rpc/auth/logins.cpp rpc/auth/password_worker.cpp
           rpc/leases/late_answers.cpp rpc/leases/lease_checkpointer.cpp rpc/leases/lease_expiry.cpp rpc/leases/lease_keeper.cpp

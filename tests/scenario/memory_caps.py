@@ -11,6 +11,7 @@ import socket
 import subprocess
 import sys
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 
 from harness.api_client import expect_equal
 from harness.bad_days import MIB, Member, exit_status, start, with_members
@@ -145,6 +146,22 @@ def range_stream_of_more_than_the_memory(cluster: Cluster) -> None:
         expect_equal("the MiB that arrived", int(done.stdout.split()[-1]) // MIB, CAP_MIB + 30)
 
 
+def lists_and_deletions_of_more_than_the_memory(cluster: Cluster) -> None:
+    def ask(*words: str) -> str:
+        return subprocess.run(["etcdctl", f"--endpoints={cluster.client(0)}", "--command-timeout=120s", *words, "--prefix"],
+                              stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, check=False).stderr
+
+    with capped(cluster), ThreadPoolExecutor(10) as pool:
+        member = start(cluster)
+        for number in range(120):
+            member.must("kv/put", key=b"/%d/%d/%d" % (number % 4, number % 16, number), value=bytes(MIB))
+        expect_equal("the errors of ten lists of 30 MiB", set(pool.map(lambda part: ask("get", f"/{part % 4}/"), range(10))), {""})
+        expect(ask("get", "/"), "memory limit of 128 MiB")
+        expect_equal("a list of 30 MiB as JSON", member.post("kv/range", key=b"/0", range_end=b"/1")[0], 429)
+        expect(ask("del", "--prev-kv", "/"), "nothing was done")
+        expect_equal("the errors of smaller deletions", set(pool.map(lambda part: ask("del", "--prev-kv", f"/{part % 4}/{part}/"), range(16))), {""})
+
+
 def too_few_tasks(cluster: Cluster) -> None:
     """Each thread in turn is the one that cannot start."""
     with container(cluster, "pids", "pids.max", 1) as limit:
@@ -162,7 +179,8 @@ def too_few_tasks(cluster: Cluster) -> None:
 
 CASES = [
     *with_members(2)(strangers_without_a_quorum, clients_without_a_quorum),
-    *with_members(1)(users_are_served_beside_strangers_on_every_port, range_stream_of_more_than_the_memory, too_few_tasks),
+    *with_members(1)(users_are_served_beside_strangers_on_every_port, range_stream_of_more_than_the_memory,
+                     lists_and_deletions_of_more_than_the_memory, too_few_tasks),
     witness,
 ]
 

@@ -98,7 +98,13 @@
 
 # Memory limit in bytes for the watchers of all clients. Each watcher is charged 512 bytes plus the
 # size of its key and range end. One stream may use three quarters of the limit. 0 means no limit.
+# The default shrinks with --memory-limit-bytes.
 #max-watcher-bytes: 134217728
+
+# Memory limit in bytes for the whole member, at least 134217728. Work that does not fit waits, and
+# a response that can never fit is refused. 0 takes the container's limit, if there is one. -1 means
+# no limit.
+#memory-limit-bytes: 0
 
 # etcd version that this member reports in /version, in Status and in its metrics. Set it for
 # clients that require a particular version. It does not change the member's behaviour.

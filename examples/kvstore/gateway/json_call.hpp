@@ -77,6 +77,8 @@ class JsonCall final : public Call {
   [[nodiscard]] std::string_view metadata(std::string_view name) const override;
   void send(const google::protobuf::MessageLite& message) override;
   void send(std::string_view message, std::shared_ptr<const void> owner) override;
+  /// The pieces, the joined and the parsed message, and the text while it grows.
+  [[nodiscard]] std::size_t copies_of_a_message() const override { return 6; }
   void finish(Status status) override;
   [[nodiscard]] std::size_t waiting_bytes() const override;
 

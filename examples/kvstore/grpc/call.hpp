@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <utility>  // Boost 1.74 needs it before Asio on g++ 12
+#include <vector>
 
 #include <boost/asio/io_context.hpp>
 #include <google/protobuf/message_lite.h>
@@ -31,6 +32,7 @@ struct ClientInfo {
 class Call : public std::enable_shared_from_this<Call> {
  public:
   using Executor = boost::asio::io_context::executor_type;
+  using Pieces = std::vector<std::string>;  ///< Together they are one encoded message.
 
   Call(Executor executor, std::string client)
       : Call(std::move(executor),
@@ -74,6 +76,18 @@ class Call : public std::enable_shared_from_this<Call> {
   virtual void send(const google::protobuf::MessageLite& message) = 0;
   /// Sends an encoded message without copying it. `owner` keeps it alive until it has been sent.
   virtual void send(std::string_view message, std::shared_ptr<const void> owner) = 0;
+  /// Does the same for a message in several pieces. This default joins them.
+  virtual void send_pieces(const std::vector<std::string_view>& pieces,
+                           std::shared_ptr<const void> owner) {
+    if (pieces.size() == 1) return send(pieces.front(), std::move(owner));
+    const auto joined =
+        std::make_shared<std::pair<std::shared_ptr<const void>, std::string>>(std::move(owner), "");
+    for (const std::string_view piece : pieces)
+      joined->second += piece;
+    send(joined->second, joined);
+  }
+  /// How many times the size of a message the transport needs in memory to send it. Threads: any.
+  [[nodiscard]] virtual std::size_t copies_of_a_message() const { return 1; }
   virtual void finish(Status status) = 0;
   /// Aborts the call, also after finish(), and frees its unread output.
   virtual void abort() {}

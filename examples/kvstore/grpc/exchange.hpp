@@ -36,7 +36,9 @@ struct ConnectionState {
   std::function<void()> on_output;  ///< Called when a stream has something to send.
 
   nghttp2_session* session = nullptr;
-  RequestBudget budget{kRequestBudgetBytes};
+  /// One client should wait here before the member's limit refuses its requests.
+  RequestBudget budget{
+      std::min(kRequestBudgetBytes, methods.request_memory()->of_known.limit_bytes / 2)};
   /// Header fields, and request bytes within the streams' initial windows.
   std::size_t unreserved_bytes = 0;
   /// Response bytes that the client has not read. Waiting calls limit their own output instead.

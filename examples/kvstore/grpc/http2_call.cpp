@@ -140,7 +140,8 @@ void Http2Call::deliver() {
 void Http2Call::answer() {
   const std::size_t expected = in_.next_size();
   const bool has_surplus = expected > 0 && in_.size() > expected;
-  if (!has_surplus && (!has_request_ended() || park(kMaxUnreadBytes) || yield())) return;
+  const auto is_parked = [this] { return !method_->limits_its_responses && park(kMaxUnreadBytes); };
+  if (!has_surplus && (!has_request_ended() || is_parked() || yield())) return;
   const auto message = next_message();
   if (!in_.failure().is_ok()) return;
   if (!message || has_surplus)
@@ -168,7 +169,13 @@ void Http2Call::send(const google::protobuf::MessageLite& message) {
 
 void Http2Call::send(std::string_view message, std::shared_ptr<const void> owner) {
   if (!prepare_to_send()) return;
-  observed_.sent(add_output([&](SendQueue& out) { out.add(message, std::move(owner)); }));
+  observed_.sent(add_output([&](SendQueue& out) { out.add(message, owner); }));
+}
+
+void Http2Call::send_pieces(const std::vector<std::string_view>& pieces,
+                            std::shared_ptr<const void> owner) {
+  if (prepare_to_send())
+    observed_.sent(add_output([&](SendQueue& out) { out.add(pieces, owner); }));
 }
 
 void Http2Call::finish(Status status) {

@@ -70,6 +70,9 @@ struct Method {
   bool has_own_round = false;
   /// Whether gRPC clients are sent to another member while Methods::is_out_of_service().
   bool needs_service = false;
+  /// Whether a unary call is served while its connection has many unread responses, because the
+  /// method itself holds back those that would be large.
+  bool limits_its_responses = false;
   Rule rule = Rule::root;  ///< Set by Methods::add().
 };
 

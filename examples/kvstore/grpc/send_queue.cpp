@@ -29,12 +29,17 @@ void SendQueue::add(const google::protobuf::MessageLite& message) {
   pieces_.push_back({std::move(bytes)});
 }
 
-void SendQueue::add(std::string_view message, std::shared_ptr<const void> owner) {
-  std::string prefix(kPrefixBytes, '\0');
-  write_prefix(message.size(), prefix.data());
-  size_ += prefix.size() + message.size();
-  pieces_.push_back({std::move(prefix)});
-  if (!message.empty()) pieces_.push_back({{}, message, std::move(owner)});
+void SendQueue::add(std::span<const std::string_view> message,
+                    const std::shared_ptr<const void>& owner) {
+  const std::size_t prefix = pieces_.size();
+  pieces_.push_back({std::string(kPrefixBytes, '\0')});
+  std::size_t length = 0;
+  for (const std::string_view piece : message) {
+    if (!piece.empty()) pieces_.push_back({{}, piece, owner});
+    length += piece.size();
+  }
+  write_prefix(length, pieces_[prefix].own.data());
+  size_ += kPrefixBytes + length;
 }
 
 void SendQueue::add_plain(std::string bytes, std::shared_ptr<const void> held) {

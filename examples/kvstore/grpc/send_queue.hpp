@@ -18,7 +18,10 @@ class SendQueue {
  public:
   void add(const google::protobuf::MessageLite& message);
   /// `owner` keeps `message` alive until take() has consumed it.
-  void add(std::string_view message, std::shared_ptr<const void> owner);
+  void add(std::string_view message, const std::shared_ptr<const void>& owner) {
+    add(std::span(&message, 1), owner);
+  }
+  void add(std::span<const std::string_view> message, const std::shared_ptr<const void>& owner);
   /// Adds bytes without a prefix, and keeps `held` alive until take() has consumed them.
   void add_plain(std::string bytes, std::shared_ptr<const void> held);
 

@@ -61,10 +61,12 @@ void PresentCursor::read() {
 PastCursor::PastCursor(Database& database,
                        const leveldb::Snapshot* snapshot,
                        const KeyRange& range,
-                       std::int64_t revision)
+                       std::int64_t revision,
+                       Pace pace)
     : database_(database),
       range_(range),
       revision_(revision),
+      pace_(std::move(pace)),
       iterator_(database.db().NewIterator(at(snapshot))) {
   iterator_->Seek(history_begin(range.begin));
   read();
@@ -84,6 +86,7 @@ void PastCursor::fail(const raftkit::Error& error) {
 // it was not yet superseded then; else the key did not exist.
 void PastCursor::read() {
   while (iterator_->Valid() && iterator_->key()[0] == kHistoryTable) {
+    if (pace_) pace_();
     auto place = parse_history_key(view(iterator_->key()));
     if (!place) return fail(database_.corruption("a history record's key is damaged"));
     if (!range_.is_before_end(place->key)) break;

@@ -41,7 +41,8 @@ class PastCursor {
   PastCursor(Database& database,
              const leveldb::Snapshot* snapshot,
              const KeyRange& range,
-             std::int64_t revision);
+             std::int64_t revision,
+             Pace pace = {});
 
   [[nodiscard]] bool at_end() const { return at_end_; }
   [[nodiscard]] const KeyValueView& now() const { return now_; }
@@ -55,6 +56,7 @@ class PastCursor {
   Database& database_;
   const KeyRange& range_;
   std::int64_t revision_;
+  Pace pace_;
   std::unique_ptr<leveldb::Iterator> iterator_;
   std::string key_;
   KeyValueView now_;

@@ -12,7 +12,8 @@ namespace kvstore::mvcc {
 /// Collects nothing until start() is called. Owner: a Writer.
 class EventCollector {
  public:
-  void start() {
+  void start(std::size_t max_bytes) {
+    max_bytes_ = max_bytes;
     is_started_ = true;
     events_.emplace();
   }
@@ -25,7 +26,7 @@ class EventCollector {
               (event.previous ? event.previous->value.size() : 0);
     events_->push_back(std::move(event));
     // One transaction can replace a huge amount of data. Observers then read it from the store.
-    if (bytes_ > kMaxBytes) give_up();
+    if (bytes_ > max_bytes_) give_up();
   }
   void end_revision() { kept_ = events_ ? events_->size() : 0; }
   void rollback() {
@@ -40,8 +41,7 @@ class EventCollector {
   }
 
  private:
-  static constexpr std::size_t kMaxBytes = std::size_t{64} << 20;
-
+  std::size_t max_bytes_ = 0;
   bool is_started_ = false;
   std::optional<Events> events_;
   std::size_t kept_ = 0;  // the number of events that belong to finished revisions

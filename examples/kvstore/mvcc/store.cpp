@@ -296,7 +296,8 @@ Writer Store::begin() const {
   const auto now = view();
   Writer writer(
       now->database_handle(), now->position(), key_counts_, key_cache_, options_.step_bytes);
-  if (observer_ != nullptr && observer_->wants_events()) writer.events().start();
+  if (observer_ != nullptr && observer_->wants_events())
+    writer.events().start(options_.event_bytes);
   return writer;
 }
 

@@ -37,7 +37,11 @@ struct StoreOptions {
   std::shared_ptr<raftkit::LogSink> log = raftkit::null_log_sink();
   std::chrono::milliseconds retry_after = std::chrono::minutes(1);  ///< work in the background
   std::size_t key_cache_bytes = std::size_t{8} << 20;               ///< for KeyCache
-  /// A store or snapshot at a higher feature level is refused.
+  std::size_t event_bytes = std::size_t{64}
+                            << 20;  ///< Watchers read the events of a larger batch from the store.
+  std::size_t batch_bytes = std::size_t{16}
+                            << 20;  ///< Larger changes of a batch are written in parts.
+                                    /// A store or snapshot at a higher feature level is refused.
   std::uint32_t newest_level = kFirstGuardedLevel;
   /// With less free disk space, a large deletion is carried out only after it has been compacted.
   /// Before that, it would copy its values into the history.
@@ -65,6 +69,7 @@ class Store {
   ~Store();  // waits for what runs in the background
 
   /// open() found nothing.
+  [[nodiscard]] const StoreOptions& options() const { return options_; }
   [[nodiscard]] bool is_new() const { return is_new_; }
 
   /// The newest state that was committed. Threads: any.

@@ -80,4 +80,7 @@ struct KeyRange {
 /// Returns whether to go on. What it is shown is valid during the call.
 using Visitor = std::function<bool(const KeyValueView&)>;
 
+/// A walk calls this for each record that it passes, shown or not. It may throw, and may be empty.
+using Pace = std::function<void()>;
+
 }  // namespace kvstore::mvcc

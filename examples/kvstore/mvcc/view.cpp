@@ -62,14 +62,20 @@ Result<std::optional<KeyValue>> View::version(std::string_view key,
   return std::optional<KeyValue>();
 }
 
-Result<void> View::scan(const KeyRange& range, std::int64_t revision, const Visitor& visit) const {
-  return revision >= position_.revision ? scan_present(range, visit)
-                                        : scan_past(range, revision, visit);
+Result<void> View::scan(const KeyRange& range,
+                        std::int64_t revision,
+                        const Visitor& visit,
+                        const Pace& pace) const {
+  return revision >= position_.revision ? scan_present(range, visit, pace)
+                                        : scan_past(range, revision, visit, pace);
 }
 
-Result<void> View::scan_present(const KeyRange& range, const Visitor& visit) const {
+Result<void> View::scan_present(const KeyRange& range,
+                                const Visitor& visit,
+                                const Pace& pace) const {
   PresentCursor cursor(*database_, snapshot_, range);
   for (; !cursor.at_end(); cursor.next()) {
+    if (pace) pace();
     if (was_present(cursor.now(), position_.revision) && !visit(cursor.now())) break;
   }
   return cursor.outcome();
@@ -78,10 +84,12 @@ Result<void> View::scan_present(const KeyRange& range, const Visitor& visit) con
 // What was present at an old revision is either still present or in the history, never in both.
 Result<void> View::scan_past(const KeyRange& range,
                              std::int64_t revision,
-                             const Visitor& visit) const {
+                             const Visitor& visit,
+                             const Pace& pace) const {
   PresentCursor present(*database_, snapshot_, range);
-  PastCursor past(*database_, snapshot_, range, revision);
+  PastCursor past(*database_, snapshot_, range, revision, pace);
   while (!present.at_end() || !past.at_end()) {
+    if (pace) pace();
     if (!present.at_end() && !was_present(present.now(), revision)) {
       present.next();
       continue;
@@ -94,15 +102,18 @@ Result<void> View::scan_past(const KeyRange& range,
   return past.outcome();
 }
 
-Result<std::int64_t> View::count(const KeyRange& range, std::int64_t revision) const {
-  auto keys = count_present(range);
+Result<std::int64_t> View::count(const KeyRange& range,
+                                 std::int64_t revision,
+                                 const Pace& pace) const {
+  auto keys = count_present(range, pace);
   const std::int64_t age = position_.revision - revision;
   if (!keys || age <= 0) return keys;
   // Every revision has a change at least, and those of deletions that are not carried out yet are
   // not recorded.
-  if (*keys < age || !position_.deletions.empty()) return count_each(range, revision);
+  if (*keys < age || !position_.deletions.empty()) return count_each(range, revision, pace);
   const std::unique_ptr<leveldb::Iterator> changes(raw());
   for (changes->Seek(change_key(revision + 1, 0)); changes->Valid(); changes->Next()) {
+    if (pace) pace();
     if (!main_of_change(mvcc::view(changes->key()))) break;
     const auto change = decode_change(mvcc::view(changes->value()));
     if (!change) return database_->corruption("the record of a change is damaged");
@@ -115,23 +126,30 @@ Result<std::int64_t> View::count(const KeyRange& range, std::int64_t revision) c
   return keys;
 }
 
-Result<std::int64_t> View::count_each(const KeyRange& range, std::int64_t revision) const {
+Result<std::int64_t> View::count_each(const KeyRange& range,
+                                      std::int64_t revision,
+                                      const Pace& pace) const {
   std::int64_t keys = 0;
-  const auto scanned = scan(range, revision, [&](const KeyValueView&) {
-    ++keys;
-    return true;
-  });
+  const auto scanned = scan(
+      range,
+      revision,
+      [&](const KeyValueView&) {
+        ++keys;
+        return true;
+      },
+      pace);
   if (!scanned) return scanned.error();
   return keys;
 }
 
-Result<std::int64_t> View::count_present(const KeyRange& range) const {
+Result<std::int64_t> View::count_present(const KeyRange& range, const Pace& pace) const {
   RangeCount count(range);
   const auto is_counted = has_key_counts(*database_, snapshot_, position_.revision);
   if (!is_counted) return is_counted.error();
   if (*is_counted) {
     const std::unique_ptr<leveldb::Iterator> buckets(raw());
     for (buckets->Seek(tally_key(range.begin)); buckets->Valid(); buckets->Next()) {
+      if (pace) pace();
       const std::string_view key = mvcc::view(buckets->key());
       if (key.empty() || key[0] != kTallyTable) break;
       const auto tally = decode_tally(mvcc::view(buckets->value()));
@@ -142,7 +160,7 @@ Result<std::int64_t> View::count_present(const KeyRange& range) const {
   }
   std::int64_t keys = count.whole().keys;
   for (const KeyRange& rest : count.rest()) {
-    const auto counted = count_each(rest, position_.revision);
+    const auto counted = count_each(rest, position_.revision, pace);
     if (!counted) return counted;
     keys += *counted;
   }

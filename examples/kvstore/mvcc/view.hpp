@@ -67,11 +67,13 @@ class View {
   /// Shows what the keys in `range` were at `revision`, in order. Errors: as get().
   [[nodiscard]] raftkit::Result<void> scan(const KeyRange& range,
                                            std::int64_t revision,
-                                           const Visitor& visit) const;
+                                           const Visitor& visit,
+                                           const Pace& pace = {}) const;
   /// How many keys scan() would show. Costs little while `revision` is the newest, or not much
   /// older.
   [[nodiscard]] raftkit::Result<std::int64_t> count(const KeyRange& range,
-                                                    std::int64_t revision) const;
+                                                    std::int64_t revision,
+                                                    const Pace& pace = {}) const;
   /// Shows every record of the database as it is stored: for a copy of it.
   [[nodiscard]] std::unique_ptr<leveldb::Iterator> raw() const;
   /// For reads of the database as it was.
@@ -87,14 +89,18 @@ class View {
   /// Whether what stands in the table of present versions was there at `revision`.
   [[nodiscard]] bool was_present(const KeyValueView& stored, std::int64_t revision) const;
   [[nodiscard]] raftkit::Result<void> scan_present(const KeyRange& range,
-                                                   const Visitor& visit) const;
+                                                   const Visitor& visit,
+                                                   const Pace& pace) const;
   [[nodiscard]] raftkit::Result<void> scan_past(const KeyRange& range,
                                                 std::int64_t revision,
-                                                const Visitor& visit) const;
+                                                const Visitor& visit,
+                                                const Pace& pace) const;
 
-  [[nodiscard]] raftkit::Result<std::int64_t> count_present(const KeyRange& range) const;
+  [[nodiscard]] raftkit::Result<std::int64_t> count_present(const KeyRange& range,
+                                                            const Pace& pace) const;
   [[nodiscard]] raftkit::Result<std::int64_t> count_each(const KeyRange& range,
-                                                         std::int64_t revision) const;
+                                                         std::int64_t revision,
+                                                         const Pace& pace) const;
 
   std::shared_ptr<Database> database_;
   Position position_;

@@ -46,10 +46,12 @@ std::size_t usable_cpus(const std::string& root) {
 }
 
 std::optional<std::uint64_t> memory_limit_bytes(const std::string& root) {
+  constexpr std::uint64_t none = std::uint64_t{1}
+                                 << 62;  // Version 1 shows nearly 2^63 for no limit.
   std::optional<std::uint64_t> least;
   for (const std::string& group : cgroups_of(root, "memory")) {
-    for (const char* file : {"/memory.max", "/memory.limit_in_bytes"}) {
-      if (std::uint64_t bytes = 0; std::ifstream(group + file) >> bytes)
+    for (const char* file : {"/memory.max", "/memory.high", "/memory.limit_in_bytes"}) {
+      if (std::uint64_t bytes = 0; std::ifstream(group + file) >> bytes && bytes < none)
         least = std::min(bytes, least.value_or(bytes));
     }
   }

@@ -10,4 +10,12 @@ void trim_heap() {
 #endif
 }
 
+void keep_heap_small() {
+#ifdef __GLIBC__
+  // Otherwise each reader thread keeps its largest response in an arena of its own.
+  ::mallopt(M_MMAP_THRESHOLD, 128 << 10);
+  ::mallopt(M_ARENA_MAX, 2);
+#endif
+}
+
 }  // namespace kvstore::platform

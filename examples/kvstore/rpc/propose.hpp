@@ -49,7 +49,7 @@ void propose(const ServiceContext& context,
            // The command has been applied, so the call is answered even if the readers refuse the
            // work.
            context.readers.async_read(
-               Readers::Kind::range, call->client(), [finish, proposed](raftkit::error_code) {
+               Readers::Kind::result, call->client(), [finish, proposed](raftkit::error_code) {
                  finish(proposed);
                });
          });

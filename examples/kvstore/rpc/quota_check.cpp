@@ -10,7 +10,7 @@ void async_check_quota(const ServiceContext& context,
                        std::function<void(const Status&)> done) {
   // It asks the file system.
   context.readers.async_read(
-      Readers::Kind::key,
+      Readers::Kind::write,
       client,
       [&context, bytes, done = std::move(done)](raftkit::error_code unable) {
         if (unable) return done(to_status(raftkit::Error(unable)));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <numeric>
 #include <vector>
 
 #include <boost/asio/post.hpp>
@@ -34,10 +35,46 @@ Readers::Held::~Held() {
   if (const auto readers = readers_.lock()) readers->release(client_, bytes_, deadline_);
 }
 
+Readers::Building::Building(Readers& readers) : readers_(readers) {
+  const std::lock_guard lock(readers.mutex_);
+  bytes_ = readers.building_.emplace(readers.building_.end());
+}
+
+Readers::Building::~Building() {
+  const std::lock_guard lock(readers_.mutex_);
+  readers_.building_.erase(bytes_);
+  readers_.may_grow_.notify_all();
+}
+
+bool Readers::Building::may_grow_to(std::size_t bytes) const {
+  const auto& all = readers_.building_;
+  if (bytes <= *bytes_ || readers_.limits_.building_bytes == kUnlimited) return true;
+  if (bytes_ == all.begin()) return readers_.has_memory(Kind::range);
+  return std::accumulate(std::next(all.begin()), all.end(), bytes - *bytes_) <=
+         readers_.limits_.building_bytes;
+}
+
+raftkit::error_code Readers::Building::resize(std::size_t bytes, const IsGivenUp& is_given_up) {
+  std::unique_lock lock(readers_.mutex_);
+  ++readers_.blocked_builders_;
+  readers_.may_grow_.wait(
+      lock, [&] { return readers_.is_stopped_ || is_given_up() || may_grow_to(bytes); });
+  --readers_.blocked_builders_;
+  if (readers_.is_stopped_) return Errc::stopped;
+  if (is_given_up()) return Errc::timed_out;
+  *bytes_ = bytes;
+  return {};
+}
+
 Readers::Readers(const Limits& limits)
     : limits_(limits),
-      keys_("kvstore-key", limits.threads),
-      ranges_("kvstore-range", limits.threads) {}
+      lanes_{Lane("kvstore-key", limits.threads),
+             Lane("kvstore-lookup", 1 + limits.threads / 2),
+             Lane("kvstore-page", 1 + limits.threads / 2),
+             Lane("kvstore-range", limits.threads),
+             Lane("kvstore-history", 1),
+             Lane("kvstore-write", 2),
+             Lane("kvstore-result", 1)} {}
 
 Readers::~Readers() {
   stop();
@@ -45,22 +82,23 @@ Readers::~Readers() {
 }
 
 void Readers::join() {
-  keys_.pool.join();
-  ranges_.pool.join();
-  history_.pool.join();
+  for (Lane& lane : lanes_)
+    lane.pool.join();
 }
 
-void Readers::async_read(Kind kind, const std::string& client, Read read, Hooks hooks) {
+void Readers::async_read(Kind kind, const std::string& client, Read read, IsGivenUp is_given_up) {
+  Lane& lane = lane_of(kind);
   std::unique_lock lock(mutex_);
-  if (is_stopped_ || waiting_ >= limits_.max_waiting) {
+  if (is_stopped_ || lane.waiting >= limits_.max_waiting) {
     const Errc why = is_stopped_ ? Errc::stopped : Errc::overloaded;
     lock.unlock();
     return read(why);
   }
-  Lane& lane = lane_of(kind);
-  ++waiting_;
-  lane.queue.push_back({client, std::move(read), std::move(hooks)});
-  wake(lane);
+  const auto [queue, is_new] = lane.queues.try_emplace(client);
+  if (is_new) lane.turns.push_back(queue);
+  queue->second.push_back({std::move(read), std::move(is_given_up)});
+  ++lane.waiting;
+  wake(kind);
 }
 
 void Readers::async_read_for_server(Kind kind, Read read) {
@@ -69,9 +107,23 @@ void Readers::async_read_for_server(Kind kind, Read read) {
     lock.unlock();
     return read(Errc::stopped);
   }
-  Lane& lane = lane_of(kind);
-  lane.of_server.push_back(std::move(read));
-  wake(lane);
+  lane_of(kind).of_server.push_back(std::move(read));
+  wake(kind);
+}
+
+bool Readers::has_room(const std::string& client) const {
+  const std::lock_guard lock(mutex_);
+  return has_memory(Kind::page) && !is_over_its_limit(client);
+}
+
+std::size_t Readers::waiting_scans() const {
+  const std::lock_guard lock(mutex_);
+  return waiting(Kind::page) + waiting(Kind::range);
+}
+
+std::size_t Readers::used_bytes() const {
+  const std::lock_guard lock(mutex_);
+  return std::accumulate(building_.begin(), building_.end(), held_bytes_);
 }
 
 std::unique_ptr<Readers::Held> Readers::hold(const std::string& client,
@@ -82,7 +134,8 @@ std::unique_ptr<Readers::Held> Readers::hold(const std::string& client,
   const Deadline deadline = {elapsed_ + limits_.time_to_take + for_size, ++holds_};
   holders_.emplace(deadline, Holder{bytes, std::move(drop)});
   held_bytes_ += bytes;
-  clients_[client].held_bytes += bytes;
+  if (bytes <= kPageBytes) held_page_bytes_ += bytes;
+  clients_[client] += bytes;
   lock.unlock();
   return std::make_unique<Held>(weak_from_this(), client, bytes, deadline);
 }
@@ -95,9 +148,9 @@ void Readers::tick(std::chrono::steady_clock::time_point now) {
     if (last_tick_ && now - *last_tick_ < kShortestReadersTick) return;
     elapsed_ += now - last_tick_.value_or(now);
     last_tick_ = now;
-    given_up = take_out(
-        [](const Waiting& each) { return each.hooks.is_given_up && each.hooks.is_given_up(); });
+    given_up = take_out([](const Waiting& each) { return each.is_given_up && each.is_given_up(); });
     overdue = take_overdue();
+    wake_for_memory();
     has_trimmed_since_tick_ = false;
     maybe_trim_heap();
   }
@@ -114,10 +167,11 @@ void Readers::stop() {
     const std::lock_guard lock(mutex_);
     is_stopped_ = true;
     ended = take_out([](const Waiting&) { return true; });
-    for (Lane* lane : {&keys_, &ranges_, &history_}) {
-      std::move(lane->of_server.begin(), lane->of_server.end(), std::back_inserter(ended));
-      lane->of_server.clear();
+    for (Lane& lane : lanes_) {
+      std::ranges::move(lane.of_server, std::back_inserter(ended));
+      lane.of_server.clear();
     }
+    may_grow_.notify_all();
   }
   for (const Read& read : ended)
     read(Errc::stopped);
@@ -130,113 +184,109 @@ std::vector<Readers::Read> Readers::take_out(const std::function<bool(const Wait
     taken.push_back(std::move(each.read));
     return true;
   };
-  for (Lane* lane : {&keys_, &ranges_, &history_}) {
-    std::erase_if(lane->waiting_for_memory, take);
-    std::erase_if(lane->queue, take);
+  for (Lane& lane : lanes_) {
+    for (auto& [client, queue] : lane.queues)
+      lane.waiting -= queue.remove_if(take);
+    lane.turns.remove_if([](const auto& queue) { return queue->second.empty(); });
+    std::erase_if(lane.queues, [](const auto& queue) { return queue.second.empty(); });
   }
-  for (auto& [name, client] : clients_)
-    std::erase_if(client.parked, [&](auto& each) { return take(each.second); });
-  waiting_ -= taken.size();
   return taken;
 }
 
-/// Removes only as many responses as it takes to get below the limit, and none unless a range
+/// Removes only as many responses as it takes to get below the limits, and none unless a read
 /// waits.
 std::vector<Readers::Holder> Readers::take_overdue() {
   std::vector<Holder> overdue;
-  if (ranges_.waiting_for_memory.empty()) return overdue;
-  while (!has_memory(ranges_) && !holders_.empty() && holders_.begin()->first.first <= elapsed_) {
-    overdue.push_back(std::move(holders_.extract(holders_.begin()).mapped()));
-    held_bytes_ -= overdue.back().bytes;
+  for (auto next = holders_.begin(); next != holders_.end() && next->first.first <= elapsed_;) {
+    const auto each = next++;
+    const bool blocks_range =
+        waiting(Kind::range) + blocked_builders_ > 0 && !has_memory(Kind::range);
+    const bool blocks_page =
+        waiting(Kind::page) > 0 && !has_memory(Kind::page) && each->second.bytes <= kPageBytes;
+    if (!blocks_range && !blocks_page) continue;
+    stop_counting(each->second.bytes);
+    overdue.push_back(std::move(each->second));
+    holders_.erase(each);
   }
-  wake(ranges_);
   return overdue;
 }
 
-Readers::Lane& Readers::lane_of(Kind kind) {
-  if (kind == Kind::history) return history_;
-  return kind == Kind::key ? keys_ : ranges_;
+void Readers::stop_counting(std::size_t bytes) {
+  held_bytes_ -= bytes;
+  if (bytes <= kPageBytes) held_page_bytes_ -= bytes;
 }
 
-bool Readers::has_memory(const Lane& lane) const {
-  return &lane != &ranges_ || held_bytes_ < limits_.held_bytes;
+bool Readers::has_memory(Kind kind) const {
+  if (kind == Kind::page) return held_page_bytes_ < limits_.held_page_bytes;
+  return kind != Kind::range || held_bytes_ < limits_.held_bytes;
 }
 
-void Readers::wake(Lane& lane) {
-  const bool has_work = !lane.of_server.empty() || !lane.queue.empty() ||
-                        (has_memory(lane) && !lane.waiting_for_memory.empty());
+bool Readers::is_over_its_limit(const std::string& client) const {
+  const auto found = clients_.find(client);
+  return found != clients_.end() && found->second >= limits_.held_bytes_per_client;
+}
+
+void Readers::wake(Kind kind) {
+  Lane& lane = lane_of(kind);
+  const bool has_work = !lane.of_server.empty() || (lane.waiting > 0 && has_memory(kind));
   if (lane.idle_threads == 0 || !has_work) return;
   --lane.idle_threads;
-  boost::asio::post(lane.pool, [this, &lane] { work(lane); });
+  boost::asio::post(lane.pool, [this, kind] { work(kind); });
 }
 
-void Readers::work(Lane& lane) {
+void Readers::wake_for_memory() {
+  wake(Kind::page);
+  wake(Kind::range);
+  may_grow_.notify_all();
+}
+
+void Readers::work(Kind kind) {
   for (;;) {
-    std::optional<Next> next;
-    {
-      const std::lock_guard lock(mutex_);
-      next = take_next(lane);
-      if (!next) {
-        ++lane.idle_threads;
-        return;
-      }
-      wake(lane);
+    std::unique_lock lock(mutex_);
+    const Read next = take_next(kind);
+    if (!next) {
+      ++lane_of(kind).idle_threads;
+      return;
     }
-    next->must_be_small ? answer_or_wait_for_memory(std::move(next->waiting))
-                        : next->waiting.read({});
-  }
-}
-
-void Readers::answer_or_wait_for_memory(Waiting range) {
-  if (std::exchange(range.hooks.answer_if_small, nullptr)()) return;
-  std::unique_lock lock(mutex_);
-  if (is_stopped_) {
+    wake(kind);
     lock.unlock();
-    return range.read(Errc::stopped);
+    next({});
   }
-  ++waiting_;
-  ranges_.waiting_for_memory.push_back(std::move(range));
 }
 
-std::optional<Readers::Next> Readers::take_next(Lane& lane) {
+Readers::Read Readers::take_next(Kind kind) {
+  Lane& lane = lane_of(kind);
   if (!lane.of_server.empty()) {
-    Next next = {.waiting = {"", std::move(lane.of_server.front())}};
+    Read next = std::move(lane.of_server.front());
     lane.of_server.pop_front();
     return next;
   }
-  const bool may_be_large = has_memory(lane);
-  for (;;) {
-    auto& queue =
-        may_be_large && !lane.waiting_for_memory.empty() ? lane.waiting_for_memory : lane.queue;
-    if (queue.empty()) return std::nullopt;
-    Waiting next = std::move(queue.front());
-    queue.pop_front();
-    const auto client = clients_.find(next.client);
-    if (client != clients_.end() && client->second.held_bytes >= limits_.held_bytes_per_client) {
-      client->second.parked.emplace_back(&lane, std::move(next));
-    } else if (may_be_large || next.hooks.answer_if_small) {
-      --waiting_;
-      return Next{std::move(next), !may_be_large};
-    } else {
-      lane.waiting_for_memory.push_back(std::move(next));
-    }
+  if (!has_memory(kind)) return {};
+  const auto turn = std::ranges::find_if(lane.turns, [&](const auto& queue) {
+    return (kind != Kind::page && kind != Kind::range) || !is_over_its_limit(queue->first);
+  });
+  if (turn == lane.turns.end()) return {};
+  std::list<Waiting>& queue = (*turn)->second;
+  Read next = std::move(queue.front().read);
+  queue.pop_front();
+  --lane.waiting;
+  if (queue.empty()) {
+    lane.queues.erase(*turn);
+    lane.turns.erase(turn);
+  } else {
+    lane.turns.splice(lane.turns.end(), lane.turns, turn);
   }
+  return next;
 }
 
 void Readers::release(const std::string& client, std::size_t bytes, const Deadline& deadline) {
   const std::lock_guard lock(mutex_);
-  if (holders_.erase(deadline) > 0) held_bytes_ -= bytes;
+  if (holders_.erase(deadline) > 0) stop_counting(bytes);
   released_bytes_ += bytes;
   const auto found = clients_.find(client);
-  found->second.held_bytes -= bytes;
-  if (found->second.held_bytes < limits_.held_bytes_per_client) {
-    for (auto& [lane, waiting] : found->second.parked)
-      lane->queue.push_back(std::move(waiting));
-    found->second.parked.clear();
-  }
-  if (found->second.held_bytes == 0) clients_.erase(found);
-  for (Lane* lane : {&keys_, &ranges_, &history_})
-    wake(*lane);
+  found->second -= bytes;
+  if (found->second == 0) clients_.erase(found);
+  wake_for_memory();
   maybe_trim_heap();
 }
 
@@ -246,7 +296,7 @@ void Readers::maybe_trim_heap() {
   if (has_trimmed_since_tick_ || held_bytes_ > 0 || released_bytes_ < kWorthGivingBack) return;
   has_trimmed_since_tick_ = true;
   released_bytes_ = 0;
-  boost::asio::post(ranges_.pool, [] { platform::trim_heap(); });
+  boost::asio::post(lane_of(Kind::range).pool, [] { platform::trim_heap(); });
 }
 
 }  // namespace kvstore

@@ -1,11 +1,14 @@
 // The thread pools that read the store for clients.
 #pragma once
 
+#include <array>
 #include <chrono>
+#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
+#include <limits>
+#include <list>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -20,39 +23,51 @@
 
 namespace kvstore {
 
-/// Runs reads on its own threads, because any read may wait for the disk. It also bounds the memory
-/// of responses that clients have not read. Above the limit, large reads wait, and responses that
-/// are past their deadline are dropped to free memory for them.
+/// Runs reads on its own threads, because any read may wait for the disk. Clients take turns. It
+/// also bounds the memory of responses. Above a limit, pages and ranges wait, and unread responses
+/// that are past their deadline are dropped to free memory for them.
 ///
 /// The caller chooses the string that identifies a client, usually the name of a connection.
 /// Thread-safe.
 class Readers : public std::enable_shared_from_this<Readers> {
  public:
+  static constexpr std::size_t kUnlimited = std::numeric_limits<std::size_t>::max();
+  /// Responses up to this size never wait. The number of calls on a connection bounds them.
+  static constexpr std::size_t kSmallBytes = std::size_t{16} << 10;
+  static constexpr std::size_t kPageBytes = std::size_t{2} << 20;
+
   struct Limits {
-    std::size_t threads = 2;  ///< For each kind of read.
-    /// The limit on the unread responses of all clients. Above it, large ranges wait.
+    std::size_t threads = 2;  ///< For keys, and for ranges.
+    /// The limit on the unread responses of all clients. Above it, ranges wait.
     std::size_t held_bytes = std::size_t{256} << 20;
-    /// The limit on the unread responses of one client. Above it, all reads of that client wait.
+    /// The limit on the unread responses of one client. Above it, its pages and ranges wait.
     std::size_t held_bytes_per_client = std::size_t{64} << 20;
-    std::size_t max_waiting = 100'000;  ///< The most queued client reads. More are refused.
+    std::size_t max_waiting = 100'000;  ///< The most queued reads of each kind. More are refused.
     /// A client must read a response within this time, plus one second for each `bytes_per_second`.
     std::chrono::seconds time_to_take{5};
     std::size_t bytes_per_second = std::size_t{16} << 20;
+    /// The limit on the unread responses of at most kPageBytes. Above it, pages wait.
+    std::size_t held_page_bytes = kUnlimited;
+    std::size_t response_bytes = kUnlimited;  ///< The limit on the memory of one response.
+    /// The limit on the ranges that are being built, without the oldest one.
+    std::size_t building_bytes = kUnlimited;
   };
-  /// Each kind has its own threads, so that a read of one key does not wait for another client's
-  /// range or for a watcher that reads history.
-  enum class Kind { key, range, history };
+  /// Each kind has its own threads and its own queue, so that cheap work never waits for expensive
+  /// work. rpc/kv/scan.hpp sorts a client's reads into the first four.
+  enum class Kind : std::uint8_t {
+    key,
+    lookup,   ///< a few keys
+    page,     ///< some thousand keys
+    range,    ///< any number of keys
+    history,  ///< events for watchers that are behind
+    write,    ///< the checks before a write or a renewal
+    result,   ///< the large response to a write
+  };
   /// Called once. Without an error it runs on a reader thread and may read the store. Errors:
   /// overloaded (at once), timed_out if the client has given up, stopped at shutdown.
   using Read = std::function<void(raftkit::error_code)>;
-  /// Optional callbacks for a read. Each may be empty.
-  struct Hooks {
-    /// Whether the client has stopped waiting. Called with a mutex held: it must only read a flag.
-    std::function<bool()> is_given_up;
-    /// Called on a reader thread if a range would have to wait for memory. Returns true if the
-    /// response was small and has been sent. Read is then not called.
-    std::function<bool()> answer_if_small;
-  };
+  /// Whether the client has stopped waiting. Called with a mutex held: it must only read a flag.
+  using IsGivenUp = std::function<bool()>;
   /// The time by which a response must be read, and a number that makes the pair unique.
   using Deadline = std::pair<std::chrono::nanoseconds, std::uint64_t>;
 
@@ -73,6 +88,27 @@ class Readers : public std::enable_shared_from_this<Readers> {
     Deadline deadline_;
   };
 
+  /// Accounts for the response of a range while a reader builds it. The oldest one waits only for
+  /// finished responses, so half-built ones cannot block each other.
+  class Building {
+   public:
+    explicit Building(Readers& readers);
+    Building(const Building&) = delete;
+    Building& operator=(const Building&) = delete;
+    Building(Building&&) = delete;
+    Building& operator=(Building&&) = delete;
+    ~Building();
+
+    /// Blocks until the response may have `bytes`. Errors: timed_out, stopped.
+    [[nodiscard]] raftkit::error_code resize(std::size_t bytes, const IsGivenUp& is_given_up);
+
+   private:
+    [[nodiscard]] bool may_grow_to(std::size_t bytes) const;
+
+    Readers& readers_;
+    std::list<std::size_t>::iterator bytes_;
+  };
+
   explicit Readers(const Limits& limits);
   Readers(const Readers&) = delete;
   Readers& operator=(const Readers&) = delete;
@@ -80,16 +116,25 @@ class Readers : public std::enable_shared_from_this<Readers> {
   Readers& operator=(Readers&&) = delete;
   ~Readers();
 
-  void async_read(Kind kind, const std::string& client, Read read, Hooks hooks = {});
+  void async_read(Kind kind, const std::string& client, Read read, IsGivenUp is_given_up = {});
   /// Queues a read of the server itself. It runs before the clients' reads and no limit applies to
   /// it, so the only error is `stopped`. The caller bounds the number of such reads.
   void async_read_for_server(Kind kind, Read read);
   /// Accounts for a response. The caller keeps the result for as long as the response uses memory.
-  /// If the response is past its deadline while ranges wait for memory, it no longer counts against
-  /// the limit for all clients, and tick() calls `drop`, which should abort its call.
+  /// If the response is past its deadline while reads wait for memory, it no longer counts against
+  /// the limits for all clients, and tick() calls `drop`, which should abort its call.
   [[nodiscard]] std::unique_ptr<Held> hold(const std::string& client,
                                            std::size_t bytes,
                                            std::function<void()> drop = {});
+  /// Returns whether the client may get a response above kSmallBytes without queueing as a page.
+  [[nodiscard]] bool has_room(const std::string& client) const;
+
+  [[nodiscard]] const Limits& limits() const { return limits_; }
+  /// Returns the number of pages and ranges that are queued.
+  [[nodiscard]] std::size_t waiting_scans() const;
+  /// Returns the memory of the responses that are being built or are unread.
+  [[nodiscard]] std::size_t used_bytes() const;
+
   /// To be called once a second or more often: enforces the deadlines, and removes the reads that
   /// clients have given up.
   void tick(std::chrono::steady_clock::time_point now);
@@ -100,62 +145,61 @@ class Readers : public std::enable_shared_from_this<Readers> {
 
  private:
   struct Waiting {
-    std::string client;
     Read read;
-    Hooks hooks = {};
-  };
-  struct Next {
-    Waiting waiting;
-    bool must_be_small = false;
+    IsGivenUp is_given_up;
   };
   struct Holder {
     std::size_t bytes = 0;
     std::function<void()> drop;
   };
   struct Lane {
+    using Queues = std::map<std::string, std::list<Waiting>>;
+
     Lane(const char* name, std::size_t threads) : pool(name, threads), idle_threads(threads) {}
 
     platform::ThreadPool pool;
     std::size_t idle_threads;
-    std::deque<Read> of_server;
-    std::deque<Waiting> queue;
-    std::deque<Waiting> waiting_for_memory;  // Ranges that wait until less memory is held.
-  };
-  struct Client {
-    std::size_t held_bytes = 0;
-    // Reads that wait for the client to read a response.
-    std::deque<std::pair<Lane*, Waiting>> parked;
+    std::list<Read> of_server;
+    Queues queues;                      // by client; none is empty
+    std::list<Queues::iterator> turns;  // has each queue once
+    std::size_t waiting = 0;
   };
 
-  void work(Lane& lane);
-  void answer_or_wait_for_memory(Waiting range);
-  [[nodiscard]] Lane& lane_of(Kind kind);
+  void work(Kind kind);
+  [[nodiscard]] Lane& lane_of(Kind kind) { return lanes_.at(static_cast<std::size_t>(kind)); }
+  [[nodiscard]] std::size_t waiting(Kind kind) const {
+    return lanes_.at(static_cast<std::size_t>(kind)).waiting;
+  }
   // With the mutex held:
-  [[nodiscard]] bool has_memory(const Lane& lane) const;
-  [[nodiscard]] std::optional<Next> take_next(Lane& lane);
-  void wake(Lane& lane);
+  [[nodiscard]] bool has_memory(Kind kind) const;
+  [[nodiscard]] bool is_over_its_limit(const std::string& client) const;
+  [[nodiscard]] Read take_next(Kind kind);
+  void wake(Kind kind);
+  void wake_for_memory();
   /// Removes the client reads for which `is_chosen` is true from all queues, and returns them.
   [[nodiscard]] std::vector<Read> take_out(const std::function<bool(const Waiting&)>& is_chosen);
   [[nodiscard]] std::vector<Holder> take_overdue();
+  void stop_counting(std::size_t bytes);
   void maybe_trim_heap();
 
   void release(const std::string& client, std::size_t bytes, const Deadline& deadline);
 
   const Limits limits_;
-  std::mutex mutex_;  // guards everything below but the pools
+  mutable std::mutex mutex_;  // guards everything below but the pools
+  std::condition_variable may_grow_;
   bool is_stopped_ = false;
-  std::size_t waiting_ = 0;
   std::size_t held_bytes_ = 0;  // The total of holders_.
+  std::size_t held_page_bytes_ = 0;
   std::map<Deadline, Holder> holders_;
   std::uint64_t holds_ = 0;
+  std::list<std::size_t> building_;  // The bytes of each Building, the oldest first.
+  std::size_t blocked_builders_ = 0;
   std::chrono::nanoseconds elapsed_ = {};  // between the first tick and the last
   std::optional<std::chrono::steady_clock::time_point> last_tick_;
   std::size_t released_bytes_ = 0;  // Since memory was last returned to the system.
   bool has_trimmed_since_tick_ = false;
-  std::map<std::string, Client> clients_;  // The clients that have unread responses.
-  Lane keys_;
-  Lane ranges_;
-  Lane history_{"kvstore-history", 1};
+  std::map<std::string, std::size_t> clients_;  // The unread bytes of the clients that have any.
+  std::array<Lane, 7> lanes_;                   // in the order of Kind
 };
 
 }  // namespace kvstore

@@ -11,12 +11,14 @@
 
 #include "auth/credentials/password.hpp"
 #include "auth/credentials/tokens.hpp"
+#include "platform/memory_budget.hpp"
 #include "proto/rpc.pb.h"
 #include "rpc/leader_absence.hpp"
 #include "rpc/quota.hpp"
 #include "rpc/readers.hpp"
 #include "rpc/refusal_log.hpp"
 #include "rpc/replica.hpp"
+#include "rpc/scan_history.hpp"
 #include "state_machine/kv_state_machine.hpp"
 
 namespace kvstore {
@@ -45,6 +47,8 @@ struct ServiceContext {
   int bcrypt_cost = auth::kDefaultBcryptCost;
   std::shared_ptr<RefusalLog> refusals = std::make_shared<RefusalLog>();
   std::vector<std::string> auth_warnings = {};  ///< Logged when authentication is enabled.
+  std::shared_ptr<ScanHistory> scans = std::make_shared<ScanHistory>();
+  platform::MemoryBudget memory = {};
 
   /// Fills in what only the serving member knows; the revision is the response's own.
   void complete(etcdserverpb::ResponseHeader& header, const raftkit::NodeStatus& status) const {

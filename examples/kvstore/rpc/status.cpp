@@ -60,6 +60,10 @@ constexpr auto kErrorStatuses = std::to_array<ErrorStatus>({
      StatusCode::data_loss,
      "kvstore: the request was carried out, but a value for its response is damaged on this "
      "member"},
+    {RequestError::omitted_response,
+     StatusCode::data_loss,
+     "kvstore: the request was carried out, but its response did not fit into this member's memory "
+     "limit; read the previous values at the earlier revision"},
     {RequestError::void_in_term, StatusCode::unavailable, "etcdserver: leader changed"},
     {RequestError::no_identity, StatusCode::invalid_argument, "etcdserver: user name is empty"},
     {RequestError::user_name_empty, StatusCode::invalid_argument, "etcdserver: user name is empty"},

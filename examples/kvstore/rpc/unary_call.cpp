@@ -1,8 +1,6 @@
 #include "rpc/unary_call.hpp"
 
-#include <cstdint>
 #include <new>
-#include <span>
 
 #include <boost/asio/dispatch.hpp>
 
@@ -10,35 +8,24 @@ namespace kvstore {
 
 namespace {
 
-/// Smaller answers are bounded by the number of calls that a connection may have.
-constexpr std::size_t kSmall = std::size_t{16} << 10;
-
 struct Encoded {
-  raftkit::Bytes bytes;
-  std::unique_ptr<Readers::Held> held;
+  std::unique_ptr<Readers::Held> held;  // is released after the memory
+  Call::Pieces pieces;
 };
-
-std::shared_ptr<const Encoded> hold(raftkit::Bytes bytes,
-                                    const std::shared_ptr<Call>& call,
-                                    Readers& readers) {
-  auto encoded = std::make_shared<Encoded>();
-  encoded->bytes = std::move(bytes);
-  encoded->held = hold_response(call, encoded->bytes.size(), readers);
-  return encoded;
-}
 
 }  // namespace
 
 std::unique_ptr<Readers::Held> hold_response(const std::shared_ptr<Call>& call,
                                              std::size_t bytes,
                                              Readers& readers) {
-  if (bytes <= kSmall) return nullptr;
-  return readers.hold(
-      call->client(), bytes, [weak = std::weak_ptr(call), executor = call->executor()] {
-        boost::asio::dispatch(executor, [weak] {
-          if (const auto late = weak.lock()) late->abort();
-        });
-      });
+  if (bytes <= Readers::kSmallBytes) return nullptr;
+  return readers.hold(call->client(),
+                      bytes * memory_factor(*call, readers),
+                      [weak = std::weak_ptr(call), executor = call->executor()] {
+                        boost::asio::dispatch(executor, [weak] {
+                          if (const auto late = weak.lock()) late->abort();
+                        });
+                      });
 }
 
 bool requires_leader(const Call& call) {
@@ -56,26 +43,30 @@ void answer(const std::shared_ptr<Call>& call,
             const google::protobuf::MessageLite& response,
             Readers& readers) {
   const std::size_t size = response.ByteSizeLong();
-  if (size <= kSmall && call->executor().running_in_this_thread()) {
+  if (size <= Readers::kSmallBytes && call->executor().running_in_this_thread()) {
     call->send(response);
     return call->finish({});
   }
   try {
-    const auto serialize = [&](std::span<std::byte> out) {
-      (void)response.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(out.data()));
-    };
-    answer(call, raftkit::Bytes::build(size, serialize), readers);
+    Call::Pieces whole;
+    whole.push_back(response.SerializeAsString());
+    answer(call, std::move(whole), readers);
   } catch (const std::bad_alloc&) {
     answer(call, to_status(RequestError::response_too_large));
   }
 }
 
-void answer(const std::shared_ptr<Call>& call, raftkit::Bytes response, Readers& readers) {
-  boost::asio::dispatch(call->executor(),
-                        [call, encoded = hold(std::move(response), call, readers)] {
-                          call->send(encoded->bytes.view(), encoded);
-                          call->finish({});
-                        });
+void answer(const std::shared_ptr<Call>& call, Call::Pieces response, Readers& readers) {
+  const auto encoded = std::make_shared<Encoded>();
+  std::size_t bytes = 0;
+  for (const std::string& piece : response)
+    bytes += piece.size();
+  encoded->held = hold_response(call, bytes, readers);
+  encoded->pieces = std::move(response);
+  boost::asio::dispatch(call->executor(), [call, encoded] {
+    call->send_pieces({encoded->pieces.begin(), encoded->pieces.end()}, encoded);
+    call->finish({});
+  });
 }
 
 void answer(const std::shared_ptr<Call>& call, Status error) {

@@ -59,10 +59,17 @@ class Pump : public std::enable_shared_from_this<Pump> {
 
   void run() {
     while (call_.waiting_bytes() < kMaxWaitingBytes) {
-      const auto message = stream_->take();
+      watch::EncodedResponse tail;
+      const auto message = stream_->take(&tail);
       // The store publishes a revocation before any later event, so the check must follow take().
       if (!message || !renew_permit()) return;
-      call_.send(**message, *message);
+      if (tail == nullptr) {
+        call_.send(**message, *message);
+      } else {
+        call_.send_pieces(
+            {**message, *tail},
+            std::make_shared<std::vector<watch::EncodedResponse>>(std::vector{*message, tail}));
+      }
     }
   }
 

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <limits>
 
+#include "platform/memory_budget.hpp"
+
 namespace kvstore {
 
 namespace config = raftkit::config;
@@ -126,9 +128,23 @@ void add_client_options(config::OptionTable& table, ServerOptions& options) {
              .group = "Member",
              .help = "Memory limit in bytes for the watchers of all clients. Each watcher is "
                      "charged 512 bytes plus the size of its key and range end. One stream may use "
-                     "three quarters of the limit. 0 means no limit."},
+                     "three quarters of the limit. 0 means no limit. The default shrinks with "
+                     "--memory-limit-bytes."},
             config::bind(options.max_watcher_bytes));
+  table.add({.name = "memory-limit-bytes",
+             .group = "Member",
+             .help = "Memory limit in bytes for the whole member, at least 134217728. Work that "
+                     "does not fit waits, and a response that can never fit is refused. 0 takes "
+                     "the container's limit, if there is one. -1 means no limit."},
+            config::bind(options.memory_limit_bytes));
   table.add_check([&options](config::Run&) -> Result<void> {
+    constexpr std::uint64_t least_memory = platform::MemoryBudget::kSmallestLimit;
+    if (options.memory_limit_bytes > 0 && std::cmp_less(options.memory_limit_bytes, least_memory)) {
+      return raftkit::Error(
+          raftkit::Errc::invalid_option,
+          "--memory-limit-bytes is " + std::to_string(options.memory_limit_bytes) +
+              ", but must be at least " + std::to_string(least_memory) + " (128 MiB)");
+    }
     if (options.max_watcher_bytes == 0)
       options.max_watcher_bytes = std::numeric_limits<std::uint64_t>::max();
     if (options.watch_progress_interval.count() <= 0)  // as with etcd

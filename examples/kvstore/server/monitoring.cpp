@@ -40,7 +40,10 @@ MetricSources metric_sources_of(const Services& services, const Probes::Counts& 
 }  // namespace
 
 Monitoring::Monitoring(boost::asio::io_context& io, raftkit::Metrics& metrics, Services& services)
-    : metrics_(metrics), readers_(services.context().readers), probes_(io, services.context()) {
+    : metrics_(metrics),
+      readers_(services.context().readers),
+      probes_(io, services.context()),
+      storms_(io, metrics, services.context()) {
   count_calls(services.methods(), metrics);
   add_process_metrics(metrics);
   add_member_metrics(metrics, services.context());

@@ -7,6 +7,7 @@
 #include "raftkit/prometheus.hpp"
 
 #include "metrics/probes.hpp"
+#include "metrics/read_storms.hpp"
 #include "server/http.hpp"
 #include "server/services.hpp"
 
@@ -26,6 +27,7 @@ class Monitoring {
   raftkit::Metrics& metrics_;
   Readers& readers_;
   Probes probes_;
+  ReadStorms storms_;
 };
 
 }  // namespace kvstore

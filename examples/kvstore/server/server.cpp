@@ -17,7 +17,7 @@
 #include "metrics/member_metrics.hpp"
 #include "metrics/raft_metrics.hpp"
 #include "metrics/slow_operation_log.hpp"
-#include "platform/container.hpp"
+#include "platform/heap.hpp"
 #include "platform/service_manager.hpp"
 #include "process/descriptor_limited_disk.hpp"
 #include "process/descriptors.hpp"
@@ -26,6 +26,7 @@
 #include "rpc/version.hpp"
 #include "server/auth_options.hpp"
 #include "server/client_ports.hpp"
+#include "server/memory_limits.hpp"
 #include "server/monitoring.hpp"
 #include "server/services.hpp"
 #include "state_machine/features.hpp"
@@ -52,19 +53,26 @@ std::shared_ptr<Quota> make_quota(const ServerOptions& options) {
       static_cast<std::uint64_t>(bytes == 0 ? kDefaultQuotaBytes : bytes));
 }
 
-/// Returns `bytes`, or less in a container that has little memory.
-std::size_t within_memory_limit(std::size_t bytes) {
-  constexpr std::uint64_t shares = 8;
-  const auto limit = platform::memory_limit_bytes();
-  return limit ? std::min<std::uint64_t>(bytes, *limit / shares) : bytes;
-}
-
-Readers::Limits limits_of_readers() {
-  constexpr std::size_t most_threads = 16;
-  Readers::Limits limits;
-  limits.threads = std::clamp<std::size_t>(platform::usable_cpus(), 2, most_threads);
-  limits.held_bytes = within_memory_limit(limits.held_bytes);
-  return limits;
+platform::MemoryBudget set_up_memory(const ServerOptions& options, raftkit::LogSink& log) {
+  if (options.memory_limit_bytes < 0) return {};
+  const auto limit = options.memory_limit_bytes == 0
+                         ? platform::memory_limit_bytes()
+                         : static_cast<std::uint64_t>(options.memory_limit_bytes);
+  if (!limit) return {};
+  platform::keep_heap_small();
+  constexpr std::uint64_t least = platform::MemoryBudget::kSmallestLimit;
+  if (*limit < least) {
+    log.log(LogLevel::warn,
+            "memory_limit_too_low",
+            "this member may exceed its container's memory limit; give it at least 128 MiB",
+            {{"bytes", std::to_string(*limit)}});
+  } else {
+    log.log(LogLevel::info,
+            "memory_limit",
+            "this member keeps within a memory limit",
+            {{"bytes", std::to_string(*limit)}});
+  }
+  return {std::max(*limit, least / 2)};
 }
 
 raftkit::Error with_salvage(const raftkit::Error& error) {
@@ -130,6 +138,7 @@ class Server {
     };
     launch.tune = [this](raftkit::NodeOptions& node) {
       node.log_window_bytes = kLogWindowBytes;
+      fit_into(memory_, node);
       node.health.check_interval =
           std::chrono::ceil<std::chrono::milliseconds>(options_.corrupt_check_time);
     };
@@ -156,6 +165,7 @@ class Server {
     options.must_exist = !home.is_first_start;
     options.least_free_bytes = kFreeBytesForHistory;
     options.log = log_;
+    fit_into(memory_, options);
     auto opened = adopt(KvStateMachine::open(options));
     if (opened || opened.error() != raftkit::Errc::corrupt_data || home.is_first_start ||
         options_.member.max_repairs == 0 || options_.member.force_new_cluster)
@@ -170,6 +180,8 @@ class Server {
       Result<std::unique_ptr<KvStateMachine>> opened) {
     if (!opened) return std::move(opened).error();
     state_machine_ = opened->get();
+    if (memory_.limit_bytes)
+      state_machine_->limit_responses(memory_.bytes(platform::Share::kOneResponse / 2));
     auto lessor = lease::Lessor::open(*state_machine_, lessor_options());
     if (!lessor) return std::move(lessor).error();
     lessor_ = *std::move(lessor);
@@ -200,7 +212,10 @@ class Server {
     context.strict_reconfig_check = options_.strict_reconfig_check;
     context.max_learners = options_.max_learners;
     context.watch_progress_interval = options_.watch_progress_interval;
+    context.memory = memory_;
     context.max_watcher_bytes = options_.max_watcher_bytes;
+    if (options_.max_watcher_bytes == ServerOptions().max_watcher_bytes)
+      memory_.fit(context.max_watcher_bytes, platform::Share::kWatchers);
     context.log = log_;
     context.tokens = std::make_shared<auth::Tokens>(options_.tokens);
     context.bcrypt_cost = static_cast<int>(options_.bcrypt_cost);
@@ -211,8 +226,6 @@ class Server {
     SnapshotScratch scratch = {instance_->data_directory() + "/member/backup.tmp", disk_.get()};
     services_ = std::make_unique<Services>(io_, std::move(context), lessor_, std::move(scratch));
     services_->methods().set_connection_rules(options_.connections);
-    std::size_t& request_bytes = services_->methods().request_memory()->of_known.limit_bytes;
-    request_bytes = within_memory_limit(request_bytes);
     services_->guard_disk(io_, disk_reserve());
     add_disk_metrics(metrics_, *disk_, options_.member);
     monitoring_ = std::make_unique<Monitoring>(io_, metrics_, *services_);
@@ -338,6 +351,7 @@ class Server {
 
   const ServerOptions& options_;
   std::shared_ptr<raftkit::LogSink> log_;
+  const platform::MemoryBudget memory_ = set_up_memory(options_, *log_);
   raftkit::Metrics metrics_;
   // One thread: what it does is short, and handing work from thread to thread costs more than the
   // work.
@@ -357,7 +371,7 @@ class Server {
   KvStateMachine* state_machine_ = nullptr;  // the instance's
   std::shared_ptr<lease::Lessor> lessor_;
   std::unique_ptr<Replica> replica_;
-  std::shared_ptr<Readers> readers_ = std::make_shared<Readers>(limits_of_readers());
+  std::shared_ptr<Readers> readers_ = std::make_shared<Readers>(limits_of_readers(memory_));
   std::unique_ptr<Services> services_;
   std::unique_ptr<Monitoring> monitoring_;
   std::unique_ptr<CorruptionCheck> check_;

@@ -40,6 +40,9 @@ watch::DispatcherOptions dispatcher_options(const ServiceContext& context) {
   options.max_message_bytes = context.max_request_bytes + kMessageOverhead;
   options.progress_interval = context.watch_progress_interval;
   options.max_watcher_bytes = context.max_watcher_bytes;
+  context.memory.fit(options.held_history_bytes, platform::Share::kUnreadEvents);
+  if (context.memory.limit_bytes)
+    options.max_revision_bytes = context.memory.bytes(platform::Share::kOneRevision);
   return options;
 }
 
@@ -70,6 +73,9 @@ Services::Services(boost::asio::io_context& io,
       snapshots_(context_, std::move(scratch)),
       timer_(io) {
   methods_.set_max_message_bytes(context_.max_request_bytes + kMessageOverhead);
+  RequestMemory& requests = *methods_.request_memory();
+  context_.memory.fit(requests.of_known.limit_bytes, platform::Share::kRequests);
+  context_.memory.fit(requests.of_strangers.limit_bytes, platform::Share::kRequests / 4);
   add_kv_methods(methods_, context_);
   add_watch_methods(methods_, context_, dispatcher_);
   add_lease_methods(methods_, context_, lease_keeper_);

@@ -29,8 +29,6 @@ Result<Bytes> to_client(const Result<Response>& outcome) {
   return outcome.error();
 }
 
-// A batch of commands may change more than should be held in memory.
-constexpr std::size_t kMaxHeldBytes = std::size_t{16} << 20;
 // Each key that is read is looked for in all of them.
 constexpr std::size_t kManyDeletions = 16;
 
@@ -68,7 +66,8 @@ Result<Bytes> Applier::apply(const raftkit::Command& entry) {
   const std::uint64_t before = index_before(entry.id);
   // Watchers that are behind go on from the view of a compaction's commit. A later put in the same
   // commit would drop the compacted version that a deletion has left at its key.
-  if (std::exchange(has_just_compacted_, false) || writer_.held_bytes() > kMaxHeldBytes) {
+  if (std::exchange(has_just_compacted_, false) ||
+      writer_.held_bytes() > store_.options().batch_bytes) {
     if (auto written = commit(before); !written) return written.error();
   }
   if (auto done = maybe_help_with_deletions(before); !done) return done.error();
@@ -78,12 +77,23 @@ Result<Bytes> Applier::apply(const raftkit::Command& entry) {
   const auto verdict = judge(command, before);
   if (!verdict) return verdict.error();
   if (*verdict != auth::Verdict::allowed) return encode_refusal(to_request_error(*verdict));
-  auto result = dispatch(command, entry.id);
+  Meter meter(room_for_response(entry));
+  auto result = dispatch(command, entry.id, meter);
   const bool is_refused = result && is_refusal(*result);
   is_refused ? writer_.rollback() : writer_.end_revision();
   if (writer_.take_has_spoiled_response() && result && !is_refused)
     return encode_refusal(RequestError::damaged_response);
+  if (!result || is_refused) return result;
+  if (meter.omitted_bytes() > 0) return encode_refusal(RequestError::omitted_response);
+  result_bytes_ += result->size();
   return result;
+}
+
+std::size_t Applier::room_for_response(const raftkit::Command& entry) const {
+  constexpr std::size_t always = std::size_t{32} << 10;
+  if (awaited_ == nullptr) return kNoLimit;
+  if (!awaited_->contains(entry.payload)) return 0;
+  return always + awaited_->max_bytes() - std::min(awaited_->max_bytes(), result_bytes_);
 }
 
 Result<auth::Verdict> Applier::judge(const Command& command, std::uint64_t before) {
@@ -104,12 +114,15 @@ Result<auth::Verdict> Applier::judge(const Command& command, std::uint64_t befor
   return verdict;
 }
 
-Result<Bytes> Applier::dispatch(const Command& command, const raftkit::EntryId& entry) {
+Result<Bytes> Applier::dispatch(const Command& command,
+                                const raftkit::EntryId& entry,
+                                Meter& meter) {
   if (is_out_of_space(writer_.position(), command)) return encode_refusal(RequestError::no_space);
-  const Limits limits = limits_of(Level{command.limits()});
+  Limits limits = limits_of(Level{command.limits()});
+  limits.meter = &meter;
   switch (command.command_case()) {
     case Command::kPut:
-      return to_client(counted(put(command.put())));
+      return to_client(counted(put(command.put(), limits)));
     case Command::kDeleteRange:
       return to_client(counted(kvstore::erase(writer_, command.delete_range(), limits)));
     case Command::kTxn:
@@ -134,9 +147,10 @@ Result<Bytes> Applier::dispatch(const Command& command, const raftkit::EntryId& 
   return too_old_for(entry);
 }
 
-Result<etcdserverpb::PutResponse> Applier::put(const etcdserverpb::PutRequest& request) {
+Result<etcdserverpb::PutResponse> Applier::put(const etcdserverpb::PutRequest& request,
+                                               const Limits& limits) {
   if (auto allowed = check_put(writer_, request); !allowed) return allowed.error();
-  return kvstore::put(writer_, request);
+  return kvstore::put(writer_, request, limits);
 }
 
 Result<etcdserverpb::TxnResponse> Applier::transact(const etcdserverpb::TxnRequest& request,
@@ -240,7 +254,7 @@ Result<void> Applier::carry_out_deletions_under(const etcdserverpb::TxnRequest& 
     const auto moved = writer_.carry_out_deletion_at(key);
     if (!moved) return moved.error();
     has_moved = has_moved || *moved;
-    if (writer_.held_bytes() <= kMaxHeldBytes) continue;
+    if (writer_.held_bytes() <= store_.options().batch_bytes) continue;
     if (auto written = commit(before); !written) return written;
   }
   return has_moved ? commit(before) : Result<void>();

@@ -20,10 +20,11 @@ namespace kvstore {
 /// Applies the commands of one batch to a store, deterministically. Owner: one thread at a time.
 class Applier {
  public:
-  /// Both must outlive it.
-  Applier(mvcc::Store& store, OperationCounts& counts)
+  /// All must outlive it. `awaited` is null on a member without a memory limit.
+  Applier(mvcc::Store& store, OperationCounts& counts, const AwaitedResponses* awaited)
       : store_(store),
         counts_(counts),
+        awaited_(awaited),
         write_lock_(store.lock_for_writing()),
         writer_(store.begin()) {}
 
@@ -46,9 +47,11 @@ class Applier {
   [[nodiscard]] raftkit::Result<auth::Verdict> judge(const Command& command, std::uint64_t before);
   /// `entry` is the log's that holds `command`.
   [[nodiscard]] raftkit::Result<raftkit::Bytes> dispatch(const Command& command,
-                                                         const raftkit::EntryId& entry);
+                                                         const raftkit::EntryId& entry,
+                                                         Meter& meter);
+  [[nodiscard]] std::size_t room_for_response(const raftkit::Command& entry) const;
   [[nodiscard]] raftkit::Result<etcdserverpb::PutResponse> put(
-      const etcdserverpb::PutRequest& request);
+      const etcdserverpb::PutRequest& request, const Limits& limits);
   [[nodiscard]] raftkit::Result<etcdserverpb::TxnResponse> transact(
       const etcdserverpb::TxnRequest& request, const Limits& limits, std::uint64_t before);
   [[nodiscard]] raftkit::Result<etcdserverpb::CompactionResponse> compact(
@@ -70,6 +73,8 @@ class Applier {
 
   mvcc::Store& store_;
   OperationCounts& counts_;
+  const AwaitedResponses* awaited_;
+  std::size_t result_bytes_ = 0;  // of this batch so far
   mvcc::PriorityMutex::Lock write_lock_;
   mvcc::Writer writer_;
   LeaseCommands leases_{writer_};

@@ -44,14 +44,16 @@ Result<void> check_put_in_transaction(const Writer& writer,
   return check_lease(writer, request);
 }
 
-Result<etcdserverpb::PutResponse> put(Writer& writer, const etcdserverpb::PutRequest& request) {
+Result<etcdserverpb::PutResponse> put(Writer& writer,
+                                      const etcdserverpb::PutRequest& request,
+                                      const Limits& limits) {
   auto previous = writer.get(request.key());
   if (!previous) return previous.error();
   const bool keeps_value = request.ignore_value() && *previous;
   const bool keeps_lease = request.ignore_lease() && *previous;
   etcdserverpb::PutResponse response;
   // The response gets a copy of its own, because watchers must not see it if it is damaged.
-  if (request.prev_kv() && *previous) {
+  if (request.prev_kv() && *previous && make_room(limits, (*previous)->view())) {
     if (auto read = load_to(writer, (*previous)->view(), *response.mutable_prev_kv()); !read)
       return read.error();
   }
@@ -90,7 +92,8 @@ class Found {
     if (is_all_held()) held_.emplace_back(version);
     if (!shows_all_) return is_all_held();
     shown_bytes_ += bytes + limits_.response_key_bytes;
-    outcome_ = load_to(writer_, version, *response_.add_prev_kvs());
+    if (make_room(limits_, version))
+      outcome_ = load_to(writer_, version, *response_.add_prev_kvs());
     return outcome_ && !is_too_large();
   }
 
@@ -133,7 +136,7 @@ Result<etcdserverpb::DeleteRangeResponse> erase(Writer& writer,
     if (!single) return single.error();
     if (*single) {
       response.set_deleted(1);
-      const auto shown = request.prev_kv()
+      const auto shown = request.prev_kv() && make_room(limits, (*single)->view())
                              ? load_to(writer, (*single)->view(), *response.add_prev_kvs())
                              : Result<void>();
       if (!shown) return shown.error();

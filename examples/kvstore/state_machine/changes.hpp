@@ -20,7 +20,7 @@ namespace kvstore {
     const mvcc::Writer& writer, const etcdserverpb::PutRequest& request);
 /// After check_put(). Errors: io_error · corrupt_data.
 [[nodiscard]] raftkit::Result<etcdserverpb::PutResponse> put(
-    mvcc::Writer& writer, const etcdserverpb::PutRequest& request);
+    mvcc::Writer& writer, const etcdserverpb::PutRequest& request, const Limits& limits);
 /// Errors: RequestError response_too_large · io_error · corrupt_data.
 [[nodiscard]] raftkit::Result<etcdserverpb::DeleteRangeResponse> erase(
     mvcc::Writer& writer, const etcdserverpb::DeleteRangeRequest& request, const Limits& limits);

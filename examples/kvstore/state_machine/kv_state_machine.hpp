@@ -13,6 +13,7 @@
 #include "mvcc/hash/hasher.hpp"
 #include "mvcc/store.hpp"
 #include "state_machine/lease_observer.hpp"
+#include "state_machine/meter.hpp"
 #include "state_machine/operation_counts.hpp"
 
 namespace kvstore {
@@ -35,6 +36,12 @@ class KvStateMachine final : public raftkit::StateMachine {
   /// Whether NodeStatus::health says that the state must not be served. It is cheaper than that.
   [[nodiscard]] bool is_withdrawn() const { return is_withdrawn_; }
   void set_withdrawn(bool is_withdrawn) { is_withdrawn_ = is_withdrawn; }
+  /// Limits the memory for the responses of a batch of commands. Call it before the node starts.
+  void limit_responses(std::size_t bytes) { awaited_ = std::make_shared<AwaitedResponses>(bytes); }
+  /// Returns null unless limit_responses() was called.
+  [[nodiscard]] const std::shared_ptr<AwaitedResponses>& awaited_responses() const {
+    return awaited_;
+  }
   /// There was nothing in the directory.
   [[nodiscard]] bool is_new() const { return store_->is_new(); }
   /// What was applied last; later changes do not disturb it.
@@ -114,6 +121,7 @@ class KvStateMachine final : public raftkit::StateMachine {
   std::unique_ptr<mvcc::Store> store_;
   mvcc::Hasher hasher_;  // after store_, whose views it reads
   OperationCounts operation_counts_;
+  std::shared_ptr<AwaitedResponses> awaited_;
   std::optional<raftkit::Error> damage_at_open_;
   std::atomic<bool> is_withdrawn_ = false;
   mutable std::mutex mutex_;  // guards lease_observer_

@@ -8,6 +8,8 @@
 
 namespace kvstore {
 
+class Meter;
+
 /// A command is committed before it is applied, and is applied again at each start after a crash.
 /// Its memory use must therefore be bounded in advance. The limits are part of the state machine,
 /// because all members must refuse the same commands.
@@ -16,6 +18,7 @@ struct Limits {
   std::size_t response_bytes;      ///< keys and values returned to the client
   std::size_t response_key_bytes;  ///< overhead charged for each returned key
   std::size_t replaced_bytes;      ///< values that the puts of one transaction replace
+  Meter* meter = nullptr;          ///< this member's own limit, if it has one
 };
 
 inline constexpr std::size_t kNoLimit = std::numeric_limits<std::size_t>::max();

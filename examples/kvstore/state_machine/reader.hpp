@@ -44,22 +44,24 @@ class Reader {
 /// Reads a view, which must outlive it.
 class ViewReader final : public Reader {
  public:
-  explicit ViewReader(const mvcc::View& view) : view_(view) {}
+  explicit ViewReader(const mvcc::View& view, mvcc::Pace pace = {})
+      : view_(view), pace_(std::move(pace)) {}
 
   [[nodiscard]] std::int64_t revision() const override { return view_.revision(); }
   [[nodiscard]] std::int64_t compacted() const override { return view_.compacted(); }
   [[nodiscard]] raftkit::Result<std::optional<mvcc::KeyValue>> get(
       std::string_view key, std::int64_t revision) const override {
+    if (pace_) pace_();
     return view_.get(key, revision);
   }
   [[nodiscard]] raftkit::Result<void> scan(const mvcc::KeyRange& range,
                                            std::int64_t revision,
                                            const mvcc::Visitor& visit) const override {
-    return view_.scan(range, revision, visit);
+    return view_.scan(range, revision, visit, pace_);
   }
   [[nodiscard]] raftkit::Result<std::int64_t> count(const mvcc::KeyRange& range,
                                                     std::int64_t revision) const override {
-    return view_.count(range, revision);
+    return view_.count(range, revision, pace_);
   }
   [[nodiscard]] raftkit::Result<void> read_value(std::string_view key,
                                                  const mvcc::ValueRef& ref,
@@ -69,6 +71,7 @@ class ViewReader final : public Reader {
 
  private:
   const mvcc::View& view_;
+  mvcc::Pace pace_;
 };
 
 /// Reads through a writer; revisions before its changes come from `before`. Both must outlive it.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <deque>
 #include <utility>
 
 #include "state_machine/compare.hpp"
@@ -15,7 +16,6 @@ using etcdserverpb::RangeResponse;
 using etcdserverpb::RequestOp;
 using etcdserverpb::TxnRequest;
 using etcdserverpb::TxnResponse;
-using google::protobuf::RepeatedPtrField;
 using mvcc::KeyValueView;
 using raftkit::Result;
 
@@ -38,92 +38,127 @@ bool is_sorted(const RangeRequest& request) {
   return by_key ? request.sort_order() == RangeRequest::DESCEND : true;
 }
 
-void sort(const RangeRequest& request, RepeatedPtrField<mvccpb::KeyValue>& kvs) {
-  const auto is_less = [&](const mvccpb::KeyValue& left, const mvccpb::KeyValue& right) {
-    switch (request.sort_target()) {
-      case RangeRequest::VERSION:
-        return left.version() < right.version();
-      case RangeRequest::CREATE:
-        return left.create_revision() < right.create_revision();
-      case RangeRequest::MOD:
-        return left.mod_revision() < right.mod_revision();
-      case RangeRequest::VALUE:
-        return left.value() < right.value();
-      default:
-        return left.key() < right.key();
-    }
-  };
-  if (request.sort_order() == RangeRequest::DESCEND) {
-    std::stable_sort(kvs.begin(), kvs.end(), [&](const auto& left, const auto& right) {
-      return is_less(right, left);
-    });
-  } else {
-    std::stable_sort(kvs.begin(), kvs.end(), is_less);
+bool comes_before(const RangeRequest& request,
+                  const KeyValueView& first,
+                  const KeyValueView& second) {
+  const bool descends = request.sort_order() == RangeRequest::DESCEND;
+  const KeyValueView& left = descends ? second : first;
+  const KeyValueView& right = descends ? first : second;
+  switch (request.sort_target()) {
+    case RangeRequest::VERSION:
+      return left.info.version < right.info.version;
+    case RangeRequest::CREATE:
+      return left.info.create_revision < right.info.create_revision;
+    case RangeRequest::MOD:
+      return left.info.mod_revision < right.info.mod_revision;
+    case RangeRequest::VALUE:
+      return left.value < right.value;
+    default:
+      return left.key < right.key;
   }
+}
+
+KeyValueView as_requested(const RangeRequest& request, const KeyValueView& version) {
+  return request.keys_only() ? KeyValueView{version.key, version.info, {}} : version;
 }
 
 /// Takes keys in order and keeps what the request wants to see.
 class Collector {
  public:
-  Collector(const RangeRequest& request, UnreadRange& found, const Limits& limits)
-      : request_(request),
-        response_(found.response),
-        refs_(found.refs),
+  Collector(const Reader& reader,
+            const RangeRequest& request,
+            const Limits& limits,
+            RangeEncoder* encoder)
+      : reader_(reader),
+        request_(request),
         limits_(limits),
+        encoder_(encoder),
         is_sorted_(is_sorted(request)) {}
 
-  /// Returns whether there is room for more.
+  RangeResponse response;
+
+  /// Returns whether it wants to see more.
   bool add(const KeyValueView& version) {
-    response_.set_count(response_.count() + 1);
+    response.set_count(response.count() + 1);
     if (request_.count_only() || !passes_filters(request_, version.info)) return true;
     ++passed_;
-    // What sorting may bring to the front has to be kept, however small the limit is. Otherwise one
-    // more than wanted says that there are more.
-    if (!is_sorted_ && has_reached_limit()) return false;
-    copy(version);
-    return !is_too_large();
+    if (has_ended_early()) return false;
+    const KeyValueView kept = is_by_value() ? version : as_requested(request_, version);
+    bytes_ += limits_.response_key_bytes + kept.key.size() + kept.value_size();
+    if (bytes_ > limits_.response_bytes)
+      return succeeds(make_error(RequestError::response_too_large));
+    // The order of keys that are left out matters only for a limit.
+    const bool is_omitted = request_.limit() <= 0 && meter().is_exhausted();
+    return is_sorted_ && !is_omitted ? keep_for_sorting(kept) : show(kept);
   }
 
-  [[nodiscard]] bool is_too_large() const { return bytes_ > limits_.response_bytes; }
   /// Keys were left out of the count.
-  [[nodiscard]] bool has_ended_early() const {
-    return !is_sorted_ && request_.limit() > 0 && passed_ > request_.limit();
-  }
+  [[nodiscard]] bool has_ended_early() const { return !is_sorted_ && has_more(); }
 
-  void finish() {
-    auto& kvs = *response_.mutable_kvs();
-    if (is_sorted_) sort(request_, kvs);
-    if (request_.limit() > 0 && passed_ > request_.limit()) {
-      response_.set_more(true);
-      const int limit = static_cast<int>(request_.limit());
-      if (kvs.size() > limit) kvs.DeleteSubrange(limit, kvs.size() - limit);
+  Result<RangeResponse> finish() && {
+    if (outcome_) sort_and_cut();
+    while (outcome_ && !candidates_.empty() && show(candidates_.front().view())) {
+      meter().give_back(cost_of(candidates_.front()));
+      candidates_.pop_front();
     }
-    if (!request_.keys_only()) return;
-    for (mvccpb::KeyValue& kv : kvs)
-      kv.clear_value();
+    if (!outcome_) return outcome_.error();
+    response.set_more(has_more());
+    return std::move(response);
   }
 
  private:
-  [[nodiscard]] bool has_reached_limit() const {
-    return request_.limit() > 0 && response_.kvs_size() >= request_.limit();
-  }
-  void copy(const KeyValueView& version) {
-    const bool needs_value = !request_.keys_only() || request_.sort_target() == RangeRequest::VALUE;
-    const KeyValueView shown = needs_value ? version : KeyValueView{version.key, version.info, {}};
-    copy_to(shown, *response_.add_kvs());
-    bytes_ += limits_.response_key_bytes + shown.key.size() + shown.value_size();
-    if (shown.is_loaded() && refs_.empty()) return;
-    refs_.resize(static_cast<std::size_t>(response_.kvs_size()));
-    refs_.back() = shown.ref;
+  [[nodiscard]] bool has_more() const { return request_.limit() > 0 && passed_ > request_.limit(); }
+  [[nodiscard]] bool is_by_value() const { return request_.sort_target() == RangeRequest::VALUE; }
+  [[nodiscard]] Meter& meter() { return limits_.meter == nullptr ? unlimited_ : *limits_.meter; }
+  /// Sorting needs a second array.
+  static std::size_t cost_of(const mvcc::KeyValue& kept) {
+    return 2 * sizeof kept + kept.key.size() + kept.value.size();
   }
 
+  bool succeeds(Result<void> step) {
+    if (!step) outcome_ = std::move(step);
+    return outcome_.has_value();
+  }
+
+  bool show(const KeyValueView& version) {
+    const KeyValueView shown = as_requested(request_, version);
+    if (encoder_ != nullptr) return succeeds(encoder_->add(shown));
+    return !make_room(limits_, shown) || succeeds(load_to(reader_, shown, *response.add_kvs()));
+  }
+
+  /// With a limit, it keeps only about twice that many keys.
+  bool keep_for_sorting(const KeyValueView& version) {
+    mvcc::KeyValue& kept = candidates_.emplace_back(version);
+    // The order decides which keys a limit leaves, and so whether a transaction's response is too
+    // large. Damage must therefore stop the command.
+    if (is_by_value() && !version.is_loaded() &&
+        !succeeds(reader_.read_value(kept.key, kept.ref, kept.value)))
+      return false;
+    meter().take(cost_of(kept));
+    if (request_.limit() > 0 && std::ssize(candidates_) / 2 > request_.limit()) sort_and_cut();
+    return true;
+  }
+
+  void sort_and_cut() {
+    std::stable_sort(
+        candidates_.begin(), candidates_.end(), [this](const auto& left, const auto& right) {
+          return comes_before(request_, left.view(), right.view());
+        });
+    for (; request_.limit() > 0 && std::ssize(candidates_) > request_.limit();
+         candidates_.pop_back())
+      meter().give_back(cost_of(candidates_.back()));
+  }
+
+  const Reader& reader_;
   const RangeRequest& request_;
-  RangeResponse& response_;
-  std::vector<mvcc::ValueRef>& refs_;
   const Limits& limits_;
+  RangeEncoder* encoder_;
+  Meter unlimited_;
   bool is_sorted_;
+  std::deque<mvcc::KeyValue> candidates_;
   std::int64_t passed_ = 0;
   std::size_t bytes_ = 0;
+  Result<void> outcome_;
 };
 
 Result<void> append_branches(const Reader& reader, const TxnRequest& request, Branches& branches) {
@@ -138,33 +173,22 @@ Result<void> append_branches(const Reader& reader, const TxnRequest& request, Br
   return {};
 }
 
-Result<void> read_values(const Reader& reader, const RangeRequest& request, UnreadRange& range) {
-  // The order decides which keys a limit leaves, and so whether a transaction's response is too
-  // large.
-  const auto read_one = request.sort_target() == RangeRequest::VALUE ? &Reader::read_value
-                                                                     : &Reader::read_for_response;
-  auto kv = range.response.mutable_kvs()->begin();
-  for (const mvcc::ValueRef& ref : std::exchange(range.refs, {})) {
-    if (ref.is_set()) {
-      if (auto read = (reader.*read_one)(kv->key(), ref, *kv->mutable_value()); !read) return read;
-    }
-    ++kv;
-  }
-  return {};
+ViewReader metered(const mvcc::View& view, Meter* meter) {
+  return meter == nullptr ? ViewReader(view) : ViewReader(view, [meter] { meter->visit(); });
 }
 
-Result<UnreadRange> find_range(const Reader& reader,
-                               const RangeRequest& request,
-                               const Limits& limits) {
+Result<RangeResponse> find_range(const Reader& reader,
+                                 const RangeRequest& request,
+                                 const Limits& limits,
+                                 RangeEncoder* encoder) {
   const std::int64_t current = reader.revision();
   if (request.revision() > current) return make_error(RequestError::future_revision);
   const std::int64_t revision = request.revision() <= 0 ? current : request.revision();
   if (revision < reader.compacted()) return make_error(RequestError::compacted);
 
-  UnreadRange range;
-  RangeResponse& response = range.response;
+  Collector collector(reader, request, limits, encoder);
+  RangeResponse& response = collector.response;
   response.mutable_header()->set_revision(current);
-  Collector collector(request, range, limits);
   if (request.range_end().empty()) {
     const auto found = reader.get(request.key(), revision);
     if (!found) return found.error();
@@ -182,15 +206,18 @@ Result<UnreadRange> find_range(const Reader& reader,
       response.set_count(*count);
     }
   }
-  if (collector.is_too_large()) return make_error(RequestError::response_too_large);
-  if (is_sorted(request)) {  // sorting separates the keys from their references
-    if (auto read = read_values(reader, request, range); !read) return read.error();
-  }
-  collector.finish();
-  return range;
+  return std::move(collector).finish();
 }
 
 }  // namespace
+
+bool make_room(const Limits& limits, const KeyValueView& version) {
+  if (limits.meter == nullptr) return true;
+  limits.meter->take(Meter::cost_of(version));
+  if (!limits.meter->is_exhausted()) return true;
+  limits.meter->omit(encoded_size(version) + limits.response_key_bytes);
+  return false;
+}
 
 void copy_to(const KeyValueView& from, mvccpb::KeyValue& to) {
   to.set_key(from.key.data(), from.key.size());
@@ -204,10 +231,7 @@ void copy_to(const KeyValueView& from, mvccpb::KeyValue& to) {
 Result<RangeResponse> range(const Reader& reader,
                             const RangeRequest& request,
                             const Limits& limits) {
-  auto found = find_range(reader, request, limits);
-  if (!found) return std::move(found).error();
-  if (auto read = read_values(reader, request, *found); !read) return read.error();
-  return std::move(found->response);
+  return find_range(reader, request, limits, nullptr);
 }
 
 bool is_point_read(const RangeRequest& request) {
@@ -217,13 +241,13 @@ bool is_point_read(const RangeRequest& request) {
 RangeResponse answer_point_read(const RangeRequest& request,
                                 const std::optional<mvcc::KeyValue>& found,
                                 std::int64_t revision) {
-  UnreadRange range;
-  range.response.mutable_header()->set_revision(revision);
-  const Limits& limits = limits_of(Level::first_release);
-  Collector collector(request, range, limits);
-  if (found) collector.add(found->view());
-  collector.finish();
-  return std::move(range.response);
+  RangeResponse response;
+  response.mutable_header()->set_revision(revision);
+  if (!found) return response;
+  response.set_count(1);
+  if (!request.count_only() && passes_filters(request, found->info))
+    copy_to(as_requested(request, found->view()), *response.add_kvs());
+  return response;
 }
 
 Result<void> check_revision(const Reader& reader, const RangeRequest& request) {
@@ -241,26 +265,17 @@ Result<Branches> choose_branches(const Reader& reader, const TxnRequest& request
 
 Result<RangeResponse> evaluate(const mvcc::View& view,
                                const RangeRequest& request,
-                               std::size_t max_bytes) {
+                               Meter* meter,
+                               RangeEncoder* encoder) {
   Limits limits = limits_of(Level::first_release);
-  limits.response_bytes = max_bytes;
-  return range(ViewReader(view), request, limits);
+  limits.meter = meter;
+  return find_range(metered(view, meter), request, limits, encoder);
 }
 
-Result<UnreadRange> evaluate_unread(const mvcc::View& view,
-                                    const RangeRequest& request,
-                                    std::size_t max_bytes) {
+Result<TxnResponse> evaluate(const mvcc::View& view, const TxnRequest& request, Meter* meter) {
+  const ViewReader reader = metered(view, meter);
   Limits limits = limits_of(Level::first_release);
-  limits.response_bytes = max_bytes;
-  return find_range(ViewReader(view), request, limits);
-}
-
-Result<TxnResponse> evaluate(const mvcc::View& view,
-                             const TxnRequest& request,
-                             std::size_t max_bytes) {
-  const ViewReader reader(view);
-  Limits limits = limits_of(Level::first_release);
-  limits.response_bytes = max_bytes;
+  limits.meter = meter;
   const auto branches = choose_branches(reader, request);
   if (!branches) return branches.error();
   TxnResponse response;

@@ -9,31 +9,22 @@
 #include "mvcc/view.hpp"
 #include "proto/rpc.pb.h"
 #include "state_machine/limits.hpp"
+#include "state_machine/range_encoding.hpp"
 #include "state_machine/reader.hpp"
 
 namespace kvstore {
 
 /// Errors: RequestError compacted, future_revision, response_too_large · io_error · corrupt_data.
-/// The header holds the revision and nothing else. `max_bytes` limits the keys and values.
+/// The header holds the revision and nothing else. With an `encoder`, the keys go there instead of
+/// into the response.
 [[nodiscard]] raftkit::Result<etcdserverpb::RangeResponse> evaluate(
     const mvcc::View& view,
     const etcdserverpb::RangeRequest& request,
-    std::size_t max_bytes = kMaxResponseBytes);
+    Meter* meter = nullptr,
+    RangeEncoder* encoder = nullptr);
 /// The same for a transaction that is_read_only().
 [[nodiscard]] raftkit::Result<etcdserverpb::TxnResponse> evaluate(
-    const mvcc::View& view,
-    const etcdserverpb::TxnRequest& request,
-    std::size_t max_bytes = kMaxResponseBytes);
-
-/// A response that may still lack values, for encode_range().
-struct UnreadRange {
-  etcdserverpb::RangeResponse response;
-  /// Empty if the response is complete. Otherwise one for each key, set if its value is lacking.
-  std::vector<mvcc::ValueRef> refs;
-};
-/// As evaluate(), but leaves values in their files where it can.
-[[nodiscard]] raftkit::Result<UnreadRange> evaluate_unread(
-    const mvcc::View& view, const etcdserverpb::RangeRequest& request, std::size_t max_bytes);
+    const mvcc::View& view, const etcdserverpb::TxnRequest& request, Meter* meter = nullptr);
 
 /// Whether it asks what one key is now.
 [[nodiscard]] bool is_point_read(const etcdserverpb::RangeRequest& request);
@@ -58,6 +49,9 @@ using Branches = std::vector<bool>;
 /// future_revision.
 [[nodiscard]] raftkit::Result<void> check_revision(const Reader& reader,
                                                    const etcdserverpb::RangeRequest& request);
+
+/// Counts `version` as a part of a response. Returns false if it must be left out: see Meter.
+[[nodiscard]] bool make_room(const Limits& limits, const mvcc::KeyValueView& version);
 
 /// Leaves out a value that is not loaded.
 void copy_to(const mvcc::KeyValueView& from, mvccpb::KeyValue& to);

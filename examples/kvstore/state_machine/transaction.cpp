@@ -92,7 +92,8 @@ class Transaction {
         if (writer_.replaced_bytes() > limits_.replaced_bytes) {
           return make_error(RequestError::too_many_operations);
         }
-        return take(put(writer_, operation.request_put()), *response.mutable_response_put());
+        return take(put(writer_, operation.request_put(), limits_),
+                    *response.mutable_response_put());
       case RequestOp::kRequestDeleteRange:
         return take(erase(writer_, operation.request_delete_range(), limits_),
                     *response.mutable_response_delete_range());
@@ -109,7 +110,9 @@ class Transaction {
   Result<void> take(Result<Response> result, Response& response) {
     if (!result) return std::move(result).error();
     bytes_ += result->ByteSizeLong() + shown_keys(*result) * limits_.response_key_bytes;
-    if (bytes_ > limits_.response_bytes) return make_error(RequestError::response_too_large);
+    const std::size_t omitted = limits_.meter == nullptr ? 0 : limits_.meter->omitted_bytes();
+    if (bytes_ + omitted > limits_.response_bytes)
+      return make_error(RequestError::response_too_large);
     response.Swap(&*result);
     return {};
   }

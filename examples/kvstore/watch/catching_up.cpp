@@ -15,19 +15,21 @@ constexpr std::size_t kBatchBytes = std::size_t{256} << 10;
 // The batch size while unread history exceeds DispatcherOptions::held_history_bytes.
 constexpr std::size_t kSmallBatchBytes = std::size_t{16} << 10;
 
-/// Returns whether the batch could be read.
-bool read_batch(const History& history,
-                std::vector<LaggingWatcher>& lagging,
-                std::size_t bytes,
-                ResponseBuilder& builder) {
-  try {
-    HistoryBatch batch(history, lagging, bytes);
-    if (!batch.read()) return false;
-    batch.build_responses(builder);
-    return true;
-  } catch (const std::bad_alloc&) {
-    return false;
-  }
+// The memory for a revision meanwhile. It is enough for the largest value and its previous one.
+constexpr std::size_t kSmallRevisionBytes = std::size_t{8} << 20;
+
+raftkit::Result<void> read_batch(const History& history,
+                                 std::vector<LaggingWatcher>& lagging,
+                                 bool is_short_of_room,
+                                 std::optional<std::size_t> max_memory,
+                                 ResponseBuilder& builder) try {
+  if (max_memory && is_short_of_room) max_memory = std::min(*max_memory / 2, kSmallRevisionBytes);
+  HistoryBatch batch(history, lagging, is_short_of_room ? kSmallBatchBytes : kBatchBytes);
+  auto read = batch.read(max_memory);
+  if (read) batch.build_responses(builder);
+  return read;
+} catch (const std::bad_alloc&) {
+  return raftkit::Errc::out_of_space;
 }
 
 }  // namespace
@@ -47,17 +49,17 @@ void Registry::read() {
                     options_.max_message_bytes,
                     history_bytes_);
   }
-  const bool is_short_of_room = *history_bytes_ >= options_.held_history_bytes;
-  const auto admission =
-      is_short_of_room ? Outbox::Admission::only_if_empty : Outbox::Admission::unless_full;
-  const bool has_read =
-      read_batch(history, lagging, is_short_of_room ? kSmallBatchBytes : kBatchBytes, *builder);
+  const Outbox::Admission admission = admission_now();
+  const bool is_short_of_room = admission == Outbox::Admission::only_if_empty;
+  const auto has_read =
+      read_batch(history, lagging, is_short_of_room, options_.max_revision_bytes, *builder);
   history = {};  // end() promises that the store may be closed
   {
     const Lock lock(*this);
     reading_ = Reading::none;
     if (!is_ended_) {
-      has_read ? deliver_batch(lagging, admission) : handle_failed_read(lagging);
+      has_read ? deliver_batch(lagging, admission)
+               : handle_failed_read(lagging, has_read.error(), is_short_of_room);
       release_history();
     }
     can_end_.notify_all();
@@ -129,7 +131,10 @@ void Registry::make_live(const std::vector<Watcher*>& watchers) {
 
 /// After a failed read, the watchers are retried one by one. Only a watcher whose own read fails is
 /// canceled.
-void Registry::handle_failed_read(const std::vector<LaggingWatcher>& lagging) {
+void Registry::handle_failed_read(const std::vector<LaggingWatcher>& lagging,
+                                  const raftkit::Error& error,
+                                  bool was_short_of_room) {
+  const bool lacks_memory = error == raftkit::Errc::overloaded;
   if (lagging.size() > 1) rounds_alone_ = lagging.size();
   for (const LaggingWatcher& each : lagging) {
     Watcher& watcher = *each.watcher;
@@ -138,13 +143,36 @@ void Registry::handle_failed_read(const std::vector<LaggingWatcher>& lagging) {
       resume_from(watcher, watcher.next);
       continue;
     }
+    if (lacks_memory && was_short_of_room) {
+      postponed_.push_back(each.watcher);
+      continue;
+    }
     etcdserverpb::WatchResponse response;
     *response.mutable_header() = header(revision_);
     response.set_watch_id(watcher.id);
     response.set_canceled(true);
-    response.set_cancel_reason("mvcc: the history cannot be read");
+    response.set_cancel_reason(
+        lacks_memory
+            ? "kvstore: the events of one revision do not fit into this member's memory limit; "
+              "list the keys again, watch without previous values, or raise the limit"
+            : "mvcc: the history cannot be read");
     send_response(watcher.stream, response);
     remove(watcher);
+  }
+}
+
+Outbox::Admission Registry::admission_now() const {
+  return *history_bytes_ >= options_.held_history_bytes ? Outbox::Admission::only_if_empty
+                                                        : Outbox::Admission::unless_full;
+}
+
+void Registry::resume_postponed() {
+  if (admission_now() == Outbox::Admission::only_if_empty) {
+    std::erase_if(postponed_, [](const auto& each) { return each->state == State::gone; });
+    return;
+  }
+  for (const auto& each : std::exchange(postponed_, {})) {
+    if (each->state == State::reading) resume_from(*each, each->next);
   }
 }
 

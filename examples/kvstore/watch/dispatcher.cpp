@@ -21,9 +21,14 @@ void Stream::refuse_watcher(const std::string& reason) {
   registry_->refuse_watcher(*state_, reason);
 }
 
-std::optional<EncodedResponse> Stream::take() {
+std::optional<EncodedResponse> Stream::take(EncodedResponse* tail) {
+  constexpr std::size_t worth_sharing = std::size_t{16} << 10;
   auto taken = state_->outbox.take();
   if (taken.has_room_again) registry_->resume(*state_);
+  if (!taken.message) return {};
+  if (tail == nullptr || (*taken.message)->size() < worth_sharing)
+    return address(*taken.message, taken.watch_id);
+  *tail = address(std::make_shared<std::string>(), taken.watch_id);
   return std::move(taken.message);
 }
 

@@ -37,15 +37,17 @@ struct DispatcherOptions {
   /// the stream's watchers fall behind. They catch up from the history when the client has drained
   /// the queue.
   std::size_t held_bytes_per_stream = std::size_t{1} << 20;
-  /// The limit on the bytes that were read from the history and are queued for all clients
-  /// together. Above it, the dispatcher reads the history in small batches and delivers them only
-  /// to streams whose queue is empty.
+  /// The limit on the events that are queued for all clients together. Above it, the dispatcher
+  /// reads the history in small batches, and delivers events only to streams whose queue is empty.
   std::size_t held_history_bytes = std::size_t{128} << 20;
   /// The interval between progress notifications. A value below 100 ms is treated as 100 ms.
   std::chrono::nanoseconds progress_interval = std::chrono::minutes(10);
   /// The memory limit for the watchers of all clients, measured by watcher_bytes(). One stream may
   /// use three quarters of it. The dispatcher refuses watchers beyond the limit.
   std::size_t max_watcher_bytes = std::size_t{128} << 20;
+  /// The memory for the events of one revision. A watcher that needs more is canceled. With a
+  /// value, a large revision also waits while held_history_bytes is exceeded.
+  std::optional<std::size_t> max_revision_bytes = {};
 };
 
 /// One Watch call of a client, with any number of watchers. Thread-safe.
@@ -63,7 +65,8 @@ class Stream {
   void refuse_watcher(const std::string& reason);
   /// Returns the next message for the client. If there is none, `on_ready` is called once when a
   /// message arrives. The caller must therefore call take() once after Dispatcher::open().
-  [[nodiscard]] std::optional<EncodedResponse> take();
+  /// With `tail`, a large message is not copied for each watcher, and its end is stored there.
+  [[nodiscard]] std::optional<EncodedResponse> take(EncodedResponse* tail = nullptr);
   /// Returns false while held_bytes_per_stream or more bytes are queued for the client.
   [[nodiscard]] bool has_room() const;
   /// The size of the queued responses to requests. These are queued even when the queue is full, so

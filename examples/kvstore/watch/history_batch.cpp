@@ -40,7 +40,8 @@ HistoryBatch::HistoryBatch(const History& history,
   end_ = begin_;
 }
 
-Result<void> HistoryBatch::read() {
+Result<void> HistoryBatch::read(std::optional<std::size_t> max_memory) {
+  max_memory_ = max_memory;
   std::vector<mvcc::KeyRange> ranges;
   for (const LaggingWatcher& each : lagging_) {
     if (each.subscription->wants_deletions) ranges.push_back(each.subscription->range());
@@ -77,6 +78,9 @@ Result<void> HistoryBatch::add(std::int64_t revision, const Change& change) {
   const EncodedEvent& encoded = events_.emplace_back(*event, is_gone ? Forms() : forms);
   bytes_ += encoded.bytes(false).size() + encoded.bytes(true).size();
   if (bytes_ > kMaxBytes) return Error(Errc::out_of_space, "a revision has too many events");
+  // Each event is copied into a message.
+  if (max_memory_ && 2 * bytes_ + events_.capacity() * sizeof(EncodedEvent) > *max_memory_)
+    return Errc::overloaded;
   return {};
 }
 

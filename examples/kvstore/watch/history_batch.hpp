@@ -49,8 +49,9 @@ class HistoryBatch {
 
   /// Reads whole revisions, starting at the oldest that a watcher needs.
   /// Errors: io_error, corrupt_data, not_found (the changes were compacted away), out_of_space (a
-  /// revision has more events than can be sent).
-  [[nodiscard]] raftkit::Result<void> read();
+  /// revision has more events than can be sent), overloaded (they need more memory than
+  /// `max_memory`).
+  [[nodiscard]] raftkit::Result<void> read(std::optional<std::size_t> max_memory = {});
   /// Fills in `messages` and `next` of the lagging watchers. If the messages grow too large, some
   /// watchers stay unchanged and are served by a later batch.
   void build_responses(ResponseBuilder& builder);
@@ -72,6 +73,7 @@ class HistoryBatch {
   std::vector<EncodedEvent> events_;
   std::size_t wanted_bytes_;
   std::size_t bytes_ = 0;
+  std::optional<std::size_t> max_memory_;
   std::int64_t begin_;
   std::int64_t end_;  // all earlier revisions were read
 };

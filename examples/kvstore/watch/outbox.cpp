@@ -78,7 +78,8 @@ Outbox::Taken Outbox::take() {
     taken.has_room_again = wants_room_ && held_bytes_ <= max_held_bytes_ / 2;
     if (taken.has_room_again) wants_room_ = false;
   }
-  taken.message = address(item.message.bytes, item.watch_id);
+  taken.message = std::move(item.message.bytes);
+  taken.watch_id = item.watch_id;
   return taken;
 }
 

@@ -36,6 +36,7 @@ class Outbox {
 
   struct Taken {
     std::optional<EncodedResponse> message;
+    std::int64_t watch_id = 0;    ///< is not in the message yet, which many watchers may share
     bool has_room_again = false;  ///< set only after a refusal
   };
   [[nodiscard]] Taken take();

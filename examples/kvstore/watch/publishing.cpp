@@ -80,13 +80,16 @@ void Registry::announce(const IntervalIndex<Watcher>& index,
   }
   if (matcher.is_empty()) return;
 
-  ResponseBuilder builder(header(revision), options_.max_message_bytes);
+  const bool is_counted = options_.max_revision_bytes.has_value();
+  const auto admission = is_counted ? admission_now() : Outbox::Admission::unless_full;
+  ResponseBuilder builder(
+      header(revision), options_.max_message_bytes, is_counted ? history_bytes_ : nullptr);
   std::vector<Watcher*> refused;
   matcher.for_each([&](const auto& node, std::span<const std::uint32_t> chosen) {
     const Messages& messages = builder.build(encoded, chosen, *node.subscription);
     for (Watcher* watcher : node.members) {
       const bool is_for_it = watcher->next <= revision && watcher->state != State::waiting;
-      if (is_for_it && !deliver(*watcher, messages)) refused.push_back(watcher);
+      if (is_for_it && !deliver(*watcher, messages, admission)) refused.push_back(watcher);
     }
   });
   for (Watcher* watcher : refused)

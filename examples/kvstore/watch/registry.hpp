@@ -101,7 +101,11 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
   void read();
   [[nodiscard]] std::vector<LaggingWatcher> choose_lagging(History& history);
   void deliver_batch(const std::vector<LaggingWatcher>& lagging, Outbox::Admission admission);
-  void handle_failed_read(const std::vector<LaggingWatcher>& lagging);
+  void handle_failed_read(const std::vector<LaggingWatcher>& lagging,
+                          const raftkit::Error& error,
+                          bool was_short_of_room);
+  [[nodiscard]] Outbox::Admission admission_now() const;
+  void resume_postponed();
   void make_live(const std::vector<Watcher*>& watchers);
 
   // retaining.cpp
@@ -131,6 +135,7 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
   Reading reading_ = Reading::none;
   std::size_t rounds_alone_ = 0;  // after a failed read, this many reads serve one watcher each
   bool takes_nearest_ = false;
+  std::vector<std::shared_ptr<Watcher>> postponed_;  // until their next revision has memory
 
   std::int64_t revision_ = 0;  // the last revision delivered to live watchers
   std::int64_t compacted_ = -1;

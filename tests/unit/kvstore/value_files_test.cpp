@@ -130,18 +130,25 @@ TEST_CASE("A range that is encoded from the files equals protobuf's", "[kvstore]
   request.set_limit(GENERATE(0, 4));
   const auto view = machine.view();
 
-  auto unread = evaluate_unread(*view, request, kMaxResponseBytes).value();
+  Meter meter;
+  RangeEncoder encoder(view->values(), meter);
 
-  REQUIRE_FALSE(unread.refs.empty());
-  const auto encoded = encode_range(view->values(), std::move(unread)).value();
-  CHECK(encoded.view() == machine.read(request).value().SerializeAsString());
+  const auto rest = evaluate(*view, request, &meter, &encoder).value();
+
+  REQUIRE(rest.kvs().empty());
+  std::string encoded;
+  for (const std::string& piece : std::move(encoder).finish(rest))
+    encoded += piece;
+  CHECK(encoded == machine.read(request).value().SerializeAsString());
 }
 
 TEST_CASE("Values in files count against the size limit of a response", "[kvstore][values]") {
   Machine machine = machine_with_value_files();
   fill_mixed(machine);
 
-  CHECK(refusal(evaluate_unread(*machine.view(), everything(), 3 * kLargeValueBytes)) ==
+  CHECK(refusal(kvstore::range(ViewReader(*machine.view()),
+                               everything(),
+                               {kNoLimit, 3 * kLargeValueBytes, 0, kNoLimit})) ==
         RequestError::response_too_large);
 }
 
@@ -158,8 +165,9 @@ TEST_CASE("A damaged value fails exactly the reads that need it", "[kvstore][val
   CHECK(value_at(machine, "good") == large_value(2));
   CHECK(machine.read(keys).value().count() == 2);
   const auto view = machine.view();
-  CHECK_FALSE(encode_range(view->values(),
-                           evaluate_unread(*view, everything(), kMaxResponseBytes).value()));
+  Meter meter;
+  RangeEncoder encoder(view->values(), meter);
+  CHECK_FALSE(evaluate(*view, everything(), &meter, &encoder));
   CHECK_FALSE(mvcc::HistoryHash(view, view->revision()).step(kMaxResponseBytes));
 }
 

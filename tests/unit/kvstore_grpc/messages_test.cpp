@@ -44,7 +44,7 @@ TEST_CASE("What is sent is taken in pieces of any size", "[kvstore][grpc]") {
   http2::SendQueue queue;
   queue.add(message);
   queue.add(*shared, shared);
-  queue.add({}, nullptr);
+  queue.add(std::string_view(), nullptr);
   queue.add(message);
   const std::string expected = framed(*shared) + framed(*shared) + framed("") + framed(*shared);
   CHECK(queue.size() == expected.size());

@@ -29,12 +29,15 @@ std::shared_ptr<Readers> make_readers() {
 /// Says when it ran, and with what.
 class Read {
  public:
-  Read(Readers& readers, Kind kind, const std::string& client, Readers::Hooks hooks = {}) {
+  Read(Readers& readers,
+       Kind kind,
+       const std::string& client,
+       Readers::IsGivenUp is_given_up = {}) {
     readers.async_read(
         kind,
         client,
         [promise = promise_](error_code code) { promise->set_value(code); },
-        std::move(hooks));
+        std::move(is_given_up));
   }
   /// Of the server itself.
   Read(Readers& readers, Kind kind) {
@@ -77,25 +80,74 @@ void tick_at(Readers& readers, int seconds) {
   readers.tick(std::chrono::steady_clock::time_point(std::chrono::seconds(seconds)));
 }
 
-/// Returns when the one thread for ranges has looked at all that were queued.
-void wait_for_ranges(Readers& readers) {
-  std::promise<void> seen;
-  readers.async_read(
-      Kind::range, "marker", [](error_code) {}, {.is_given_up = {}, .answer_if_small = [&] {
-                                                   seen.set_value();
-                                                   return true;
-                                                 }});
-  seen.get_future().get();
-}
-
 }  // namespace
 
-TEST_CASE("Nothing is read for a client that does not take what it has asked for",
+TEST_CASE("Clients take turns, and a busy kind of read holds up no other", "[kvstore][rpc]") {
+  const auto readers = std::make_shared<Readers>(Readers::Limits{.threads = 1});
+  std::promise<void> go;
+  readers->async_read_for_server(Kind::range, [&](error_code) { go.get_future().wait(); });
+  std::string order;
+  for (const char* client : {"a", "a", "a", "b", "b", "c"})
+    readers->async_read(Kind::range, client, [&, client](error_code) { order += client; });
+  for (const Kind kind :
+       {Kind::key, Kind::lookup, Kind::page, Kind::history, Kind::write, Kind::result})
+    CHECK_FALSE(Read(*readers, kind, "a").outcome());
+
+  go.set_value();
+  readers->join();
+
+  CHECK(order == "abcaba");
+}
+
+TEST_CASE("The oldest response that is being built grows while the others wait", "[kvstore][rpc]") {
+  Readers readers({.building_bytes = kLimit});
+  std::optional<Readers::Building> oldest(readers);
+  Readers::Building younger(readers);
+  std::atomic<bool> is_gone = false;
+  const auto is_given_up = [&] { return is_gone.load(); };
+  CHECK_FALSE(younger.resize(kLimit, is_given_up));
+  auto grown =
+      std::async(std::launch::async, [&] { return younger.resize(kLimit + 1, is_given_up); });
+  CHECK_FALSE(oldest->resize(10 * kLimit, is_given_up));
+  CHECK(grown.wait_for(std::chrono::milliseconds(20)) == std::future_status::timeout);
+
+  SECTION("until it is complete") {
+    oldest.reset();
+    CHECK_FALSE(grown.get());
+  }
+  SECTION("or their clients leave") {
+    is_gone = true;
+    readers.tick({});
+    CHECK(grown.get() == Errc::timed_out);
+  }
+  SECTION("or the member stops") {
+    readers.stop();
+    CHECK(grown.get() == Errc::stopped);
+  }
+}
+
+TEST_CASE("Unread pages hold up other pages until they are overdue", "[kvstore][rpc]") {
+  const auto readers = std::make_shared<Readers>(Readers::Limits{.held_page_bytes = kLimit});
+  tick_at(*readers, 0);
+  const auto range =
+      readers->hold("lister", Readers::kPageBytes + 1, [] { FAIL("it blocks nothing"); });
+  CHECK(readers->has_room("other"));
+  const auto page = readers->hold("slow", kLimit);
+  CHECK_FALSE(readers->has_room("other"));
+  Read waiting(*readers, Kind::page, "other");
+  CHECK_FALSE(waiting.has_run());
+
+  tick_at(*readers, 5);
+
+  CHECK_FALSE(waiting.outcome());
+}
+
+TEST_CASE("Nothing large is read for a client that does not take what it has asked for",
           "[kvstore][rpc]") {
   const auto readers = make_readers();
   auto held = readers->hold("slow", kPerClient);
 
-  const Kind kind = GENERATE(Kind::key, Kind::range);
+  const Kind kind = GENERATE(Kind::page, Kind::range);
   Read of_slow(*readers, kind, "slow");
   Read of_other(*readers, kind, "other");
   CHECK_FALSE(of_other.outcome());
@@ -108,7 +160,7 @@ TEST_CASE("Nothing is read for a client that does not take what it has asked for
 TEST_CASE("However often reads wait for a client, all that was counted is given back",
           "[kvstore][rpc]") {
   const auto readers = make_readers();
-  const Kind kind = GENERATE(Kind::key, Kind::range);
+  const Kind kind = GENERATE(Kind::page, Kind::range);
   const auto little = readers->hold("slow", 1);
 
   for (std::size_t round = 0; round < 2 * kLimit / kPerClient; ++round) {
@@ -140,9 +192,10 @@ TEST_CASE("Reads that wait are bounded, and told when there is no more reading",
   const auto readers = make_readers();
   const auto held = readers->hold("slow", kLimit);
   std::vector<Read> waiting;
-  for (const Kind kind : {Kind::key, Kind::range, Kind::range})
+  for (const Kind kind : {Kind::page, Kind::range, Kind::range, Kind::range})
     waiting.emplace_back(*readers, kind, "slow");
-  CHECK(Read(*readers, Kind::key, "other").outcome() == Errc::overloaded);
+  CHECK(Read(*readers, Kind::range, "other").outcome() == Errc::overloaded);
+  CHECK_FALSE(Read(*readers, Kind::key, "slow").outcome());
 
   readers->stop();
   for (Read& read : waiting)
@@ -166,8 +219,8 @@ TEST_CASE("An encoded answer counts for its client until it is gone", "[kvstore]
   io.run();
   CHECK(call->waiting_bytes() == answer.ByteSizeLong());
 
-  Read of_slow(*readers, Kind::key, "slow");
-  Read of_other(*readers, Kind::key, "other");
+  Read of_slow(*readers, Kind::page, "slow");
+  Read of_other(*readers, Kind::page, "other");
   CHECK_FALSE(of_other.outcome());
   CHECK_FALSE(of_slow.has_run());
 
@@ -182,7 +235,7 @@ TEST_CASE("The server's own reads are neither refused nor held up by the limits 
   std::vector<Read> waiting;
   for (const char* client : {"a", "b", "c"})
     waiting.emplace_back(*readers, Kind::range, client);
-  REQUIRE(Read(*readers, Kind::key, "other").outcome() == Errc::overloaded);
+  REQUIRE(Read(*readers, Kind::range, "other").outcome() == Errc::overloaded);
 
   const Kind kind = GENERATE(Kind::key, Kind::range, Kind::history);
   CHECK_FALSE(Read(*readers, kind).outcome());
@@ -194,12 +247,10 @@ TEST_CASE("The server's own reads are neither refused nor held up by the limits 
 TEST_CASE("Reads that clients have given up leave every queue at the next tick", "[kvstore][rpc]") {
   const auto readers = make_readers();
   auto held = readers->hold("slow", kLimit);
-  const Readers::Hooks given_up = {.is_given_up = [] { return true; }, .answer_if_small = {}};
+  const auto given_up = [] { return true; };
   Read parked(*readers, Kind::range, "slow", given_up);
   Read waiting_for_memory(*readers, Kind::range, "other", given_up);
-  wait_for_ranges(*readers);
-  Read wanted(
-      *readers, Kind::range, "other", {.is_given_up = [] { return false; }, .answer_if_small = {}});
+  Read wanted(*readers, Kind::range, "other", [] { return false; });
 
   tick_at(*readers, 0);
 
@@ -219,9 +270,7 @@ TEST_CASE("Answers past their deadline are dropped, as many as a waiting range n
   for (const char* client : {"a", "b", "c"})
     held.push_back(
         readers->hold(client, kLimit / 2, [&, client] { dropped.emplace_back(client); }));
-  Read large(
-      *readers, Kind::range, "other", {.is_given_up = {}, .answer_if_small = [] { return false; }});
-  wait_for_ranges(*readers);
+  Read large(*readers, Kind::range, "other");
 
   tick_at(*readers, 4);
   CHECK(dropped.empty());
@@ -242,7 +291,6 @@ TEST_CASE("A call is ended for its answer only if that is late for its size, and
   boost::asio::io_context io;
   const auto call = std::make_shared<Unread>(io.get_executor(), "slow");
   const auto has_answer_at = [&](int seconds) {
-    wait_for_ranges(*readers);
     tick_at(*readers, seconds);
     io.restart();
     io.run();

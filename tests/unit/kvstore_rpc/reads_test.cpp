@@ -104,8 +104,8 @@ TEST_CASE("How many operations a transaction may have is the operator's choice",
 TEST_CASE("While answers fill the budget small ranges are answered, and large ones wait for room",
           "[kvstore][rpc]") {
   LoneServer server;
-  for (const char* key : {"a", "b"})
-    must(server.machine.put(key, std::string(600'000, 'v')));
+  for (const char* key : {"a", "b", "b2"})
+    must(server.machine.put(key, std::string(800'000, 'v')));
   Readers& readers = server.context().readers;
   auto held = readers.hold("frozen", Readers::Limits().held_bytes);
   const std::string kv = "/etcdserverpb.KV/";
@@ -120,16 +120,18 @@ TEST_CASE("While answers fill the budget small ranges are answered, and large on
   CHECK_FALSE(large_in_sum->status);
 
   held.reset();
-  CHECK(server.wait_for(large).kvs_size() == 2);
+  CHECK(server.wait_for(large).kvs_size() == 3);
   CHECK(server.wait_for(large_in_sum).responses_size() == 2);
 }
 
 TEST_CASE("A range that its client has given up does not wait for room", "[kvstore][rpc]") {
   LoneServer server;
   Readers& readers = server.context().readers;
+  must(server.machine.put("b", std::string(2 * Readers::kSmallBytes, 'v')));
   const auto held = readers.hold("a client", Readers::Limits().held_bytes);
   const auto asked = server.ask<RangeResponse>("/etcdserverpb.KV/Range", range_of("a", "c"));
 
+  server.run_until([&] { return readers.waiting_scans() == 1; });
   asked->go_away();
   readers.tick({});
 

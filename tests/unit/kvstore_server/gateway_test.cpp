@@ -198,17 +198,14 @@ TEST_CASE("A connection is closed if its answer is past the deadline while a ran
   HttpClientConnection client(io, site);
   client.send(post("/v3/kv/range", "{}", kClose));
 
-  // Ranges keep coming and time passes, until one of them has had to wait and is served.
-  std::atomic<bool> has_waited = false;
-  std::atomic<bool> is_served = false;
-  for (std::chrono::steady_clock::time_point now; !is_served; now += std::chrono::seconds(1)) {
-    readers->async_read(
-        Readers::Kind::range,
-        "other",
-        [&](raftkit::error_code) { is_served = has_waited.load(); },
-        {.is_given_up = {}, .answer_if_small = [&] { return has_waited.exchange(true); }});
+  // Ranges keep coming and time passes, until the response has taken memory and has lost it.
+  bool was_held = false;
+  for (std::chrono::steady_clock::time_point now; !was_held || readers->used_bytes() > 0;
+       now += std::chrono::seconds(1)) {
+    readers->async_read(Readers::Kind::range, "other", [](raftkit::error_code) {});
     io.restart();
     io.run_for(std::chrono::milliseconds(1));
+    was_held = was_held || readers->used_bytes() > 0;
     readers->tick(now);
   }
   readers->stop();

@@ -186,16 +186,7 @@ TEST_CASE("An unread JSON stream does not count among the answers that may be dr
   server.calls.front()->send(response);
   server.run_until_answered(stream);
 
-  std::promise<bool> has_memory;
-  server.readers->async_read(Readers::Kind::range,
-                             "other",
-                             [&](raftkit::error_code) { has_memory.set_value(true); },
-                             {.is_given_up = {}, .answer_if_small = [&] {
-                                has_memory.set_value(false);
-                                return true;
-                              }});
-  CHECK(has_memory.get_future().get());
-  server.readers->join();
+  CHECK(server.readers->used_bytes() == 0);
 }
 
 TEST_CASE("JSON streams over HTTP/2 are waiting calls, and end with their client",

@@ -81,6 +81,29 @@ TEST_CASE("Many streams that do not read hold little of the history, and miss no
   CHECK(unread_events_of_another_stream(clients) == puts);
 }
 
+TEST_CASE("Under a memory limit a large revision waits, and one that can never fit cancels",
+          "[watch][slow]") {
+  Watched watched([](DispatcherOptions& options) {
+    options.held_history_bytes = 10'000;
+    options.max_revision_bytes = 100'000;
+  });
+  must(watched.machine.put("large", std::string(40'000, 'v')));
+  must(watched.machine.put("too large", std::string(60'000, 'v')));
+  std::deque<Client> clients;
+  for (const char* key : {"too large", "large", "large"}) {
+    clients.emplace_back(*watched.dispatcher).create(watch_of(key, "", 2));
+    (void)clients.back().take();
+    watched.reads.run_all();
+  }
+  CHECK(watched.dispatcher->counters().watchers == 2);
+  CHECK(watched.dispatcher->counters().pending_events == 1);
+
+  CHECK_THAT(clients[0].take().value().cancel_reason(), Catch::Contains("memory limit"));
+  CHECK(clients[1].take().value().events_size() == 1);
+  watched.dispatcher->tick({});
+  CHECK(catch_up(watched, clients[2]) == std::vector<std::int64_t>{2});
+}
+
 TEST_CASE("A message may be larger than what may wait", "[watch][slow]") {
   Watched watched([](DispatcherOptions& options) { options.held_bytes_per_stream = 0; });
   Client client(*watched.dispatcher);

@@ -1,10 +1,10 @@
 #include "rpc/kv/kv_service.hpp"
 
-#include <new>
-
 #include "auth/permissions.hpp"
 #include "rpc/access.hpp"
 #include "rpc/kv/range_stream.hpp"
+#include "rpc/kv/scan.hpp"
+#include "rpc/kv/write_room.hpp"
 #include "rpc/propose.hpp"
 #include "rpc/quota_check.hpp"
 #include "state_machine/range_encoding.hpp"
@@ -26,9 +26,6 @@ using CompactCall = UnaryCall<etcdserverpb::CompactionRequest, etcdserverpb::Com
 
 namespace {
 
-// A range of this size does not wait for room: it takes no more memory than a single key may.
-constexpr std::size_t kSmallRangeBytes = std::size_t{1} << 20;
-
 /// The permission check of the call's request. The call must outlive it.
 template <class Call>
 auto check_of(const Call& call) {
@@ -44,10 +41,12 @@ void finish_read(const ServiceContext& context, Call& call, typename Call::Respo
 
 raftkit::Result<void> answer_key(const ServiceContext& context,
                                  const mvcc::View& view,
-                                 RangeCall& call) {
+                                 RangeCall& call,
+                                 Meter& meter) {
   auto found = view.get(call.request.key(), view.revision());
   if (!found) return found.error();
   if (*found && !call.request.count_only() && !call.request.keys_only()) {
+    meter.take((*found)->view().value_size());
     if (auto loaded = load_value(view.values(), **found); !loaded) return loaded;
     context.state_machine.key_cache().remember((*found)->view(), view.revision());
   }
@@ -59,33 +58,29 @@ raftkit::Result<void> answer_key(const ServiceContext& context,
 raftkit::Result<void> answer_from_store(const ServiceContext& context,
                                         const mvcc::View& view,
                                         RangeCall& call,
-                                        std::size_t max_bytes) {
-  if (is_point_read(call.request)) return answer_key(context, view, call);
-  auto range = evaluate_unread(view, call.request, max_bytes);
-  if (!range) return range.error();
-  if (range->refs.empty()) {
-    finish_read(context, call, std::move(range->response));
-    return {};
-  }
-  context.state_machine.operation_counts().add(range->response);
-  context.complete(*range->response.mutable_header(), context.replica.status());
-  auto encoded = encode_range(view.values(), *std::move(range));
-  if (!encoded) return encoded.error();
-  call.finish_encoded(*std::move(encoded));
+                                        Meter& meter) {
+  if (is_point_read(call.request)) return answer_key(context, view, call, meter);
+  RangeEncoder encoder(view.values(), meter);
+  auto rest = evaluate(view, call.request, &meter, &encoder);
+  if (!rest) return rest.error();
+  context.state_machine.operation_counts().add(*rest);
+  context.complete(*rest->mutable_header(), context.replica.status());
+  call.finish_encoded(std::move(encoder).finish(*std::move(rest)));
   return {};
 }
 raftkit::Result<void> answer_from_store(const ServiceContext& context,
                                         const mvcc::View& view,
                                         TxnCall& call,
-                                        std::size_t max_bytes) {
-  auto response = evaluate(view, call.request, max_bytes);
+                                        Meter& meter) {
+  auto response = evaluate(view, call.request, &meter);
   if (!response) return response.error();
   finish_read(context, call, *std::move(response));
   return {};
 }
 
 /// False: the store has to be read, which this thread must not do.
-bool answer_from_memory(KvStateMachine& state, RangeCall& call) {
+bool answer_from_memory(const ServiceContext& context, RangeCall& call) {
+  KvStateMachine& state = context.state_machine;
   if (!is_point_read(call.request)) return false;
   const std::int64_t revision = state.revision();
   // The policy is read second, so it includes every revocation up to that revision.
@@ -94,75 +89,58 @@ bool answer_from_memory(KvStateMachine& state, RangeCall& call) {
     return false;
   const auto found = state.key_cache().find(call.request.key(), revision);
   if (!found) return false;
+  if (found->value.size() > Readers::kSmallBytes && !context.readers.has_room(call.client()))
+    return false;
   call.response = answer_point_read(call.request, found, revision);
   state.operation_counts().add(call.response);
   call.finish();
   return true;
 }
-bool answer_from_memory(KvStateMachine&, TxnCall&) {
+bool answer_from_memory(const ServiceContext&, TxnCall&) {
   return false;
 }
 
-/// Answers a request that changes nothing from the state as it is now. Returns false, and leaves
-/// the call open, if the answer exceeds a `max_bytes` that is below the limit of all answers.
+/// Answers a request that changes nothing from the state as it is now.
 template <class Call>
-bool answer_now(const ServiceContext& context, Call& call, std::size_t max_bytes) {
-  // It may have waited for so long that its client has given up.
-  if (call.is_over()) {
-    call.finish({StatusCode::cancelled});
-    return true;
-  }
+void answer_now(const ServiceContext& context, Call& call, Meter& meter) {
   // The check and the read see the same state.
   const auto view = context.state_machine.view();
   const Status refusal =
       report(context,
              *call.untyped(),
              auth::judge({*view->position().policy, call.untyped()->caller()}, call.request));
-  if (!refusal.is_ok()) {
-    call.finish(refusal);
-    return true;
-  }
-  raftkit::Result<void> answered;
-  try {
-    answered = answer_from_store(context, *view, call, max_bytes);
-  } catch (const std::bad_alloc&) {
-    call.finish(to_status(RequestError::response_too_large));
-  }
-  if (answered) return true;
-  if (max_bytes < kMaxResponseBytes &&
-      request_error(answered.error()) == RequestError::response_too_large)
-    return false;
-  call.finish(to_status(answered.error()));
-  return true;
+  if (!refusal.is_ok()) return call.finish(refusal);
+  if (auto answered = answer_from_store(context, *view, call, meter); !answered)
+    call.finish(to_status(answered.error()));
 }
 
 enum class Consistency { linearizable, serializable };
 
 /// At an old revision even a single key may have to be looked for behind much that was removed.
-Readers::Kind kind_of(const etcdserverpb::RangeRequest& request) {
-  return is_point_read(request) ? Readers::Kind::key : Readers::Kind::range;
+void describe_scan(const etcdserverpb::RangeRequest& request, Scan& scan) {
+  scan.key = request.key();
+  scan.range_end = request.range_end();
+  if (is_point_read(request)) {
+    scan.kind = Readers::Kind::key;
+  } else {
+    scan.hash = std::hash<std::string>()(request.SerializeAsString());
+  }
 }
-Readers::Kind kind_of(const etcdserverpb::TxnRequest&) {
-  return Readers::Kind::range;
+void describe_scan(const etcdserverpb::TxnRequest& request, Scan& scan) {
+  if (!request.success().empty()) describe_scan(request.success(0).request_range(), scan);
+  scan.kind = Readers::Kind::lookup;
+  scan.hash = std::hash<std::string>()(request.SerializeAsString());
 }
 
 template <class Call>
 void read(const ServiceContext& context, Consistency consistency, std::shared_ptr<Call> call) {
   const auto answer = [&context, call](error_code unable) {
     if (unable) return call->finish(to_status(Error(unable)));
-    if (answer_from_memory(context.state_machine, *call)) return;
-    const auto kind = kind_of(call->request);
-    Call* const kept = call.get();  // by the read, for as long as the hooks are called
-    context.readers.async_read(
-        kind,
-        call->client(),
-        [&context, call](error_code refused) {
-          if (refused) return call->finish(to_status(Error(refused)));
-          (void)answer_now(context, *call, kMaxResponseBytes);
-        },
-        {.is_given_up = [kept] { return kept->is_over(); },
-         .answer_if_small = [&context,
-                             kept] { return answer_now(context, *kept, kSmallRangeBytes); }});
+    if (answer_from_memory(context, *call)) return;
+    Scan scan{call->untyped(),
+              [&context, call](Meter& meter) { answer_now(context, *call, meter); }};
+    describe_scan(call->request, scan);
+    start_scan(context, std::move(scan));
   };
   // A bad token is refused at once. Any other refusal waits for a round, even that of a
   // serializable read, because this member may lag behind a grant.
@@ -187,6 +165,17 @@ void if_admitted(const ServiceContext& context,
   });
 }
 
+template <class Call>
+void propose_within_memory(const ServiceContext& context,
+                           Command& command,
+                           const std::shared_ptr<Call>& call) {
+  if (!needs_room(context, *call->untyped(), command)) return propose(context, command, call);
+  const auto kept = std::make_shared<Command>(std::move(command));
+  reserve_room(context, call->untyped(), kept, [&context, call, kept](const auto& room) {
+    propose(context, *kept, call, [call, room] { call->finish(); });
+  });
+}
+
 void range(const ServiceContext& context, const std::shared_ptr<RangeCall>& call) {
   if (const auto refused = validate(call->request)) return call->finish(to_status(*refused));
   const auto consistency =
@@ -199,7 +188,7 @@ void put(const ServiceContext& context, const std::shared_ptr<PutCall>& call) {
   if_admitted(context, call, space_of(call->request), [&context, call] {
     Command command;
     command.mutable_put()->Swap(&call->request);
-    propose(context, command, call);
+    propose_within_memory(context, command, call);
   });
 }
 
@@ -208,7 +197,7 @@ void erase(const ServiceContext& context, const std::shared_ptr<DeleteRangeCall>
   if_admitted(context, call, 0, [&context, call] {
     Command command;
     command.mutable_delete_range()->Swap(&call->request);
-    propose(context, command, call);
+    propose_within_memory(context, command, call);
   });
 }
 
@@ -224,7 +213,7 @@ void transact(const ServiceContext& context, const std::shared_ptr<TxnCall>& cal
   if_admitted(context, call, space_of(call->request), [&context, call] {
     Command command;
     command.mutable_txn()->Swap(&call->request);
-    propose(context, command, call);
+    propose_within_memory(context, command, call);
   });
 }
 
@@ -250,8 +239,8 @@ void add(Methods& methods,
   using Unary = typename Call::element_type;
   methods.add("/etcdserverpb.KV/" + name,
               rule,
-              unary<typename Unary::Request, typename Unary::Response>(
-                  context, [&context, serve](const Call& call) { serve(context, call); }));
+              limiting_its_responses(unary<typename Unary::Request, typename Unary::Response>(
+                  context, [&context, serve](const Call& call) { serve(context, call); })));
 }
 
 }  // namespace

@@ -25,7 +25,8 @@ using raftkit::Result;
 
 Status check_streamable(const RangeRequest& request) {
   if (const auto refused = validate(request)) return to_status(*refused);
-  if (request.sort_target() != RangeRequest::KEY || request.sort_order() == RangeRequest::DESCEND)
+  if (request.sort_order() == RangeRequest::DESCEND ||
+      (request.sort_order() == RangeRequest::ASCEND && request.sort_target() != RangeRequest::KEY))
     return {StatusCode::unimplemented,
             "kvstore: RangeStream sorts only ascending by key; use Range"};
   if (request.min_mod_revision() != 0 || request.max_mod_revision() != 0 ||
@@ -144,12 +145,12 @@ class RangeSender : public std::enable_shared_from_this<RangeSender> {
 
   void read() {
     context_.readers.async_read(
-        Readers::Kind::range,
+        Readers::Kind::page,
         call_->client(),
         [self = shared_from_this()](raftkit::error_code refused) {
           refused ? self->fail(raftkit::Error(refused)) : self->make_piece();
         },
-        {.is_given_up = [this] { return call_->is_over(); }, .answer_if_small = {}});
+        [this] { return call_->is_over(); });
   }
 
   void make_piece() {

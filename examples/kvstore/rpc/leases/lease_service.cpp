@@ -73,7 +73,7 @@ void read(const ServiceContext& context, const std::shared_ptr<Call>& call, Fill
   context.replica.read_index([&context, call, fill](error_code unable) {
     if (unable) return call->finish(to_status(Error(unable)));
     context.readers.async_read(
-        Readers::Kind::range, call->client(), [&context, call, fill](error_code refused) {
+        Readers::Kind::page, call->client(), [&context, call, fill](error_code refused) {
           if (refused) return call->finish(to_status(Error(refused)));
           const auto view = context.state_machine.view();
           call->response.mutable_header()->set_revision(view->revision());
@@ -148,10 +148,9 @@ class KeepAlive final : public std::enable_shared_from_this<KeepAlive> {
   void receive(std::shared_ptr<Call> call, std::int64_t id) {
     ++waiting_;
     if (judge_locally(context_, *call, needs_root) == auth::Verdict::allowed) return renew(id);
-    // A name of its own, so that renewals do not wait for the client to read large ranges.
-    const std::string client = call->client() + "/renewals";
+    const std::string client = call->client();
     context_.readers.async_read(
-        Readers::Kind::key,
+        Readers::Kind::write,
         client,
         [self = shared_from_this(), call = std::move(call), id](error_code refused) {
           const Status status = refused ? to_status(Error(refused)) : self->judge(*call, id);
@@ -245,7 +244,8 @@ template <class Call, class Serve>
 void add(Methods& methods, const std::string& name, const ServiceContext& context, Serve serve) {
   methods.add("/etcdserverpb.Lease/" + name,
               Rule::user,
-              unary<typename Call::Request, typename Call::Response>(context, serve));
+              limiting_its_responses(
+                  unary<typename Call::Request, typename Call::Response>(context, serve)));
 }
 
 }  // namespace

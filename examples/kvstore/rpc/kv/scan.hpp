@@ -1,0 +1,33 @@
+// Runs a client's read among others of its cost, which is not known in advance.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <string_view>
+
+#include "grpc/call.hpp"
+#include "rpc/service_context.hpp"
+#include "state_machine/meter.hpp"
+
+namespace kvstore {
+
+/// A read begins as the cheapest kind of Readers. If it outgrows that, its meter throws, and it
+/// begins again as the next kind. A request that was expensive the last time skips these attempts.
+/// Between slices, a long read waits for memory, and ends if its client has gone.
+struct Scan {
+  std::shared_ptr<Call> call;
+  /// Reads the store and answers the call. It must have no effect before its last use of the meter.
+  std::function<void(Meter&)> read;
+  Readers::Kind kind = Readers::Kind::lookup;
+  std::size_t hash = 0;  ///< It is equal for requests that cost about the same; 0 for none.
+  /// The range that is named in the report of a storm. `read` keeps the strings alive.
+  std::string_view key = {};
+  std::string_view range_end = {};
+  std::size_t max_bytes = Readers::kUnlimited;  ///< in addition to Readers::Limits::response_bytes
+};
+
+/// Finishes the call with an error if the read cannot be completed.
+void start_scan(const ServiceContext& context, Scan scan);
+
+}  // namespace kvstore
