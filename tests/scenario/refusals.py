@@ -369,7 +369,7 @@ CASES = [
     directory_that_cannot_be_written, second_process_on_one_directory, another_token_than_the_others,
     directory_of_another_cluster, lost("member"), lost("member/identity"), lost("member/wal"),
     lost("member/state", ["--max-repairs=0"]), lost_while_nobody_can_be_asked, emptied,
-    *(damaged("wal", "*.wal", change) for change in (flipped_bit, cut_to_nothing)),
+    damaged("wal", "*.wal", flipped_bit, ["--max-repairs=0"]), damaged("wal", "*.wal", cut_to_nothing),
     damaged("log", "*.log", flipped_bit, LEVELDB),
     *(damaged(place, pattern, change, flags) for place, flags in (("log", LEVELDB), ("state/db-*", ["--max-repairs=0"]))
       for pattern, change in (("MANIFEST-*", flipped_bit), ("CURRENT", cut_to_nothing))),

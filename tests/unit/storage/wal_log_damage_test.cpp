@@ -519,7 +519,7 @@ TEST_CASE("Groups that share a write-ahead log all outlive the segments that the
     CHECK(log->load(GroupId{group}).value()->hard_state.term == Term{group});
 }
 
-TEST_CASE("A log does without a damaged segment only if a snapshot covers it", "[wal]") {
+TEST_CASE("A damaged segment costs entries unless a snapshot covers it", "[wal]") {
   WalLog original;
   fill(original);
   Files files = files_of(original);
@@ -535,13 +535,16 @@ TEST_CASE("A log does without a damaged segment only if a snapshot covers it", "
   CHECK_FALSE(log.try_open());
 
   log.options().drop_damaged_segments = true;
-  REQUIRE(log.try_open().has_value() == (which == 0));
+  REQUIRE(log.try_open().has_value() == (which < 3));
 
-  if (which > 0) {
+  if (which == 3) {  // No later record has the vote.
     CHECK(files_of(log) == files);
     return;
   }
-  CHECK(everything(files_of(log)).value().size() == 40);
+  const Entries left = everything(files_of(log)).value();
+  CHECK(left.size() == 40);
+  CHECK((std::ranges::count(left, EntryType::lost, &Entry::type) > 0) ==
+        (which == 2 || (which == 1 && !files.contains(path))));
 }
 
 TEST_CASE("Scrubbing finds damage in any segment, and a compaction ends it", "[wal]") {
