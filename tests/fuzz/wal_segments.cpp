@@ -12,6 +12,7 @@
 #include "storage/log_shape.hpp"
 #include "storage/wal/log.hpp"
 #include "storage/wal/recovery.hpp"
+#include "storage/wal/salvage.hpp"
 #include "testing/check.hpp"
 #include "testing/conformance/batches.hpp"
 #include "testing/disk/memory_disk.hpp"
@@ -405,7 +406,7 @@ void check_damaged(MemoryDisk& disk, const wal::Segment& segment, Input& input) 
   disk.set_content(segment.path(), content);
 }
 
-/// Nothing of it changes, and whoever is to mend it is told where.
+/// Nothing of it changes, and whoever is to mend it is told where. What a salvage leaves must open.
 void check_refused(MemoryDisk& disk, const Error& reason) {
   require(reason == Errc::corrupt_data, "another error: ", reason.message());
   const bool is_missing = reason.message().find("missing") != std::string::npos;
@@ -419,8 +420,13 @@ void check_refused(MemoryDisk& disk, const Error& reason) {
   const auto opened = open(disk);
   require(!opened, "opens although it is damaged: ", reason.message());
   require(opened.error().message() == reason.message(), "is refused for another reason");
-  for (const auto& [path, content] : before)
-    require(disk.exists(path) && disk.content(path) == content, path, " was changed");
+  const auto require_unchanged = [&] {
+    for (const auto& [path, content] : before)
+      require(disk.exists(path) && disk.content(path) == content, path, " was changed");
+  };
+  require_unchanged();
+  if (!wal::salvage(disk, kDirectory)) return require_unchanged();
+  must_open(disk);
 }
 
 void check(MemoryDisk& disk, Input& input) {
