@@ -82,6 +82,7 @@ Result<void> Remains::walk(const Visitor& visitor) {
     if (!is_sealed) return is_sealed.error();
     if (*is_sealed) {
       successor = sequence + 1;
+      if (!segments_.contains(successor)) damaged_.insert(successor);
     } else if (sequence >= last_used_) {
       // The log prepares only one segment ahead.
       return newest_.sequence <= sequence + 1 ? Result<void>() : end_is_lost();

@@ -28,7 +28,7 @@ class Remains {
 
   /// Has the highest sequence number and version of all files.
   [[nodiscard]] const SegmentId& newest() const { return newest_; }
-  /// The segments in which open() and walk() have met damage.
+  /// The segments that open() and walk() have found damaged or missing.
   [[nodiscard]] const std::set<std::uint64_t>& damaged() const { return damaged_; }
 
  private:

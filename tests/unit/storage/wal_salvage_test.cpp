@@ -206,6 +206,7 @@ TEST_CASE("A moved entry is lost only if both of its copies are damaged", "[wal]
 TEST_CASE("A salvage does without a segment, a seal or a header", "[wal]") {
   CHECK(Script().roll().append(1, 3).remove(1).outcome() == "1/1 @0 1? 1? 1");
   CHECK(Script().roll().append(1, 3).roll().remove(2).outcome() == "1/1 @0 1 1 1?");
+  CHECK(Script().roll().vote().roll().remove(2).outcome() == "3/2 @0 1 1");
   CHECK(Script().lost().roll().vote().prepare(3).outcome() == "3/2 @0 1 1");
   CHECK(Script().with_loss().frame(FrameKind::seal).prepare(2).outcome() == "1/1 @0 1 1 1?");
   CHECK(Script().prepare(2).overwrite(1, "damage").outcome() == "1/1 @0 1 1");
