@@ -109,6 +109,10 @@ class FileSnapshotStore final : public SnapshotStore {
 
   Result<std::unique_ptr<SnapshotSink>> create(const SnapshotMeta& meta) override {
     if (auto fits = check_meta(meta); !fits) return std::move(fits).error();
+    // A new snapshot is what repairs the loss of the directory.
+    if (!disk_.exists(directory_)) {
+      if (auto made = disk_.create_directories(directory_); !made) return std::move(made).error();
+    }
     const std::string beside = path_of(snapshot_file_name(meta.last)) + "." +
                                std::to_string(++created_) + std::string(kUnfinished);
     auto sink = std::make_unique<FileSink>(disk_, directory_, meta.last, beside);

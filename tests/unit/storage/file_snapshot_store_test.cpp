@@ -82,6 +82,13 @@ TEST_CASE("A snapshot's file is named by term and index", "[storage][snapshot]")
   CHECK(disk.files() == std::vector{kPath});
 }
 
+TEST_CASE("A store whose directory was deleted saves the next snapshot", "[storage][snapshot]") {
+  MemoryDisk disk;
+  const auto store = open_store(disk);
+  REQUIRE(disk.remove_tree(kDirectory));
+  CHECK(save(*store, kMeta, "abc"));
+}
+
 TEST_CASE("After a power loss a snapshot is there entirely or not at all", "[storage][snapshot]") {
   const std::string content = noise(600'000);
   int lost = 0;
