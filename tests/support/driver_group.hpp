@@ -50,8 +50,10 @@ class FakePorts final : public driver::Ports, public driver::GroupPorts {
   void rebuild_state(const SnapshotMeta& snapshot, EntryId last) override {
     rebuilds.emplace_back(snapshot, last);
   }
-  void compute_digest(const SnapshotMeta& /*state*/, std::uint64_t /*round*/) override {}
-  [[nodiscard]] bool is_receiving_state() const override { return false; }
+  void compute_digest(const SnapshotMeta& /*state*/, std::uint64_t /*round*/) override {
+    ++digests;
+  }
+  [[nodiscard]] bool is_receiving_state() const override { return is_receiving; }
   void observe_health(const driver::HealthReport& report) override {
     health.push_back(report.kind);
   }
@@ -78,6 +80,8 @@ class FakePorts final : public driver::Ports, public driver::GroupPorts {
   std::vector<PersistId> written_later;
   int status_changes = 0;
   int restarts = 0;
+  int digests = 0;
+  bool is_receiving = false;
 };
 
 class NullMetrics final : public MetricsSink {
