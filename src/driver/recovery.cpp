@@ -316,6 +316,8 @@ Result<Recovered> recover_intact_part(LogStorage& log,
                                       const LoadedLog& found,
                                       const RecoverOptions& options,
                                       const Error& refusal) {
+  // The log is an older copy, and may lack a vote. A fetched state would hide that.
+  if (options.state_machine_applied > found.last) return refusal;
   auto seen = survey(log, options.group, found, options.role.id);
   if (!seen || seen->lost.first == Index{0}) return refusal;
   const SnapshotMeta& intact = seen->intact;

@@ -240,6 +240,8 @@ TEST_CASE("Lost entries excuse no other reason to refuse a start", "[driver][rep
   SECTION("the log has a verdict") {
     member.vote = driver::kLostEntries;
   }
+  SECTION("the log is older than the state") {
+    member.recovery.state_machine_applied = Index{4};
   }
   CHECK_FALSE(member.store({kLost, kIntact}).recover());
 }
