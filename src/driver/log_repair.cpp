@@ -27,7 +27,7 @@ std::vector<NodeId> LogRepair::sources() const {
   std::erase_if(sources, [&](NodeId each) {
     return members.is_witness(each) || !driver_.is_connected(each);
   });
-  if (leader_ != NodeId{0} && !members.contains(leader_)) sources.push_back(leader_);
+  sources.insert(sources.end(), newcomers_.begin(), newcomers_.end());
   return sources;
 }
 
@@ -61,8 +61,19 @@ void LogRepair::ask_for_entries(NodeId source) {
 
 // --- answers
 
+/// Node 3 has joined after the entry that node 1 has lost, and node 2 is down. Node 3 is the only
+/// source, and cannot become the leader without the vote of node 1.
+void LogRepair::note_newcomer(const Envelope& envelope) {
+  constexpr std::size_t most_newcomers = 16;
+  const bool leads_or_campaigns = std::holds_alternative<HeartbeatRequest>(envelope.message) ||
+                                  std::holds_alternative<VoteRequest>(envelope.message);
+  if (!leads_or_campaigns || driver_.membership()->contains(envelope.from)) return;
+  if (newcomers_.size() == most_newcomers) newcomers_.clear();  // Those that run call again.
+  newcomers_.insert(envelope.from);
+}
+
 void LogRepair::receive(const Envelope& envelope) {
-  if (std::holds_alternative<HeartbeatRequest>(envelope.message)) leader_ = envelope.from;
+  note_newcomer(envelope);
   if (is_complete_ || envelope.term != kRepairTerm ||
       std::ranges::count(sources(), envelope.from) == 0)
     return;

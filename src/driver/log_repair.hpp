@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <vector>
 
 #include "driver/data_loss.hpp"
@@ -45,6 +46,7 @@ class LogRepair {
   [[nodiscard]] std::vector<NodeId> sources() const;
   void ask_for_entries(NodeId source);
   void try_next_source();
+  void note_newcomer(const Envelope& envelope);
   void take_entries(NodeId source, const AppendRequest& answer);
   void take_state(NodeId source, const SnapshotMeta& state);
   [[nodiscard]] bool holds(const EntryId& entry) const;
@@ -55,8 +57,8 @@ class LogRepair {
   LostEntries lost_;
   std::size_t missing_ = 0;  // the position of the first entry in the tail that is still lost
   Index least_state_;
-  NodeId leader_;           // It may have joined after the last entry that this member can read.
-  std::uint64_t turn_ = 0;  // selects the source
+  std::set<NodeId> newcomers_;      // have joined after the last entry that this member can read
+  std::uint64_t turn_ = 0;          // selects the source
   std::uint64_t futile_turns_ = 0;  // since the last entry has arrived
   std::uint64_t ticks_in_turn_ = 0;
   bool is_complete_ = false;

@@ -107,6 +107,23 @@ TEST_CASE("Each connected data member is asked for entries before any is asked f
   CHECK(member.asks().empty());
 }
 
+TEST_CASE("A member that a lost entry has added is a source once it leads or campaigns",
+          "[driver][repair]") {
+  LoneReplica member;
+  const Proposal addition = change(MemberOperation::make_voter, 5);
+  member.store({kLost, kIntact}, 3).start();
+  member.disconnect(2);
+  member.disconnect(3);
+
+  const auto call = GENERATE(values<Message>({HeartbeatRequest{}, VoteRequest{}}));
+  for (const std::uint64_t caller : {5U, 5U, 6U})
+    member.hear(caller, call, Term{3});
+  CHECK(member.asks(2 * kTurn) == "5 for 2-2, 6 for 2-2");
+  member.hear(5, answer({at(2, 2)}, addition));
+  member.start();
+
+  CHECK(member.node->membership()->is_voter(NodeId{5}));
+}
 
 TEST_CASE("A state replaces lost entries only if nothing acknowledged goes with them",
           "[driver][repair]") {
