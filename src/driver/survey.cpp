@@ -8,6 +8,17 @@
 
 namespace raftkit::driver {
 
+namespace {
+
+void note_update(Survey& seen, const Entry& update, NodeId self) {
+  const auto member = decode_member(update.payload);
+  if (!member || member->id == NodeId{0}) return;
+  if (member->id == self) seen.is_witness = member->is_witness;
+  if (!seen.newest->contains(member->id)) seen.has_unknown_member = true;
+}
+
+}  // namespace
+
 Result<Survey> survey(LogStorage& log, GroupId group, const LoadedLog& found, NodeId self) {
   constexpr std::size_t most_tail_bytes = std::size_t{512} << 20;
   Survey seen{{found, {}, {}}, found.snapshot, found.snapshot.membership};
@@ -23,11 +34,7 @@ Result<Survey> survey(LogStorage& log, GroupId group, const LoadedLog& found, No
       seen.newest = *std::move(after);
       if (entry.id.index <= found.hard_state.commit) seen.committed = seen.newest;
     }
-    const auto member =
-        entry.type == EntryType::member_update ? decode_member(entry.payload) : Errc::not_found;
-    if (member && member->id == self) seen.is_witness = member->is_witness;
-    if (member && member->id != NodeId{0} && !seen.newest->contains(member->id))
-      seen.has_unknown_member = true;
+    if (entry.type == EntryType::member_update) note_update(seen, entry, self);
 
     if (lost.first != Index{0}) {
       tail_bytes += entry.size_bytes() + sizeof(Entry);
