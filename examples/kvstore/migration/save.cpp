@@ -80,8 +80,6 @@ Result<std::unique_ptr<LogStorage>> open_member_log(Disk& disk, const SaveOption
 Result<void> apply_entries(KvStateMachine& machine, const std::vector<raftkit::Entry>& entries) {
   std::vector<raftkit::Command> commands;
   for (const raftkit::Entry& entry : entries) {
-    if (entry.type == raftkit::EntryType::lost)
-      return Error(Errc::corrupt_data, "log entry " + to_string(entry.id.index) + " is damaged");
     if (entry.type == raftkit::EntryType::normal && !entry.payload.empty())
       commands.push_back({entry.id, entry.payload});
   }
@@ -156,8 +154,13 @@ Result<void> replay_log(KvStateMachine& machine, Disk& overlay, const SaveOption
                         {"known_commit_index", to_string(held.hard_state.commit)},
                         {"last_index", to_string(held.last)}});
     }
-    const auto entries = (*log)->read({{}, next, held.last, kReplayBatchBytes});
+    auto entries = (*log)->read({{}, next, held.last, kReplayBatchBytes});
     if (!entries) return entries.error();
+    // A salvage keeps the writes before a lost entry.
+    entries->erase(std::ranges::find(*entries, raftkit::EntryType::lost, &raftkit::Entry::type),
+                   entries->end());
+    if (entries->empty())
+      return Error(Errc::corrupt_data, "log entry " + to_string(next) + " is damaged");
     for (const raftkit::Entry& entry : *entries) {
       if (options.salvage != nullptr && entry.type == raftkit::EntryType::normal)
         options.salvage->examine(entry.payload);

@@ -5,6 +5,7 @@
 #include "directory_disk.hpp"
 #include "migration/conversion.hpp"
 #include "migration/restore.hpp"
+#include "migration/salvage.hpp"
 #include "migration/save.hpp"
 #include "samples.hpp"
 #include "support/etcd_wal.hpp"
@@ -33,13 +34,14 @@ struct Host {
   }
 
   /// As a member leaves it that is killed before its store and its commit index are written.
-  void append_to_log(const raftkit::Bytes& command) {
+  void append_to_log(const raftkit::Bytes& command,
+                     raftkit::EntryType type = raftkit::EntryType::normal) {
     const std::string home = member.wal_dir.empty() ? "/data/member" : member.wal_dir;
     const auto log =
         raftkit::storage::open_leveldb_log_storage(disk, {.directory = home + "/log"}).value();
     const raftkit::Index last = log->load({}).value()->last;
     raftkit::PersistBatch batch;
-    batch.append.push_back({{raftkit::Term{1}, last + 1}, raftkit::EntryType::normal, command});
+    batch.append.push_back({{raftkit::Term{1}, last + 1}, type, command});
     log->write({&batch, 1}).value();
   }
 
@@ -100,6 +102,21 @@ TEST_CASE("A save includes writes that only the log holds, and changes no data",
   host.member.data_dir = "/copy";
   host.member.wal_dir.clear();
   CHECK(host.restore().value().revision == kSampleRevision + 1);
+}
+
+TEST_CASE("A lost entry ends a save, and a salvage keeps the writes before it", "[migration]") {
+  Host host;
+  REQUIRE(host.restore());
+  host.append_to_log(encoded_put("before"));
+  host.append_to_log({}, raftkit::EntryType::lost);
+  host.append_to_log(encoded_put("after"));
+  CHECK(host.save().error() == Errc::corrupt_data);
+
+  migration::SaveOptions options{"/backups/db", "/data", "", &host.disk};
+  migration::Salvage salvage(host.disk, *options.log);
+  options.salvage = &salvage;
+  CHECK(migration::save_snapshot(options).value() == kSampleRevision + 1);
+  CHECK(salvage.loss_count() == 2);  // the history, and the newest writes
 }
 
 TEST_CASE("A save refuses a member that the CORRUPT alarm names, and no other", "[migration]") {
