@@ -27,6 +27,7 @@ struct Settings {
   std::uint64_t groups = 256;
   std::uint64_t max_moves = 16;
   std::uint64_t max_log_mib = 256;
+  std::chrono::nanoseconds check_interval = raftkit::HealthOptions().check_interval;
 };
 
 void add_options(config::OptionTable& table, Settings& settings) {
@@ -45,6 +46,9 @@ void add_options(config::OptionTable& table, Settings& settings) {
   add("max-log-mib",
       "Size of the shared log in MiB, above which the host frees its oldest part.",
       config::bind(settings.max_log_mib, {1, 8'192}));
+  add("check-interval",
+      "Pause between two checks of the log and the snapshots for damage. 0 disables them.",
+      config::bind(settings.check_interval));
 }
 
 /// Founds the groups, and runs the mover and the balancer. Owner: the main thread, which alone runs
@@ -106,7 +110,11 @@ int main(int argc, char** argv) {
   if (start.exit_status) return *start.exit_status;
 
   const std::uint64_t max_log_bytes = settings.max_log_mib << 20U;
-  options.tune = [&](raftkit::HostOptions& host) { host.max_log_bytes = max_log_bytes; };
+  options.tune = [&](raftkit::HostOptions& host) {
+    host.max_log_bytes = max_log_bytes;
+    host.health.check_interval =
+        std::chrono::ceil<std::chrono::milliseconds>(settings.check_interval);
+  };
   options.segment_bytes = max_log_bytes / 8;
   options.log_sink = start.log;
   options.attributes.emplace(raftkit::kClientUrlsAttribute, settings.client_urls.front().text());
