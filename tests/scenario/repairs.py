@@ -2,11 +2,9 @@
 """Damages a file of one kvstore member under load, and expects it to heal without a command and without a wrong answer.
 
 Each trial is one cell of the table in docs/troubleshooting.md: a kind of file, a kind of damage, and a member that runs or is stopped.
-Only a member with a damaged log or identity may refuse to start instead. The last lines count the outcomes.
+Only a member that has lost its identity or the end of its log may refuse to start instead. The last lines count the outcomes.
 """
-import argparse
 import base64
-import collections
 import concurrent.futures
 import contextlib
 import functools
@@ -15,7 +13,6 @@ import json
 import os
 import pathlib
 import random
-import shutil
 import signal
 import subprocess
 import sys
@@ -23,23 +20,20 @@ import threading
 import time
 
 from harness.api_client import expect_equal
-from harness.bad_days import VALUE_FILES_LEVEL, Case, Member, ctl, exit_status, flip_bit, members_of, start
-from harness.cases import Failed, expect, run
+from harness.bad_days import VALUE_FILES_LEVEL, Member, ctl, exit_status, flip_bit, members_of, start
+from harness.cases import Failed, expect
+from harness.damage import BLOCK, FAST_ELECTIONS, KINDS, STATES, Cell, damage, put_back, run_table, shuffled_cells, used_part
 from harness.members import Cluster, environment, etcdctl, wait_until
-from harness.seeds import RANDOM
 
-FLAGS = ["--corrupt-check-time=300ms", "--heartbeat-interval=50", "--election-timeout=500"]
+FLAGS = ["--corrupt-check-time=300ms", *FAST_ELECTIONS]
 SHORT_LOG = ["--snapshot-count=10", "--snapshot-catchup-entries=10"]
 KEYS = 100
-BLOCK = 4096
 FILES = {"table": "state/*/*.ldb", "store's log": "state/*/*.log", "manifest": "state/*/MANIFEST-*", "CURRENT": "state/*/CURRENT",
          "CURRENT-LOG": "state/*/CURRENT-LOG", "current": "state/current", "values": "state/*/*.val", "log": "wal/*1.wal",
          "next segment": "wal/*2.wal", "identity": "identity", "advertised": "advertised", "reserve": "reserve"}
 SNAPSHOTS = {"unfinished snapshot": "*.tmp", "snapshot": "*.snap"}
 DIRECTORIES = {"state directory": "state", "database directory": "state/db-*", "snapshots directory": "snapshots", "log directory": "wal"}
 MAY_BE_REFUSED = ["log", "identity", "log directory"]
-KINDS = ["flipped", "zeroed", "truncated", "deleted", "unreadable", "older"]
-OUTCOMES: list[tuple[str, str, str]] = []
 
 
 def value_of(key: int, round_number: int) -> bytes:
@@ -74,36 +68,6 @@ class Load:
                 self.check(key, base64.b64decode(json.loads(text).get("kvs", [{}])[0].get("value", "")))
 
 
-def flag_of(cluster: Cluster, number: int) -> pathlib.Path:
-    """Returns the file that failing_reads.cpp obeys."""
-    return pathlib.Path(f"{cluster.data(number)}.reads-fail")
-
-
-def used_part(path: pathlib.Path) -> bytes:
-    with open(path, "rb") as file:
-        return file.read(4 << 20).rstrip(b"\0") or b"\0"
-
-
-def damage(victim: Member, path: pathlib.Path, kind: str, draw: random.Random) -> None:
-    if path.is_dir():
-        shutil.rmtree(path)
-        return
-    with open(path, "r+b") as file:
-        content = used_part(path)
-        offset = draw.randrange(len(content))
-        if kind == "flipped":
-            os.pwrite(file.fileno(), bytes([content[offset] ^ 1 << draw.randrange(8)]), offset)
-        elif kind == "zeroed":
-            offset -= offset % BLOCK
-            os.pwrite(file.fileno(), bytes(min(BLOCK, len(content) - offset)), offset)
-        elif kind == "unreadable":
-            flag_of(victim.cluster, victim.number).write_text(f"{offset} {path.resolve()}")
-        elif kind == "truncated":
-            file.truncate(offset)
-        else:
-            path.unlink()
-
-
 def is_whole(member: Member) -> bool:
     """The hash reads the whole store."""
     return member.post("maintenance/hashkv")[0] == 200 and member.page("/readyz")[0] == 200
@@ -116,8 +80,8 @@ def heals(cluster: Cluster, victim: Member, needs: str = "") -> bool:
     return process.poll() is None
 
 
-def strike(cluster: Cluster, victim: Member, circumstances: tuple[str, str, str], draw: random.Random) -> str:
-    place, kind, state = circumstances
+def strike(cluster: Cluster, victim: Member, cell: Cell, draw: random.Random) -> str:
+    place, kind, state = cell
     path = draw.choice(sorted(pathlib.Path(cluster.data(victim.number), "member").glob((FILES | DIRECTORIES)[place])))
     if kind == "older":
         older, size = used_part(path), path.stat().st_size
@@ -126,11 +90,7 @@ def strike(cluster: Cluster, victim: Member, circumstances: tuple[str, str, str]
         path = path if path.exists() else draw.choice(sorted(path.parent.glob("*" + path.suffix)))
     if state == "stopped":
         cluster.terminate(victim.number)
-    if kind == "older":
-        with open(path, "r+b") as file:
-            file.truncate(0), file.write(older), file.truncate(size)
-    else:
-        damage(victim, path, kind, draw)
+    is_salvageable = put_back(path, older, size) if kind == "older" else damage(cluster, victim.number, path, kind, draw)
     # Some files are read only at a start.
     if state == "running":
         seen = victim.metric("kvstore_comparisons_total")
@@ -143,8 +103,8 @@ def strike(cluster: Cluster, victim: Member, circumstances: tuple[str, str, str]
         cluster.kill(victim.number)
     cluster.start_member(victim.number)
     if heals(cluster, victim):
-        return "repaired" if "repaired:" in cluster.log(victim.number) else "no repair needed"
-    expect_equal("the member may refuse this damage, and its exit status", (place in MAY_BE_REFUSED, exit_status(cluster, victim.number)), (True, 1))
+        return "repaired" if any(event in cluster.log(victim.number) for event in ("repaired:", "log_salvaged")) else "no repair needed"
+    expect_equal("the member may refuse this damage, and its exit status", (place in MAY_BE_REFUSED and not is_salvageable, exit_status(cluster, victim.number)), (True, 1))
     expect(cluster.log(victim.number), "start_failed", "add it again")
     return "refused"
 
@@ -169,9 +129,9 @@ def freeze_with_snapshot(cluster: Cluster, victim: Member, pattern: str) -> path
     raise Failed("the member gets no snapshot")
 
 
-def strike_snapshot(cluster: Cluster, victim: Member, circumstances: tuple[str, str, str], draw: random.Random) -> str:
-    place, kind, state = circumstances
-    damage(victim, freeze_with_snapshot(cluster, victim, SNAPSHOTS[place]), kind, draw)
+def strike_snapshot(cluster: Cluster, victim: Member, cell: Cell, draw: random.Random) -> str:
+    place, kind, state = cell
+    damage(cluster, victim.number, freeze_with_snapshot(cluster, victim, SNAPSHOTS[place]), kind, draw)
     if state == "stopped":
         cluster.kill(victim.number)
         cluster.start_member(victim.number)
@@ -180,36 +140,30 @@ def strike_snapshot(cluster: Cluster, victim: Member, circumstances: tuple[str, 
     return "repaired" if "repaired:" in cluster.log(victim.number) else "no repair needed"
 
 
-def trial(cell: tuple[str, str, str], library: str | None, seed: int) -> Case:
-    place, kind, state = cell
-    role = ["leader", "follower"][seed % 2]
-
-    def case(cluster: Cluster) -> None:
-        if kind == "unreadable":
-            cluster.command = lambda number: ["env", f"LD_PRELOAD={library}", f"FAILING_READS={flag_of(cluster, number)}", cluster.program]
-        start(cluster, *FLAGS, *(SHORT_LOG if place in SNAPSHOTS else []))
-        load = Load(cluster)
-        for member in load.members:
-            member.soon("kv/range", key=b"0")
-            member.must("maintenance/defragment")  # It writes a table.
-        victim = load.members[(cluster.leader() + (role == "follower")) % 3]
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            running = pool.submit(load.run, random.Random(seed))
-            try:
-                wait_until("the load runs", lambda: max(load.acknowledged) > 5)
-                outcome = (strike_snapshot if place in SNAPSHOTS else strike)(cluster, victim, cell, random.Random(seed))
-            finally:
-                load.is_over.set()
-            running.result()
-        for member in load.members:
-            if member is not victim or outcome != "refused":
-                wait_until("no alarm is left", lambda: "CORRUPT" not in member.post("maintenance/alarm", action="GET")[1])
-                values = member.values()
-                for key in range(KEYS):
-                    load.check(key, values.get(b"%d" % key, b""))
-        OUTCOMES.append((place, state, outcome))
-    case.__name__ = f"{kind} {place} of a {state} {role} ({seed})"
-    return case
+def trial(cluster: Cluster, cell: Cell, seed: int) -> str:
+    """An even seed strikes the leader."""
+    place = cell[0]
+    start(cluster, *FLAGS, *(SHORT_LOG if place in SNAPSHOTS else []))
+    load = Load(cluster)
+    for member in load.members:
+        member.soon("kv/range", key=b"0")
+        member.must("maintenance/defragment")  # It writes a table.
+    victim = load.members[(cluster.leader() + seed % 2) % 3]
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        running = pool.submit(load.run, random.Random(seed))
+        try:
+            wait_until("the load runs", lambda: max(load.acknowledged) > 5)
+            outcome = (strike_snapshot if place in SNAPSHOTS else strike)(cluster, victim, cell, random.Random(seed))
+        finally:
+            load.is_over.set()
+        running.result()
+    for member in load.members:
+        if member is not victim or outcome != "refused":
+            wait_until("no alarm is left", lambda: "CORRUPT" not in member.post("maintenance/alarm", action="GET")[1])
+            values = member.values()
+            for key in range(KEYS):
+                load.check(key, values.get(b"%d" % key, b""))
+    return outcome
 
 
 def users_and_leases_survive_a_repair(cluster: Cluster) -> None:
@@ -340,24 +294,10 @@ def repair_resumes_after_a_restart(cluster: Cluster) -> None:
     member.wait_for_page("/readyz", 200)
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(add_help=False)
-    parser.add_argument("--trials", type=int, default=8)
-    parser.add_argument("--library", help="libfailing_reads.so; without it no sector is unreadable")
-    options = parser.parse_known_args()[0]
-    kinds = [kind for kind in KINDS if options.library or kind != "unreadable"]
-    states = ["running", "stopped"]
-    cells = [*itertools.product(FILES, kinds, states), *itertools.product(DIRECTORIES, ["deleted"], states)]
-    RANDOM.shuffle(cells)
-    cells += itertools.product(SNAPSHOTS, kinds[:-1], states)  # These are slow, so a short run leaves them out.
-    trials = [trial(cell, options.library, RANDOM.randrange(1 << 30)) for cell in cells[:options.trials]]
-    status = run([users_and_leases_survive_a_repair, repeated_damage_names_the_disk, clients_do_not_notice_repairs, last_data_member_keeps_serving,
-                  quarantine_ends_when_the_leader_fails_too, initial_check_does_not_prevent_a_repair, repair_resumes_after_a_restart, *trials],
-                 __doc__, "repairs.data", parents=[parser])
-    for outcome, count in sorted(collections.Counter(OUTCOMES).items()):
-        print(*outcome, count, sep=", ")
-    return status
-
+CASES = [users_and_leases_survive_a_repair, repeated_damage_names_the_disk, clients_do_not_notice_repairs, last_data_member_keeps_serving,
+         quarantine_ends_when_the_leader_fails_too, initial_check_does_not_prevent_a_repair, repair_resumes_after_a_restart]
+# The cells of snapshots are slow, so a short run leaves them out.
+CELLS = [*shuffled_cells(FILES, DIRECTORIES), *itertools.product(SNAPSHOTS, KINDS[:-1], STATES)]
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_table(CELLS, trial, CASES, __doc__, "repairs.data"))

@@ -14,6 +14,7 @@ var answers = bufio.NewReader(os.Stdin)
 //	kill all        kills every member
 //	kill all but 0  kills the others
 //	start           starts those that were killed
+//	faults          causes the faults that it wants to judge
 func ask(request string) {
 	fmt.Println("ask:", request)
 	answer, err := answers.ReadString('\n')

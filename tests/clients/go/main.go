@@ -40,6 +40,7 @@ var judges = map[string]func(place){
 	"leases":            leases,
 	"lease-expiry":      leaseExpiry,
 	"failover":          failover,
+	"endurance":         endurance,
 	"auth-rights":       authRights,
 	"auth-expiry":       authExpiry,
 	"auth-failover":     authFailover,
