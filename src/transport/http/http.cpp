@@ -118,7 +118,7 @@ struct HttpResponseReader::Parser {
 HttpResponseReader::HttpResponseReader() : parser_(std::make_unique<Parser>()) {
   parser_->parser.header_limit(static_cast<std::uint32_t>(kMaxHttpHeaderBytes));
   parser_->parser.body_limit(kMaxHttpBodyBytes);
-  parser_->parser.eager(true);
+  // Not eager: Beast 1.74 would ignore the limit if a part of the body arrives with the header.
 }
 HttpResponseReader::HttpResponseReader(HttpResponseReader&&) noexcept = default;
 HttpResponseReader& HttpResponseReader::operator=(HttpResponseReader&&) noexcept = default;

@@ -165,8 +165,13 @@ TEST_CASE("A response that breaks off is refused", "[transport][http]") {
 }
 
 TEST_CASE("A body over the limit is refused", "[transport][http]") {
-  HttpResponseReader reader;
-  CHECK_FALSE(reader.feed(bytes_of("HTTP/1.1 200 OK\r\nContent-Length: 1048577\r\n\r\n")));
+  const std::string rest = GENERATE(as<std::string>{},
+                                    "Content-Length: 1048577\r\n\r\n",
+                                    "Content-Length: 1048577\r\n\r\n[",
+                                    "Transfer-Encoding: chunked\r\n\r\n100001\r\n[",
+                                    "\r\n" + std::string(1048577, ' '));
+  const std::string response = "HTTP/1.1 200 OK\r\n" + rest;
+  CHECK_FALSE(HttpResponseReader().feed(bytes_of(response)));
 }
 
 TEST_CASE("What comes behind an upgrade belongs to the next protocol", "[transport][http]") {
