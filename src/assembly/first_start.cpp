@@ -23,6 +23,22 @@ constexpr std::chrono::milliseconds kProbeTimeout{1000};
 constexpr std::chrono::seconds kJoinTimeout{10};  // as etcd
 constexpr std::chrono::seconds kCatchUpTime{3};
 constexpr std::chrono::milliseconds kCatchUpPause{100};
+constexpr std::chrono::seconds kDnsTime{30};  // as etcd
+
+/// Logs the name and pauses if one of `urls` has a name that is not in DNS. Returns whether it did.
+bool maybe_wait_for_dns(const std::vector<std::string>& urls, LogSink& log) {
+  for (const std::string& text : urls) {
+    const auto url = config::Url::parse(text);
+    if (!url || !addresses_of_host(url->host()).empty()) continue;
+    log.log(LogLevel::warn,
+            "name_unresolved",
+            "waiting for a name to appear in DNS, to join the cluster",
+            {{"name", url->host()}});
+    std::this_thread::sleep_for(std::chrono::seconds(1));
+    return true;
+  }
+  return false;
+}
 
 Result<Founding> founding_of(const config::MemberOptions& options) {
   const auto cluster = config::validate_bootstrap(options, addresses_of_host);
@@ -148,6 +164,44 @@ Result<JoinRequest> ask_initial_cluster(const config::MemberOptions& options,
   return JoinRequest{self, *std::move(known)};
 }
 
+/// The URLs at which a joining member looks for its cluster.
+std::vector<std::string> urls_to_ask(const config::MemberOptions& options) {
+  std::vector<std::string> urls = config::texts(options.initial_join);
+  if (!urls.empty()) return urls;
+  const auto described = config::validate_bootstrap(options, addresses_of_host);
+  if (!described) return urls;
+  for (const config::ClusterMember& member : described->members) {
+    if (member.name != options.name)
+      urls.insert(urls.end(), member.peer_urls.begin(), member.peer_urls.end());
+  }
+  return urls;
+}
+
+/// The URLs whose addresses decide which of the added members this one is.
+std::vector<std::string> urls_to_compare(const JoinRequest& request) {
+  std::vector<std::string> urls;
+  for (const Member& member : request.cluster.membership.members) {
+    if (member.name.empty())
+      urls.insert(urls.end(), member.peer_urls.begin(), member.peer_urls.end());
+  }
+  if (!urls.empty())
+    urls.insert(urls.end(), request.self.peer_urls.begin(), request.self.peer_urls.end());
+  return urls;
+}
+
+Result<JoinRequest> ask_to_join(const config::MemberOptions& options,
+                                const PeerAccess& peers,
+                                LogSink& log) {
+  const auto end = std::chrono::steady_clock::now() + kDnsTime;
+  while (true) {
+    auto asked = options.initial_join.empty() ? ask_initial_cluster(options, peers)
+                                              : ask_by_url(options, peers);
+    if (asked || std::chrono::steady_clock::now() >= end ||
+        !maybe_wait_for_dns(urls_to_ask(options), log))
+      return asked;
+  }
+}
+
 Result<Admission> admission_of(const JoinRequest& request,
                                const std::string& member_directory,
                                const PeerAccess& peers,
@@ -212,12 +266,12 @@ Result<FirstStart> plan_to_join(const config::MemberOptions& options,
                                 const std::string& admin_tool,
                                 LogSink& log) {
   const JoinBy by = options.initial_join.empty() ? JoinBy::initial_cluster : JoinBy::url;
-  const auto end = std::chrono::steady_clock::now() + kCatchUpTime;
+  const auto end_for_dns = std::chrono::steady_clock::now() + kDnsTime;
+  auto end = std::chrono::steady_clock::now() + kCatchUpTime;
   // The member that answers may not have applied the addition yet. It is asked again, rather than
   // the others: one of those could be so far behind that it admits a member that was removed.
   for (bool is_first = true;; is_first = false) {
-    const auto asked =
-        by == JoinBy::url ? ask_by_url(options, peers) : ask_initial_cluster(options, peers);
+    const auto asked = ask_to_join(options, peers, log);
     if (!asked) return asked.error();
     const auto admission = admission_of(*asked, member_directory, peers, admin_tool, by);
     if (admission) {
@@ -225,7 +279,11 @@ Result<FirstStart> plan_to_join(const config::MemberOptions& options,
       if (!fits) return fits.error();
       return FirstStart{{admission->cluster, admission->member, draw_store_id(), {}}, nullptr};
     }
-    if (std::chrono::steady_clock::now() >= end) return admission.error();
+    const auto now = std::chrono::steady_clock::now();
+    if (admission.error() == Errc::invalid_option && now < end_for_dns &&
+        maybe_wait_for_dns(urls_to_compare(*asked), log))
+      end = now + kCatchUpTime;
+    if (now >= end) return admission.error();
     if (is_first) {
       log.log(LogLevel::info,
               "join_waits",
@@ -237,7 +295,8 @@ Result<FirstStart> plan_to_join(const config::MemberOptions& options,
 
 Result<Identity> plan_host(const config::MemberOptions& options,
                            const PeerAccess& peers,
-                           std::optional<ClusterId> cluster) {
+                           std::optional<ClusterId> cluster,
+                           LogSink& log) {
   if (!is_joining(options)) {
     auto plan = plan_without_seed(options);
     if (!plan) return std::move(plan).error();
@@ -246,8 +305,7 @@ Result<Identity> plan_host(const config::MemberOptions& options,
     return std::move(plan->identity);
   }
   if (!cluster) {
-    const auto asked = options.initial_join.empty() ? ask_initial_cluster(options, peers)
-                                                    : ask_by_url(options, peers);
+    const auto asked = ask_to_join(options, peers, log);
     if (!asked) return asked.error();
     cluster = asked->cluster.cluster;
   }
@@ -258,7 +316,7 @@ Result<Identity> plan_host(const config::MemberOptions& options,
 void await_own_names(const config::MemberOptions& options, LogSink& log) {
   if (!options.initial_join.empty() || options.initial_cluster == config::kDefaultInitialCluster)
     return;
-  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+  const auto end = std::chrono::steady_clock::now() + kDnsTime;
   while (std::chrono::steady_clock::now() < end) {
     std::string unknown;
     const auto look_up = [&](const std::string& host) {

@@ -54,7 +54,8 @@ struct FirstStart {
 /// invalid_option · peer_unreachable.
 [[nodiscard]] Result<Identity> plan_host(const config::MemberOptions& options,
                                          const PeerAccess& peers,
-                                         std::optional<ClusterId> cluster);
+                                         std::optional<ClusterId> cluster,
+                                         LogSink& log);
 
 /// Waits up to 30 seconds, as etcd does, while this member's URLs cannot be compared with those in
 /// --initial-cluster because a name is not in DNS yet.

@@ -88,7 +88,8 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     is_new_ = !identity_;
     if (is_new_) {
       assembly::await_own_names(options_.member, *options_.log_sink);
-      auto planned = assembly::plan_host(options_.member, peers(), options_.cluster);
+      auto planned =
+          assembly::plan_host(options_.member, peers(), options_.cluster, *options_.log_sink);
       if (!planned) return std::move(planned).error();
       identity_ = *std::move(planned);
       return {};
