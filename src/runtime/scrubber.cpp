@@ -20,7 +20,12 @@ Scrubber::Scrubber(Engine& engine, const HealthOptions& options, std::chrono::mi
           driver::saturated_product(options.check_bytes_per_second,
                                     static_cast<std::uint64_t>(tick.count())) /
               1'000)),
-      budget_(options.max_repairs) {}
+      budget_(options.max_repairs) {
+  // A process that is restarted more often than the interval must be checked too.
+  const auto first_rest =
+      std::min<std::chrono::milliseconds>(options.check_interval / 4, std::chrono::minutes(15));
+  rest_ticks_ = std::min(interval_ticks_, static_cast<std::uint64_t>(first_rest / tick) + 1);
+}
 
 void Scrubber::tick() {
   if (phase_ == Phase::resting && rest_ticks_ > 0 && --rest_ticks_ == 0)

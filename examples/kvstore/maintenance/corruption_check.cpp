@@ -64,7 +64,9 @@ struct CorruptionCheck::Round {
 
 void CorruptionCheck::start(std::chrono::nanoseconds period) {
   period_ = period;
-  if (period_.count() > 0) wait(period_);
+  // The first check is early, as raftkit's is, so that frequent restarts do not prevent it.
+  if (period_.count() > 0)
+    wait(std::min<std::chrono::nanoseconds>(period_ / 4, std::chrono::minutes(15)));
 }
 
 void CorruptionCheck::stop() {
