@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <utility>
 
 #include <boost/asio/io_context.hpp>
@@ -24,12 +25,14 @@ class AutoCompaction {
                  std::shared_ptr<raftkit::LogSink> log)
       : io_(io), context_(context), log_(std::move(log)), timer_(io) {}
 
-  void start(const Retention& retention);
+  /// The plan is kept in the data directory, so that it continues after a restart.
+  void start(const Retention& retention, const std::string& data_directory);
   void stop();
 
  private:
   [[nodiscard]] CompactionPlan::Moment now() const;
   void wait();
+  void maybe_save();
   void compact(std::int64_t revision);
   void finish(std::int64_t revision, const raftkit::Result<void>& outcome);
 
@@ -38,6 +41,9 @@ class AutoCompaction {
   std::shared_ptr<raftkit::LogSink> log_;
   boost::asio::steady_timer timer_;
   std::unique_ptr<CompactionPlan> plan_;  // Null if auto-compaction is disabled or stopped.
+  std::string path_;
+  CompactionPlan::Time started_;
+  CompactionPlan::Time next_save_;
 };
 
 }  // namespace kvstore

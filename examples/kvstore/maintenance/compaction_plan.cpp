@@ -4,9 +4,13 @@
 #include <charconv>
 #include <cstddef>
 #include <deque>
+#include <span>
 #include <system_error>
 
 #include "raftkit/config.hpp"
+#include "raftkit/crc32c.hpp"
+
+#include "mvcc/records.hpp"
 
 namespace kvstore {
 
@@ -28,38 +32,70 @@ std::optional<std::int64_t> parse_number(const std::string& text) {
   return number;
 }
 
+std::string checksum_of_samples(std::string_view bytes) {
+  return mvcc::encode_number(raftkit::crc32c(std::as_bytes(std::span(bytes))));
+}
+
 /// Keeps the history of a retention period. It samples the current revision ten times per period,
-/// or every six minutes if the period is longer than an hour. It compacts at the oldest sample:
-/// first after a whole period, then once per period, or every hour if the period is longer.
+/// or every six minutes if the period is longer than an hour. It compacts at the newest sample that
+/// is older than the period: once per period, or every hour if the period is longer.
+///
+/// Samples age only while the member runs. A wall clock that is wrong at a start could otherwise
+/// make the member compact all history.
 class Periodic final : public CompactionPlan {
  public:
-  Periodic(nanoseconds time, const Moment& start)
-      : cycle_(std::min<nanoseconds>(time, std::chrono::hours(1))),
-        most_notes_(static_cast<std::size_t>(time / interval()) + 1),
-        notes_{start.revision},
-        last_compaction_(start.time),
-        wait_(time) {}
+  Periodic(nanoseconds period, const Moment& start, std::string_view saved)
+      : period_(period),
+        cycle_(std::min<nanoseconds>(period, std::chrono::hours(1))),
+        due_(start.time) {
+    load(saved, start);
+    sample(start);
+  }
 
   [[nodiscard]] nanoseconds interval() const override { return cycle_ / 10; }
 
   [[nodiscard]] std::optional<std::int64_t> next(const Moment& now) override {
-    std::optional<std::int64_t> revision;
-    if (now.is_leader && now.time - last_compaction_ >= wait_) {
-      wait_ = cycle_;
-      revision = notes_.front();
-    }
-    notes_.push_back(now.revision);
-    if (notes_.size() > most_notes_) notes_.pop_front();
-    return revision;
+    sample(now);
+    const auto is_old = [&](const Moment& each) { return now.time - each.time >= period_; };
+    while (samples_.size() > 1 && is_old(samples_[1]))
+      samples_.pop_front();
+    if (!now.is_leader || now.time < due_ || !is_old(samples_.front())) return std::nullopt;
+    return samples_.front().revision;
   }
-  void on_compacted(Time now) override { last_compaction_ = now; }
+  void on_compacted(Time now) override { due_ = now + cycle_; }
+
+  [[nodiscard]] std::string save(Time now) const override {
+    std::string bytes;
+    for (const Moment& each : samples_) {
+      bytes += mvcc::encode_number(static_cast<std::uint64_t>((now - each.time) / nanoseconds(1)));
+      bytes += mvcc::encode_number(static_cast<std::uint64_t>(each.revision));
+    }
+    return checksum_of_samples(bytes) + bytes;
+  }
 
  private:
+  void sample(const Moment& now) {
+    if (samples_.empty() || samples_.back().revision != now.revision) samples_.push_back(now);
+  }
+
+  void load(std::string_view saved, const Moment& start) {
+    constexpr std::size_t size = mvcc::kNumberBytes;
+    if (saved.size() < size || !saved.starts_with(checksum_of_samples(saved.substr(size)))) return;
+    const auto number = [&](std::size_t at) {
+      return static_cast<std::int64_t>(mvcc::decode_number(saved.substr(at, size)).value_or(0));
+    };
+    // A revision that the store does not have belongs to a history that was given up.
+    for (std::size_t at = size;
+         at + 2 * size <= saved.size() && number(at + size) <= start.revision;
+         at += 2 * size)
+      samples_.push_back(
+          {.time = start.time - nanoseconds(number(at)), .revision = number(at + size)});
+  }
+
+  nanoseconds period_;
   nanoseconds cycle_;
-  std::size_t most_notes_;
-  std::deque<std::int64_t> notes_;
-  Time last_compaction_;
-  nanoseconds wait_;
+  Time due_;
+  std::deque<Moment> samples_;  // The oldest is first.
 };
 
 /// Keeps a number of revisions.
@@ -118,8 +154,9 @@ Result<Retention> parse_retention(const std::string& mode, const std::string& gi
 }
 
 std::unique_ptr<CompactionPlan> make_compaction_plan(const Retention& retention,
-                                                     const CompactionPlan::Moment& start) {
-  if (retention.time.count() > 0) return std::make_unique<Periodic>(retention.time, start);
+                                                     const CompactionPlan::Moment& start,
+                                                     std::string_view saved) {
+  if (retention.time.count() > 0) return std::make_unique<Periodic>(retention.time, start, saved);
   if (retention.revisions > 0) return std::make_unique<ByRevision>(retention.revisions);
   return nullptr;
 }

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "raftkit/result.hpp"
 
@@ -39,17 +40,20 @@ class CompactionPlan {
   CompactionPlan& operator=(CompactionPlan&&) = delete;
   virtual ~CompactionPlan() = default;
 
-  /// The delay before the first call of next(), and between calls.
+  /// The longest delay between two calls of next().
   [[nodiscard]] virtual std::chrono::nanoseconds interval() const = 0;
   /// Returns the revision at which to compact now, if any.
   [[nodiscard]] virtual std::optional<std::int64_t> next(const Moment& now) = 0;
   /// Reports that the compaction that next() returned last has succeeded. Without this call, next()
   /// soon returns a revision again.
   virtual void on_compacted(Time now) = 0;
+  /// Returns what the plan needs to continue after a restart, which may be nothing.
+  [[nodiscard]] virtual std::string save(Time /*now*/) const { return {}; }
 };
 
-/// Returns null if `retention` keeps all history.
+/// Returns null if `retention` keeps all history. `saved` comes from CompactionPlan::save(), and is
+/// ignored if it is damaged.
 [[nodiscard]] std::unique_ptr<CompactionPlan> make_compaction_plan(
-    const Retention& retention, const CompactionPlan::Moment& start);
+    const Retention& retention, const CompactionPlan::Moment& start, std::string_view saved = {});
 
 }  // namespace kvstore

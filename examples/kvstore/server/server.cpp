@@ -276,7 +276,7 @@ class Server {
     monitoring_->set_serving(true);
     ports_.release_calls();
     check_->start(options_.corrupt_check_time);
-    compaction_->start(options_.retention);
+    compaction_->start(options_.retention, instance_->data_directory());
     // Test containers wait for a line that ends with etcd's words, so the URLs are not a field.
     log_->log(LogLevel::info,
               "ready",

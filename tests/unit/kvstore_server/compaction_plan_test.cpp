@@ -58,12 +58,12 @@ TEST_CASE("The first compaction by time comes after the whole time, then one in 
           "[kvstore][compaction]") {
   Story story({.time = hours(1)});
   CHECK(story.run(minutes(59)).empty());
-  CHECK(story.run(minutes(126)) == Compactions{{60, 0}, {120, 54}, {180, 114}});
+  CHECK(story.run(minutes(126)) == Compactions{{60, 0}, {120, 60}, {180, 120}});
 }
 
 TEST_CASE("Of a longer time than an hour the oldest goes every hour", "[kvstore][compaction]") {
   Story story({.time = hours(24)});
-  CHECK(story.run(hours(26)) == Compactions{{1440, 0}, {1500, 54}, {1560, 114}});
+  CHECK(story.run(hours(26)) == Compactions{{1440, 0}, {1500, 60}, {1560, 120}});
 }
 
 TEST_CASE("A member that comes to lead knows what is old", "[kvstore][compaction]") {
@@ -71,15 +71,34 @@ TEST_CASE("A member that comes to lead knows what is old", "[kvstore][compaction
   story.follow();
   CHECK(story.run(hours(5)).empty());
   story.lead();
-  CHECK(story.run(minutes(6)) == Compactions{{306, 240}});
+  CHECK(story.run(minutes(6)) == Compactions{{306, 246}});
 }
 
 TEST_CASE("A compaction that failed is planned again at the next note", "[kvstore][compaction]") {
   Story story({.time = hours(1)});
   story.fail();
-  CHECK(story.run(minutes(66)) == Compactions{{60, 0}, {66, 0}});
+  CHECK(story.run(minutes(66)) == Compactions{{60, 0}, {66, 6}});
   story.succeed();
-  CHECK(story.run(minutes(60)) == Compactions{{72, 6}});
+  CHECK(story.run(minutes(60)) == Compactions{{72, 12}});
+}
+
+TEST_CASE("A saved plan continues after a restart, whatever the clock says",
+          "[kvstore][compaction]") {
+  using Time = CompactionPlan::Time;
+  std::string saved = make_compaction_plan({.time = hours(48)}, {Time(), 7})->save(Time(hours(24)));
+  const Time start(hours(GENERATE(0, 1000)));
+  const auto planned = [&](hours retention, hours later, std::int64_t revision = 9) {
+    return make_compaction_plan({.time = retention}, {start, revision}, saved)
+        ->next({start + later, revision, true});
+  };
+
+  CHECK_FALSE(planned(hours(48), hours(23)));
+  CHECK(planned(hours(48), hours(24)) == 7);
+  CHECK(planned(hours(24), hours(0)) == 7);
+  CHECK_FALSE(planned(hours(72), hours(47)));
+  CHECK_FALSE(planned(hours(48), hours(24), 6));
+  saved.back() ^= 1;
+  CHECK_FALSE(planned(hours(48), hours(47)));
 }
 
 TEST_CASE("By revision all but the newest go every five minutes", "[kvstore][compaction]") {
