@@ -172,7 +172,7 @@ def removed_member_that_is_started_again(cluster):
     wait_until("beta is an active peer", lambda: f"{series} 1" in metrics(cluster, 0))
     remove(cluster, 1, 0)
     wait_until("the series of beta are gone", lambda: series not in metrics(cluster, 0))
-    refused(cluster, 1, REMOVED, "member_removed", "add it again")
+    refused(cluster, 1, REMOVED, "member_removed", "add it again", "the member has been permanently removed from the cluster")
     cluster.wait_until_healthy(0)
 
 

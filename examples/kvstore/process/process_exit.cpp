@@ -42,4 +42,10 @@ void exit_process_within(std::chrono::seconds time, const StopReason& reason) {
   ::alarm(static_cast<unsigned>(time.count()));
 }
 
+std::string exit_message(const raftkit::Error& failure) {
+  if (failure != raftkit::Errc::removed) return failure.message();
+  // Start scripts that were written for etcd wait for these words.
+  return failure.message() + " (the member has been permanently removed from the cluster)";
+}
+
 }  // namespace kvstore

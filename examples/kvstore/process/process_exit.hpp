@@ -2,6 +2,9 @@
 #pragma once
 
 #include <chrono>
+#include <string>
+
+#include "raftkit/result.hpp"
 
 namespace kvstore {
 
@@ -19,5 +22,8 @@ struct StopReason {
 /// Makes the process exit after `time` as exit_process() would, even if the shutdown hangs. May be
 /// called only once per process.
 void exit_process_within(std::chrono::seconds time, const StopReason& reason);
+
+/// Returns the message for the log line of a member that ends with `failure`.
+[[nodiscard]] std::string exit_message(const raftkit::Error& failure);
 
 }  // namespace kvstore

@@ -408,7 +408,7 @@ raftkit::LaunchOptions common_launch_options(const ServerOptions& options,
 
 int report_failure(raftkit::LogSink& log, const raftkit::Error& failure) {
   const bool is_removed = failure == raftkit::Errc::removed;
-  log.log(LogLevel::error, is_removed ? "member_removed" : "server_failed", failure.message());
+  log.log(LogLevel::error, is_removed ? "member_removed" : "server_failed", exit_message(failure));
   return is_removed ? raftkit::kRemovedExitStatus : 1;
 }
 
