@@ -69,20 +69,20 @@ Result<void> export_etcd_file(const std::shared_ptr<const mvcc::View>& view,
   const std::function<Result<void>()> count_record = [&] { return progress.advance(1); };
   RecordSorter history(
       {.directory = options.scratch_directory, .disk = options.disk, .on_merged = count_record});
-  const auto records = sort_history(*view, history, progress);
-  if (!records) return records.error();
+  const auto summary = sort_history(*view, history, progress);
+  if (!summary) return summary.error();
 
   progress.begin_phase("computing the size of a backup",
                        "records",
-                       *records + static_cast<std::uint64_t>(view->position().lease_count));
-  const auto layout = bolt::measure(etcd_buckets(*view, history, count_record));
+                       summary->changes + static_cast<std::uint64_t>(view->position().lease_count));
+  const auto layout = bolt::measure(etcd_buckets(*view, history, *summary, count_record));
   if (!layout) return layout.error();
 
   progress.begin_phase("writing a backup", "bytes", layout->file_bytes());
   PieceSender sender(sink, layout->file_bytes(), progress);
   const std::function<Result<void>()> ignore_record = [] { return Result<void>(); };
   const auto written = bolt::write_file(
-      etcd_buckets(*view, history, ignore_record), *layout, [&](std::string_view bytes) {
+      etcd_buckets(*view, history, *summary, ignore_record), *layout, [&](std::string_view bytes) {
         return sender.write(bytes);
       });
   return written ? sender.finish() : written;

@@ -173,6 +173,7 @@ Result<void> add_exported_roles(const auth::Policy& policy, bolt::TreeBuilder& t
 
 std::vector<bolt::BucketSource> etcd_buckets(const mvcc::View& view,
                                              const RecordSorter& history,
+                                             const HistorySummary& summary,
                                              const std::function<Result<void>()>& on_record) {
   using Tree = bolt::TreeBuilder;
   const auth::Policy& policy = *view.position().policy;
@@ -187,6 +188,11 @@ std::vector<bolt::BucketSource> etcd_buckets(const mvcc::View& view,
     // etcd's tools take the revision from the last record, and mark a bump with an empty one.
     return bolt::add_record(tree, etcd_revision_key(view.revision(), 0), "");
   };
+  const auto add_meta = [&](Tree& tree) {
+    auto added = add_exported_meta(view, tree);
+    if (!added || !summary.has_compressed_values) return added;
+    return bolt::add_record(tree, kCompressedValuesKey, "1");
+  };
   return {{"alarm"},
           {"auth", [&](Tree& tree) { return add_exported_settings(policy, tree); }},
           {"authRoles", [&](Tree& tree) { return add_exported_roles(policy, tree); }},
@@ -196,7 +202,7 @@ std::vector<bolt::BucketSource> etcd_buckets(const mvcc::View& view,
           {"lease", [&](Tree& tree) { return add_exported_leases(view, on_record, tree); }},
           {"members"},
           {"members_removed"},
-          {"meta", [&](Tree& tree) { return add_exported_meta(view, tree); }}};
+          {"meta", add_meta}};
 }
 
 }  // namespace kvstore::backup

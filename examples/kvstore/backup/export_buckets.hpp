@@ -2,15 +2,21 @@
 #pragma once
 
 #include <functional>
+#include <string_view>
 #include <vector>
 
 #include "raftkit/result.hpp"
 
 #include "backup/bolt/writer.hpp"
+#include "backup/export_history.hpp"
 #include "backup/record_sorter.hpp"
 #include "mvcc/view.hpp"
 
 namespace kvstore::backup {
+
+/// A record in the bucket "meta" with this key says that the store had large values in LevelDB,
+/// where the quota counts them after compression.
+inline constexpr std::string_view kCompressedValuesKey = "valuesCompressedByKvstore";
 
 /// Returns all of etcd's buckets, sorted by name. Those for members, alarms and versions are empty,
 /// because they do not apply to a restored cluster. `history` comes from sort_history().
@@ -19,6 +25,7 @@ namespace kvstore::backup {
 [[nodiscard]] std::vector<bolt::BucketSource> etcd_buckets(
     const mvcc::View& view,
     const RecordSorter& history,
+    const HistorySummary& summary,
     const std::function<raftkit::Result<void>()>& on_record);
 
 }  // namespace kvstore::backup

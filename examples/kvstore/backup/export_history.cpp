@@ -56,7 +56,7 @@ class HistoryCollector {
     if (done) done = scan({mvcc::kHistoryTable}, &HistoryCollector::take_version);
     return done;
   }
-  [[nodiscard]] std::uint64_t change_count() const { return change_count_; }
+  [[nodiscard]] const HistorySummary& summary() const { return summary_; }
 
  private:
   using Take = Result<void> (HistoryCollector::*)(std::string_view, std::string_view);
@@ -110,16 +110,18 @@ class HistoryCollector {
     const std::int64_t ended = deletion != nullptr ? deletion->revision : version->superseded_by;
     if (ended != 0 && ended <= view_.compacted()) return {};  // The compactor will remove it.
     const std::size_t value_bytes = version->of(*key).value_size();
+    if (version->value.size() >= view_.database().values().options().separate_bytes)
+      summary_.has_compressed_values = true;
     if (value_bytes > kLongestSortedValue) version->value = {};
     mvcc::encode(*version, value_);
     value_.insert(0, mvcc::encode_number(value_bytes));
-    ++change_count_;
+    ++summary_.changes;
     begin_key(version->info.mod_revision, kSortedVersion);
     return sorter_.add(key_.append(*key), value_);
   }
 
   Result<void> add_change(const ChangePlace& place, std::string_view key, std::string_view kind) {
-    if (kind == kSortedDeletion) ++change_count_;  // A put is counted with its version.
+    if (kind == kSortedDeletion) ++summary_.changes;  // A put is counted with its version.
     begin_key(place.revision, kSortedChange);
     key_.append(mvcc::encode_number((std::uint64_t{place.section} << 32) | place.number));
     return sorter_.add(key_.append(key), kind);
@@ -134,7 +136,7 @@ class HistoryCollector {
   RecordSorter& sorter_;
   ExportProgress& progress_;
   ChangePlace last_;
-  std::uint64_t change_count_ = 0;
+  HistorySummary summary_;
   /// The section of each pending deletion, by its revision and its next change number.
   std::map<std::pair<std::int64_t, std::uint32_t>, std::uint32_t> pending_sections_;
   std::string key_;
@@ -204,15 +206,15 @@ class HistoryJoiner {
 
 }  // namespace
 
-Result<std::uint64_t> sort_history(const mvcc::View& view,
-                                   RecordSorter& sorter,
-                                   ExportProgress& progress) {
+Result<HistorySummary> sort_history(const mvcc::View& view,
+                                    RecordSorter& sorter,
+                                    ExportProgress& progress) {
   progress.begin_phase("reading the store for a backup", "records", 0);
   HistoryCollector collector(view, sorter, progress);
   if (auto collected = collector.collect(); !collected) return collected.error();
   progress.begin_phase("sorting the history for a backup", "records", 0);
   if (auto finished = sorter.finish(); !finished) return finished.error();
-  return collector.change_count();
+  return collector.summary();
 }
 
 Result<void> for_each_change(const mvcc::View& view,

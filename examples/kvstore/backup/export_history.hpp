@@ -26,13 +26,17 @@ struct ExportedChange {
 
 using ExportedChangeVisitor = std::function<raftkit::Result<void>(const ExportedChange&)>;
 
+struct HistorySummary {
+  std::uint64_t changes = 0;
+  bool has_compressed_values = false;  ///< Some large values are in LevelDB.
+};
+
 /// Reads all that a client can still read from `view` into `sorter`, and finishes the sorter. It
 /// reads each table once and in order, because a lookup for each change would take many times as
-/// long. Returns the number of changes. Errors: corrupt_data · io_error · those of `sorter` and
-/// `progress`.
-[[nodiscard]] raftkit::Result<std::uint64_t> sort_history(const mvcc::View& view,
-                                                          RecordSorter& sorter,
-                                                          ExportProgress& progress);
+/// long. Errors: corrupt_data · io_error · those of `sorter` and `progress`.
+[[nodiscard]] raftkit::Result<HistorySummary> sort_history(const mvcc::View& view,
+                                                           RecordSorter& sorter,
+                                                           ExportProgress& progress);
 
 /// Visits what sort_history() has put into `sorter`. The changes of a revision come in the order in
 /// which a watcher gets them. Errors: corrupt_data · those of `sorter` and `visit`.

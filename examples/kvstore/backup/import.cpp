@@ -9,6 +9,7 @@
 
 #include "auth/records.hpp"
 #include "backup/bolt/reader.hpp"
+#include "backup/export_buckets.hpp"
 #include "backup/import_auth.hpp"
 #include "backup/import_keys.hpp"
 #include "backup/import_progress.hpp"
@@ -35,6 +36,7 @@ constexpr std::pair<unsigned, unsigned> kNewestStorageVersion = {3, 7};
 struct EtcdMeta {
   std::uint64_t consistent_index = 0;
   std::int64_t compacted = -1;
+  bool has_compressed_values = false;
 };
 
 struct EtcdFile {
@@ -122,6 +124,7 @@ Result<void> read_meta_record(const bolt::Record& record, EtcdMeta& meta) {
     return Error(Errc::corrupt_data, "the record " + std::string(record.key) + " is damaged");
   };
   if (record.key == "storageVersion") return check_storage_version(record.value);
+  if (record.key == kCompressedValuesKey) meta.has_compressed_values = true;
   if (record.key == "consistent_index") {
     const auto index = mvcc::decode_number(record.value);
     if (!index) return damaged();
@@ -225,6 +228,13 @@ class StoreImporter {
   }
 
   Result<void> add_keys() {
+    if (file_.meta.has_compressed_values) {
+      // In value files they could exceed the quota, which only the server knows. At level 0 they
+      // stay in LevelDB.
+      if (auto added = target_.store().add(mvcc::kLevelKey, mvcc::encode(mvcc::FeatureLevel{}));
+          !added)
+        return added;
+    }
     const auto has_lease = [this](std::int64_t id) {
       return std::binary_search(
           lease_ids_.begin(), lease_ids_.end(), static_cast<std::uint64_t>(id));
