@@ -8,6 +8,9 @@
 
 #include <google/protobuf/descriptor.h>
 
+#include "rpc/version.hpp"
+#include "rpc/watch_service.hpp"
+
 namespace kvstore {
 
 namespace {
@@ -33,12 +36,7 @@ Labels labels_of(std::string_view path) {
 /// The series that etcd keeps for some methods, beside those of gRPC.
 class EtcdSeries {
  public:
-  EtcdSeries(const Labels& labels, raftkit::Metrics& metrics)
-      : requests_(
-            metrics.counter({"etcd_server_client_requests_total",
-                             "The number of calls that clients have started.",
-                             {{"type", labels.at("grpc_type") == "unary" ? "unary" : "stream"},
-                              {"client_api_version", "unknown"}}})) {
+  EtcdSeries(const Labels& labels, raftkit::Metrics& metrics) {
     const std::string& method = labels.at("grpc_method");
     const bool is_of_data =
         labels.at("grpc_type") == "unary" &&
@@ -67,7 +65,6 @@ class EtcdSeries {
   }
 
   void on_start() {
-    requests_.Increment();
     if (running_) ++*running_;
   }
   void on_end(StatusCode code, double seconds) {
@@ -77,10 +74,44 @@ class EtcdSeries {
   }
 
  private:
-  prometheus::Counter& requests_;
   std::vector<prometheus::Histogram*> of_successes_;
   std::vector<prometheus::Histogram*> of_failures_;
   std::shared_ptr<std::atomic<int>> running_;
+};
+
+/// Counts the calls of one type by the version that their clients send. Owner: the calls' thread.
+class VersionCounter {
+ public:
+  VersionCounter(raftkit::Metrics& metrics, std::string type)
+      : metrics_(metrics), type_(std::move(type)), unknown_(add("unknown")) {}
+
+  void count(const Call& call) {
+    if (call.client() != kServerAsClient)
+      series_of(call.metadata("client-api-version")).Increment();
+  }
+
+ private:
+  // Clients choose the label, so its length and the number of series need limits.
+  static constexpr std::size_t kMaxVersions = 32;
+  static constexpr std::size_t kMaxVersionBytes = 12;
+
+  prometheus::Counter& series_of(std::string_view version) {
+    if (version.empty() || version.size() > kMaxVersionBytes) return unknown_;
+    if (const auto found = series_.find(version); found != series_.end()) return *found->second;
+    return series_.size() < kMaxVersions && cluster_version_of(version) ? add(std::string(version))
+                                                                        : unknown_;
+  }
+  prometheus::Counter& add(const std::string& version) {
+    return *(series_[version] =
+                 &metrics_.counter({"etcd_server_client_requests_total",
+                                    "The number of calls that clients have started.",
+                                    {{"type", type_}, {"client_api_version", version}}}));
+  }
+
+  raftkit::Metrics& metrics_;
+  std::string type_;
+  std::map<std::string, prometheus::Counter*, std::less<>> series_;
+  prometheus::Counter& unknown_;
 };
 
 class CallCounter final : public CallObserver {
@@ -147,8 +178,23 @@ class CallCounter final : public CallObserver {
 }  // namespace
 
 void count_calls(Methods& methods, raftkit::Metrics& metrics) {
+  const auto unary = std::make_shared<VersionCounter>(metrics, "unary");
+  const auto streams = std::make_shared<VersionCounter>(metrics, "stream");
   methods.for_each([&](const std::string& path, Method& method) {
     method.observer = std::make_shared<CallCounter>(labels_of(path), metrics);
+    if (method.answer) {
+      method.answer = [unary, answer = std::move(method.answer)](std::shared_ptr<Call> call,
+                                                                 std::string_view message) {
+        unary->count(*call);
+        answer(std::move(call), message);
+      };
+    }
+    if (method.open) {
+      method.open = [streams, open = std::move(method.open)](Call& call) {
+        streams->count(call);
+        return open(call);
+      };
+    }
   });
 }
 
