@@ -255,8 +255,8 @@
 # --- Auth
 
 # Kind of token that a login returns: simple, or jwt followed by the settings sign-method, priv-key,
-# pub-key and ttl (see auth.md). An empty value disables password logins. Use the same value on all
-# members.
+# pub-key, ttl and aud (see auth.md). An empty value disables password logins. Use the same value on
+# all members.
 #auth-token: "simple"
 
 # Number of seconds after its last use at which a simple token expires.

@@ -193,4 +193,21 @@ TEST_CASE("No JWT is issued for claims that JSON would change", "[credentials]")
         Errc::invalid_argument);
 }
 
+TEST_CASE("With an audience, only a JWT that names it is valid", "[credentials]") {
+  TokenOptions options = jwt_options("HS256");
+  options.audience = "store";
+  Tokens tokens(options);
+  const auto token_with = [](const std::string& claim) {
+    return hs256_token(kHs256Header, std::string(kAlicePayload).insert(1, claim));
+  };
+
+  CHECK(tokens.issue({"alice", 7}, "", kLogin).value() == token_with(R"("aud":"store",)"));
+  for (const char* claim : {R"("aud":"store",)", R"("aud":["mail","store"],)"})
+    CHECK(tokens.check(token_with(claim), "", kLogin).outcome == Outcome::valid);
+  for (const char* claim : {"", R"("aud":"mail",)", R"("aud":["mail"],)", R"("aud":1,)"}) {
+    CHECK(tokens.check(token_with(claim), "", kLogin).outcome != Outcome::valid);
+    CHECK(first_outcome("HS256", token_with(claim)) == Outcome::valid);
+  }
+}
+
 }  // namespace kvstore::auth::test

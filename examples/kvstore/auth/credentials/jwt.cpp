@@ -1,5 +1,6 @@
 #include "auth/credentials/jwt.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cmath>
 #include <cstddef>
@@ -76,9 +77,18 @@ bool is_acceptable_header(const std::string& json, const JwtMethod& method) {
   return algorithm != nullptr && algorithm->string_value() == method.name;
 }
 
-ParsedToken parse_jwt_payload(const std::string& json) {
+/// The claim is one string or a list of them. [RFC 7519, section 4.1.3]
+bool names_audience(const JsonObject& payload, const std::string& audience) {
+  const auto claim = payload.fields().find("aud");
+  if (claim == payload.fields().end()) return false;
+  const auto matches = [&](const JsonValue& each) { return each.string_value() == audience; };
+  const auto& list = claim->second.list_value().values();
+  return matches(claim->second) || std::any_of(list.begin(), list.end(), matches);
+}
+
+ParsedToken parse_jwt_payload(const std::string& json, const std::string& audience) {
   const auto payload = parse_json_object(json);
-  if (!payload) return {};
+  if (!payload || (!audience.empty() && !names_audience(*payload, audience))) return {};
   const JsonValue* const user = typed_field(*payload, "username", JsonValue::kStringValue);
   const auto revision = integer_field(*payload, "revision");
   const auto tag = static_cast<std::uint32_t>(integer_field(*payload, "pwtag").value_or(0));
@@ -105,7 +115,10 @@ Result<std::string> maybe_token_id(const JwtMethod& method) {
 
 }  // namespace
 
-Result<std::string> make_jwt(const Claims& claims, const JwtKey& key, TokenTime expires) {
+Result<std::string> make_jwt(const Claims& claims,
+                             const JwtKey& key,
+                             TokenTime expires,
+                             const std::string& audience) {
   const auto id = maybe_token_id(key.method());
   if (!id) return id.error();
   google::protobuf::StringValue user;
@@ -115,11 +128,12 @@ Result<std::string> make_jwt(const Claims& claims, const JwtKey& key, TokenTime 
   const auto seconds = std::chrono::floor<std::chrono::seconds>(expires.time_since_epoch());
   const std::string tag =
       claims.password_tag == 0 ? "" : R"("pwtag":)" + std::to_string(claims.password_tag) + ",";
-  const std::string payload = R"({"exp":)" + std::to_string(seconds.count()) + "," + *id + tag +
-                              R"("revision":)" + std::to_string(claims.revision) +
+  const std::string aud = audience.empty() ? "" : R"("aud":")" + audience + R"(",)";
+  const std::string payload = "{" + aud + R"("exp":)" + std::to_string(seconds.count()) + "," +
+                              *id + tag + R"("revision":)" + std::to_string(claims.revision) +
                               R"(,"username":)" + quoted_user + "}";
   // Protobuf drops or replaces bytes that are not UTF-8, which could yield another user's name.
-  if (!is_quoted || parse_jwt_payload(payload).checked.claims != claims)
+  if (!is_quoted || parse_jwt_payload(payload, audience).checked.claims != claims)
     return Error(Errc::invalid_argument,
                  "auth: a JWT needs a user name in UTF-8 and an auth revision below 2^53");
 
@@ -130,7 +144,7 @@ Result<std::string> make_jwt(const Claims& claims, const JwtKey& key, TokenTime 
   return signed_part + "." + to_base64url(*signature);
 }
 
-ParsedToken parse_jwt(const TokenParts& token, const JwtKey& key) {
+ParsedToken parse_jwt(const TokenParts& token, const JwtKey& key, const std::string& audience) {
   const std::size_t dot = token.signed_part.find('.');
   if (dot == std::string_view::npos) return {};
   const auto header = from_base64url(token.signed_part.substr(0, dot));
@@ -139,7 +153,7 @@ ParsedToken parse_jwt(const TokenParts& token, const JwtKey& key) {
   if (!header || !payload || !signature) return {};
   if (!key.verify(token.signed_part, *signature)) return {{CheckedToken::Outcome::bad_signature}};
   if (!is_acceptable_header(*header, key.method())) return {};
-  return parse_jwt_payload(*payload);
+  return parse_jwt_payload(*payload, audience);
 }
 
 }  // namespace kvstore::auth

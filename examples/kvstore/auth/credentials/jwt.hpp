@@ -16,9 +16,13 @@ class JwtKey;
 /// represent the claims exactly · those of JwtKey::sign.
 [[nodiscard]] raftkit::Result<std::string> make_jwt(const Claims& claims,
                                                     const JwtKey& key,
-                                                    TokenTime expires);
+                                                    TokenTime expires,
+                                                    const std::string& audience);
 
 /// Verifies the signature with the key's method first, so it never parses JSON from a stranger.
-[[nodiscard]] ParsedToken parse_jwt(const TokenParts& token, const JwtKey& key);
+/// Unless `audience` is empty, the token must name it.
+[[nodiscard]] ParsedToken parse_jwt(const TokenParts& token,
+                                    const JwtKey& key,
+                                    const std::string& audience);
 
 }  // namespace kvstore::auth

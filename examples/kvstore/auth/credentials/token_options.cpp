@@ -1,5 +1,6 @@
 #include "auth/credentials/token_options.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <map>
 #include <optional>
@@ -81,6 +82,11 @@ Result<TokenOptions> take_jwt_options(TokenSettings& settings) {
   TokenOptions options{.kind = TokenOptions::Kind::jwt};
   const auto method = take_method(settings);
   if (!method) return method.error();
+  options.audience = take_setting(settings, "aud");
+  const auto needs_escape = [](char c) { return c < ' ' || c > '~' || c == '"' || c == '\\'; };
+  if (std::ranges::any_of(options.audience, needs_escape))
+    return Error(Errc::invalid_option,
+                 "aud must be printable ASCII without quotes and backslashes");
   JwtKey::Files files;
   auto taken = take_ttl(settings, options.ttl);
   if (taken) taken = take_key_file(settings, "priv-key", files.private_key);
@@ -101,7 +107,7 @@ std::string ignored_setting_warning(const TokenOptions& options, const std::stri
   } else if (name == "pub-key") {
     warning.append(options.key->method().name).append(" uses only priv-key");
   } else {
-    warning += "jwt has only the settings sign-method, priv-key, pub-key and ttl";
+    warning += "jwt has only the settings sign-method, priv-key, pub-key, ttl and aud";
   }
   return warning;
 }

@@ -25,6 +25,7 @@ struct TokenOptions {
   /// A simple token expires this long after its last use, and a JWT this long after the login.
   std::chrono::nanoseconds ttl = std::chrono::minutes(5);
   std::shared_ptr<const JwtKey> key = nullptr;  ///< Set for Kind::jwt.
+  std::string audience = {};  ///< If set, each JWT must name it in the claim "aud".
 };
 
 /// Parses the values of --auth-token and --auth-token-ttl, and reads the key files. Adds a sentence

@@ -27,9 +27,10 @@ Result<std::string> Tokens::issue(const Claims& claims, std::string_view secret,
     return Error(Errc::not_supported,
                  "etcdserver: authentication failed, invalid user ID or password");
   if (claims.user.empty()) return Error(Errc::invalid_argument, "etcdserver: user name is empty");
-  auto token = kind() == TokenOptions::Kind::simple
-                   ? make_simple_token(claims, secret, now)
-                   : make_jwt(claims, *options_.key, expiry_after(now, options_.ttl));
+  auto token =
+      kind() == TokenOptions::Kind::simple
+          ? make_simple_token(claims, secret, now)
+          : make_jwt(claims, *options_.key, expiry_after(now, options_.ttl), options_.audience);
   if (token && token->size() > kMaxTokenBytes)
     return Error(Errc::invalid_argument,
                  "auth: a user name of " + std::to_string(claims.user.size()) +
@@ -45,7 +46,7 @@ CheckedToken Tokens::check(std::string_view token, std::string_view secret, Time
   if (auto known = table_.use(*parts, secret, now)) return *std::move(known);
 
   ParsedToken parsed = is_simple ? parse_simple_token(*parts, secret, options_.ttl)
-                                 : parse_jwt(*parts, *options_.key);
+                                 : parse_jwt(*parts, *options_.key, options_.audience);
   if (parsed.checked.outcome != CheckedToken::Outcome::valid) return std::move(parsed.checked);
   return table_.add(*parts, std::move(parsed), secret, now);
 }
