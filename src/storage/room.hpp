@@ -28,10 +28,11 @@ namespace raftkit::storage {
                                              std::uint64_t reserve) {
   const auto room = disk.free_bytes(directory);
   if (!room || *room >= bytes + reserve) return {};
-  return Error(Errc::out_of_space,
-               directory + ": only " + std::to_string(*room) +
-                   " bytes of disk space are free, and " + std::to_string(reserve) +
-                   " bytes are kept in reserve: free some disk space");
+  return Error(
+      Errc::out_of_space,
+      directory + ": only " + std::to_string(*room) + " bytes of disk space are free, and " +
+          std::to_string(reserve) +
+          " bytes are kept in reserve: free some disk space, or inodes if those have run out");
 }
 
 /// Does the same for the devices of the log and of the state machine. `options` are those of a log.

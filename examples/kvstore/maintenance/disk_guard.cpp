@@ -26,22 +26,27 @@ void DiskGuard::check() {
       Readers::Kind::key,
       [this, &io = io_, reserve = reserve_, is_log_full](raftkit::error_code stopped) {
         if (stopped) return;
-        if (is_log_full) reserve.release();
+        is_log_full ? reserve.release() : reserve.release_if_full();
         const std::uint64_t missing = is_log_full ? 0 : reserve.refill();
-        boost::asio::post(
-            io, [this, is_log_full, missing] { on_checked(is_log_full || missing > 0, missing); });
+        const char* advice = missing > 0 && reserve.lacks_inodes()
+                                 ? "the disk has run out of inodes, so this member refuses puts; "
+                                   "remove files of other programs, or enlarge the file system"
+                                 : "the disk is full, so this member refuses puts; delete keys, "
+                                   "compact and defragment, or free disk space";
+        boost::asio::post(io, [this, is_log_full, missing, advice] {
+          on_checked(is_log_full || missing > 0, missing, advice);
+        });
       });
 }
 
-void DiskGuard::on_checked(bool is_full, std::uint64_t missing_bytes) {
+void DiskGuard::on_checked(bool is_full, std::uint64_t missing_bytes, const char* advice) {
   is_checking_ = false;
   is_full_ = is_full;
   update_refusal();
   if (missing_bytes > 0 && !std::exchange(is_logged_, true)) {
     context_.log->log(raftkit::LogLevel::error,
                       "disk_full",
-                      "the disk is full, so this member refuses puts; delete keys, compact and "
-                      "defragment, or free disk space",
+                      advice,
                       {{"missing_bytes", std::to_string(missing_bytes)}});
   } else if (!is_full && std::exchange(is_logged_, false)) {
     context_.log->log(raftkit::LogLevel::info, "disk_has_room", "this member takes puts again");
@@ -73,7 +78,8 @@ void DiskGuard::update_refusal() {
   for (const raftkit::NodeId voter : voters) {
     if (notices_.contains(voter)) full.push_back(voter.value);
   }
-  if (2 * full.size() < voters.size()) full.clear();
+  const std::size_t own = is_full_ && status.membership->is_voter(status.id) ? 1 : 0;
+  if (2 * (full.size() + own) < voters.size()) full.clear();
   if (is_full_) full.push_back(status.id.value);
   context_.quota->set_full_disks(std::move(full));
 }

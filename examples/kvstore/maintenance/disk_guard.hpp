@@ -12,7 +12,7 @@
 
 namespace kvstore {
 
-/// When the log finds the disk full, the member releases its DiskReserve. It refuses puts until it
+/// When the disk is full, the member releases its DiskReserve. It refuses puts until it
 /// can hold the reserve again, so that the space is left to deletions and compactions. The other
 /// members refuse puts too if they are no quorum without it. Owner: the thread that runs `io`.
 class DiskGuard {
@@ -28,7 +28,7 @@ class DiskGuard {
  private:
   using Clock = std::chrono::steady_clock;
 
-  void on_checked(bool is_full, std::uint64_t missing_bytes);
+  void on_checked(bool is_full, std::uint64_t missing_bytes, const char* advice);
   void update_refusal();
 
   boost::asio::io_context& io_;

@@ -3,6 +3,7 @@
 #include <limits>
 #include <sstream>
 
+#include "platform/inodes.hpp"
 #include "rpc/alarms.hpp"
 
 namespace kvstore {
@@ -85,6 +86,9 @@ void add_identity_metrics(raftkit::Metrics& metrics,
         return status.membership->is_learner(status.id) ? 1.0 : 0.0;
       });
   metrics.gauge(
+      {"kvstore_voters", "The number of voters in the cluster, as this member knows it."},
+      [&replica] { return static_cast<double>(replica.status().membership->voters.size()); });
+  metrics.gauge(
       {"kvstore_is_witness", "Whether this member is a witness: 1 if it is, 0 otherwise."},
       [&replica] {
         const raftkit::NodeStatus status = replica.status();
@@ -163,6 +167,14 @@ void add_disk_metrics(raftkit::Metrics& metrics,
                    {{"directory", label}}},
                   [&disk, directory] {
                     const auto free = disk.free_bytes(directory);
+                    return free ? static_cast<double>(*free)
+                                : std::numeric_limits<double>::quiet_NaN();
+                  });
+    metrics.gauge({"kvstore_disk_free_inodes",
+                   "The free inodes on the disk of a directory.",
+                   {{"directory", label}}},
+                  [directory] {
+                    const auto free = platform::free_inodes(directory);
                     return free ? static_cast<double>(*free)
                                 : std::numeric_limits<double>::quiet_NaN();
                   });

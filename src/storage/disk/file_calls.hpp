@@ -15,4 +15,8 @@ void start_writeback(int descriptor);
 /// Returns 0, or -1 with errno, which is EOPNOTSUPP if the file system cannot reserve space.
 [[nodiscard]] int reserve_space(int descriptor, std::uint64_t offset, std::uint64_t bytes);
 
+/// Whether creating a file in `directory` fails for lack of space. False if that cannot be tried
+/// without leaving a trace.
+[[nodiscard]] bool refuses_new_files(const char* directory);
+
 }  // namespace raftkit::storage::posix

@@ -21,6 +21,14 @@ int reserve_space(int descriptor, std::uint64_t offset, std::uint64_t bytes) {
   return ::fallocate(descriptor, 0, static_cast<off_t>(offset), static_cast<off_t>(bytes));
 }
 
+bool refuses_new_files(const char* directory) {
+  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-vararg): the system's interface
+  const int file = ::open(directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0);
+  if (file < 0) return errno == ENOSPC || errno == EDQUOT;
+  ::close(file);
+  return false;
+}
+
 #else
 
 int sync_data(int descriptor) {
@@ -36,6 +44,10 @@ void start_writeback(int /*descriptor*/) {}
 int reserve_space(int /*descriptor*/, std::uint64_t /*offset*/, std::uint64_t /*bytes*/) {
   errno = EOPNOTSUPP;
   return -1;
+}
+
+bool refuses_new_files(const char* /*directory*/) {
+  return false;
 }
 
 #endif

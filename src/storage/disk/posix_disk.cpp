@@ -150,7 +150,7 @@ class PosixDisk final : public Disk {
     struct statvfs status {};
     if (::statvfs(path.c_str(), &status) != 0)
       return system_error("get the free disk space of", path, errno);
-    return posix::free_bytes(status);
+    return posix::free_bytes_for_files(status, path);
   }
 
   Result<void> link(const std::string& from, const std::string& to) override {

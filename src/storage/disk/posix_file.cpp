@@ -182,9 +182,14 @@ int flags_of(Disk::Open mode) {
 }  // namespace
 
 Error system_error(std::string_view verb, const std::string& path, int number) {
-  return {
-      errc_of(number),
-      "cannot " + std::string(verb) + " " + path + ": " + std::generic_category().message(number)};
+  std::string text =
+      "cannot " + std::string(verb) + " " + path + ": " + std::generic_category().message(number);
+  struct statvfs status {};
+  if (number == ENOSPC &&
+      ::statvfs((path.substr(0, path.rfind('/') + 1) + ".").c_str(), &status) == 0 &&
+      status.f_files != 0 && status.f_favail == 0)
+    text += " (the file system has no free inodes)";
+  return {errc_of(number), std::move(text)};
 }
 
 Error read_error(std::string_view verb, const std::string& path, int number) {
@@ -199,6 +204,16 @@ std::uint64_t free_bytes(const struct statvfs& status) {
   const bool is_told = status.f_blocks != 0 && status.f_frsize != 0;
   if (!is_told || blocks > without_end / status.f_frsize) return without_end;
   return blocks * status.f_frsize;
+}
+
+std::uint64_t free_bytes_for_files(const struct statvfs& status, const std::string& directory) {
+  constexpr std::uint64_t few_inodes = 256;
+  constexpr std::uint64_t bytes_per_inode = std::uint64_t{2} << 20;
+  // A file system without a limit may report no inodes at all, or only the used ones.
+  const bool is_short = status.f_files != 0 && status.f_favail < few_inodes &&
+                        (status.f_favail > 0 || refuses_new_files(directory.c_str()));
+  return is_short ? std::min<std::uint64_t>(free_bytes(status), status.f_favail * bytes_per_inode)
+                  : free_bytes(status);
 }
 
 Descriptor::~Descriptor() {

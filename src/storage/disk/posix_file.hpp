@@ -30,6 +30,10 @@ auto without_interruption(const Call& call) {
 /// What an unprivileged process may still write. Without end where the file system does not tell
 /// its size: ramfs, tmpfs without a limit, some network file systems.
 [[nodiscard]] std::uint64_t free_bytes(const struct statvfs& status);
+/// The same for new files in `directory`, which also need inodes. When few of those are left, each
+/// counts as 2 MiB, the size of a LevelDB table, so that a reserve of bytes also keeps inodes free.
+[[nodiscard]] std::uint64_t free_bytes_for_files(const struct statvfs& status,
+                                                 const std::string& directory);
 
 /// Owns a descriptor. Closing reports nothing: whatever matters was synced before.
 class Descriptor {
