@@ -1,16 +1,19 @@
 #!/usr/bin/env python3
 """Fills real file systems, and takes the ways out that troubleshooting.md describes. Most cases need root."""
 import concurrent.futures
+import contextlib
 import itertools
 import os
+import pathlib
 import random
 import re
 import shutil
+import subprocess
 import sys
 
 from harness.api_client import expect_equal, prefix
-from harness.bad_days import (MIB, Member, ctl, enter_mount_namespace, exit_status, fill_disk, members_of, small_disks, start,
-                              with_members)
+from harness.bad_days import (MIB, Member, ctl, enter_mount_namespace, exit_status, fill_disk, members_of, restore, small_disks,
+                              start, with_members)
 from harness.cases import Failed, expect, run
 from harness.members import Cluster, etcdctl, wait_until
 from harness.pages import ROOT
@@ -122,6 +125,8 @@ def two_full_members_stop_the_puts_of_the_third(cluster: Cluster) -> None:
         member.must("kv/put", key=b"kept", value=b"yes")
         fill_with_keys(member)
         expect(member.post("kv/put", key=b"more")[1], "database space exceeded")
+        for number in members_of(cluster):
+            Member(cluster, number).wait_for_page("/readyz/disk_space", 200)
         free_space(member)
         all_take_puts(cluster)
 
@@ -166,6 +171,40 @@ def another_program_fills_the_disk(cluster: Cluster) -> None:
         expect(cluster.log(0), "No space left on device")
         for filler in fillers:
             filler.unlink()
+        start(cluster)
+        all_take_puts(cluster)
+
+
+def another_program_takes_the_inodes(cluster: Cluster) -> None:
+    others = pathlib.Path(cluster.data(0), "others")
+    names = map(str, itertools.count())
+
+    def take_inodes() -> None:
+        with contextlib.suppress(OSError):
+            for _ in range(os.statvfs(others).f_favail):
+                (others / next(names)).touch()
+
+    with small_disks(cluster, 900, [0]):
+        subprocess.run(["mount", "-o", "remount,nr_inodes=150", cluster.data(0)], check=True)
+        member = start(cluster)
+        member.must("kv/put", key=b"kept", value=b"yes")
+        member.must("kv/put", key=b"bulk/key")
+        others.mkdir()
+        take_inodes()
+        member.wait_for_log("run out of inodes")
+        expect_equal("the status of a put", member.post("kv/put", key=b"more")[0], 429)
+        expect_equal("the readiness", member.page("/readyz")[0], 200 if len(cluster.names) == 1 else 503)
+        expect_equal("few inodes are shown", member.metric('kvstore_disk_free_inodes{directory="data"}') < 50, True)
+        cluster.terminate(0)
+        cluster.start_member(0)
+        free_space(member)
+
+        cluster.stop()
+        take_inodes()
+        cluster.start_member(0)
+        expect_equal("the exit status", exit_status(cluster, 0), 1)
+        expect(cluster.log(0), "no free inodes")
+        shutil.rmtree(others)
         start(cluster)
         all_take_puts(cluster)
 
@@ -215,7 +254,7 @@ def formula_of_the_manual_is_enough(cluster: Cluster) -> None:
         print(f"with a quota of {quota_mib} MiB, at least {min(least_free) // MIB} MiB were free during the snapshot")
 
 
-def new_member_counts_the_same_size(cluster: Cluster) -> None:
+def snapshots_and_backups_keep_the_size(cluster: Cluster) -> None:
     """Values from before an upgrade stay compressed if the store is close to its quota."""
     member = start(cluster, f"--quota-backend-bytes={48 * MIB}", "--snapshot-count=10", "--snapshot-catchup-entries=10")
     member.must("maintenance/downgrade", action="ENABLE", version="3.4")
@@ -230,6 +269,10 @@ def new_member_counts_the_same_size(cluster: Cluster) -> None:
     Member(cluster, 2).wait_for_page("/readyz", 200)
     expect(cluster.log(2), "snapshot_restore")
     Member(cluster, 2).must("kv/put", key=b"small")
+    ctl(cluster, 2, "snapshot", "save", f"{cluster.directory}/backup.db")
+    restore(cluster, f"{cluster.directory}/backup.db")
+    ctl(cluster, 0, "defrag")
+    member.must("kv/put", key=b"small")
 
 
 def full_follower_serves_its_users_and_gives_no_backup(cluster: Cluster) -> None:
@@ -257,9 +300,9 @@ def full_follower_serves_its_users_and_gives_no_backup(cluster: Cluster) -> None
 
 CASES = [
     formula_of_the_manual_is_enough,
-    *with_members(1, 3)(quota_alarm, keys_fill_the_disk, another_program_fills_the_disk),
+    *with_members(1, 3)(quota_alarm, keys_fill_the_disk, another_program_fills_the_disk, another_program_takes_the_inodes),
     *with_members(1)(small_keys_fill_the_disk, log_on_another_disk, applied_log_makes_room),
-    two_full_members_stop_the_puts_of_the_third, snapshot_waits_for_space, new_member_counts_the_same_size,
+    two_full_members_stop_the_puts_of_the_third, snapshot_waits_for_space, snapshots_and_backups_keep_the_size,
     full_follower_serves_its_users_and_gives_no_backup, follower_falls_behind_while_the_disks_fill,
 ]
 

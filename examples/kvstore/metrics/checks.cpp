@@ -51,6 +51,12 @@ Check data_corruption(const ServiceContext& context) {
   };
 }
 
+Check disk_space(const ServiceContext& context) {
+  return [&context](const CheckCallback& done) {
+    done(is_full_unlike_quorum(context) ? "the disk is full, and other members take puts" : "");
+  };
+}
+
 Check non_learner(const ServiceContext& context) {
   return [&context](const CheckCallback& done) {
     const raftkit::NodeStatus status = context.replica.status();

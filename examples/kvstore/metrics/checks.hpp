@@ -25,6 +25,8 @@ using Check = std::function<void(const CheckCallback&)>;
 /// Passes if the CORRUPT alarm is not raised for this member.
 [[nodiscard]] Check data_corruption(const ServiceContext& context);
 [[nodiscard]] Check non_learner(const ServiceContext& context);
+/// Fails if this member's disk is full while other members take puts.
+[[nodiscard]] Check disk_space(const ServiceContext& context);
 
 /// Returns `check` with the timeout `limit`. `io` must outlive the result.
 [[nodiscard]] Check within(std::chrono::milliseconds limit,

@@ -76,7 +76,8 @@ void Probes::add_to(std::map<std::string, HttpPage>& pages) {
              {{"data_corruption", data_corruption(context_)},
               {"serializable_read", store},
               {"linearizable_read", limited(serves_clients())},
-              {"non_learner", non_learner(context_)}});
+              {"non_learner", non_learner(context_)},
+              {"disk_space", disk_space(context_)}});
 }
 
 Check Probes::serves_clients() const {

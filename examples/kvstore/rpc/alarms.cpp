@@ -69,6 +69,14 @@ Alarms alarms_of(const ServiceContext& context) {
   return alarms;
 }
 
+bool is_full_unlike_quorum(const ServiceContext& context) {
+  // Other members are listed only if they leave no quorum with disk space.
+  const std::vector<std::uint64_t> full = context.quota->full_disks();
+  if (full.size() != 1) return false;
+  const raftkit::NodeStatus status = context.replica.status();
+  return full.front() == status.id.value && status.membership->voters.size() > 2;
+}
+
 bool is_named_corrupt(const ServiceContext& context) {
   if (context.state_machine.is_withdrawn()) return true;
   const Alarms alarms = context.state_machine.alarms();

@@ -21,6 +21,9 @@ inline constexpr std::uint64_t kNoMemberNamed = 0;
 [[nodiscard]] mvcc::Alarms alarms_of(const ServiceContext& context);
 /// Whether the CORRUPT alarm is raised for this member, or its node has withdrawn the state.
 [[nodiscard]] bool is_named_corrupt(const ServiceContext& context);
+/// Whether this member refuses puts for its full disk while the others take them. Its clients
+/// should then move. If no member takes puts, they must stay, to read and to delete.
+[[nodiscard]] bool is_full_unlike_quorum(const ServiceContext& context);
 
 /// Proposes to raise or clear an alarm. Calls `done`, on any thread, whatever the outcome.
 void propose_alarm(const ServiceContext& context,

@@ -85,7 +85,7 @@ Services::Services(boost::asio::io_context& io,
   add_lock_methods(methods_, context_);
   add_election_methods(methods_, context_);
   add_auth_methods(methods_, context_, io.get_executor());
-  health_.add_to(methods_);
+  health_.add_to(methods_, context_);
   required_leader_.guard(methods_);
   quarantine_.guard(methods_);
   access_guard_.guard(methods_);  // Installed last, so it runs first.

@@ -115,10 +115,10 @@ TEST_CASE("A member that starts or stops is alive and not ready", "[kvstore][pro
 TEST_CASE("/readyz says which check has failed", "[kvstore][probes]") {
   ProbedMember member;
   CHECK(member.ask("/readyz") == "200 ok\n");
-  CHECK(member.ask("/readyz", "verbose&exclude=non_learner") ==
+  CHECK(member.ask("/readyz", "verbose&exclude=non_learner&exclude=disk_space") ==
         "200 [+]data_corruption ok\n[+]serializable_read ok\n[+]linearizable_read ok\nok\n");
   member.replica.reads_fail_with = raftkit::Errc::no_leader;
-  CHECK(member.ask("/readyz", "exclude=non_learner&exclude=data_corruption") ==
+  CHECK(member.ask("/readyz", "exclude=non_learner&exclude=data_corruption&exclude=disk_space") ==
         "503 [+]serializable_read ok\n"
         "[-]linearizable_read failed: etcdserver: no leader\n");
   CHECK(member.ask("/readyz", "exclude=linearizable_read") == "200 ok\n");
