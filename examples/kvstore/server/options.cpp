@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 
 #include "rpc/version.hpp"
 #include "server/auth_options.hpp"
@@ -215,6 +216,10 @@ config::Program program() {
 std::unique_ptr<config::OptionTable> make_option_table(ServerOptions& options) {
   options.listen_client_urls = config::parse_url_list(kDefaultClientUrl).value();
   options.advertise_client_urls = options.listen_client_urls;
+  // The image sets this default. With ETCD_DATA_DIR, the flag --data-dir would be refused.
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing in kvstore changes the environment
+  const char* const directory = std::getenv("KVSTORE_DEFAULT_DATA_DIR");
+  if (directory != nullptr) options.member.data_dir = directory;
   auto table = std::make_unique<config::OptionTable>(program());
   config::add_member_options(*table, options.member);
   config::add_witness_options(*table, options.member);
