@@ -7,12 +7,13 @@ import os
 import pathlib
 import subprocess
 import sys
+import time
 
 from harness.api_client import OK, OUT_OF_RANGE, UNIMPLEMENTED, Client, expect_equal, prefix
 from harness.bad_days import EVERYTHING, PRIVATE_MOUNTS, Member, ctl, enter_mount_namespace, exit_status, start, with_members
 from harness.calls import Caller
 from harness.cases import Skipped, expect, run
-from harness.members import Cluster
+from harness.members import Cluster, wait_until
 
 
 def range_stream_adds_up_to_range(cluster: Cluster) -> None:
@@ -48,6 +49,7 @@ def status_metrics_and_output(cluster: Cluster) -> None:
                  [str(2 << 30), "3.6.0", {"enabled": True, "targetVersion": "3.4.0"}])
     expect(member.page("/version")[1], '"storage":"3.6.0"')
     expect(ctl(cluster, 0, "alarm", "list", "-w", "fields"), "MemberID")
+    expect(member.page("/metrics")[1], 'etcd_server_client_requests_total{client_api_version="3.')
     member.must("kv/range", key=b"key")
     member.must("maintenance/defragment")
     for series in ('etcd_server_request_duration_seconds_count{success="true",type="Range"}',
@@ -81,7 +83,50 @@ def keys_of_a_file(cluster: Cluster) -> None:
         expect(cluster.log(0).splitlines()[-1], "does not support discovery")
 
 
-def own_name_reaches_dns_late(cluster: Cluster) -> None:
+def default_data_directory_yields_to_the_flag(cluster: Cluster) -> None:
+    default = pathlib.Path(cluster.directory, "default")
+    cluster.command = lambda _: ["env", f"KVSTORE_DEFAULT_DATA_DIR={default}", cluster.program]
+    for changed in ({}, {"data_dir": None}):
+        cluster.start_member(0, **changed)
+        Member(cluster).soon("kv/put", key=b"key")
+        expect_equal("the default is used", default.exists(), bool(changed))
+        cluster.stop()
+
+
+def token_of_another_audience(cluster: Cluster) -> None:
+    key = pathlib.Path(cluster.directory, "key")
+    key.write_bytes(b"k" * 32)
+    option = f"--auth-token=jwt,sign-method=HS256,priv-key={key},aud="
+    root = start(cluster, option + "staging").enable_auth()
+    cluster.stop()
+    start(cluster, option + "production").login().must("kv/put", key=b"key")
+    expect(root.post("kv/put", key=b"key")[1], "invalid auth token")
+
+
+def compaction_outlasts_short_runs(cluster: Cluster, *flags: str) -> None:
+    def run_briefly() -> bool:
+        cluster.kill_all()
+        member = start(cluster)
+        for _ in range(15):
+            member.must("kv/put", key=b"key")
+            time.sleep(0.1)
+        return "compacted" in member.post("kv/range", key=b"key", revision=2)[1]
+
+    cluster.flags += ["--auto-compaction-retention=3s", *flags]
+    wait_until("the history is compacted", run_briefly)
+
+
+def compaction_by_revision_outlasts_short_runs(cluster: Cluster) -> None:
+    compaction_outlasts_short_runs(cluster, "--auto-compaction-mode=revision", "--auto-compaction-retention=2")
+
+
+def first_check_comes_before_its_interval(cluster: Cluster) -> None:
+    member = start(cluster, "--corrupt-check-time=16s")
+    member.must("kv/put", key=b"key")
+    wait_until("the data is checked", lambda: member.metric("kvstore_comparisons_total") > 0, 14)
+
+
+def private_hosts_file(cluster: Cluster) -> pathlib.Path:
     if PRIVATE_MOUNTS not in os.environ:
         raise Skipped("a private /etc/hosts needs root")
     hosts, order = (pathlib.Path(cluster.directory, name) for name in ("hosts", "nsswitch.conf"))
@@ -89,6 +134,24 @@ def own_name_reaches_dns_late(cluster: Cluster) -> None:
     order.write_text("hosts: files\n", encoding="ascii")
     mounts = f'mount --bind {hosts} /etc/hosts && mount --bind {order} /etc/nsswitch.conf && exec "$@"'
     cluster.command = lambda _: ["unshare", "--mount", "sh", "-c", mounts, "sh", cluster.program]
+    return hosts
+
+
+def names_of_a_join_reach_dns_late(cluster: Cluster) -> None:
+    hosts = private_hosts_file(cluster)
+    first, second = (f"{cluster.names[number]}={cluster.peer(number)}" for number in (0, 1))
+    cluster.start_member(0, initial_cluster=first)
+    Member(cluster).soon("cluster/member/add", peerURLs=[cluster.peer(1).replace(cluster.host, "own.test")], isLearner=True)
+    cluster.start_member(1, initial_cluster=f"{first.replace(cluster.host, 'other.test')},{second}", initial_cluster_state="existing")
+    for name in ("other.test", "own.test"):
+        wait_until(f"it waits for {name}", lambda: any("name_unresolved" in line and name in line for line in cluster.log(1).splitlines()))
+        with open(hosts, "a", encoding="ascii") as file:
+            file.write(f"{cluster.host} {name}\n")
+    Member(cluster, 1).soon("kv/put", key=b"key")
+
+
+def own_name_reaches_dns_late(cluster: Cluster) -> None:
+    hosts = private_hosts_file(cluster)
     cluster.start_member(0, initial_cluster=f"{cluster.names[0]}=http://late.test:{cluster.port + 1}")
     Member(cluster).wait_for_log("name_unresolved")
     hosts.write_text(f"{cluster.host} late.test\n", encoding="ascii")
@@ -97,7 +160,9 @@ def own_name_reaches_dns_late(cluster: Cluster) -> None:
 
 CASES = [
     *with_members(1)(range_stream_adds_up_to_range, empty_values_of_templates, keys_of_a_file, own_name_reaches_dns_late),
-    status_metrics_and_output,
+    *with_members(1)(default_data_directory_yields_to_the_flag, token_of_another_audience, compaction_outlasts_short_runs,
+                     compaction_by_revision_outlasts_short_runs, first_check_comes_before_its_interval),
+    names_of_a_join_reach_dns_late, status_metrics_and_output,
 ]
 
 if __name__ == "__main__":

@@ -112,10 +112,10 @@ class Cluster:
         return {"stdin": subprocess.DEVNULL, "stdout": log}
 
     def arguments(self, member: int, **changed) -> list[str]:
-        """`changed`: options with other values, _ for -."""
+        """`changed`: options with other values, _ for -. None leaves an option out."""
         options = self.options(member)
         options.update((name.replace("_", "-"), value) for name, value in changed.items())
-        return [*(f"--{name}={value}" for name, value in options.items()), *self.flags]
+        return [*(f"--{name}={value}" for name, value in options.items() if value is not None), *self.flags]
 
     def start_member(self, member, **changed):
         """`changed` is as for arguments(). What an earlier start printed is kept."""
