@@ -6,6 +6,30 @@
 groups:
   - name: kvstore-availability
     rules:
+      # Service discovery drops a pod that has no address, so the present targets do not tell the size of a cluster.
+      - record: job:kvstore_voters:max
+        expr: |
+          max by (job) (kvstore_voters{job=~"kvstore.*"})
+          or max_over_time(count by (job) (up{job=~"kvstore.*"})[1d:1m])
+
+      - alert: KvstoreNoTargets
+        expr: absent(up{job=~"kvstore.*"})
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: Prometheus knows no member of any kvstore cluster.
+          description: Check that the pods run, and that the name of their job begins with "kvstore".
+
+      - alert: KvstoreMemberMissing
+        expr: count by (job) (up{job=~"kvstore.*"}) < job:kvstore_voters:max
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: Only {{ $value }} members of {{ $labels.job }} are targets of Prometheus.
+          description: Look for a pod that is Pending or was deleted, and for a member that the job does not list.
+
       - alert: KvstoreMemberDown
         expr: up{job=~"kvstore.*"} == 0
         for: 3m
@@ -18,8 +42,8 @@ groups:
       # The delay leaves time for a reboot or an upgrade of one member.
       - alert: KvstoreQuorumAtRisk
         expr: |
-          sum by (job) (up{job=~"kvstore.*"}) == floor(count by (job) (up{job=~"kvstore.*"}) / 2) + 1
-          and min by (job) (up{job=~"kvstore.*"}) == 0
+          sum by (job) (up{job=~"kvstore.*"}) == floor(job:kvstore_voters:max / 2) + 1
+          and sum by (job) (up{job=~"kvstore.*"}) < job:kvstore_voters:max
         for: 15m
         labels:
           severity: critical
@@ -28,7 +52,7 @@ groups:
           description: Only {{ $value }} members are up. Restart or replace the failed members before you stop any other.
 
       - alert: KvstoreQuorumLost
-        expr: avg by (job) (up{job=~"kvstore.*"}) <= 0.5
+        expr: job:kvstore_voters:max unless sum by (job) (up{job=~"kvstore.*"}) > job:kvstore_voters:max / 2
         for: 1m
         labels:
           severity: critical
@@ -180,6 +204,15 @@ groups:
           summary: The {{ $labels.directory }} disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left.
           description: The member could not catch up from a snapshot, or will soon refuse puts. Compact, or enlarge the disk.
 
+      - alert: KvstoreInodesLow
+        expr: kvstore_disk_free_inodes{job=~"kvstore.*"} < 1000
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The {{ $labels.directory }} disk of {{ $labels.instance }} has {{ $value }} inodes left.
+          description: Without inodes the member refuses puts. Remove files of other programs, or enlarge the file system.
+
       - alert: KvstoreRequestsFailing
         expr: |
           sum by (job, instance) (rate(grpc_server_handled_total{job=~"kvstore.*", grpc_type="unary",
@@ -209,3 +242,31 @@ groups:
         annotations:
           summary: The {{ $labels.role }} certificate of the {{ $labels.port }} port on {{ $labels.instance }} needs renewal.
           description: It expires within 14 days or has expired. Overwrite its files, and the member reloads them without a restart.
+
+  # These rules watch the CronJob of container/backups.yaml, and need kube-state-metrics.
+  - name: kvstore-backups
+    rules:
+      # Kubernetes keeps a failed job, so only a later success can end the alert.
+      - alert: KvstoreBackupFailed
+        expr: |
+          kube_job_failed{job_name=~"kvstore-backup-.*", condition="true"} == 1
+          unless on (namespace, job_name) kube_job_created < on (namespace) group_left
+            max by (namespace) (kube_cronjob_status_last_successful_time{cronjob="kvstore-backup"})
+        labels:
+          severity: warning
+        annotations:
+          summary: The backup job {{ $labels.job_name }} in {{ $labels.namespace }} has failed.
+          description: Read the job's log, and check the free space of the volume kvstore-backups.
+
+      # The StatefulSet's age stands in if the CronJob has never succeeded, or does not exist.
+      - alert: KvstoreBackupOverdue
+        expr: |
+          time() - (
+            max by (namespace) (kube_cronjob_status_last_successful_time{cronjob="kvstore-backup"})
+            or max by (namespace) (kube_statefulset_created{statefulset="kvstore"})
+          ) > 26 * 3600
+        labels:
+          severity: critical
+        annotations:
+          summary: The cluster in {{ $labels.namespace }} has had no backup for {{ $value | humanizeDuration }}.
+          description: Check that the CronJob kvstore-backup exists and is not suspended, and that its pods can start.

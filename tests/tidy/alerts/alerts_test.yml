@@ -317,3 +317,53 @@ tests:
       - expr: count by (job) (ALERTS{alertname="KvstoreAlarmRaised", alertstate="firing"})
         eval_time: 2m
         exp_samples: [{labels: '{job="kvstore-bad"}', value: 1}]
+
+  - name: Pods that vanish count as down, unless their members were removed
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kvstore-one-gone", instance="a"}', values: 1x30}
+      - {series: 'up{job="kvstore-one-gone", instance="b"}', values: 1x30}
+      - {series: 'kvstore_voters{job="kvstore-one-gone", instance="a"}', values: 3x30}
+      - {series: 'up{job="kvstore-all-gone", instance="a"}', values: 1x5 stale}
+      - {series: 'up{job="kvstore-shrunk", instance="a"}', values: 1x30}
+      - {series: 'up{job="kvstore-shrunk", instance="b"}', values: 1x5 stale}
+      - {series: 'kvstore_voters{job="kvstore-shrunk", instance="a"}', values: 2x5 1x24}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="KvstoreMemberMissing", job="kvstore-one-gone"}', value: 1}
+          - {labels: '{alertname="KvstoreQuorumAtRisk", job="kvstore-one-gone"}', value: 1}
+          - {labels: '{alertname="KvstoreQuorumLost", job="kvstore-all-gone"}', value: 1}
+      - expr: count(ALERTS{alertname="KvstoreNoTargets", alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+
+  - name: Few inodes are left
+    interval: 1m
+    input_series:
+      - {series: 'kvstore_disk_free_inodes{job="kvstore", instance="bad"}', values: 999x5}
+      - {series: 'kvstore_disk_free_inodes{job="kvstore", instance="good"}', values: 1000x5}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="KvstoreInodesLow", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: A backup has failed since the last success, or none has succeeded for more than a day
+    interval: 1m
+    input_series:
+      - {series: 'kube_job_failed{namespace="bad", job_name="kvstore-backup-1", condition="true"}', values: 1x1}
+      - {series: 'kube_job_created{namespace="bad", job_name="kvstore-backup-1"}', values: -7000x1}
+      - {series: 'kube_cronjob_status_last_successful_time{namespace="bad", cronjob="kvstore-backup"}', values: -94000x1}
+      - {series: 'kube_job_failed{namespace="good", job_name="kvstore-backup-1", condition="true"}', values: 1x1}
+      - {series: 'kube_job_created{namespace="good", job_name="kvstore-backup-1"}', values: -99000x1}
+      - {series: 'kube_cronjob_status_last_successful_time{namespace="good", cronjob="kvstore-backup"}', values: -93000x1}
+      - {series: 'kube_statefulset_created{namespace="good", statefulset="kvstore"}', values: -999000x1}
+      - {series: 'kube_statefulset_created{namespace="never", statefulset="kvstore"}', values: -94000x1}
+    promql_expr_test:
+      - expr: count by (alertname, namespace) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{alertname="KvstoreBackupFailed", namespace="bad"}', value: 1}
+          - {labels: '{alertname="KvstoreBackupOverdue", namespace="bad"}', value: 1}
+          - {labels: '{alertname="KvstoreBackupOverdue", namespace="never"}', value: 1}
