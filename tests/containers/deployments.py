@@ -49,7 +49,8 @@ def start_compose(runtime: Runtime) -> list[Container]:
         members[name] = runtime.start(Workload(name, service["command"], service["environment"], {path: runtime.directory / volume}))
         runtime.publish(name, members[name].address)
     for name, service in project["services"].items():
-        wait_until(f"{name} is healthy", lambda: members[name].execute(*service["healthcheck"]["test"][1:]).returncode == 0)
+        check = ["env", "http_proxy=http://127.0.0.1:9", "no_proxy=127.0.0.1", *service["healthcheck"]["test"][1:]]
+        wait_until(f"{name} is healthy", lambda: members[name].execute(*check).returncode == 0)
         version = service["image"].partition(":")[2]
         expect(shell(members[name], "etcdctl endpoint health --cluster; raftkit-inspect --version"), version)
     return list(members.values())

@@ -24,7 +24,7 @@ class Pods:
     def __init__(self, runtime: Runtime, objects: dict[tuple[str, str], Object]) -> None:
         self.runtime = runtime
         self.objects = objects
-        self.config_maps: dict[str, dict[str, str]] = {}
+        self.config_maps: dict[str, dict[str, str]] = {"kvstore": {"ETCD_INITIAL_CLUSTER_STATE": "new"}}
         self.running: dict[str, Container] = {}
         self._set = objects["StatefulSet", "kvstore"]["spec"]
         self._pod = self._set["template"]["spec"]

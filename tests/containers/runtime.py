@@ -9,6 +9,7 @@ import subprocess
 from typing import Any
 
 from harness.containers import must
+from harness.members import wait_until
 
 SUBNET = "10.88.0"
 BRIDGE_ADDRESS = f"{SUBNET}.1"
@@ -38,7 +39,10 @@ class Container:
                               capture_output=True, text=True, timeout=COMMAND_SECONDS, check=False)
 
     def stop(self, grace_seconds: int) -> int:
-        must(*CRUN, "kill", self.identifier, "TERM")
+        def is_signalled() -> bool:  # crun knows neither a container that it is still creating nor one that has ended.
+            return subprocess.run([*CRUN, "kill", self.identifier, "TERM"], capture_output=True, check=False).returncode == 0
+
+        wait_until(f"{self.identifier} gets SIGTERM", lambda: self.process.poll() is not None or is_signalled())
         return self.process.wait(grace_seconds)
 
 

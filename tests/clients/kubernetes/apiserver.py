@@ -36,6 +36,11 @@ class ApiServer:
                         "-subj", "/CN=kube-apiserver", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key,
                         "-out", certificate], capture_output=True, check=True)
         self._tls = ssl.create_default_context(cafile=certificate)
+        self.kubeconfig = directory / "kubeconfig"
+        self.kubeconfig.write_text(json.dumps({
+            "clusters": [{"name": "test", "cluster": {"server": f"https://127.0.0.1:{port}", "certificate-authority": certificate.name}}],
+            "users": [{"name": "judge", "user": {"token": self._token}}],
+            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "judge"}}], "current-context": "test"}), encoding="ascii")
         options = {
             "etcd-servers": ",".join(stores),
             "bind-address": "127.0.0.1",

@@ -12,7 +12,7 @@ x-member: &member
     ETCD_INITIAL_CLUSTER_STATE: ${ETCD_INITIAL_CLUSTER_STATE:-new}
     ETCD_AUTO_COMPACTION_RETENTION: 1h
   healthcheck:
-    test: [CMD, wget, -q, -O, "-", "http://127.0.0.1:2379/readyz"]
+    test: [CMD, wget, -Y, "off", -q, -O, "-", "http://127.0.0.1:2379/readyz"]  # Without -Y off, BusyBox uses a proxy despite no_proxy.
     interval: 5s
     timeout: 8s
 

@@ -47,9 +47,11 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: kvstore}
 spec:
-  replicas: 3  # Scaling does not change the cluster's membership.
+  replicas: 3  # Scaling does not change the cluster's membership, so follow docs/containers.md.
   serviceName: kvstore-peers
   podManagementPolicy: Parallel  # The first member cannot become ready alone.
+  # A rolling update ignores the disruption budget, and would stop a second member while one is missing. Use restart.sh.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
   selector:
     matchLabels: {app.kubernetes.io/name: kvstore}
   template:
@@ -73,7 +75,7 @@ spec:
         - name: kvstore
           image: kvstore:0.4.0
           envFrom:
-            - configMapRef: {name: kvstore, optional: true}
+            - configMapRef: {name: kvstore}  # It is required, because after a restore it names the data directory.
           env:
             - name: ETCD_NAME
               valueFrom:
