@@ -6,6 +6,7 @@
 #include "base/founders.hpp"
 #include "driver/driver.hpp"
 #include "driver/era.hpp"
+#include "driver/recovery.hpp"
 
 namespace raftkit::driver {
 
@@ -131,6 +132,11 @@ void Driver::send_now(std::vector<Envelope>& envelopes) {
     if (envelope.from != options_.raft.id) continue;
     if (const auto* snapshot = std::get_if<SnapshotRequest>(&envelope.message)) {
       if (!snapshot_sends_.begin(envelope.to)) continue;
+      // A damaged leader has no state to send, but the follower may have got one for a repair of
+      // its own. It answers this append with its commit index.
+      if (repairs_.is_damaged())
+        outgoing_.add(
+            {{}, envelope.from, envelope.to, envelope.term, AppendRequest{kBootstrap, {}, {}}});
       // What is sent may be newer, but that is where the core goes on.
       retention_.schedule().transfer_started(envelope.to, snapshot->snapshot.last.index);
       ports_.send_snapshot(std::move(envelope), dispatched_);

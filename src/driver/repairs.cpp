@@ -301,6 +301,12 @@ void Repairs::tick() {
   report_waiting(ticks);
   if (lacks_entries()) return repair_->of_log->tick();
   std::vector<NodeId> sources = other_copies();
+  if (repair_->only_source && std::ranges::count(sources, *repair_->only_source) == 0) {
+    repair_->only_source.reset();
+    repair_->is_automatic = true;
+    compare_sources();
+    return ask_again();
+  }
   if (sources.empty() && !is_sound() && driver_.membership()->contains(driver_.options().self.id) &&
       driver_.dispatched().last.index == driver_.status().last)
     return driver_.fail(

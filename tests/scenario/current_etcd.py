@@ -36,7 +36,7 @@ def range_stream_adds_up_to_range(cluster: Cluster) -> None:
             expect_equal("the fields before the last piece", [set(piece) for piece in pieces[:-1]], [{"kvs"}] * (len(pieces) - 1))
             merged = {**pieces[-1], "kvs": [kv for piece in pieces for kv in piece.get("kvs", [])]}
             expect_equal(f"the stream equals the range for {request}", merged == {"kvs": [], **client.must("Range", **request)}, True)
-        for code, more in [(UNIMPLEMENTED, {"sort_order": "DESCEND"}), (UNIMPLEMENTED, {"sort_target": "MOD"}),
+        for code, more in [(UNIMPLEMENTED, {"sort_order": "DESCEND"}), (OK.code, {"sort_target": "MOD"}),
                            (UNIMPLEMENTED, {"min_mod_revision": 1}), (OUT_OF_RANGE, {"revision": 4}), (OUT_OF_RANGE, {"revision": 999})]:
             expect_equal(f"the status for {more}", client.verdict("RangeStream", **EVERYTHING, **more).code, code)
 

@@ -238,7 +238,7 @@ def start_two_sites(cluster: Cluster, *flags: str) -> tuple[Member, Member]:
 def quarantine_ends_when_the_leader_fails_too(cluster: Cluster) -> None:
     """The leader meets its damage in a write, before the follower's slow repair is over."""
     sites = start_two_sites(cluster, "--snapshot-bytes-per-second=100000", "--corrupt-check-time=1h")
-    leader, follower = sorted(sites, key=lambda site: site.must("maintenance/status")["leader"] != site.header()["member_id"])
+    leader, follower = sorted(sites, key=lambda site: site.must("maintenance/status").get("leader") != site.header()["member_id"])
     leader.must("kv/put", key=b"ballast", value=os.urandom(1 << 20))
     leader.must("kv/put", key=b"other", value=value_of(4, 0))
     follower.soon("kv/range", key=b"other", keys_only=True)

@@ -295,6 +295,35 @@ TEST_CASE("A dispute pauses a repair until it ends, or a command names the sourc
   CHECK(member.installs(3, 6));
 }
 
+TEST_CASE("A repair turns to the other members when its named source is removed",
+          "[driver][repair]") {
+  Follower member;
+  member.damage();
+  REQUIRE_FALSE(member.refuses(NodeId{3}));
+  member.commit({EntryType::membership,
+                 encode(MembershipChange{.steps = {{MemberOperation::remove, {NodeId{3}}}}})});
+  CHECK(member.asks(2) == "2 for state 3");
+}
+
+TEST_CASE("A damaged leader asks a follower that seems to need a snapshot how far it is",
+          "[driver][repair]") {
+  Follower member(0, voters_with_witness(3, 3));
+  member.node->retention().save();
+  member.finish_save();
+  member.tick(20);
+  for (const VoteKind kind : {VoteKind::pre_vote, VoteKind::election})
+    member.hear(3, VoteResponse{kind, true}, Term{3});
+  REQUIRE(member.node->leads());
+  member.damage();
+  member.ports.sent.clear();
+  member.hear(2, AppendResponse{Index{3}, AppendResponse::Rejection{}}, Term{3});
+  member.tick();
+  CHECK(std::ranges::any_of(member.ports.sent, [](const Envelope& sent) {
+    const auto* append = std::get_if<AppendRequest>(&sent.message);
+    return append != nullptr && append->previous == driver::kBootstrap;
+  }));
+}
+
 TEST_CASE("A disputed replica keeps its state while the source may need it", "[driver][repair]") {
   Follower member(0, voters_with_witness(3, 3));
   member.dispute();
