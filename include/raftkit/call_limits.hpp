@@ -36,8 +36,8 @@ struct Initiation {
 /// Starts a call. Tokens such as asio::cancel_after ask it for an executor.
 template <class Start>
 struct Initiator : Start {
-  using executor_type =
-      boost::asio::any_io_executor;  // NOLINT(readability-identifier-naming): Asio's name
+  // NOLINTNEXTLINE(readability-identifier-naming): Asio's name
+  using executor_type = boost::asio::any_io_executor;
   [[nodiscard]] const executor_type& get_executor() const noexcept { return executor; }
 
   executor_type executor;

@@ -167,8 +167,8 @@ class Host {
   auto async_drain(NodeId from, std::vector<Member> to, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(Result<void>)>(
         detail::initiator(executor(),
-                          [this, from](auto handler, std::vector<Member> targets) {
-                            drain(from, std::move(targets), {std::move(handler), executor()});
+                          [this, from](auto handler, const std::vector<Member>& targets) {
+                            drain(from, targets, {std::move(handler), executor()});
                           }),
         token,
         std::move(to));

@@ -49,8 +49,8 @@ namespace detail {
 /// Stands for any_io_executor in headers without Asio, which cannot declare that type.
 struct AnyExecutor : boost::asio::any_io_executor {
   template <std::same_as<boost::asio::any_io_executor> Executor>
-  AnyExecutor(const Executor& executor)
-      : Executor(executor) {}  // NOLINT(google-explicit-constructor): it is the same
+  // NOLINTNEXTLINE(google-explicit-constructor): it is the same executor
+  AnyExecutor(const Executor& executor) : Executor(executor) {}
 };
 }  // namespace detail
 

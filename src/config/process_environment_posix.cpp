@@ -5,9 +5,8 @@
 
 #include "base/text/text.hpp"
 
-extern "C" char**
-    environ;  // NOLINT(readability-redundant-declaration,cppcoreguidelines-avoid-non-const-global-variables):
-              // POSIX puts it in no header
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): POSIX puts it in no header
+extern "C" char** environ;
 
 namespace raftkit::config {
 

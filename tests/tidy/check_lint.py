@@ -155,7 +155,7 @@ def main():
             return subprocess.run(
                 ["clang-tidy", "--quiet", f"--config-file={root}/.clang-tidy", f"--checks={NOT_IN_BATCHES}",
                  f"--header-filter=^({'|'.join(re.escape(str(file)) for file in batch)})$", main_file.name, "--",
-                 *compilation.options(batch[0])], capture_output=True, text=True, check=False)
+                 *compilation.options(batch[0]), f"-I{root}/include"], capture_output=True, text=True, check=False)
 
     mistakes = [f"{file}: {line} [{name}]" for file in files for name, line in found_in_text(file)]
     print(*mistakes, sep="\n", end="\n" if mistakes else "")
