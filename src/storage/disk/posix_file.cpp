@@ -18,7 +18,10 @@ namespace {
 /// A bad sector gives EIO, as does a wrong checksum on ZFS and Btrfs. ext4 and XFS report their
 /// damaged metadata with the other two.
 bool means_lost_data(int number) {
-  return number == EIO || number == EBADMSG || number == EUCLEAN;
+#ifdef EUCLEAN
+  if (number == EUCLEAN) return true;
+#endif
+  return number == EIO || number == EBADMSG;
 }
 
 Errc errc_of(int number) {

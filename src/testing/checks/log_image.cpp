@@ -94,7 +94,9 @@ InitialState LogImage::initial(Index applied, MembershipPtr membership, std::siz
                        .entries = {}};
   const Index needed = std::min(applied, last() - 1);  // the last entry is always among them
   const std::uint64_t older =
-      needed > base_.index ? needed - base_.index - std::min(kept, needed - base_.index) : 0;
+      needed > base_.index
+          ? needed - base_.index - std::min<std::uint64_t>(kept, needed - base_.index)
+          : 0;
   for (Index index = base_.index + 1; index <= last(); ++index) {
     if (index > base_.index + older) {
       initial.entries.push_back(at(index));

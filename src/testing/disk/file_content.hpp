@@ -38,7 +38,8 @@ class FileContent {
   [[nodiscard]] std::size_t read(std::uint64_t offset, std::span<std::byte> buffer) const {
     if (offset >= size_) return 0;
     const auto count = std::min<std::size_t>(buffer.size(), size_ - offset);
-    const auto there = offset < written_.size() ? std::min(count, written_.size() - offset) : 0;
+    const auto there =
+        offset < written_.size() ? std::min<std::uint64_t>(count, written_.size() - offset) : 0;
     std::memcpy(buffer.data(), written_.data() + (there > 0 ? offset : 0), there);
     std::fill(buffer.begin() + static_cast<std::ptrdiff_t>(there),
               buffer.begin() + static_cast<std::ptrdiff_t>(count),
