@@ -165,20 +165,25 @@ void LogRetention::cut_log(const SnapshotMeta& newest) {
   files_.compacting(newest.last);
   const Index cut = std::exchange(next_cut_, {});
   Index keep_from = schedule_.keep_from(snapshot, cut);
-  for (const Index needed : needs_of_voters()) {
-    if (cut <= needed && schedule_.is_worth_keeping(needed))
-      keep_from = std::min(keep_from, needed);
+  if (const auto oldest = schedule_.oldest_worth_keeping()) {
+    const Index bound = std::max(*oldest, cut);
+    for (const Need& need : needs_of_voters()) {
+      if (bound <= need.latest) keep_from = std::min(keep_from, std::max(bound, need.earliest));
+    }
   }
   ports_.compact(newest, keep_from);
 }
 
-std::vector<Index> LogRetention::needs_of_voters() const {
-  std::vector<Index> needs;
+std::vector<LogRetention::Need> LogRetention::needs_of_voters() const {
+  std::vector<Need> needs;
   if (driver_.is_log_full() || driver_.options().snapshots.retained_bytes == 0) return needs;
   const RaftStatus status = driver_.status();
   for (const ProgressStatus& each : status.progress) {
-    if (!each.learner && !each.witness && each.match + 1 >= status.first)
-      needs.push_back(each.match + 1);
+    // Of a voter that has been absent since the election, such as the previous leader, this leader
+    // knows only that it lacks the entries of this term.
+    const Index latest = each.match == Index{0} ? each.next : each.match + 1;
+    if (!each.learner && !each.witness && latest >= status.first)
+      needs.push_back({std::max(each.match + 1, status.first), latest});
   }
   return needs;
 }
@@ -186,7 +191,7 @@ std::vector<Index> LogRetention::needs_of_voters() const {
 bool LogRetention::would_outrun_voter() const {
   const Index keep_from = schedule_.keep_from(driver_.dispatched().last.index);
   return std::ranges::any_of(needs_of_voters(),
-                             [keep_from](Index needed) { return needed < keep_from; });
+                             [keep_from](const Need& need) { return need.earliest < keep_from; });
 }
 
 void LogRetention::follow_transfers(Index snapshot) {

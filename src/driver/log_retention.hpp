@@ -64,12 +64,17 @@ class LogRetention {
     Handler handler;
     detail::CallPtr call;
   };
+  /// The bounds of the first entry that a voter lacks.
+  struct Need {
+    Index earliest;
+    Index latest;
+  };
 
   [[nodiscard]] bool may_spare(Index cut);
   [[nodiscard]] bool take_snapshot_for_room();
   void cut_log(const SnapshotMeta& newest);
-  /// Returns the next entry of each data voter for which this leader may keep its log.
-  [[nodiscard]] std::vector<Index> needs_of_voters() const;
+  /// Returns the need of each data voter for which this leader may keep its log.
+  [[nodiscard]] std::vector<Need> needs_of_voters() const;
   void follow_transfers(Index snapshot);
   /// Answers the callers that a snapshot at `up_to` satisfies, or would have satisfied.
   void answer(Index up_to, error_code code);

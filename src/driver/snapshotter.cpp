@@ -25,10 +25,11 @@ Index Snapshotter::begin_of_newest(std::uint64_t bytes) const {
   return found == marks_.rend() ? Index{0} : found->index;
 }
 
-bool Snapshotter::is_worth_keeping(Index first) const {
-  const auto before = std::find_if(
-      marks_.rbegin(), marks_.rend(), [first](const Mark& mark) { return mark.index <= first; });
-  return before != marks_.rend() && bytes_ - before->bytes < worth_bytes_;
+std::optional<Index> Snapshotter::oldest_worth_keeping() const {
+  const auto found = std::find_if(marks_.begin(), marks_.end(), [this](const Mark& mark) {
+    return bytes_ - mark.bytes < worth_bytes_;
+  });
+  return found == marks_.end() ? std::nullopt : std::optional(found->index);
 }
 
 std::uint64_t Snapshotter::most_bytes(std::uint64_t factor) const {

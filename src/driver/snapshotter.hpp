@@ -70,8 +70,8 @@ class Snapshotter {
 
   /// Up to this much log is cheaper for a voter than a snapshot, and fits on the disk.
   void set_worth(std::uint64_t bytes) { worth_bytes_ = bytes; }
-  /// Returns whether the log from `first` on is known to be within that size.
-  [[nodiscard]] bool is_worth_keeping(Index first) const;
+  /// Returns the first entry from which on the log is known to be within that size.
+  [[nodiscard]] std::optional<Index> oldest_worth_keeping() const;
 
   /// A snapshot goes to `peer`, and at `snapshot` the log has to go on for it.
   void transfer_started(NodeId peer, Index snapshot) { transfers_[peer] = {snapshot}; }

@@ -206,6 +206,7 @@ class Group final : private hub::ReplicaPorts,
   BackupTasks backups_;
   StateChecks checks_{*this};
   std::size_t pending_captures_ = 0;  // calls of async_capture() that the apply worker has not run
+  std::uint64_t room_for_voters_bytes_ = 0;  // for the log that absent voters need
   std::vector<detail::Completion<error_code>> stop_done_;
   GroupStatus status_{*this};
   ApplyWorker apply_;  // last: its jobs use the others
