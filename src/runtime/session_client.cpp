@@ -367,6 +367,7 @@ void Session::forward(Node& node,
                       std::shared_ptr<ClusterClock> clock,
                       SessionRequest request,
                       detail::Completion<error_code, ProposeResult> done) {
+  if (node.impl_->is_witness()) return done(Errc::is_witness, {});
   if (clock == nullptr) return done(Errc::invalid_argument, {});
   const detail::CallPtr call = done.call();
   auto answer = [done = std::move(done)](error_code code, const SessionAnswer& given) mutable {
