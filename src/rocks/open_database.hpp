@@ -12,6 +12,7 @@ namespace raftkit::rocks {
 inline constexpr const char* kOwnFamily = "raftkit";
 /// The keys of the sessions sort after all others in that family.
 inline constexpr const char* kSessionPrefix = "s";
+inline constexpr const char* kAfterSessions = "t";
 
 /// Returns `damaged`, out_of_space, invalid_option or io_error for a status that is no success.
 [[nodiscard]] Result<void> result_of(const rocksdb::Status& status);

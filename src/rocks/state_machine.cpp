@@ -57,8 +57,14 @@ struct RocksDbStateMachine::Impl {
     const auto found = (*staged)->applied();
     if (!found) return found.error();
     if (*found == index) return {};
-    rocksdb::WriteBatch empty;
-    if (auto written = (*staged)->write(empty, index); !written) return written;
+    rocksdb::WriteBatch batch;
+    // A session's ID is an index, so the new log would give out those of another cluster again.
+    if (*found > index) {
+      const auto status = batch.DeleteRange(
+          (*staged)->families.at(rocks::kOwnFamily), rocks::kSessionPrefix, rocks::kAfterSessions);
+      if (!status.ok()) return rocks::result_of(status);
+    }
+    if (auto written = (*staged)->write(batch, index); !written) return written;
     return (*staged)->flush();
   }
 
