@@ -32,7 +32,8 @@ class RunningService;
 ///
 /// Each call has the errors of the call of Node that it names, and those of CallLimits. It fails
 /// with `stopped` while the replica is not running. That includes the time after the Service's
-/// destructor has begun, when a callback runs inside its call.
+/// destructor has begun, when a callback runs inside its call. A callback must therefore not
+/// repeat a call that has failed with `stopped`.
 ///
 /// A Replica is cheap to copy, and stays valid when a host restarts the replica. Thread-safe.
 class Replica {
@@ -62,13 +63,13 @@ class Replica {
     using Value = std::decay_t<std::invoke_result_t<Look&, const Machine&>>;
     return detail::answer_to<Value>(std::move(done), [&](detail::Answer<Value> answer) {
       const auto value = std::make_shared<Result<Value>>(Errc::stopped);
-      const auto give = [value, to = std::move(answer.give)](const Result<void>& outcome) {
+      auto give = [value, to = std::move(answer.give)](const Result<void>& outcome) {
         outcome ? to(std::move(*value)) : to(outcome.error());
       };
-      start_read(
-          {give, answer.is_callback}, limits, [value, look](const StateMachine& machine) mutable {
-            look_at<Machine>(machine, look, *value);
-          });
+      start_read({std::move(give), answer.is_callback},
+                 limits,
+                 [value, own = std::make_shared<Look>(std::move(look))](
+                     const StateMachine& machine) { look_at<Machine>(machine, *own, *value); });
     });
   }
 
@@ -268,6 +269,8 @@ class Service : public Replica {
 
   /// Returns HostInstance::founding_hosts(). The list is empty on a member.
   [[nodiscard]] std::vector<Member> founding_hosts() const;
+  /// Returns Host::stored_groups(), or group 0 on a member.
+  [[nodiscard]] std::vector<GroupId> stored_groups() const;
   /// Returns Host::replicas(), or the one status of a member.
   [[nodiscard]] std::vector<NodeStatus> replicas() const;
   /// Returns Host::status(). On a member the error is not_supported.

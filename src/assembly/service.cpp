@@ -243,6 +243,11 @@ std::vector<Member> Service::founding_hosts() const {
   return service_->host() == nullptr ? std::vector<Member>() : service_->host()->founding_hosts();
 }
 
+std::vector<GroupId> Service::stored_groups() const {
+  if (HostInstance* instance = service_->host()) return instance->host().stored_groups();
+  return {group_};
+}
+
 std::vector<NodeStatus> Service::replicas() const {
   if (HostInstance* instance = service_->host()) return instance->host().replicas();
   return {service_->find(group_)->status()};

@@ -3,6 +3,7 @@
 
 #include <condition_variable>
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <utility>
@@ -24,7 +25,11 @@ struct Answer {
 /// Calls `start` with an Answer that leads to `done`.
 template <class T, class Done, class Start>
 void answer_to(Done done, const Start& start) {
-  start(Answer<T>{std::move(done), true});
+  // std::function would refuse a callback that cannot be copied.
+  start(Answer<T>{[own = std::make_shared<Done>(std::move(done))](Result<T> given) {
+                    (*own)(std::move(given));
+                  },
+                  true});
 }
 
 /// Calls `start` with an Answer, and waits until it is given.
