@@ -200,11 +200,7 @@ void GroupManager::begin_start(Start& start) {
       if (start.options.seed) start.seed = beginning->last;
       return {};
     });
-    if (outcome) {
-      // Once the group is stored, no later start is its first, which alone may create a database.
-      const Result<Index>& applied = start.parts.applied_index();
-      if (is_new && !applied && applied.error() != Errc::damaged) outcome = applied.error();
-    }
+    if (outcome) start.parts.applied_index();
     then(start, std::move(outcome), is_new ? &GroupManager::create_log : &GroupManager::recover);
   });
 }
