@@ -36,6 +36,19 @@ std::vector<bool> draw(std::size_t count, Survivors survivors, std::mt19937_64& 
   return kept;
 }
 
+/// Gives the directory `from`, and those below it, their paths under `to`.
+template <class Directories>
+void move_tree(Directories& directories, const std::string& from, const std::string& to) {
+  Directories moved;
+  for (auto& [path, directory] : directories) {
+    const bool is_inside = path == from || path.starts_with(from + "/");
+    moved.emplace(is_inside ? to + path.substr(from.size()) : path, std::move(directory));
+  }
+  for (auto at = parent_directory(to); !moved.contains(at); at = parent_directory(at))
+    moved[at];
+  directories = std::move(moved);
+}
+
 }  // namespace
 
 struct MemoryDisk::Inode {
@@ -123,6 +136,7 @@ struct MemoryDisk::Directory {
   std::map<std::string, InodePtr> durable;
   std::map<std::string, InodePtr> current;
   std::vector<Change> waiting;
+  std::vector<std::pair<std::string, std::string>> moved_in;  // old and new paths, until a sync
 
   void change(Change change) {
     change.apply(current);
@@ -132,6 +146,7 @@ struct MemoryDisk::Directory {
     for (std::size_t at = 0; at < count; ++at)
       waiting[at].apply(durable);
     waiting.clear();
+    moved_in.clear();
     current = durable;
   }
 };
@@ -248,7 +263,9 @@ void MemoryDisk::lose_power(std::uint64_t seed, Survivors survivors) {
   changes_left_.reset();
   syncs_left_.reset();
   locked_.clear();
+  std::vector<std::pair<std::string, std::string>> moves;  // the newest first
   for (auto& [path, directory] : directories_) {
+    moves.insert(moves.end(), directory.moved_in.rbegin(), directory.moved_in.rend());
     const auto changes = directory.waiting.size();
     const auto kept = survivors == Survivors::all    ? changes
                       : survivors == Survivors::none ? 0
@@ -256,6 +273,10 @@ void MemoryDisk::lose_power(std::uint64_t seed, Survivors survivors) {
     directory.sync(kept);
     for (auto& [name, inode] : directory.current)
       inode->lose_power(survivors, random);
+  }
+  for (const auto& [before, after] : moves) {
+    if (!draw(1, survivors, random).front() && !directories_.contains(before))
+      move_tree(directories_, after, before);
   }
 }
 
@@ -430,6 +451,15 @@ Result<void> MemoryDisk::remove_tree(const std::string& path) {
 
 Result<void> MemoryDisk::rename(const std::string& from, const std::string& to) {
   const std::lock_guard lock(mutex_);
+  if (directories_.contains(from)) {
+    if (!directories_.contains(parent_directory(to))) return missing(to);
+    if (directories_.contains(to) || find(to) != nullptr)
+      return Error(Errc::already_exists, to + ": exists already");
+    if (!can_change()) return broken(from);
+    move_tree(directories_, from, to);
+    directories_[parent_directory(to)].moved_in.emplace_back(from, to);
+    return {};
+  }
   InodePtr inode = find(from);
   if (inode == nullptr) return missing(from);
   if (parent_directory(from) != parent_directory(to))

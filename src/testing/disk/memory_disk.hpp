@@ -28,7 +28,8 @@ enum class Survivors : std::uint8_t {
 
 /// Files hold durable bytes and writes that wait for a sync, cut into sectors; directories hold
 /// durable names and changes that wait for a sync of the directory. Directories themselves are
-/// durable when made. Renames stay within a directory. Thread-safe: one lock around everything.
+/// durable when made. A file cannot move to another directory. Thread-safe: one lock around
+/// everything.
 class MemoryDisk final : public storage::Disk {
  public:
   MemoryDisk();
