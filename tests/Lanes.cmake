@@ -40,6 +40,7 @@ take_turns(2 "cluster/(notices_.*|power_cut_notices_no_sync)" tests/jepsen-lite)
 take_turns(2 "property/(hooks|simulation_(notices|shrinks)_.*)" src/testing tests/property)
 take_turns(2 "unit/(simulator|simulated_example|jobs_example|sqlite_example)"
            src/testing tests/unit/testing examples/jobs examples/simulated examples/sqlite)
+take_turns(2 "(unit/rocksdb_example|cluster/word_count)" src/rocks examples/rocksdb)
 take_turns(2 "cluster/(full_disks|ways_out|hardship|power_cut)" src/storage ${kv}/maintenance ${kv}/mvcc docs/troubleshooting.md)
 take_turns(2 "cluster/(round_trips|etcd_directories)" ${kv}/backup ${kv}/migration)
 take_turns(2 "cluster/(methods_with_)?setups" tests/jepsen-lite tests/states)

@@ -87,6 +87,11 @@ if(TARGET replicated_sql)
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/sqlite_service.py --program $<TARGET_FILE:replicated_sql>
             --port ${port} --directory ${CMAKE_CURRENT_BINARY_DIR}/sqlite_service.data --repairs)
 endif()
+if(TARGET word-count)
+  raftkit_test_ports(port)
+  raftkit_test(cluster/word_count TIMEOUT 120
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/word_count.py $<TARGET_FILE:word-count> ${port})
+endif()
 if(TARGET grpc_member)
   scenario(grpc_members 120 NEEDS grpc_member)
   raftkit_test(cluster/grpc_conformance TIMEOUT 300 COMMAND $<TARGET_FILE:grpc_conformance>)

@@ -55,6 +55,22 @@ unit_program(testing FOLDERS inspect testing EXCEPT ~[simulation]~[scenario]
   LIBRARIES raftkit_test_support raftkit::inspect raftkit::storage raftkit::transport)
 raftkit_test(unit/simulator COMMAND $<TARGET_FILE:unit_testing> [simulation],[scenario])
 
+add_library(guest_orders SHARED guest/library/orders.cpp)
+target_link_libraries(guest_orders PRIVATE raftkit::base)
+target_link_options(guest_orders PRIVATE LINKER:--exclude-libs,ALL)
+set_target_properties(guest_orders PROPERTIES CXX_VISIBILITY_PRESET hidden)
+unit_program(service FOLDERS guest service LIBRARIES raftkit::raftkit raftkit::testing guest_orders)
+if(TARGET raftkit::rocksdb)
+  raftkit_unit_test(rocksdb service SOURCES rocksdb/rocksdb_test.cpp)
+  target_link_libraries(unit_service PRIVATE raftkit::rocksdb)
+endif()
+if(NOT RAFTKIT_SANITIZE)
+  get_target_property(boost_options Boost::headers INTERFACE_INCLUDE_DIRECTORIES)
+  list(TRANSFORM boost_options PREPEND -I)
+  raftkit_test(unit/asio_macros COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/guest/asio_macros.sh ${CMAKE_CXX_COMPILER}
+                                        $<TARGET_FILE:raftkit_base> -I${PROJECT_SOURCE_DIR}/include ${boost_options})
+endif()
+
 # g++ 12 destroys twice what braces within a co_await hold, and says nothing: AddressSanitizer does.
 unit_program(coroutines FOLDERS coroutines LIBRARIES raftkit_test_support raftkit::runtime raftkit::transport raftkit::storage)
 if(NOT RAFTKIT_SANITIZE)
@@ -63,10 +79,10 @@ if(NOT RAFTKIT_SANITIZE)
   target_link_options(unit_coroutines PRIVATE -fsanitize=address)
 endif()
 
-raftkit_uses_asio(unit_transport unit_host unit_runtime unit_coroutines)
+raftkit_uses_asio(unit_transport unit_host unit_runtime unit_service unit_coroutines)
 raftkit_busy_tests(unit/testing unit/simulator)
 raftkit_waiting_tests(unit/backup unit/guards unit/host unit/launch_host unit/launch_witness unit/node_state unit/runtime
-                      unit/transport unit/witness)
+                      unit/service unit/transport unit/witness)
 set_tests_properties(unit/storage PROPERTIES COST 900)  # not last: it takes long
 
 if(NOT RAFTKIT_BUILD_EXAMPLES)

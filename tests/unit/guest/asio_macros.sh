@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# Checks that a macro which changes the layout of Asio's classes fails the link, and that another macro does not.
+# usage: asio_macros.sh COMPILER BASE-LIBRARY INCLUDE-OPTION...
+set -euo pipefail
+compiler=("$1" -std=c++20 "${@:3}")
+library=$2
+program=$(mktemp)
+trap 'rm -f "$program"' EXIT
+
+link() {
+  echo 'int main() {}' | "${compiler[@]}" "-DBOOST_ASIO_$1" -include raftkit/detail/asio_check.hpp -x c++ - -x none "$library" -o "$program" 2>&1
+}
+link NO_DEPRECATED
+for macro in ENABLE_HANDLER_TRACKING DISABLE_THREADS DISABLE_EPOLL USE_TS_EXECUTOR_AS_DEFAULT; do
+  (! link "$macro") | grep build_raftkit_with_this_boost_release_and_these_asio_macros
+done
+for header in service node; do
+  "${compiler[@]}" -M -include "raftkit/$header.hpp" -x c++ /dev/null | grep asio_check.hpp
+done
+if "${compiler[@]}" -M -include raftkit/service.hpp -x c++ /dev/null | grep boost/asio; then
+  echo "service.hpp must not include Asio"
+  exit 1
+fi

@@ -1,0 +1,190 @@
+// RocksDbStateMachine in running members.
+#include "raftkit/rocksdb.hpp"
+
+#include <filesystem>
+#include <fstream>
+
+#include "raftkit/file_snapshot.hpp"
+
+#include "unit/service/services.hpp"
+
+namespace raftkit::test::on_rocksdb {
+
+namespace fs = std::filesystem;
+
+/// Appends each command to one value, which it keeps in two column families, and answers with it.
+class Text final : public RocksDbStateMachine {
+ public:
+  explicit Text(const StateMachineHome& home, RocksDbOptions options = {.families = {{"copy", {}}}})
+      : RocksDbStateMachine(home, std::move(options)) {}
+
+  static std::string in(const Database& database, const std::string& family = "default") {
+    std::string text;
+    check(database.db->Get({}, database.families.at(family), "text", &text));
+    return text;
+  }
+
+ private:
+  Bytes apply_command(const Command& command, const Database& database, Batch& batch) override {
+    const std::string text = in(database).append(command.payload.view());
+    check(batch.Put("text", text));
+    check(batch.Put(database.families.at("copy"), "text", text));
+    return Bytes::copy_of(text);
+  }
+};
+
+struct Texts : Services {
+  explicit Texts(std::size_t founders) : Services(founders) {
+    machine = [](const auto& home) { return std::make_unique<Text>(home); };
+    tune = [](NodeOptions& node) { node.retained_entries = node.retained_bytes = 0; };
+  }
+
+  [[nodiscard]] fs::path first_database(std::size_t number) const {
+    return places.directory(number) + "/member/state/state-0";
+  }
+  Service& start_from(SeedFactory seed) {
+    LaunchOptions options = member(0);
+    options.seed = std::move(seed);
+    return start(0, options);
+  }
+};
+
+Result<std::string> read_copy(const Replica& replica) {
+  return replica.read_in_parallel<Text>(
+      [](const Text& text) { return Text::in(*text.database(), "copy"); });
+}
+
+SeedFactory seed_from(const std::string& path) {
+  return seed_from_source(
+      [path] { return storage::make_file_snapshot_source(storage::posix_disk(), {}, path); });
+}
+
+void damage_tables(const fs::path& database) {
+  for (const auto& file : fs::directory_iterator(database)) {
+    if (file.path().extension() == ".sst") std::fstream(file.path()) << "damage";
+  }
+}
+
+TEST_CASE("RocksDB keeps its data and sessions through a restart, and in a backup") {
+  Texts texts(1);
+  const SessionId session{must(texts.start(0).forward(OpenSession{})).index.value};
+  const SessionCommand command{session, 1, 1, Bytes::copy_of("a")};
+  must(texts[0].forward(command));
+  must(texts[0].snapshot());
+  ask(texts[0], "b");
+  const std::string backup = texts.places.root / "backup";
+  must(outcome_of<Result<BackupInfo>>(
+      [&](auto done) { texts[0].node()->async_backup(backup, {}, done); }));
+
+  texts.stop(0);
+  // A release that does not know the second family must still open it.
+  texts.machine = [](const auto& home) { return std::make_unique<Text>(home, RocksDbOptions()); };
+  Texts restored(1);
+
+  for (const Service* each : {&texts.start(0), &restored.start_from(seed_from_backup(backup))}) {
+    CHECK(must(each->forward(command)).result.view() == "a");
+    CHECK(must(read_copy(*each)) == "ab");
+  }
+}
+
+TEST_CASE("A cluster starts from an existing RocksDB database") {
+  Texts old(1);
+  if (GENERATE(false, true)) {  // Its sessions have indexes that the new log has not reached.
+    ask(old.start(0), "old");
+    old.stop(0);
+  } else {
+    const Text plain({old.first_database(0).parent_path(), true}, {});
+    const auto database = plain.database();
+    Text::check(database->db->DropColumnFamily(database->families.at("raftkit")));
+    Text::check(database->db->Put({}, "text", "old"));  // It is only in RocksDB's own log.
+  }
+  Texts texts(1);
+
+  CHECK(ask(texts.start_from(seed_from(old.first_database(0))), "er") == "older");
+
+  texts.stop(0);
+  CHECK(must(read_copy(texts.start(0))) == "older");
+}
+
+TEST_CASE("A reader keeps its database while a snapshot replaces it") {
+  Texts texts(3);
+  texts.start_founders();
+  ask(texts[0], "a");
+  auto old =
+      must(texts[0].read_in_parallel<Text>([](const Text& text) { return text.database(); }));
+
+  const auto fail = [](const Text&) { Text::check(rocksdb::Status::Corruption()); };
+  CHECK(error_of(texts[0].read_in_parallel<Text>(fail)) == Errc::damaged);
+  CHECK(ask(texts[0], "b") == "ab");
+
+  CHECK(Text::in(*old) == "a");
+  CHECK(fs::exists(texts.first_database(0)));
+  old.reset();
+  wait_until([&] { return !fs::exists(texts.first_database(0)); });
+}
+
+TEST_CASE("A damaged RocksDB database is repaired from another member") {
+  const std::string lost = GENERATE("blocks", "CURRENT", "");
+  CAPTURE(lost);
+  Texts texts(3);
+  texts.start_founders();
+  ask(texts[0], "a");
+  must(texts[0].snapshot());
+  texts.stop(0);
+
+  if (lost == "blocks") damage_tables(texts.first_database(0));
+  fs::remove_all(texts.first_database(0) / lost);
+
+  CHECK(ask(texts.start(0), "b") == "ab");
+  CHECK(must(texts[0].compare()).agreeing.size() == 3);
+}
+
+TEST_CASE("The digest covers each column family, and no damaged block leaves in a snapshot") {
+  const TemporaryDirectory root;
+  Text text({root.path(), true});
+  const auto database = text.database();
+  const auto digest = [&] { return must(must(text.capture_digest({}))->step(1 << 20)).value(); };
+  const std::uint64_t empty = digest();
+
+  Text::check(database->db->Put({}, database->families.at("copy"), "text", "a"));
+  CHECK(digest() != empty);
+
+  const auto snapshot = must(text.capture({}));
+  CHECK(snapshot->state_bytes() > 0);
+  damage_tables(root / "state-0");
+  std::array<std::byte, 64> buffer{};
+  CHECK(error_of(snapshot->read(buffer)) == Errc::damaged);
+}
+
+TEST_CASE("A member refuses RocksDB options that a snapshot cannot follow") {
+  Texts texts(1);
+  const std::string elsewhere = texts.places.root / "elsewhere";
+  std::vector<RocksDbOptions> refused(4);
+  refused[0].database.wal_dir = elsewhere;
+  refused[1].database.db_paths = {{elsewhere, 1}};
+  refused[2].database.cf_paths = {{elsewhere, 1}};
+  refused[3].families = {{"raftkit", {}}};
+
+  for (const RocksDbOptions& options : refused) {
+    LaunchOptions member = texts.member(0);
+    member.state_machine = [&](const auto& home) { return std::make_unique<Text>(home, options); };
+    CHECK(error_of(Service::start(member)) == Errc::invalid_option);
+  }
+
+  CHECK(ask(texts.start(0), "a") == "a");
+}
+
+TEST_CASE("A host founds a group on RocksDB once its options are corrected") {
+  RocksDbOptions options{.families = {{"raftkit", {}}}, .sessions = false};
+  Texts texts(1);
+  texts.machine = [&](const auto& home) { return std::make_unique<Text>(home, options); };
+  Service& host = texts.start(0, texts.host(0));
+  CHECK(error_of(host.start_replica(GroupId{1}, {host.founding_hosts()})) == Errc::invalid_option);
+
+  options.families = {{"copy", {}}};
+
+  must(host.start_replica(GroupId{1}, {host.founding_hosts()}));
+  CHECK(ask(host.replica(GroupId{1}), "a") == "a");
+}
+
+}  // namespace raftkit::test::on_rocksdb

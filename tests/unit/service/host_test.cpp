@@ -1,0 +1,164 @@
+// A Service that runs a host.
+#include "unit/service/services.hpp"
+
+namespace raftkit::test::hosted {
+
+void found(Service& host, std::uint64_t group) {
+  must(host.start_replica(GroupId{group}, {host.founding_hosts()}));
+}
+
+void stop_replica(const Service& host, std::uint64_t group) {
+  const auto node = host.replica(GroupId{group}).node();
+  outcome_of([&](auto done) { node->async_stop(done); });
+}
+
+/// Tells a callback which of its functions is running.
+class Announcing final : public CounterMachine {
+ public:
+  explicit Announcing(std::function<void(std::string_view)> tell) : tell_(std::move(tell)) {
+    tell_("factory");
+  }
+  Announcing(const Announcing&) = delete;
+  Announcing(Announcing&&) = delete;
+  Announcing& operator=(const Announcing&) = delete;
+  Announcing& operator=(Announcing&&) = delete;
+  ~Announcing() override { tell_("destructor"); }
+
+  Result<Index> applied_index() override {
+    tell_("applied_index");
+    return CounterMachine::applied_index();
+  }
+
+ private:
+  std::function<void(std::string_view)> tell_;
+};
+
+TEST_CASE("While one group's code blocks, another group starts, saves a snapshot and restarts") {
+  const std::string blocking = GENERATE("factory", "applied_index", "destructor");
+  CAPTURE(blocking);
+  Barrier barrier;
+  std::atomic<bool> has_returned = false;
+  Services services(1);
+  HostLaunchOptions options = services.host(0);
+  options.state_machine = [&](GroupId group, const auto&) {
+    return std::make_unique<Announcing>([&, group](std::string_view function) {
+      if (group != GroupId{1} || function != blocking) return;
+      barrier.pass();
+      has_returned = true;
+    });
+  };
+  Service& host = services.start(0, options);
+  host.start_replica(GroupId{1}, {host.founding_hosts()}, [](const Result<void>&) {});
+  if (blocking == "destructor") {
+    found(host, 1);
+    stop_replica(host, 1);
+  }
+  barrier.await_arrival();
+
+  for (const char* count : {"1", "2"}) {
+    found(host, 2);
+    CHECK(ask(host.replica(GroupId{2}), "a") == count);
+    must(host.replica(GroupId{2}).snapshot());
+    stop_replica(host, 2);
+  }
+
+  CHECK_FALSE(has_returned);
+  barrier.open();
+}
+
+TEST_CASE("A Replica and its session go on after the host has restarted the replica") {
+  Services services(1);
+  Service& host = services.start(0, services.host(0));
+  const Replica replica = host.replica(GroupId{1});
+  CHECK(error_of(replica.status()) == Errc::stopped);
+
+  for (const char* count : {"1", "2"}) {
+    found(host, 1);
+    CHECK(ask(replica, "a") == count);
+    stop_replica(host, 1);
+  }
+}
+
+TEST_CASE("One call drains a host") {
+  const std::size_t founders = GENERATE(1U, 3U);
+  const bool is_dead = GENERATE(false, true);
+  if (is_dead && founders == 1) return;
+  CAPTURE(founders, is_dead);
+  constexpr std::uint64_t groups = 20;  // more than it moves at once
+  Services services(founders);
+  for (std::size_t each = 0; each < founders; ++each) {
+    Service& host = services.start(each, services.host(each));
+    for (std::uint64_t group = 1; group <= groups; ++group)
+      found(host, group);
+  }
+  for (GroupId group{1}; group.value <= groups; ++group.value)
+    ask(services[0].replica(group), "a");
+  const Service& target = services.start(3, services.host(3));
+  const Member to{.id = must(target.host_status()).id, .peer_urls = {services.places.url(3)}};
+  const NodeId from = must(services[0].host_status()).id;
+  if (is_dead) services.stop(0);
+  Service& caller = services[is_dead ? 1 : 0];
+  CHECK(caller.stored_groups().size() == groups);
+  CHECK(error_of(caller.drain(from, {})) == Errc::already_exists);
+
+  must(caller.drain(from, {to}));
+
+  must(caller.drain(from, {to}));
+  services.stop(0);
+  for (GroupId group{1}; group.value <= groups; ++group.value) {
+    CHECK(ask(target.replica(group), "a") == "2");
+    CHECK_FALSE(must(target.replica(group).status()).membership->contains(from));
+  }
+}
+
+TEST_CASE("The destructor of a host answers a drain that cannot end") {
+  error_code outcome;
+  Services services(1);
+  Service& host = services.start(0, services.host(0));
+  found(host, 1);
+  host.drain(must(host.host_status()).id,
+             {{.id = NodeId{7}, .peer_urls = {services.places.url(1)}}},
+             [&](const Result<void>& drained) { outcome = error_of(drained); });
+  wait_until([&] { return host.replicas().at(0).membership->members.size() == 2; });
+
+  services.stop(0);
+
+  CHECK(outcome);
+}
+
+TEST_CASE("One call holds the level of a host's later groups, and one ends the hold") {
+  struct Upgraded : CounterMachine {
+    [[nodiscard]] CommandVersions command_versions() const override { return {.newest = 2}; }
+  };
+  std::atomic<std::uint32_t> level = 0;
+  Services services(1);
+  services.machine = [](const auto&) { return std::make_unique<Upgraded>(); };
+  const auto note = [&](const NodeStatus& status) { level = status.membership->level; };
+  Service& host = services.start(0, services.host(0), {.on_status = note});
+
+  host.hold_level(1);
+  found(host, 1);
+  wait_until([&] { return level > 0; });
+  ask(host.replica(GroupId{1}), "a");
+  CHECK(level == 1);
+
+  host.hold_level({});
+  wait_until([&] { return level == 2; });
+}
+
+TEST_CASE("A service reports the failure of a host that has no group") {
+  std::promise<Error> failure;
+  Services services(1);
+  HostLaunchOptions options = services.host(0);
+  options.disk = &services.places.disk(0);
+  Service& host =
+      services.start(0, options, {.on_failure = [&](const Error& why) { failure.set_value(why); }});
+
+  services.places.disk(0).fail_after(0);
+
+  CHECK_FALSE(host.start_replica(GroupId{1}, {host.founding_hosts()}));
+  CHECK(get(failure.get_future()) == Errc::storage_failed);
+  CHECK(host.run_until_signal() == 1);
+}
+
+}  // namespace raftkit::test::hosted
