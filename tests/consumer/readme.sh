@@ -14,7 +14,7 @@ block cpp >example.cpp
   block cmake
 } >CMakeLists.txt
 cmake -G Ninja -B build "${@:3}"
-cmake --build build --parallel "$(nproc)"
+cmake --build build --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}"
 
 url() { echo "http://127.0.0.1:$((port + $1))"; }
 members=()
@@ -28,7 +28,10 @@ done
 # The member prints its answer before it begins to handle SIGTERM, whose bit is 0x4000.
 is_waiting() { (("0x$(awk '/^SigCgt/ { print $2 }' "/proc/$1/status")" & 0x4000)); }
 for member in "${members[@]}"; do
-  for _ in {1..600}; do is_waiting "$member" && break || sleep 0.1; done
+  for _ in {1..600}; do
+    if is_waiting "$member"; then break; fi
+    sleep 0.1
+  done
 done
 [ "$(sort m?.out | xargs)" = "1 2 3" ]
 kill -TERM "${members[@]}"
