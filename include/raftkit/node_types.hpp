@@ -141,8 +141,9 @@ struct NodeOptions {
   /// they are fewer than retained_entries. The log therefore holds about snapshot_bytes plus this
   /// much. For a follower that receives a snapshot, the leader keeps up to 20 times as much while
   /// it has the disk space. For a voter that is absent, it keeps the log while that is smaller than
-  /// the state and than half of the free disk space, unless retained_bytes is 0. A state machine
-  /// on disk must tell its size for that, as SnapshotSource::state_bytes() of an unprepared source.
+  /// the state and than half of the free disk space, if both exceed a retained_bytes above 0. A
+  /// state machine on disk must tell its size for that, as SnapshotSource::state_bytes() of an
+  /// unprepared source.
   std::uint64_t max_retained_bytes = std::uint64_t{128} << 20;
 
   /// This member keeps Membership::level from rising above this, so that the program can still be

@@ -68,8 +68,9 @@ class Snapshotter {
   /// `cut`.
   [[nodiscard]] Index keep_from(Index snapshot, Index cut = {}) const;
 
-  /// Up to this much log is cheaper for a voter than a snapshot, and fits on the disk.
-  void set_worth(std::uint64_t bytes) { worth_bytes_ = bytes; }
+  /// Up to this much log is cheaper for a voter than a snapshot, and fits on the disk. A small
+  /// state is cheap to send, so the options alone decide about its log.
+  void set_worth(std::uint64_t bytes) { worth_bytes_ = bytes > limits_.retained_bytes ? bytes : 0; }
   /// Returns the first entry from which on the log is known to be within that size.
   [[nodiscard]] std::optional<Index> oldest_worth_keeping() const;
 
