@@ -10,7 +10,11 @@
 
 namespace raftkit::driver {
 
+/// During the repair of a log, the core holds only what precedes the damage. But the entries after
+/// it must not be mixed with those of another history, or give way to its state.
 core::History HistoryChecks::history() const {
+  if (const Repairs& repairs = driver_.repairs(); repairs.lacks_entries())
+    return {repairs.lost().lineage, since_, repairs.lost().settled};
   return {node_.lineage(), since_, node_.status().commit};
 }
 

@@ -21,6 +21,8 @@ struct LostEntries {
   /// All entries from `first` to the end of the log. It is empty if they are too many for one
   /// write.
   std::vector<Entry> tail = {};
+  Bytes lineage = {};  ///< the marks of all entries that can be read
+  Index settled = {};  ///< the commit index, but before any lost entry that may be a mark
 };
 
 /// The ID of the write that ends the repair.
@@ -36,6 +38,7 @@ class LogRepair {
   void receive(const Envelope& envelope);
 
   [[nodiscard]] Error describe() const;
+  [[nodiscard]] const LostEntries& lost() const { return lost_; }
   /// Returns whether the repair is being written.
   [[nodiscard]] bool is_complete() const { return is_complete_; }
   /// The state that replaces the lost entries, if any, and its sender.

@@ -63,6 +63,8 @@ class Repairs {
   [[nodiscard]] ReplicaHealth health() const;
   /// Returns whether a LogRepair runs, so that the core must get no input.
   [[nodiscard]] bool lacks_entries() const { return is_damaged() && repair_->of_log != nullptr; }
+  /// Needs lacks_entries().
+  [[nodiscard]] const LostEntries& lost() const { return repair_->of_log->lost(); }
   [[nodiscard]] bool is_sound() const { return repair_ == nullptr || repair_->keeps_serving; }
   /// Returns whether the state is to be replaced, even if the replica still serves it.
   [[nodiscard]] bool is_damaged() const { return repair_ != nullptr; }

@@ -152,6 +152,32 @@ TEST_CASE("A state replaces lost entries only if nothing acknowledged goes with 
   CHECK(log.hard_state.voted_for.has_value() == (log.hard_state.term == Term{2}));
 }
 
+TEST_CASE("A damaged log takes no state from another history", "[driver][repair]") {
+  const auto lineage = [](EntryId id, std::uint64_t seed) {
+    const Proposal mark = core::make_mark(seed, id.term);
+    return core::extend_lineage({}, core::mark_of({id, mark.type, mark.payload}).value());
+  };
+  const bool is_mark_lost = GENERATE(false, true);
+  const auto [mark, seed] =
+      GENERATE(table<EntryId, std::uint64_t>({{at(2, 3), 1}, {at(2, 3), 5}, {at(3, 3), 1}}));
+  LoneReplica member;
+  member.store({kLost, is_mark_lost ? kLost : core::make_mark(1, Term{2}), kIntact, kLost}, 5);
+  member.start();
+  driver::MemberReport report;
+  report.stamp = 1;
+  report.history = core::History{lineage(mark, seed), Index{2}, Index{9}};
+  Envelope offer{{}, NodeId{2}, NodeId{1}, {}, SnapshotRequest{{at(3, 9), member.members}}};
+  offer.report = encode(report);
+
+  member.node->receive(offer);
+  member.settle();
+
+  // Entry 2 may be a mark too, so only two marks of one term prove anything.
+  const bool differs = !is_mark_lost && seed != 1;
+  CHECK(member.reported(Kind::peer_differs) == (differs ? 1 : 0));
+  CHECK(member.ports.restarts == (differs ? 0 : 1));
+}
+
 TEST_CASE("A state for a damaged log must list the member in its role", "[driver][repair]") {
   Membership without = *voters(3);
   without.voters.erase(without.voters.begin());
@@ -270,6 +296,8 @@ TEST_CASE("A survey finds the role and the committed part of a damaged log", "[d
     return driver::survey(log, {}, log.load({}).value().value(), NodeId{1}).value();
   };
   CHECK(survey({kIntact, kIntact, kLost}).intact.last == at(2, 2));
+  CHECK(survey({kIntact, kIntact, kLost}).lost.settled == Index{2});
+  CHECK(survey({kLost, kIntact}).lost.settled == Index{1});
   CHECK(survey({kLost, kIntact}).is_witness == false);
   CHECK(survey({kLost, kHollow}).is_witness == true);
   CHECK(survey({kLost, publication(1, true), publication(2)}).is_witness == true);
