@@ -48,7 +48,8 @@ Result<void> Driver::admit(const Introduction& peer) {
 
 bool Driver::is_fenced(NodeId sender, Term term) const {
   const std::uint64_t era = era_of(node_.term());
-  if (era_of(term) >= era) return false;
+  // A LogRepair chooses its sources among the members, and the callers that have passed this fence.
+  if (era_of(term) >= era || (term == kRepairTerm && repairs_.lacks_entries())) return false;
   // Until the survivor has replayed its log, its membership still lists the old replicas.
   return !membership()->contains(sender) ||
          (era_of(dispatched_.last.term) < era && dispatched_.last.index < status().commit);

@@ -1,4 +1,5 @@
 // A member whose log has lost entries, and those that help it: rules L2 to L4 of docs/protocol.md.
+#include "driver/era.hpp"
 #include "driver/survey.hpp"
 #include "lone_replica.hpp"
 
@@ -111,13 +112,17 @@ TEST_CASE("A member that a lost entry has added is a source once it leads or cam
           "[driver][repair]") {
   LoneReplica member;
   const Proposal addition = change(MemberOperation::make_voter, 5);
-  member.store({kLost, kIntact}, 3).start();
+  const Term term = GENERATE(Term{2}, driver::next_era(Term{2}));  // as in a forced group
+  PersistBatch ballot;
+  ballot.hard_state = HardState{term, {}, Index{3}};
+  REQUIRE(member.store({kLost, kIntact}, 3).log->write({&ballot, 1}));
+  member.start();
   member.disconnect(2);
   member.disconnect(3);
 
   const auto call = GENERATE(values<Message>({HeartbeatRequest{}, VoteRequest{}}));
   for (const std::uint64_t caller : {5U, 5U, 6U})
-    member.hear(caller, call, Term{3});
+    member.hear(caller, call, Term{term.value + 1});
   CHECK(member.asks(2 * kTurn) == "5 for 2-2, 6 for 2-2");
   member.hear(5, answer({at(2, 2)}, addition));
   member.start();
