@@ -104,9 +104,13 @@ std::optional<std::string> HistoryChecks::judge(NodeId peer, const MemberReport&
 
   const auto in_history = compare_histories(report);
   auto difference = in_history ? in_history : compare_members(report);
-  // A stranger may say anything.
-  if (!difference || !driver_.membership()->contains(peer)) return difference;
-  if (in_history && driver_.has_dispatched_this_term() && must_yield(report)) {
+  if (!difference) return difference;
+  // A member that returns to an image does not know those that have joined since.
+  const Membership& own = *driver_.membership();
+  const bool is_of_this_group =
+      own.contains(peer) ||
+      (own.founding_digest != 0 && own.founding_digest == report.founding_digest);
+  if (in_history && is_of_this_group && driver_.has_dispatched_this_term() && must_yield(report)) {
     driver_.fail_for_good({Errc::corrupt_data,
                            "this member and member " + to_string(peer) +
                                " belong to two histories that each have a leader: " + *difference +
@@ -114,7 +118,7 @@ std::optional<std::string> HistoryChecks::judge(NodeId peer, const MemberReport&
                           kOnlyCopy);
     return difference;
   }
-  const bool is_left_behind = report.leads && report.history &&
+  const bool is_left_behind = own.contains(peer) && report.leads && report.history &&
                               core::has_settled_mark(*report.history, report.term) &&
                               driver_.soft_state().leader.value_or(peer) == peer;
   // The rest of a replay may force a new cluster, and so make the sender a stranger.
@@ -126,8 +130,7 @@ std::optional<std::string> HistoryChecks::judge(NodeId peer, const MemberReport&
     driver_.fail_for_good(
         {Errc::corrupt_data, what + ". The others lack what was committed here" + kKeepOnlyCopy},
         kOnlyCopy);
-  } else if (!in_history && has_joined_with_other_founders(report) &&
-             base::is_founder(*driver_.membership(), peer)) {
+  } else if (!in_history && has_joined_with_other_founders(report) && base::is_founder(own, peer)) {
     driver_.fail({Errc::cluster_mismatch,
                   what + ". It cannot continue: " + driver_.options().remedies->replace});
   }

@@ -11,6 +11,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "support/core_group.hpp"
 #include "support/driver_group.hpp"
 #include "support/printing.hpp"
 
@@ -252,6 +253,29 @@ TEST_CASE("Of two histories with different members and a leader each, the overwr
   CHECK(original.ports(3).failures.empty());
   CHECK(restored.has_logged(2, Kind::peer_differs) != have_members_changed);
   CHECK(restored.ports(2).failures.size() == (have_members_changed ? 1 : 0));
+}
+
+TEST_CASE("The overwriting history also stops for a member that has joined only the other",
+          "[driver][reports]") {
+  Membership founders = *voters(1);
+  founders.founding_digest = 7;
+  DriverGroup restored({.founders = std::make_shared<const Membership>(founders)});
+  restored.elect(1);
+  driver::MemberReport report;
+  report.stamp = 1;
+  report.term = Term{9};
+  report.leads = report.has_leader = true;
+  report.founding_digest = GENERATE(7U, 8U);
+  const Bytes lineage = core::extend_lineage({}, {at(9, 50), 1});
+  report.history = core::History{lineage, Index{2}, Index{50}};
+  Envelope heartbeat{{}, NodeId{2}, NodeId{1}, report.term, HeartbeatRequest{}};
+  heartbeat.report = encode(report);
+  restored.hold(1, Port::network);
+
+  restored.node(1).receive(heartbeat);
+  restored.settle();
+
+  CHECK(restored.ports(1).failures.size() == (report.founding_digest == 7 ? 1 : 0));
 }
 
 TEST_CASE("A leader ignores a member that has acknowledged more than it holds",
