@@ -204,21 +204,22 @@ Result<void> Raft::settle_changes(Leader& self, SmallVector<Proposal, 1>& propos
 ///
 /// Node 2 replaces node 1, the only voter. If node 1 committed the end of the phase, it could be
 /// shut down before node 2 hears of that, and node 2 would wait for its vote for ever. So a leader
-/// without which the remaining voters cannot elect first offers them the leadership.
+/// without which the remaining voters cannot elect first offers each of them the leadership.
 void Raft::leave_joint_if_due(Leader& self) {
   if (!membership_->auto_leave || log_.applied() < self.pending_membership) return;
   const auto remains = [this](NodeId id) {
     return std::ranges::count(membership_->voters, id) > 0;
   };
   if (options_.hand_over_on_removal && !remains(options_.id) && !is_quorum(*membership_, remains) &&
-      !std::exchange(self.has_offered_joint_phase, true)) {
+      !self.transfer_target) {
     const Progress* best = nullptr;
     for (const Progress& each : self.tracker.all()) {
       if (remains(each.node()) && !each.is_witness() &&
+          std::ranges::count(self.offered_joint_phase, each.node()) == 0 &&
           (best == nullptr || each.match() > best->match()))
         best = &each;
     }
-    if (best != nullptr) on_transfer(self, best->node());
+    if (best != nullptr) on_transfer(self, self.offered_joint_phase.emplace_back(best->node()));
   }
   SmallVector<Proposal, 1> leave;
   leave.push_back({EntryType::membership, encode(MembershipChange{})});

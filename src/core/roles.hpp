@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <variant>
+#include <vector>
 
 #include "raftkit/types.hpp"
 
@@ -51,7 +52,7 @@ struct Leader {
   /// The log holds a change that takes this leader's vote. It appends nothing more, so that a voter
   /// has the whole log, and can take over, when that change is committed.
   bool is_leaving = false;
-  bool has_offered_joint_phase = false;  // to a voter that remains; see leave_joint_if_due()
+  std::vector<NodeId> offered_joint_phase;  // to these voters; see leave_joint_if_due()
   Reliance reliance;
   /// In a group with a witness, the membership after a change of the voters that is in the log but
   /// not in effect. Otherwise null.

@@ -57,6 +57,22 @@ TEST_CASE("A leader that the remaining voters need lets one of them end the join
   CHECK(cores.status(1).term > first);  // It was still a voter in that election.
 }
 
+TEST_CASE("A leader offers the end of the joint phase to the next voter if one declines") {
+  Cores cores({2, 0}, [](RaftOptions& options) { options.hand_over_on_removal = true; });
+  cores.start(3, Cores::As::data_member);
+  cores.loses = [](const Envelope& each) {
+    return each.to == NodeId{2} && std::holds_alternative<TimeoutNow>(each.message);
+  };
+  const MembershipChange change{.steps = {{MemberOperation::make_voter, {NodeId{3}}},
+                                          {MemberOperation::remove, {NodeId{1}}}}};
+  REQUIRE(cores.core(1).node.propose({Proposal{EntryType::membership, encode(change)}}));
+
+  CHECK(cores.within(3 * kTimeout,
+                     [&] { return !cores.status(2).membership->is_joint() && !cores.leads(1); }));
+
+  CHECK(cores.leads(3));
+}
+
 TEST_CASE("A witness counts for reads and for check-quorum", "[witness][W1]") {
   const Shape shape = GENERATE(from_range(all_shapes()));
   Cores cores(shape);
