@@ -436,6 +436,7 @@ class Node {
   ///
   /// Errors: peer_not_found (neither host has a replica, or the move was called off) ·
   /// already_exists (both have a voter; with promote_learners, that of `from` is removed instead) ·
+  /// already_exists (the replica on `to` belongs to an unfinished move from another host) ·
   /// invalid_argument (`from` has a learner) · not_supported (a member runs on no Host) · the
   /// error with which the new replica has failed · after NodeOptions::request_timeout without
   /// progress: not_caught_up (the new replica does not run), peer_unreachable (the group cannot

@@ -23,8 +23,10 @@ MemberStep removal_of(const Member& member) {
   return {MemberOperation::remove, {member.id}, true};
 }
 
-/// The last 24 bits of a newcomer's ID are a checksum of the others and of the host that it is to
-/// replace. Every release keeps an ID, whereas an older one would drop a new field of Member.
+/// The last 24 bits of a newcomer's ID are a checksum of the others and of what it is to replace.
+/// That is the source's member ID, so that the mark does not fit a later replica on the same host.
+/// If the source is removed at once, it is the source's host. Every release keeps an ID, whereas an
+/// older one would drop a new field of Member.
 NodeId marked_as_successor(NodeId id, NodeId from) {
   constexpr std::uint64_t mask = (1U << 24U) - 1;
   const std::uint64_t drawn = id.value & ~mask;
@@ -34,9 +36,9 @@ NodeId marked_as_successor(NodeId id, NodeId from) {
 /// Returns the learner that an unfinished move from the host `from` has added, or null.
 const Member* successor_of(const Membership& membership, NodeId from) {
   const auto found = std::ranges::find_if(membership.members, [&](const Member& each) {
-    return membership.is_learner(each.id) && marked_as_successor(each.id, from) == each.id;
+    return membership.is_learner(each.id) && ReplicaMoves::is_successor(membership, each.id, from);
   });
-  return from == NodeId{0} || found == membership.members.end() ? nullptr : &*found;
+  return found == membership.members.end() ? nullptr : &*found;
 }
 
 }  // namespace
@@ -49,8 +51,20 @@ void ReplicaMoves::add(MoveRequest request, Handler handler) {
       Move{std::move(request), std::move(handler), driver_.now(), driver_.now()}));
 }
 
-bool ReplicaMoves::is_successor(NodeId member, NodeId from) {
-  return marked_as_successor(member, from) == member;
+bool ReplicaMoves::is_successor(const Membership& membership, NodeId member, NodeId from) {
+  const Member* source = replica_on(membership, from);
+  if (source != nullptr) return marked_as_successor(member, source->id) == member;
+  return from != NodeId{0} && membership.is_learner(member) &&
+         marked_as_successor(member, from) == member;
+}
+
+bool ReplicaMoves::succeeds_another(const Membership& membership, NodeId member, NodeId from) {
+  const bool is_addition =
+      membership.is_learner(member) && marked_as_successor(member, {}) == member;
+  if (is_addition) return from != NodeId{0};
+  return std::ranges::any_of(membership.members, [&](const Member& each) {
+    return each.host_id() != from && marked_as_successor(member, each.id) == member;
+  });
 }
 
 void ReplicaMoves::tick() {
@@ -80,6 +94,8 @@ void ReplicaMoves::take_step(Move& move) {
   if (source != nullptr && !members->is_voter(source->id))
     return finish(move, Errc::invalid_argument);
   if (target == nullptr) return add_newcomer(move, source);
+  // Both moves would count the one newcomer as their own, and each would remove its source.
+  if (succeeds_another(*members, target->id, move.from)) return finish(move, Errc::already_exists);
   move.has_seen_newcomer = true;
   if (source != nullptr && (source->is_witness || target->is_witness))
     return finish(move, Errc::already_exists);
@@ -93,7 +109,7 @@ void ReplicaMoves::take_step(Move& move) {
   if (target->store == StoreId{0}) return end_step(move, Errc::not_caught_up);
   if (source == nullptr) return finish(move, {});
   // Unless the leader has promoted the learner by itself, this move would only lose a replica.
-  if (!driver_.options().promote_learners && !is_successor(target->id, move.from))
+  if (!driver_.options().promote_learners && !is_successor(*members, target->id, move.from))
     return finish(move, Errc::already_exists);
   const bool is_there = target->id == driver_.options().self.id || driver_.is_connected(target->id);
   driver_.ask_for_progress(target->id);
@@ -109,9 +125,6 @@ void ReplicaMoves::add_newcomer(Move& move, const Member* source) {
   const bool is_called_off = move.has_seen_newcomer || (move.has_placed && earlier != nullptr);
   if (is_called_off || (source == nullptr && earlier == nullptr && move.from != NodeId{0}))
     return finish(move, Errc::peer_not_found);
-  // An attempt with an unknown outcome may have been added and removed since, and no ID may come
-  // back.
-  move.to.id = marked_as_successor(NodeId{base::Random(move.to.id.value).next()}, move.from);
   const bool is_witness = source != nullptr && source->is_witness;
   // Only a leader can invite the new witness, so the group must not need its vote to have one.
   const auto stays = [&](NodeId voter) {
@@ -120,14 +133,18 @@ void ReplicaMoves::add_newcomer(Move& move, const Member* source) {
   };
   if (is_witness && !core::is_quorum(*driver_.membership(), stays))
     return end_step(move, Errc::peer_unreachable);
-  MembershipChange change{
-      .steps = {
-          {is_witness ? MemberOperation::make_witness : MemberOperation::make_learner, move.to}}};
   // Two members cannot have one address, so a dead host's replica must go first.
   const bool takes_address =
       source != nullptr && source->id != driver_.options().raft.id &&
       !driver_.is_connected(source->id) &&
       std::ranges::find_first_of(source->peer_urls, move.to.peer_urls) != source->peer_urls.end();
+  const NodeId replaced = source == nullptr || takes_address ? move.from : source->id;
+  // An attempt with an unknown outcome may have been added and removed since, and no ID may come
+  // back.
+  move.to.id = marked_as_successor(NodeId{base::Random(move.to.id.value).next()}, replaced);
+  MembershipChange change{
+      .steps = {
+          {is_witness ? MemberOperation::make_witness : MemberOperation::make_learner, move.to}}};
   if (is_witness || takes_address) change.steps.push_back(removal_of(*source));
   if (earlier != nullptr) {
     change.steps.insert(change.steps.begin(), removal_of(*earlier));

@@ -28,8 +28,13 @@ class ReplicaMoves {
   explicit ReplicaMoves(Driver& driver) : driver_(driver) {}
 
   void add(MoveRequest request, Handler handler);
-  /// Returns whether a move from the host `from` has added `member`.
-  [[nodiscard]] static bool is_successor(NodeId member, NodeId from);
+  /// Returns whether an unfinished move from the host `from` has added `member`.
+  [[nodiscard]] static bool is_successor(const Membership& membership, NodeId member, NodeId from);
+  /// Returns whether an unfinished move from any other host has added `member`. It cannot tell if
+  /// that move has already removed its source.
+  [[nodiscard]] static bool succeeds_another(const Membership& membership,
+                                             NodeId member,
+                                             NodeId from);
   void tick();
   void fail_all();
   [[nodiscard]] bool is_empty() const { return moves_.empty(); }

@@ -65,8 +65,7 @@ class Drain : public std::enable_shared_from_this<Drain> {
     const auto done = [self = shared_from_this(), id = group.id()](error_code failed) {
       self->end(id, failed);
     };
-    if (source == nullptr) return done({});
-    if (members.is_learner(source->id)) {
+    if (source != nullptr && members.is_learner(source->id)) {
       return group.ask([done, learner = source->id](driver::Driver& own) {
         own.membership_requests().remove(
             learner, [done](error_code failed, const driver::Proposed&) { done(failed); });
@@ -75,12 +74,15 @@ class Drain : public std::enable_shared_from_this<Drain> {
     // An earlier call may have begun the move.
     auto target = std::ranges::find_if(to_, [&](const Member& host) {
       const Member* there = hub::member_on(members, host.id);
-      return there != nullptr && driver::ReplicaMoves::is_successor(there->id, from_);
+      return there != nullptr && driver::ReplicaMoves::is_successor(members, there->id, from_);
     });
     if (target == to_.end()) {
+      if (source == nullptr) return done({});
       target = std::ranges::find_if(to_, [&](const Member& host) {
         const Member* there = hub::member_on(members, host.id);
-        return there == nullptr || members.is_learner(there->id);
+        return there == nullptr ||
+               (members.is_learner(there->id) &&
+                !driver::ReplicaMoves::succeeds_another(members, there->id, from_));
       });
     }
     if (target == to_.end()) return done(Errc::already_exists);

@@ -243,6 +243,15 @@ TEST_CASE("A move to another host calls off the unfinished one from the same hos
   CHECK((group.member_on(9) != 0 && group.member_on(7) != 0));
 }
 
+TEST_CASE("A move does not take the newcomer of a move from another host", "[driver][moves]") {
+  Group group;
+  const auto [first, from] =
+      GENERATE(table<std::uint64_t, std::uint64_t>({{3, 0}, {3, 2}, {0, 2}}));
+  group.move({.from = first, .to = 9});
+
+  CHECK(group.outcome(group.move({.from = from, .to = 9})) == Errc::already_exists);
+}
+
 TEST_CASE("A move removes no learner that has been promoted meanwhile", "[driver][moves]") {
   Group group;
   group.move({.by = 1, .from = 3, .to = 8});

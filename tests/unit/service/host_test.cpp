@@ -111,6 +111,26 @@ TEST_CASE("One call drains a host") {
   }
 }
 
+TEST_CASE("A host that is drained a second time does not take its old successor for the new one") {
+  Services services(1);
+  std::vector<Member> hosts;
+  for (std::size_t each = 0; each < 3; ++each) {
+    const Service& host = services.start(each, services.host(each));
+    hosts.push_back({.id = must(host.host_status()).id, .peer_urls = {services.places.url(each)}});
+  }
+  found(services[0], 1);
+  const Replica successor = services[1].replica(GroupId{1});
+  must(services[0].drain(hosts[0].id, {hosts[1]}));
+  wait_until([&] { return services[0].stored_groups().empty(); });
+  must(successor.move_replica({}, hosts[0]));
+
+  CHECK(error_of(successor.move_replica(hosts[0].id, hosts[1])) == Errc::already_exists);
+  must(services[1].drain(hosts[0].id, {hosts[1], hosts[2]}));
+
+  CHECK(ask(services[2].replica(GroupId{1}), "a") == "1");
+  CHECK(must(successor.status()).membership->voters.size() == 2);
+}
+
 TEST_CASE("The destructor of a host answers a drain that cannot end") {
   error_code outcome;
   Services services(1);
