@@ -163,13 +163,15 @@ class Host {
   /// - already_exists: A group has a voter on each host of `to`.
   /// - is_witness: This host has only a witness of a group, so call a host with a data member.
   /// - stopped: This host's replica of a group is not running.
+  /// - commit_unknown: A CallLimits has ended the call. The moves begin no further step.
   template <class CompletionToken>
   auto async_drain(NodeId from, std::vector<Member> to, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(Result<void>)>(
-        detail::initiator(executor(),
-                          [this, from](auto handler, const std::vector<Member>& targets) {
-                            drain(from, targets, {std::move(handler), executor()});
-                          }),
+        detail::initiator(
+            executor(),
+            [this, from](auto handler, const std::vector<Member>& targets) {
+              drain(from, targets, {std::move(handler), executor(), detail::Effect::unknown});
+            }),
         token,
         std::move(to));
   }

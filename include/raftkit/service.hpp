@@ -250,7 +250,7 @@ class Service : public Replica {
   [[nodiscard]] Replica replica(GroupId group) const { return {service_, group}; }
 
   /// Founds or restores a replica as Host::async_start_replica() does, and gives a Result<void>. On
-  /// a member the error is not_supported.
+  /// a member the error is not_supported. It waits for no other host, and takes no CallLimits.
   template <class Done = detail::Wait>
   [[nodiscard]] auto start_replica(GroupId group, ReplicaOptions options, Done done = {}) {
     return detail::answer_to<void>(std::move(done), [&](detail::Answer<void> answer) {
@@ -261,9 +261,12 @@ class Service : public Replica {
   /// Moves all replicas off a host as Host::async_drain() does, and gives a Result<void>. On a
   /// member the error is not_supported.
   template <class Done = detail::Wait>
-  [[nodiscard]] auto drain(NodeId from, std::vector<Member> to, Done done = {}) {
+  [[nodiscard]] auto drain(NodeId from,
+                           std::vector<Member> to,
+                           const CallLimits& limits = {},
+                           Done done = {}) {
     return detail::answer_to<void>(std::move(done), [&](detail::Answer<void> answer) {
-      begin_drain(std::move(answer), from, std::move(to));
+      begin_drain(std::move(answer), limits, from, std::move(to));
     });
   }
 
@@ -281,7 +284,10 @@ class Service : public Replica {
       : Replica(std::move(service), GroupId{0}) {}
 
   void begin_replica(detail::Answer<void> answer, GroupId group, ReplicaOptions options);
-  void begin_drain(detail::Answer<void> answer, NodeId from, std::vector<Member> to);
+  void begin_drain(detail::Answer<void> answer,
+                   const CallLimits& limits,
+                   NodeId from,
+                   std::vector<Member> to);
 };
 
 }  // namespace raftkit

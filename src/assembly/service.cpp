@@ -233,9 +233,12 @@ void Service::begin_replica(Answer<void> answer, GroupId group, ReplicaOptions o
   });
 }
 
-void Service::begin_drain(Answer<void> answer, NodeId from, std::vector<Member> to) {
+void Service::begin_drain(Answer<void> answer,
+                          const CallLimits& limits,
+                          NodeId from,
+                          std::vector<Member> to) {
   on_host(*service_, std::move(answer), [&](Host& host, auto token) {
-    host.async_drain(from, std::move(to), std::move(token));
+    host.async_drain(from, std::move(to), with_limits(limits, std::move(token)));
   });
 }
 

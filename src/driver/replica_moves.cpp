@@ -80,13 +80,14 @@ void ReplicaMoves::fail_all() {
 }
 
 void ReplicaMoves::begin_step(Move& move) {
-  if (move.call != nullptr && move.call->has_ended()) return finish(move, Errc::commit_unknown);
+  if (move.is_given_up()) return finish(move, Errc::commit_unknown);
   move.is_busy = true;
   driver_.read_index(
       [this, &move](error_code code, Index) { code ? end_step(move, code) : take_step(move); });
 }
 
 void ReplicaMoves::take_step(Move& move) {
+  if (move.is_given_up()) return finish(move, Errc::commit_unknown);
   const MembershipPtr members = driver_.membership();
   if (members->is_joint()) return end_step(move, Errc::proposal_dropped);
   const Member* source = replica_on(*members, move.from);

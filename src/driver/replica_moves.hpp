@@ -17,6 +17,8 @@ struct MoveRequest {
   NodeId from;  ///< a host; 0: the group only gains a replica
   Member to;    ///< `host`, `peer_urls`, and a random `id`
   detail::CallPtr call = {};
+
+  [[nodiscard]] bool is_given_up() const { return call != nullptr && call->has_ended(); }
 };
 
 /// Carries out Node::async_move_replica(). Each step follows from the membership alone, so any node

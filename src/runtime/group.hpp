@@ -93,11 +93,12 @@ class Group final : private hub::ReplicaPorts,
   }
 
   // group_calls.cpp: the calls of Node that need more than the driver.
-  /// driver::ProposalTerms explains the last two.
+  /// driver::ProposalTerms explains the last three. `call` stands in for that of `done`.
   void propose(Bytes command,
                detail::Completion<error_code, ProposeResult> done,
                std::optional<Term> only_in = {},
-               std::chrono::milliseconds patience = {});
+               std::chrono::milliseconds patience = {},
+               detail::CallPtr call = {});
   void read_state(const std::shared_ptr<StateRead>& read, detail::CallPtr call = {});
   void read_local(const std::shared_ptr<StateRead>& read);
   void capture(detail::Completion<error_code, std::unique_ptr<SnapshotSource>> done);
@@ -106,7 +107,10 @@ class Group final : private hub::ReplicaPorts,
   void report_damage(Error damage, UntilRepaired meanwhile = UntilRepaired::stop_serving);
   /// Adds a witness or a learner, under a new ID.
   void add_member(Member member, detail::Completion<error_code, NodeId> done);
-  void move_replica(NodeId from, const Member& to, detail::Completion<error_code> done);
+  void move_replica(NodeId from,
+                    const Member& to,
+                    detail::Completion<error_code> done,
+                    detail::CallPtr call = {});
   void request(NodeId to, Bytes request, detail::Completion<error_code, Bytes> done);
 
   void stop(detail::Completion<error_code> done);

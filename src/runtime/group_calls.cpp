@@ -41,10 +41,11 @@ class PendingCapture {
 void Group::propose(Bytes command,
                     detail::Completion<error_code, ProposeResult> done,
                     std::optional<Term> only_in,
-                    std::chrono::milliseconds patience) {
+                    std::chrono::milliseconds patience,
+                    detail::CallPtr call) {
   if (command.empty()) return done(Errc::invalid_argument, {});
   if (command.size() > max_command_bytes_) return done(Errc::command_too_large, {});
-  driver::ProposalTerms terms{.only_in = only_in, .call = done.call()};
+  driver::ProposalTerms terms{.only_in = only_in, .call = call ? std::move(call) : done.call()};
   if (patience.count() > 0)
     terms.patience_ticks =
         static_cast<std::uint32_t>(patience / engine_->options().heartbeat_interval);
@@ -198,13 +199,16 @@ void Group::add_member(Member member, detail::Completion<error_code, NodeId> don
                      executor()});
 }
 
-void Group::move_replica(NodeId from, const Member& to, detail::Completion<error_code> done) {
+void Group::move_replica(NodeId from,
+                         const Member& to,
+                         detail::Completion<error_code> done,
+                         detail::CallPtr call) {
   if (to.id == NodeId{0} || to.id == from || to.peer_urls.empty())
     return done(Errc::invalid_argument);
   const driver::MoveRequest request{
       from,
       {.id = NodeId{engine_->draw_number()}, .peer_urls = to.peer_urls, .host = to.id},
-      done.call()};
+      call ? std::move(call) : done.call()};
   ask([this, request, done = std::move(done)](driver::Driver& own) mutable {
     const auto placed = check_new_host(request.to.host);
     if (!placed && placed.error() != Errc::already_exists) return done(placed.error().code());

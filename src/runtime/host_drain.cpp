@@ -42,9 +42,11 @@ class Drain : public std::enable_shared_from_this<Drain> {
   }
 
  private:
+  [[nodiscard]] bool is_given_up() const { return done_.call() && done_.call()->has_ended(); }
+
   /// The read makes sure that the membership is up to date.
   void begin_next() {
-    if (waiting_.empty() || engine_->is_finished()) return;
+    if (waiting_.empty() || engine_->is_finished() || is_given_up()) return;
     const GroupId id = waiting_.back();
     waiting_.pop_back();
     const auto group = engine_->find(id);
@@ -60,6 +62,7 @@ class Drain : public std::enable_shared_from_this<Drain> {
   }
 
   void move(Group& group) {
+    if (is_given_up()) return;
     const Membership& members = *group.replica().driver().membership();
     const Member* source = hub::member_on(members, from_);
     const auto done = [self = shared_from_this(), id = group.id()](error_code failed) {
@@ -86,7 +89,7 @@ class Drain : public std::enable_shared_from_this<Drain> {
       });
     }
     if (target == to_.end()) return done(Errc::already_exists);
-    group.move_replica(from_, *target, {done, engine_->executor()});
+    group.move_replica(from_, *target, {done, engine_->executor()}, done_.call());
     std::rotate(target, std::next(target), to_.end());
   }
 

@@ -75,7 +75,7 @@ class Session::Attempts : public std::enable_shared_from_this<Session::Attempts>
   void start() {
     const auto group = way_.group.lock();
     if (group == nullptr) return finish(Errc::stopped);
-    if (call_ != nullptr && !call_->begin()) return finish(Errc::proposal_dropped);
+    if (call_ != nullptr && call_->has_ended()) return finish(Errc::proposal_dropped);
     began_at_ = steady_clock::now();
     auto request = encode_session_request(make_(), way_.clock->now());
     if (!request) return finish(request.error().code());
@@ -84,7 +84,12 @@ class Session::Attempts : public std::enable_shared_from_this<Session::Attempts>
           self->on_outcome(code, result);
         });
     const auto left = std::chrono::duration_cast<milliseconds>(give_up_at_ - began_at_);
-    group->propose(*std::move(request), {std::move(to_strand), group->executor()}, {}, left);
+    // The driver must not take back a call of which an earlier copy may be applied.
+    group->propose(*std::move(request),
+                   {std::move(to_strand), group->executor()},
+                   {},
+                   left,
+                   may_be_applied_ ? nullptr : call_);
   }
 
  private:

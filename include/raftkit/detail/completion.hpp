@@ -47,7 +47,7 @@ class Completion {
   Completion(Limited<Handler> handler, const boost::asio::any_io_executor& fallback)
       : Completion(std::move(handler.target), fallback) {}
 
-  /// These two are for a call that can. Its first result must be an error_code.
+  /// These two are for a call that can. Its first result must be an error_code or a Result.
   template <class Handler>
   Completion(Handler handler, const boost::asio::any_io_executor& fallback, Effect effect)
       : Completion(with_limits({}, std::move(handler)), fallback, effect) {}
@@ -86,7 +86,7 @@ class Completion {
           interruption(
               std::make_shared<Interruption>(effect, initiation, [done = inner](error_code code) {
                 std::tuple<Args...> values;
-                std::get<0>(values) = code;
+                std::get<0>(values) = std::tuple_element_t<0, decltype(values)>(code);
                 std::apply(*done, std::move(values));
               })) {}
     void complete(Args... args) override {

@@ -131,14 +131,16 @@ TEST_CASE("A host that is drained a second time does not take its old successor 
   CHECK(must(successor.status()).membership->voters.size() == 2);
 }
 
-TEST_CASE("The destructor of a host answers a drain that cannot end") {
+TEST_CASE("A timeout, or the destructor of the host, answers a drain that cannot end") {
   error_code outcome;
   Services services(1);
   Service& host = services.start(0, services.host(0));
   found(host, 1);
-  host.drain(must(host.host_status()).id,
-             {{.id = NodeId{7}, .peer_urls = {services.places.url(1)}}},
-             [&](const Result<void>& drained) { outcome = error_of(drained); });
+  const NodeId from = must(host.host_status()).id;
+  const std::vector<Member> to = {{.id = NodeId{7}, .peer_urls = {services.places.url(1)}}};
+  CHECK(error_of(host.drain(from, to, {.timeout = std::chrono::milliseconds(10)})) ==
+        Errc::commit_unknown);
+  host.drain(from, to, {}, [&](const Result<void>& drained) { outcome = error_of(drained); });
   wait_until([&] { return host.replicas().at(0).membership->members.size() == 2; });
 
   services.stop(0);

@@ -83,6 +83,21 @@ TEST_CASE("Calls that time out have no effect, and free their places") {
   CHECK(ask(service, "a") == "1");
 }
 
+TEST_CASE("A command in an open session that times out without a leader has no effect") {
+  Services services(2);
+  services.tune = [](NodeOptions& node) { node.request_timeout = 2 * kPatience; };
+  services.start_founders();
+  ask(services[0], "a");
+  services.stop(1);
+  wait_until([&] { return !must(services[0].status()).leader; });
+
+  const auto late = services[0].propose(Bytes::copy_of("a"), {.timeout = milliseconds(10)});
+
+  CHECK(error_of(late) == Errc::proposal_dropped);
+  services.start(1);
+  CHECK(ask(services[0], "a") == "2");
+}
+
 TEST_CASE("A callback may block, and make blocking calls") {
   Barrier barrier;
   std::promise<Result<ProposeResult>> inner;
