@@ -340,11 +340,13 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
 
 Result<std::unique_ptr<Instance>> launch(boost::asio::any_io_executor executor,
                                          LaunchOptions options) {
-  return Launcher(std::move(executor), std::move(options)).run();
+  return base::no_throw(Errc::io_error,
+                        [&] { return Launcher(std::move(executor), std::move(options)).run(); });
 }
 
 Result<void> initialise(LaunchOptions options) {
-  return Launcher({}, std::move(options)).run_offline();
+  return base::no_throw(Errc::io_error,
+                        [&] { return Launcher({}, std::move(options)).run_offline(); });
 }
 
 }  // namespace raftkit

@@ -7,6 +7,7 @@
 #include "assembly/first_start.hpp"
 #include "assembly/host_directory.hpp"
 #include "assembly/startup.hpp"
+#include "base/no_throw.hpp"
 #include "base/text/text.hpp"
 #include "storage/snapshots/group_directory.hpp"
 
@@ -165,7 +166,8 @@ StateMachineHome HostInstance::home(GroupId group) const {
 
 Result<std::unique_ptr<HostInstance>> launch_host(boost::asio::any_io_executor executor,
                                                   HostLaunchOptions options) {
-  return HostLauncher(std::move(options)).run(std::move(executor));
+  return base::no_throw(Errc::io_error,
+                        [&] { return HostLauncher(std::move(options)).run(std::move(executor)); });
 }
 
 }  // namespace raftkit

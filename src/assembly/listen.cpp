@@ -36,7 +36,7 @@ std::string reason(const error_code& failed) {
 
 Result<tcp::acceptor> listen(const boost::asio::any_io_executor& executor,
                              const config::Url& url,
-                             std::string_view option) {
+                             std::string_view option) try {
   const auto port = url.port_number();
   if (!port) return port.error();
   error_code failed;
@@ -55,6 +55,8 @@ Result<tcp::acceptor> listen(const boost::asio::any_io_executor& executor,
   if (!failed) return acceptor;
   const std::string place = option.empty() ? "" : "--" + std::string(option) + ": ";
   return Error(Errc::address_unavailable, place + url.text() + ": " + reason(failed));
+} catch (const boost::system::system_error& thrown) {  // The first socket makes Asio open others.
+  return Error(Errc::io_error, url.text() + ": " + thrown.what());
 }
 
 std::string note_on_host(const config::MemberOptions& options) {

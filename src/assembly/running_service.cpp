@@ -102,7 +102,12 @@ void RunningService::stop() {
   std::unique_lock lock(mutex_);
   is_stopping_ = true;
   lock.unlock();
-  if (host_) host_->host().async_stop(boost::asio::use_future).wait();
+  if (host_) {
+    host_->host().async_stop(boost::asio::use_future).wait();
+    // watch_host() may not get another turn.
+    if (const auto failure = host_->host().status().failure)
+      call_back([this, why = *failure] { report_failure(why); });
+  }
   if (member_) member_->node().async_stop(boost::asio::use_future).wait();
 
   lock.lock();

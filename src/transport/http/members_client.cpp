@@ -2,6 +2,7 @@
 
 #include "raftkit/tcp_transport.hpp"
 
+#include "base/no_throw.hpp"
 #include "transport/http/http_call.hpp"
 #include "transport/http/peer_pages.hpp"
 #include "transport/http/resolver.hpp"
@@ -51,7 +52,9 @@ Result<RemoteCluster> fetch_members(std::span<const std::string> peer_urls,
   if (!tls) return tls.error();
   std::string failures;
   for (const auto& url : peer_urls) {
-    auto remote = fetch_from(url, timeout, client_urls_attribute, look_up, *tls, tunnel);
+    auto remote = base::no_throw(Errc::io_error, [&] {
+      return fetch_from(url, timeout, client_urls_attribute, look_up, *tls, tunnel);
+    });
     if (remote) return remote;
     failures += (failures.empty() ? "" : "; ") + remote.error().message();
   }

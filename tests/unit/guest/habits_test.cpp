@@ -1,5 +1,6 @@
 // An application with habits of its own, to which raftkit must adapt. asio_macros.sh has one more.
 #include <cstdio>
+#include <sys/resource.h>
 #include <utility>  // Boost 1.74 needs it before Asio on g++ 12
 
 #include <boost/asio/bind_executor.hpp>
@@ -13,8 +14,11 @@
 #include <boost/asio/deferred.hpp>
 #endif
 
+#include "raftkit/launch_host.hpp"
+#include "raftkit/program.hpp"
 #include "raftkit/prometheus.hpp"
 #include "raftkit/retry.hpp"
+#include "raftkit/tcp_transport.hpp"
 
 #include "unit/service/services.hpp"
 
@@ -46,6 +50,29 @@ TEST_CASE("A child process inherits no descriptor of a member") {
 
   CHECK(descriptors_of_a_child() == before);
 }
+
+#ifndef __SANITIZE_ADDRESS__  // The checks of that preset need descriptors of their own.
+TEST_CASE("A process without a free descriptor gets errors, and no exception") {
+  const Services services(1);
+  const LaunchOptions member = services.member(0);
+  const HostLaunchOptions host = services.host(0);
+  const std::vector<std::string> urls = {services.places.url(0)};
+  asio::io_context io;
+  rlimit usual{};
+  REQUIRE(::getrlimit(RLIMIT_NOFILE, &usual) == 0);
+  const rlimit none{0, usual.rlim_max};
+  const auto restore = [](const rlimit* limit) { ::setrlimit(RLIMIT_NOFILE, limit); };
+  const std::unique_ptr<const rlimit, decltype(restore)> restorer(&usual, restore);
+
+  REQUIRE(::setrlimit(RLIMIT_NOFILE, &none) == 0);
+
+  CHECK_FALSE(listen(io.get_executor(), member.member.listen_peer_urls.front()));
+  CHECK_FALSE(fetch_members(urls, std::chrono::milliseconds(100)));
+  CHECK_FALSE(launch(io.get_executor(), member));
+  CHECK_FALSE(launch_host(io.get_executor(), host));
+  CHECK_FALSE(Service::start(member));
+}
+#endif
 
 TEST_CASE("An error from a library with hidden symbols compares equal") {
   CHECK(place_order() == Errc::no_leader);
