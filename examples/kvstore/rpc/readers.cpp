@@ -86,18 +86,19 @@ void Readers::join() {
     lane.pool.join();
 }
 
-void Readers::async_read(Kind kind, const std::string& client, Read read, IsGivenUp is_given_up) {
-  Lane& lane = lane_of(kind);
+void Readers::async_read(
+    Kind kind, const std::string& client, Read read, IsGivenUp is_given_up, Purpose purpose) {
+  Line& line = purpose == Purpose::write ? lane_of(kind).writes : lane_of(kind).reads;
   std::unique_lock lock(mutex_);
-  if (is_stopped_ || lane.waiting >= limits_.max_waiting) {
+  if (is_stopped_ || line.waiting >= limits_.max_waiting) {
     const Errc why = is_stopped_ ? Errc::stopped : Errc::overloaded;
     lock.unlock();
     return read(why);
   }
-  const auto [queue, is_new] = lane.queues.try_emplace(client);
-  if (is_new) lane.turns.push_back(queue);
+  const auto [queue, is_new] = line.queues.try_emplace(client);
+  if (is_new) line.turns.push_back(queue);
   queue->second.push_back({std::move(read), std::move(is_given_up)});
-  ++lane.waiting;
+  ++line.waiting;
   wake(kind);
 }
 
@@ -185,10 +186,12 @@ std::vector<Readers::Read> Readers::take_out(const std::function<bool(const Wait
     return true;
   };
   for (Lane& lane : lanes_) {
-    for (auto& [client, queue] : lane.queues)
-      lane.waiting -= queue.remove_if(take);
-    lane.turns.remove_if([](const auto& queue) { return queue->second.empty(); });
-    std::erase_if(lane.queues, [](const auto& queue) { return queue.second.empty(); });
+    for (Line* line : {&lane.reads, &lane.writes}) {
+      for (auto& [client, queue] : line->queues)
+        line->waiting -= queue.remove_if(take);
+      line->turns.remove_if([](const auto& queue) { return queue->second.empty(); });
+      std::erase_if(line->queues, [](const auto& queue) { return queue.second.empty(); });
+    }
   }
   return taken;
 }
@@ -228,7 +231,7 @@ bool Readers::is_over_its_limit(const std::string& client) const {
 
 void Readers::wake(Kind kind) {
   Lane& lane = lane_of(kind);
-  const bool has_work = !lane.of_server.empty() || (lane.waiting > 0 && has_memory(kind));
+  const bool has_work = !lane.of_server.empty() || (waiting(kind) > 0 && has_memory(kind));
   if (lane.idle_threads == 0 || !has_work) return;
   --lane.idle_threads;
   boost::asio::post(lane.pool, [this, kind] { work(kind); });
@@ -262,19 +265,29 @@ Readers::Read Readers::take_next(Kind kind) {
     return next;
   }
   if (!has_memory(kind)) return {};
-  const auto turn = std::ranges::find_if(lane.turns, [&](const auto& queue) {
+  for (const bool is_write : {lane.prefers_writes, !lane.prefers_writes}) {
+    if (Read next = take_turn(kind, is_write ? lane.writes : lane.reads)) {
+      lane.prefers_writes = !is_write;
+      return next;
+    }
+  }
+  return {};
+}
+
+Readers::Read Readers::take_turn(Kind kind, Line& line) const {
+  const auto turn = std::ranges::find_if(line.turns, [&](const auto& queue) {
     return (kind != Kind::page && kind != Kind::range) || !is_over_its_limit(queue->first);
   });
-  if (turn == lane.turns.end()) return {};
+  if (turn == line.turns.end()) return {};
   std::list<Waiting>& queue = (*turn)->second;
   Read next = std::move(queue.front().read);
   queue.pop_front();
-  --lane.waiting;
+  --line.waiting;
   if (queue.empty()) {
-    lane.queues.erase(*turn);
-    lane.turns.erase(turn);
+    line.queues.erase(*turn);
+    line.turns.erase(turn);
   } else {
-    lane.turns.splice(lane.turns.end(), lane.turns, turn);
+    line.turns.splice(line.turns.end(), line.turns, turn);
   }
   return next;
 }

@@ -63,6 +63,8 @@ class Readers : public std::enable_shared_from_this<Readers> {
     write,    ///< the checks before a write or a renewal
     result,   ///< the large response to a write
   };
+  /// The reads that measure the response to a write alternate with all others of their kind.
+  enum class Purpose : std::uint8_t { read, write };
   /// Called once. Without an error it runs on a reader thread and may read the store. Errors:
   /// overloaded (at once), timed_out if the client has given up, stopped at shutdown.
   using Read = std::function<void(raftkit::error_code)>;
@@ -116,7 +118,11 @@ class Readers : public std::enable_shared_from_this<Readers> {
   Readers& operator=(Readers&&) = delete;
   ~Readers();
 
-  void async_read(Kind kind, const std::string& client, Read read, IsGivenUp is_given_up = {});
+  void async_read(Kind kind,
+                  const std::string& client,
+                  Read read,
+                  IsGivenUp is_given_up = {},
+                  Purpose purpose = Purpose::read);
   /// Queues a read of the server itself. It runs before the clients' reads and no limit applies to
   /// it, so the only error is `stopped`. The caller bounds the number of such reads.
   void async_read_for_server(Kind kind, Read read);
@@ -152,28 +158,36 @@ class Readers : public std::enable_shared_from_this<Readers> {
     std::size_t bytes = 0;
     std::function<void()> drop;
   };
-  struct Lane {
+  /// The clients' reads of one kind and purpose.
+  struct Line {
     using Queues = std::map<std::string, std::list<Waiting>>;
 
+    Queues queues;                      // by client; none is empty
+    std::list<Queues::iterator> turns;  // has each queue once
+    std::size_t waiting = 0;
+  };
+  struct Lane {
     Lane(const char* name, std::size_t threads) : pool(name, threads), idle_threads(threads) {}
 
     platform::ThreadPool pool;
     std::size_t idle_threads;
     std::list<Read> of_server;
-    Queues queues;                      // by client; none is empty
-    std::list<Queues::iterator> turns;  // has each queue once
-    std::size_t waiting = 0;
+    Line reads;
+    Line writes;
+    bool prefers_writes = true;
   };
 
   void work(Kind kind);
   [[nodiscard]] Lane& lane_of(Kind kind) { return lanes_.at(static_cast<std::size_t>(kind)); }
   [[nodiscard]] std::size_t waiting(Kind kind) const {
-    return lanes_.at(static_cast<std::size_t>(kind)).waiting;
+    const Lane& lane = lanes_.at(static_cast<std::size_t>(kind));
+    return lane.reads.waiting + lane.writes.waiting;
   }
   // With the mutex held:
   [[nodiscard]] bool has_memory(Kind kind) const;
   [[nodiscard]] bool is_over_its_limit(const std::string& client) const;
   [[nodiscard]] Read take_next(Kind kind);
+  [[nodiscard]] Read take_turn(Kind kind, Line& line) const;
   void wake(Kind kind);
   void wake_for_memory();
   /// Removes the client reads for which `is_chosen` is true from all queues, and returns them.

@@ -1,9 +1,11 @@
 // Counts what a response costs this member while it is built.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <limits>
+#include <memory>
 #include <mutex>
 #include <set>
 
@@ -52,12 +54,21 @@ class Meter {
 
 /// Under a memory limit, a member builds only the responses that its own clients wait for.
 /// Thread-safe.
-class AwaitedResponses {
+class AwaitedResponses : public std::enable_shared_from_this<AwaitedResponses> {
  public:
   /// `max_bytes` is the memory for the responses of one batch of commands.
   explicit AwaitedResponses(std::size_t max_bytes) : max_bytes_(max_bytes) {}
 
   [[nodiscard]] std::size_t max_bytes() const { return max_bytes_; }
+
+  /// Sets `bytes` aside for a response that has not been measured, for as long as the result lives.
+  /// Returns null if that would take more than half of max_bytes().
+  [[nodiscard]] std::shared_ptr<void> set_aside(std::size_t bytes) {
+    const bool fits = (unmeasured_bytes_ += bytes) <= max_bytes_ / 2;
+    const std::shared_ptr<void> room(
+        this, [self = shared_from_this(), bytes](void*) { self->unmeasured_bytes_ -= bytes; });
+    return fits ? room : nullptr;
+  }
 
   /// Returns a ticket for remove().
   [[nodiscard]] std::size_t add(const raftkit::Bytes& command) {
@@ -83,6 +94,7 @@ class AwaitedResponses {
   }
 
   const std::size_t max_bytes_;
+  std::atomic<std::size_t> unmeasured_bytes_ = 0;
   mutable std::mutex mutex_;  // guards tickets_
   std::multiset<std::size_t> tickets_;
 };

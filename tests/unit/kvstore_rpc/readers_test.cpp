@@ -99,6 +99,23 @@ TEST_CASE("Clients take turns, and a busy kind of read holds up no other", "[kvs
   CHECK(order == "abcaba");
 }
 
+TEST_CASE("Reads for writes alternate with all others", "[kvstore][rpc]") {
+  const auto readers = std::make_shared<Readers>(Readers::Limits{.threads = 1});
+  std::promise<void> go;
+  readers->async_read_for_server(Kind::range, [&](error_code) { go.get_future().wait(); });
+  std::string order;
+  for (const std::string client : {"a", "b", "c", "d", "X", "Y", "Z"}) {
+    const auto purpose = client < "a" ? Readers::Purpose::write : Readers::Purpose::read;
+    readers->async_read(
+        Kind::range, client, [&, client](error_code) { order += client; }, {}, purpose);
+  }
+
+  go.set_value();
+  readers->join();
+
+  CHECK(order == "XaYbZcd");
+}
+
 TEST_CASE("The oldest response that is being built grows while the others wait", "[kvstore][rpc]") {
   Readers readers({.building_bytes = kLimit});
   std::optional<Readers::Building> oldest(readers);

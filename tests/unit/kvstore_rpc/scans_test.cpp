@@ -4,6 +4,7 @@
 #include "lone_server.hpp"
 #include "metrics/read_storms.hpp"
 #include "rpc/kv/scan.hpp"
+#include "rpc/kv/write_room.hpp"
 
 namespace kvstore::test {
 
@@ -78,6 +79,28 @@ TEST_CASE("A write whose response can never fit is refused before it is done", "
   deletion.set_range_end("c");
   CHECK(server.wait_for(server.ask<DeleteRangeResponse>(kv + "DeleteRange", deletion))
             .prev_kvs_size() == 2);
+}
+
+TEST_CASE("Only a few writes that return a value go without a measurement", "[kvstore][rpc]") {
+  boost::asio::io_context io;
+  LoneServer server;
+  const Asked<DeleteRangeResponse> call(io.get_executor(), server.client);
+  Command deletion = command_of(delete_of("a"));
+  deletion.mutable_delete_range()->set_prev_kv(true);
+  const auto room = [&] { return room_for_any_response(server.context(), call, deletion); };
+  (*server.machine).limit_responses(4 * server.context().max_request_bytes);
+
+  auto first = room();
+  const auto second = room();
+
+  CHECK((first && second && !room()));
+  CHECK(room_for_any_response(server.context(), call, command_of(put_of("a"))));
+  must(server.machine.put("a", "value"));
+  const auto measured =
+      server.ask<DeleteRangeResponse>("/etcdserverpb.KV/DeleteRange", deletion.delete_range());
+  CHECK(server.wait_for(measured).prev_kvs_size() == 1);
+  first.reset();
+  CHECK(room());
 }
 
 TEST_CASE("The metrics name the client and the prefix of a storm while it lasts",

@@ -169,7 +169,8 @@ template <class Call>
 void propose_within_memory(const ServiceContext& context,
                            Command& command,
                            const std::shared_ptr<Call>& call) {
-  if (!needs_room(context, *call->untyped(), command)) return propose(context, command, call);
+  if (auto room = room_for_any_response(context, *call->untyped(), command))
+    return propose(context, command, call, [call, room = *std::move(room)] { call->finish(); });
   const auto kept = std::make_shared<Command>(std::move(command));
   reserve_room(context, call->untyped(), kept, [&context, call, kept](const auto& room) {
     propose(context, *kept, call, [call, room] { call->finish(); });

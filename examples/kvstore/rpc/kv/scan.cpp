@@ -140,6 +140,7 @@ void start_scan(const ServiceContext& context, Scan scan) {
   if (scan.hash != 0) scan.kind = std::max(scan.kind, context.scans->kind_of(scan.hash));
   const Call& call = *scan.call;
   const Readers::Kind kind = scan.kind;
+  const Readers::Purpose purpose = scan.purpose;
   auto read = [&context, scan = std::move(scan)](raftkit::error_code refused) mutable {
     if (refused) return answer(scan.call, to_status(raftkit::Error(refused)));
     if (scan.call->is_over()) return answer(scan.call, Status{StatusCode::cancelled});
@@ -149,7 +150,7 @@ void start_scan(const ServiceContext& context, Scan scan) {
     }
   };
   context.readers.async_read(
-      kind, call.client(), std::move(read), [&call] { return call.is_over(); });
+      kind, call.client(), std::move(read), [&call] { return call.is_over(); }, purpose);
 }
 
 }  // namespace kvstore

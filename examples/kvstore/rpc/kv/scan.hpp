@@ -25,6 +25,7 @@ struct Scan {
   std::string_view key = {};
   std::string_view range_end = {};
   std::size_t max_bytes = Readers::kUnlimited;  ///< in addition to Readers::Limits::response_bytes
+  Readers::Purpose purpose = Readers::Purpose::read;
 };
 
 /// Finishes the call with an error if the read cannot be completed.

@@ -24,6 +24,13 @@ class LoadedRanges {
     add(command.txn());
   }
 
+  [[nodiscard]] bool may_be_large() const {
+    constexpr std::size_t few_ranges = 4;
+    return ranges.size() > few_ranges || std::ranges::any_of(ranges, [](const auto& each) {
+             return !each.range_end().empty() && !each.count_only() && each.limit() != 1;
+           });
+  }
+
   std::vector<etcdserverpb::RangeRequest> ranges;
 
  private:
@@ -57,22 +64,26 @@ class LoadedRanges {
 
 }  // namespace
 
-bool needs_room(const ServiceContext& context, const Call& call, const Command& command) {
-  constexpr std::size_t few_ranges = 4;
-  const auto ranges = LoadedRanges(command, nullptr).ranges;
-  if (ranges.empty()) return false;
-  const auto is_open = [](const auto& each) {
-    return !each.range_end().empty() && !each.count_only() && each.limit() != 1;
-  };
-  const bool may_be_large = ranges.size() > few_ranges || std::ranges::any_of(ranges, is_open);
-  return (may_be_large && context.memory.limit_bytes) || !context.readers.has_room(call.client());
+std::optional<Room> room_for_any_response(const ServiceContext& context,
+                                          const Call& call,
+                                          const Command& command) {
+  const LoadedRanges loaded(command, nullptr);
+  if (loaded.ranges.empty()) return Room();
+  if (!context.readers.has_room(call.client())) return std::nullopt;
+  const auto& awaited = context.state_machine.awaited_responses();
+  if (awaited == nullptr) return Room();
+  if (loaded.may_be_large()) return std::nullopt;
+  Room room = awaited->set_aside(loaded.ranges.size() * context.max_request_bytes);
+  return room ? std::optional(std::move(room)) : std::nullopt;
 }
 
 void reserve_room(const ServiceContext& context,
                   const std::shared_ptr<Call>& call,
                   std::shared_ptr<const Command> command,
-                  std::function<void(std::shared_ptr<Readers::Held>)> then) {
+                  std::function<void(Room)> then) {
+  const bool may_be_large = LoadedRanges(*command, nullptr).may_be_large();
   Scan scan{call, {}};
+  scan.purpose = Readers::Purpose::write;
   scan.key = command->delete_range().key();
   scan.range_end = command->delete_range().range_end();
   if (const auto& awaited = context.state_machine.awaited_responses())
@@ -83,11 +94,12 @@ void reserve_room(const ServiceContext& context,
     // The state machine has the last word on any error.
     for (const auto& each : LoadedRanges(*command, &reader).ranges)
       (void)evaluate(*view, each, &meter);
-    std::shared_ptr<Readers::Held> room;
+    Room room;
     if (meter.bytes() > Readers::kSmallBytes)
       room = context.readers.hold(call->client(), meter.bytes());
     boost::asio::post(call->executor(), [then, room] { then(room); });
   };
+  if (!may_be_large) return start_scan(context, std::move(scan));
   // This member may not have applied the keys yet that the client has just written elsewhere.
   context.replica.read_index([&context, scan](raftkit::error_code unable) {
     unable ? answer(scan.call, to_status(raftkit::Error(unable))) : start_scan(context, scan);

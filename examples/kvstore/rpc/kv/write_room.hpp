@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "grpc/call.hpp"
 #include "proto/kvstore.pb.h"
@@ -11,17 +12,20 @@
 
 namespace kvstore {
 
-/// Returns whether the response to `command` may be too large to be built without a reservation.
-[[nodiscard]] bool needs_room(const ServiceContext& context,
-                              const Call& call,
-                              const Command& command);
+/// The memory for a response, which the caller keeps until the call is answered. It may be null.
+using Room = std::shared_ptr<void>;
 
-/// Reads what `command` would return now. Then it calls `then` on the call's thread, with a
-/// reservation to keep until the call is answered. It refuses the call if the response can never
-/// fit.
+/// Returns room for the largest response that `command` can have, or nothing if the caller must use
+/// reserve_room().
+[[nodiscard]] std::optional<Room> room_for_any_response(const ServiceContext& context,
+                                                        const Call& call,
+                                                        const Command& command);
+
+/// Reads what `command` would return now. Then it calls `then` on the call's thread. It refuses the
+/// call if the response can never fit.
 void reserve_room(const ServiceContext& context,
                   const std::shared_ptr<Call>& call,
                   std::shared_ptr<const Command> command,
-                  std::function<void(std::shared_ptr<Readers::Held>)> then);
+                  std::function<void(Room)> then);
 
 }  // namespace kvstore
