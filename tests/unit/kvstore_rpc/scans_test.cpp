@@ -31,6 +31,36 @@ TEST_CASE("A client with unread lists gets its small reads and writes at once", 
   CHECK(server.wait_for(large_write).responses(1).response_range().count() == 1);
 }
 
+TEST_CASE("A small stream and the keys of a lease do not wait for pages", "[kvstore][rpc]") {
+  LoneServer server;
+  server.provide_lease(7);
+  for (int number = 0; number < 200; ++number)
+    must(server.machine.put("k" + std::to_string(number), ""));
+  etcdserverpb::LeaseTimeToLiveRequest lease;
+  lease.set_id(7);
+  lease.set_keys(true);
+  const auto stream = [&](const RangeRequest& request) {
+    return server.ask<etcdserverpb::RangeStreamResponse>("/etcdserverpb.KV/RangeStream", request);
+  };
+  RangeRequest count = range_of("k", "l");
+  count.set_count_only(true);
+  auto held = server.context().readers.hold("a client", Readers::Limits().held_bytes);
+
+  const auto large = stream(count);
+  const auto small = stream(range_of("k0", "k1"));
+  CHECK(server.wait_for(small).range_response().count() == 1);
+  CHECK(server
+            .wait_for(server.ask<etcdserverpb::LeaseTimeToLiveResponse>(
+                "/etcdserverpb.Lease/LeaseTimeToLive", lease))
+            .grantedttl() == 60);
+
+  held.reset();
+  CHECK(server.wait_for(large).range_response().count() == 200);
+  server.run_until([&] { return !server.context().scans->take().empty(); });
+  large->go_away();
+  small->go_away();
+}
+
 TEST_CASE("A long read ends when its client leaves, and is remembered as long", "[kvstore][rpc]") {
   boost::asio::io_context io;
   const auto work = boost::asio::make_work_guard(io);

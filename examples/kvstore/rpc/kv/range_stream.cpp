@@ -9,6 +9,7 @@
 
 #include "auth/permissions.hpp"
 #include "rpc/access.hpp"
+#include "rpc/kv/scan.hpp"
 #include "rpc/propose.hpp"
 #include "rpc/status.hpp"
 #include "rpc/unary_call.hpp"
@@ -41,7 +42,8 @@ class RangePieces {
   RangeRequest request;
 
   /// Only the last piece has a header. Errors: as evaluate().
-  Result<etcdserverpb::RangeResponse> next(const std::shared_ptr<const mvcc::View>& newest) {
+  Result<etcdserverpb::RangeResponse> next(const std::shared_ptr<const mvcc::View>& newest,
+                                           Meter& meter) {
     if (first_revision_ == 0) {
       first_revision_ = newest->revision();
       if (request.revision() <= 0) request.set_revision(first_revision_);
@@ -49,15 +51,17 @@ class RangePieces {
     }
     if (auto readable = check_revision(ViewReader(*newest), request); !readable)
       return readable.error();
-    if (request.count_only() || request.range_end().empty()) return evaluate(*newest, request);
+    if (request.count_only() || request.range_end().empty())
+      return evaluate(*newest, request, &meter);
     if (view_ == nullptr) view_ = newest;
 
     etcdserverpb::RangeResponse piece;
-    const auto has_more = fill(piece);
+    const ViewReader reader(*view_, [&meter] { meter.visit(); });
+    const auto has_more = fill(reader, meter, piece);
     if (!has_more) return has_more.error();
     if (*has_more && !is_at_limit()) return piece;
     const auto unsent = *has_more
-                            ? view_->count(range_of(rest_, request.range_end()), request.revision())
+                            ? reader.count(range_of(rest_, request.range_end()), request.revision())
                             : Result<std::int64_t>(0);
     if (!unsent) return unsent.error();
     piece.mutable_header()->set_revision(first_revision_);
@@ -72,14 +76,14 @@ class RangePieces {
  private:
   [[nodiscard]] bool is_at_limit() const { return request.limit() > 0 && sent_ >= request.limit(); }
 
-  Result<bool> fill(etcdserverpb::RangeResponse& piece) {
+  Result<bool> fill(const Reader& reader, Meter& meter, etcdserverpb::RangeResponse& piece) {
     constexpr std::size_t piece_bytes = std::size_t{512} << 10;
     constexpr std::int64_t first_keys = 10;  // As in etcd, the pieces double from here.
     const std::int64_t end = 2 * sent_ + first_keys;
     const std::string begin = std::exchange(rest_, {});
     std::size_t bytes = 0;
     Result<void> loaded;
-    const auto scanned = view_->scan(
+    const auto scanned = reader.scan(
         range_of(begin, request.range_end()), request.revision(), [&](mvcc::KeyValueView version) {
           if (bytes >= piece_bytes || sent_ == end || is_at_limit()) {
             rest_ = version.key;
@@ -87,8 +91,11 @@ class RangePieces {
           }
           if (request.keys_only()) version = {version.key, version.info, {}};
           ++sent_;
-          bytes += sizeof(mvccpb::KeyValue) + version.key.size() + version.value_size();
-          loaded = load_to(ViewReader(*view_), version, *piece.add_kvs());
+          const std::size_t size =
+              sizeof(mvccpb::KeyValue) + version.key.size() + version.value_size();
+          meter.take(size);
+          bytes += size;
+          loaded = load_to(reader, version, *piece.add_kvs());
           return loaded.has_value();
         });
     if (!scanned || !loaded) return scanned ? loaded.error() : scanned.error();
@@ -124,7 +131,7 @@ class RangeSender : public std::enable_shared_from_this<RangeSender> {
   }
 
   void on_writable() {
-    if (!std::exchange(is_reading_, true)) read();
+    if (!std::exchange(is_reading_, true)) read(Readers::Kind::page);
   }
 
  private:
@@ -143,22 +150,24 @@ class RangeSender : public std::enable_shared_from_this<RangeSender> {
     answer(call_, report(context_, *call_, error));
   }
 
-  void read() {
-    context_.readers.async_read(
-        Readers::Kind::page,
-        call_->client(),
-        [self = shared_from_this()](raftkit::error_code refused) {
-          refused ? self->fail(raftkit::Error(refused)) : self->make_piece();
-        },
-        [this] { return call_->is_over(); });
+  /// Only the first piece is likely to be small.
+  void read(Readers::Kind kind = Readers::Kind::lookup) {
+    start_scan(context_,
+               {.call = call_,
+                .read = [self = shared_from_this()](Meter& meter) { self->make_piece(meter); },
+                .kind = kind,
+                .key = pieces_.request.key(),
+                .range_end = pieces_.request.range_end()});
   }
 
-  void make_piece() {
+  void make_piece(Meter& meter) {
     const auto view = context_.state_machine.view();
     if (const auth::Verdict verdict = judge(*view->position().policy);
         verdict != auth::Verdict::allowed)
       return fail(make_error(to_request_error(verdict)));
-    auto range = pieces_.next(view);
+    RangePieces advanced = pieces_;  // The meter may end this attempt.
+    auto range = advanced.next(view, meter);
+    pieces_ = std::move(advanced);
     if (!range) return fail(range.error());
     const auto piece = std::make_shared<Piece>();
     piece->is_last = range->has_header();

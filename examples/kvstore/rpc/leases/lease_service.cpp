@@ -12,6 +12,7 @@
 #include "lease/request.hpp"
 #include "mvcc/leases.hpp"
 #include "rpc/access.hpp"
+#include "rpc/kv/scan.hpp"
 #include "rpc/propose.hpp"
 #include "rpc/quota_check.hpp"
 #include "state_machine/auth_commands.hpp"
@@ -72,29 +73,33 @@ template <class Call, class Fill>
 void read(const ServiceContext& context, const std::shared_ptr<Call>& call, Fill fill) {
   context.replica.read_index([&context, call, fill](error_code unable) {
     if (unable) return call->finish(to_status(Error(unable)));
-    context.readers.async_read(
-        Readers::Kind::page, call->client(), [&context, call, fill](error_code refused) {
-          if (refused) return call->finish(to_status(Error(refused)));
-          const auto view = context.state_machine.view();
-          call->response.mutable_header()->set_revision(view->revision());
-          const auth::Rights rights(*view->position().policy, call->untyped()->caller());
-          if (rights.identity() != auth::Verdict::allowed)
-            return call->finish(report(context, *call->untyped(), rights.identity()));
-          if (const Result<void> filled = fill(*view, rights, call->response); !filled)
-            return call->finish(report(context, *call->untyped(), filled.error()));
-          call->finish();
-        });
+    const auto attempt = [&context, call, fill](Meter& meter) {
+      const auto view = context.state_machine.view();
+      const auth::Rights rights(*view->position().policy, call->untyped()->caller());
+      if (rights.identity() != auth::Verdict::allowed)
+        return call->finish(report(context, *call->untyped(), rights.identity()));
+      auto response = call->response;
+      if (const Result<void> filled = fill(*view, rights, meter, response); !filled)
+        return call->finish(report(context, *call->untyped(), filled.error()));
+      response.mutable_header()->set_revision(view->revision());
+      call->response.Swap(&response);
+      call->finish();
+    };
+    start_scan(context, {call->untyped(), attempt});
   });
 }
 
 Result<void> add_keys(const mvcc::View& view,
                       const auth::Rights& rights,
+                      Meter& meter,
                       etcdserverpb::LeaseTimeToLiveResponse& response) {
   if (auto allowed = require_keys_of_lease(view, rights, auth::Access::read, response.id());
       !allowed)
     return allowed;
   std::size_t bytes = 0;
   auto scanned = mvcc::scan_attached(view, response.id(), [&](std::string_view key) {
+    meter.visit();
+    meter.take(sizeof(std::string) + 2 * key.size());
     response.add_keys(key.data(), key.size());
     bytes += key.size();
     return bytes <= kMaxResponseBytes;
@@ -127,8 +132,11 @@ void list_leases(const ServiceContext& context,
        call,
        [&lessor](const mvcc::View& view,
                  const auth::Rights& rights,
+                 Meter& meter,
                  ListCall::Response& response) -> Result<void> {
          for (const std::int64_t id : lessor.ids_by_expiry()) {
+           meter.visit();
+           meter.take(2 * sizeof(etcdserverpb::LeaseStatus));
            if (auto allowed = require_keys_of_lease(view, rights, auth::Access::read, id); !allowed)
              return allowed;
            response.add_leases()->set_id(id);
