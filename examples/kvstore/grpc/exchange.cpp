@@ -146,11 +146,10 @@ void Exchange::end_output(std::vector<Field> trailers) {
   wake();
 }
 
-void Exchange::reset() {
+void Exchange::reset(std::uint32_t code) {
   count_unread(std::exchange(out_, {}).size());
   has_output_ended_ = false;  // half a response must not look complete
-  nghttp2_submit_rst_stream(
-      connection_->session, NGHTTP2_FLAG_NONE, id_, NGHTTP2_ENHANCE_YOUR_CALM);
+  nghttp2_submit_rst_stream(connection_->session, NGHTTP2_FLAG_NONE, id_, code);
   connection_->on_output();
 }
 

@@ -139,7 +139,7 @@ class Exchange {
   /// Ends the response after the queued output, with `trailers` if there are any.
   void end_output(std::vector<Field> trailers);
   /// Resets the stream and frees the response. gRPC clients report this as RESOURCE_EXHAUSTED.
-  void reset();
+  void reset(std::uint32_t code = NGHTTP2_ENHANCE_YOUR_CALM);
 
  private:
   virtual void on_close() = 0;

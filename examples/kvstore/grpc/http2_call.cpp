@@ -193,7 +193,8 @@ void Http2Call::finish(Status status) {
 void Http2Call::abort() {
   if (connection() == nullptr) return;
   is_finished_ = true;
-  reset();
+  // etcd's clients reopen a watch after INTERNAL, but not after RESOURCE_EXHAUSTED.
+  method_ != nullptr && method_->outlasts_outages ? reset(NGHTTP2_INTERNAL_ERROR) : reset();
 }
 
 void Http2Call::on_writable() {

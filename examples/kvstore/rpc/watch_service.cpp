@@ -35,7 +35,8 @@ class Pump : public std::enable_shared_from_this<Pump> {
   void start(watch::Dispatcher& dispatcher) {
     const auto on_ready = [weak = weak_from_this(), executor = call_.executor()] {
       boost::asio::post(executor, [weak] {
-        if (const auto pump = weak.lock()) pump->run();
+        if (const auto pump = weak.lock())
+          pump->stream_->is_overdue() ? pump->give_up() : pump->run();
       });
     };
     const bool is_own = call_.client() == kServerAsClient;
@@ -83,10 +84,20 @@ class Pump : public std::enable_shared_from_this<Pump> {
     call_.finish({StatusCode::unavailable,
                   "kvstore: the permissions or credentials of this stream have changed; log in "
                   "again and reopen it"});
+    // The dispatcher could no longer take back the memory of a client that does not read.
+    if (context_.memory.limit_bytes && call_.waiting_bytes() >= kMaxWaitingBytes) call_.abort();
     return false;
   }
 
  private:
+  /// A client that wakes up again resumes its watches.
+  void give_up() {
+    stream_->close();
+    call_.finish({StatusCode::unavailable,
+                  "kvstore: this stream was not read while the member lacked memory; reopen it"});
+    call_.abort();
+  }
+
   Status judge(const etcdserverpb::WatchCreateRequest& request) {
     return report(
         context_, call_, permit_.admit(call_.caller(), request.key(), request.range_end()));

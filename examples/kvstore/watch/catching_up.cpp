@@ -50,7 +50,7 @@ void Registry::read() {
                     history_bytes_);
   }
   const Outbox::Admission admission = admission_now();
-  const bool is_short_of_room = admission == Outbox::Admission::only_if_empty;
+  const bool is_short_of_room = admission != Outbox::Admission::unless_full;
   const auto has_read =
       read_batch(history, lagging, is_short_of_room, options_.max_revision_bytes, *builder);
   history = {};  // end() promises that the store may be closed
@@ -144,7 +144,8 @@ void Registry::handle_failed_read(const std::vector<LaggingWatcher>& lagging,
       continue;
     }
     if (lacks_memory && was_short_of_room) {
-      postponed_.push_back(each.watcher);
+      postponed_.insert(&watcher.stream);
+      wait_for_room(watcher, watcher.next);
       continue;
     }
     etcdserverpb::WatchResponse response;
@@ -162,17 +163,31 @@ void Registry::handle_failed_read(const std::vector<LaggingWatcher>& lagging,
 }
 
 Outbox::Admission Registry::admission_now() const {
-  return *history_bytes_ >= options_.held_history_bytes ? Outbox::Admission::only_if_empty
-                                                        : Outbox::Admission::unless_full;
+  const std::size_t held = *history_bytes_;
+  if (held < options_.held_history_bytes) return Outbox::Admission::unless_full;
+  const bool is_far_above = options_.max_revision_bytes && held / 2 >= options_.held_history_bytes;
+  return is_far_above ? Outbox::Admission::only_if_empty_and_small
+                      : Outbox::Admission::only_if_empty;
 }
 
 void Registry::resume_postponed() {
-  if (admission_now() == Outbox::Admission::only_if_empty) {
-    std::erase_if(postponed_, [](const auto& each) { return each->state == State::gone; });
-    return;
-  }
-  for (const auto& each : std::exchange(postponed_, {})) {
-    if (each->state == State::reading) resume_from(*each, each->next);
+  if (postponed_.empty()) return;
+  if (admission_now() != Outbox::Admission::unless_full) return find_overdue_streams();
+  for (StreamState* each : std::exchange(postponed_, {}))
+    resume_waiting(*each);
+}
+
+/// Otherwise one frozen client could keep the watchers of all others from a large revision for
+/// ever.
+void Registry::find_overdue_streams() {
+  for (StreamState* stream : streams_) {
+    const auto position = stream->outbox.position_if_busy();
+    if (!position || stream->owner == Owner::server) continue;
+    if (!stream->read_due || stream->read_due->first != *position)
+      stream->read_due.emplace(*position, deadline_to_read(*stream));
+    if (elapsed_ < stream->read_due->second || stream->is_overdue.exchange(true)) continue;
+    stream->outbox.alert();
+    ready_.push_back(stream->shared_from_this());
   }
 }
 

@@ -36,6 +36,10 @@ bool Stream::has_room() const {
   return state_->outbox.has_room();
 }
 
+bool Stream::is_overdue() const {
+  return state_->is_overdue;
+}
+
 std::size_t Stream::answer_bytes() const {
   return state_->outbox.answer_bytes();
 }

@@ -46,7 +46,8 @@ struct DispatcherOptions {
   /// use three quarters of it. The dispatcher refuses watchers beyond the limit.
   std::size_t max_watcher_bytes = std::size_t{128} << 20;
   /// The memory for the events of one revision. A watcher that needs more is canceled. With a
-  /// value, a large revision also waits while held_history_bytes is exceeded.
+  /// value, a large revision also waits while held_history_bytes is exceeded, and any large message
+  /// above twice that limit. Streams that do not read meanwhile become overdue.
   std::optional<std::size_t> max_revision_bytes = {};
 };
 
@@ -69,6 +70,9 @@ class Stream {
   [[nodiscard]] std::optional<EncodedResponse> take(EncodedResponse* tail = nullptr);
   /// Returns false while held_bytes_per_stream or more bytes are queued for the client.
   [[nodiscard]] bool has_room() const;
+  /// Returns whether the client has stopped reading while other watchers wait for the memory of its
+  /// events. `on_ready` announces that, and the caller must then end the call.
+  [[nodiscard]] bool is_overdue() const;
   /// The size of the queued responses to requests. These are queued even when the queue is full, so
   /// the caller must bound this size.
   [[nodiscard]] std::size_t answer_bytes() const;
@@ -103,8 +107,8 @@ class Dispatcher {
   /// events.
   ~Dispatcher();
 
-  /// Opens a stream. `on_ready` is called only after Stream::take() has returned nothing. It is
-  /// called on any thread, one call at a time, with no lock held.
+  /// Opens a stream. `on_ready` is called only after Stream::take() has returned nothing, or for an
+  /// overdue stream. It is called on any thread, one call at a time, with no lock held.
   [[nodiscard]] std::shared_ptr<Stream> open(std::function<void()> on_ready,
                                              Owner owner = Owner::client);
   /// Sends progress notifications and checks deadlines. Call it every tick_interval().

@@ -19,7 +19,7 @@ Outbox::Outcome Outbox::offer(const Messages& messages,
                               std::int64_t watch_id,
                               Admission admission) {
   const std::lock_guard lock(mutex_);
-  if (admission == Admission::only_if_empty ? !is_empty() : is_full()) {
+  if (admission == Admission::unless_full ? is_full() : !is_empty()) {
     wants_room_ = true;
     return Outcome::refused;
   }
@@ -65,6 +65,7 @@ Outbox::Taken Outbox::take() {
   Taken taken;
   {
     const std::lock_guard lock(mutex_);
+    ++takes_;
     is_due_ = false;  // the client needs no wake-up any more
     is_awaited_ = is_empty();
     if (is_awaited_) return taken;
@@ -107,6 +108,16 @@ void Outbox::wake() {
     caller_ = std::thread::id();
     caller_.notify_all();
   }
+}
+
+std::optional<std::uint64_t> Outbox::position_if_busy() const {
+  const std::lock_guard lock(mutex_);
+  return is_awaited_ ? std::nullopt : std::optional(takes_);
+}
+
+void Outbox::alert() {
+  const std::lock_guard lock(mutex_);
+  is_due_ = true;
 }
 
 void Outbox::close() {

@@ -81,11 +81,11 @@ void Registry::announce(const IntervalIndex<Watcher>& index,
   if (matcher.is_empty()) return;
 
   const bool is_counted = options_.max_revision_bytes.has_value();
-  const auto admission = is_counted ? admission_now() : Outbox::Admission::unless_full;
   ResponseBuilder builder(
       header(revision), options_.max_message_bytes, is_counted ? history_bytes_ : nullptr);
   std::vector<Watcher*> refused;
   matcher.for_each([&](const auto& node, std::span<const std::uint32_t> chosen) {
+    const auto admission = is_counted ? admission_now() : Outbox::Admission::unless_full;
     const Messages& messages = builder.build(encoded, chosen, *node.subscription);
     for (Watcher* watcher : node.members) {
       const bool is_for_it = watcher->next <= revision && watcher->state != State::waiting;
@@ -96,8 +96,14 @@ void Registry::announce(const IntervalIndex<Watcher>& index,
     wait_for_room(*watcher, revision);
 }
 
-/// Returns false if the stream's outbox refuses the messages.
+/// Returns false if the messages are not admitted. The caller then calls wait_for_room().
 bool Registry::deliver(Watcher& watcher, const Messages& messages, Outbox::Admission admission) {
+  constexpr std::size_t small_bytes = std::size_t{64} << 10;
+  if (admission == Outbox::Admission::only_if_empty_and_small &&
+      (messages.size() > 1 || messages.front().bytes->size() > small_bytes)) {
+    postponed_.insert(&watcher.stream);
+    return false;
+  }
   const Outbox::Outcome outcome = watcher.stream.outbox.offer(messages, watcher.id, admission);
   if (outcome == Outbox::Outcome::refused) return false;
   wake_after_unlock(watcher.stream, outcome);

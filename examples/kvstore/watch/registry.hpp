@@ -74,6 +74,7 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
   void send_response(StreamState& stream, const etcdserverpb::WatchResponse& response);
   void resume_from(Watcher& watcher, std::int64_t next);
   void wait_for_room(Watcher& watcher, std::int64_t next);
+  [[nodiscard]] std::chrono::nanoseconds deadline_to_read(const StreamState& stream) const;
   void remove(Watcher& watcher);
   void cancel_compacted(Watcher& watcher);
 
@@ -85,6 +86,7 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
                                     const std::optional<Subscription>& subscription) const;
   void send_refusal(StreamState& stream, const std::string& reason);
   void cancel(StreamState& stream, std::int64_t watch_id);
+  void resume_waiting(StreamState& stream);
 
   // publishing.cpp
   void publish(const mvcc::Events& events, const mvcc::View::Position& position);
@@ -106,6 +108,7 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
                           bool was_short_of_room);
   [[nodiscard]] Outbox::Admission admission_now() const;
   void resume_postponed();
+  void find_overdue_streams();
   void make_live(const std::vector<Watcher*>& watchers);
 
   // retaining.cpp
@@ -135,7 +138,7 @@ class Registry final : public mvcc::Observer, public std::enable_shared_from_thi
   Reading reading_ = Reading::none;
   std::size_t rounds_alone_ = 0;  // after a failed read, this many reads serve one watcher each
   bool takes_nearest_ = false;
-  std::vector<std::shared_ptr<Watcher>> postponed_;  // until their next revision has memory
+  std::set<StreamState*> postponed_;  // have a watcher that waits for the memory of other streams
 
   std::int64_t revision_ = 0;  // the last revision delivered to live watchers
   std::int64_t compacted_ = -1;

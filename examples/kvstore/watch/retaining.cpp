@@ -58,8 +58,8 @@ bool Registry::is_needed(const Retained& oldest) const {
     return false;
   const WatcherTable::Queue& waiting = watchers_.waiting();
   return std::any_of(waiting.begin(), waiting.lower_bound({last + 1, nullptr}), [&](auto& each) {
-    const auto& due = each.second->stream.room_due;
-    return !due || elapsed_ < *due;
+    StreamState& stream = each.second->stream;
+    return !stream.room_due || elapsed_ < *stream.room_due || postponed_.contains(&stream);
   });
 }
 

@@ -104,6 +104,41 @@ TEST_CASE("Under a memory limit a large revision waits, and one that can never f
   CHECK(catch_up(watched, clients[2]) == std::vector<std::int64_t>{2});
 }
 
+TEST_CASE("Under a memory limit streams that do not read hold little, and give way to the others",
+          "[watch][slow]") {
+  Watched watched([](DispatcherOptions& options) {
+    options.held_history_bytes = 100'000;
+    options.max_revision_bytes = 1'000'000;
+  });
+  std::deque<Client> clients;
+  for (const char* key : {"a", "b", "c", "d", "e"}) {
+    clients.emplace_back(*watched.dispatcher).create(watch_of(key));
+    (void)clients.back().take_all();
+    if (clients.size() > 1) must(watched.machine.put(key, std::string(110'000, 'v')));
+  }
+  const auto tick = [&](int seconds) {
+    watched.dispatcher->tick(std::chrono::steady_clock::time_point(std::chrono::seconds(seconds)));
+  };
+  CHECK(watched.dispatcher->counters().pending_events == 2);
+  must(watched.machine.put("a", "small"));
+  CHECK(clients[0].take_all().size() == 1);
+
+  tick(0);
+  tick(2);
+  CHECK_FALSE(clients[1].stream().is_overdue());
+  const int calls = clients[1].calls();
+  tick(4);
+
+  CHECK(clients[1].calls() == calls + 1);
+  for (std::size_t each = 0; each < clients.size(); ++each) {
+    CHECK(clients[each].stream().is_overdue() == (each == 1 || each == 2));
+    if (clients[each].stream().is_overdue()) clients[each].stream().close();
+  }
+  tick(5);
+  CHECK(catch_up(watched, clients[3]) == std::vector<std::int64_t>{4});
+  CHECK(clients[4].take().value().events(0).kv().mod_revision() == 5);
+}
+
 TEST_CASE("A message may be larger than what may wait", "[watch][slow]") {
   Watched watched([](DispatcherOptions& options) { options.held_bytes_per_stream = 0; });
   Client client(*watched.dispatcher);
