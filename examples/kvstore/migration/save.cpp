@@ -237,9 +237,21 @@ Opened open_salvaged(const SaveOptions& options, Disk& overlay, const std::strin
   auto machine = KvStateMachine::open(store);
   if (!machine) return machine;
   PeerStores peers;
+  std::vector<std::unique_ptr<KvStateMachine>> suspects;
   for (const std::string& directory : options.peer_dirs) {
-    if (auto peer = open_store_in(directory, options, overlay)) {
+    SaveOptions of_peer = options;
+    of_peer.data_dir = directory;
+    auto peer = open_store_in(directory, options, overlay);
+    if (peer && check_not_corrupt(**peer, of_peer)) {
       peers.add(*std::move(peer));
+    } else if (peer) {
+      // The alarm may be for a wrong checksum, and the rest may be the only intact copy.
+      suspects.push_back(*std::move(peer));
+      options.log->log(LogLevel::warn,
+                       "salvage_peer_suspect",
+                       "the CORRUPT alarm names another member, so its store is used last; leave "
+                       "it out if its digest has differed",
+                       {{"directory", directory}});
     } else {
       options.log->log(LogLevel::warn,
                        "salvage_peer_unusable",
@@ -247,6 +259,8 @@ Opened open_salvaged(const SaveOptions& options, Disk& overlay, const std::strin
                        {{"directory", directory}, {"error", peer.error().message()}});
     }
   }
+  for (auto& each : suspects)
+    peers.add(std::move(each));
   const auto can_replay = salvage.copy(options.data_dir + "/member/state", peers, **machine);
   if (!can_replay) return can_replay.error();
   const auto replayed =
