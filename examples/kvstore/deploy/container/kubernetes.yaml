@@ -121,6 +121,7 @@ spec:
             timeoutSeconds: 8
           resources:
             requests: {cpu: 250m, memory: 512Mi}
+            limits: {memory: 1Gi}  # kvstore divides this among its uses.
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
