@@ -13,6 +13,7 @@
 #include "mvcc/lease_records.hpp"
 #include "random_requests.hpp"
 #include "state_machine/snapshot_stream.hpp"
+#include "unit/kvstore_auth/auth_changes.hpp"
 
 namespace kvstore::test {
 
@@ -290,6 +291,20 @@ TEST_CASE("A caller who waits for a hash gets it, or the reason why there is non
   hasher.stop();
 
   CHECK(ask(hasher, machine).error() == raftkit::Errc::stopped);
+}
+
+TEST_CASE("The digest of a store covers its users", "[kvstore][hash]") {
+  const auto digest_with = [](const std::string& user, const std::string& password) {
+    Machine machine;
+    Command raise;
+    raise.mutable_feature_level()->set_level(number_of(Level::auth));
+    (void)machine.apply({raise, command_of(add_user(user, password))});
+    return (*machine).capture_digest({}).value()->step(std::size_t{1} << 20).value().value();
+  };
+
+  CHECK(digest_with("ann", "one") == digest_with("ann", "one"));
+  CHECK(digest_with("ann", "one") != digest_with("ann", "two"));
+  CHECK(digest_with("ann", "one") != digest_with("bob", "one"));
 }
 
 }  // namespace kvstore::test
