@@ -120,6 +120,9 @@ void Failover::alarm() {
   if (state.leader || state.role == Role::leader || campaigns_left_ == 0) return;
   if (driver_.is_log_full() || driver_.handover().is_stalled() || !driver_.is_sound()) return;
   if (promise_.is_inherited(ports_)) return;
+  // Node 2 fails in restore() and is restarted, again and again. If it campaigned at once each
+  // time, it would always be quicker than the members that work.
+  if (driver_.retention().files().is_restoring()) return set_alarm(1);
   --campaigns_left_;
   // The others may not have noticed yet, or campaigned at the same moment: then once more. But an
   // election that runs needs the time that two writes take.

@@ -548,4 +548,20 @@ TEST_CASE("A replica that starts damaged asks for all that it has committed", "[
   CHECK(member.asks() == "2 for state 4");
 }
 
+TEST_CASE("A replica does not campaign early before its state is restored", "[driver]") {
+  LoneReplica member;
+  const SnapshotMeta own{at(2, 2), member.members};
+  member.store({{}});
+  REQUIRE(member.snapshots->create(own).value()->commit());
+  REQUIRE(member.log->compact({}, own, Index{3}));
+  member.start();
+
+  member.node->failover().campaign_early(driver::Failover::FirstCampaign::now);
+  CHECK(member.node->soft_state().role == Role::follower);
+  member.node->restored(member.ports.restores.at(0), {});
+  member.node->alarm();
+
+  CHECK(member.node->soft_state().role != Role::follower);
+}
+
 }  // namespace raftkit::test::repairs_test
