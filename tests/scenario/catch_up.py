@@ -127,7 +127,7 @@ def fill(cluster, member, mib):
     return written
 
 
-def write(cluster, member, keys):
+def write(cluster, member, keys, branch="success"):
     """As JSON: etcdctl takes ten times as long to read so much. Again while it is refused: on a machine that stands still
     for a second, the leader changes."""
     puts = [{"request_put": {"key": base64.b64encode(key.encode()).decode(),
@@ -135,7 +135,7 @@ def write(cluster, member, keys):
     deadline = time.monotonic() + START_SECONDS
     while True:
         try:
-            text_of(cluster.client_url(member) + "/v3/kv/txn", json.dumps({"success": puts}).encode())
+            text_of(cluster.client_url(member) + "/v3/kv/txn", json.dumps({branch: puts}).encode())
             return
         except OSError as error:
             if time.monotonic() > deadline:
@@ -159,6 +159,9 @@ def run(cluster, mib, bound, cuts):
     # What a member needs without any state.
     empty = Memory(cluster.processes[victim]).first
     cluster.kill(victim)
+    # These add only to the log, which the leader would keep for as long as it is smaller than the state.
+    for _ in range(mib // 8):
+        write(cluster, others[0], [f"unused/{number}" for number in range(VALUES_PER_WRITE)], "failure")
     count = fill(cluster, others[0], mib)
 
     goal = member_status(cluster, others[0])["raftIndex"]
