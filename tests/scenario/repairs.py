@@ -212,7 +212,8 @@ def clients_do_not_notice_repairs(cluster: Cluster) -> None:
             member.soon("kv/range", key=b"large", keys_only=True)
             flip_bit(cluster, member.number, "*.val", value_of(0, 0)[100:132])
             member.wait_for_log("quarantined")
-            wait_until("another member leads", lambda: Member(cluster, (member.number + 1) % 3).must("maintenance/status")["leader"] != member.header()["member_id"])
+            other = Member(cluster, (member.number + 1) % 3)
+            wait_until("another member leads", lambda: other.must("maintenance/status").get("leader") not in (None, member.header()["member_id"]))
             for words in 3 * [["put", "service", "moved"], ["get", "service"]]:
                 expect_equal(f"the errors of {words[0]}", etcdctl(words, cluster.all_clients()).stderr, b"")
             member.wait_for_log("quarantine_ended")
