@@ -46,7 +46,7 @@ files_of "${library[0]}" | grep -v '/cmake/\|/api/' >"$scratch/found"
   cd "$root"
   find include/raftkit -type f -printf './usr/%p\n'
   grep -rhoP --include=CMakeLists.txt '^raftkit_layer\(\K\w+' src | sed 's|.*|./usr/lib/libraftkit_&.a|'
-  printf './usr/lib/pkgconfig/%s.pc\n' raftkit raftkit-core raftkit-node raftkit-testing
+  printf './usr/lib/pkgconfig/%s.pc\n' raftkit raftkit-core raftkit-node raftkit-rocksdb raftkit-testing
   printf '%s\n' ./usr/bin/raftkit-inspect ./usr/share/man/man1/raftkit-inspect.1.gz
   printf './usr/share/doc/libraftkit-dev/%s\n' copyright README.md CHANGELOG.md include/raftkit
   find docs examples/*/ -type f ! -path 'examples/kvstore/*' -printf './usr/share/doc/libraftkit-dev/%p\n'
