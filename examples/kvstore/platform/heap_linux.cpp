@@ -13,8 +13,8 @@ void trim_heap() {
 void keep_heap_small() {
 #ifdef __GLIBC__
   // Otherwise each reader thread keeps its largest response in an arena of its own.
-  ::mallopt(M_MMAP_THRESHOLD, 128 << 10);
-  ::mallopt(M_ARENA_MAX, 2);
+  ::mallopt(M_MMAP_THRESHOLD, 128 << 10);  // NOLINT(concurrency-mt-unsafe): called at the start
+  ::mallopt(M_ARENA_MAX, 2);               // NOLINT(concurrency-mt-unsafe): as above
 #endif
 }
 
