@@ -8,6 +8,22 @@
 
 namespace raftkit::driver {
 
+namespace {
+
+/// The disk of node 2 is full for a moment, and then its link to the leader is cut. If the leader's
+/// disk hangs later, the old report must not keep nodes 2 and 3 from replacing it. (C6)
+void outdate(ReportExchange::Known& known, const Driver& leader) {
+  constexpr std::uint64_t silent_timeouts = 3;
+  if (known.health.condition != Condition::cannot_write ||
+      leader.now() <
+          known.heard_at + silent_timeouts * leader.options().raft.election_timeout_ticks)
+    return;
+  known.health.condition = Condition::busy;
+  known.health.error = Errc::timed_out;
+}
+
+}  // namespace
+
 ReportExchange::ReportExchange(Driver& driver,
                                HistoryChecks& checks,
                                const SnapshotSends& sends,
@@ -108,6 +124,7 @@ void ReportExchange::tick_leader() {
                             sends_.lasting_error(peer.id)};
     if (std::exchange(peer.snapshot, news) != news) wish_for(peer, Wish::confirmation);
     if (measures) wish_for(peer, Wish::echo);
+    if (peer.known) outdate(*peer.known, driver_);
     if (peer.round_trip_microseconds != kUnmeasured && driver_.membership()->is_voter(peer.id))
       longest = std::max(longest.value_or(0), peer.round_trip_microseconds);
   }

@@ -358,7 +358,15 @@ TEST_CASE("The last sound copy is not removed", "[driver][reports]") {
 TEST_CASE("The others replace a leader that is blocked and cannot reach a successor",
           "[driver][reports]") {
   Group group;
-  group.cut(1, 3);
+  const bool was_full = GENERATE(false, true);
+  if (was_full) group.node(3).log_is_full(Errc::out_of_space);
+  group.tick_all(2);
+  if (was_full) {  // Both ends take the link for connected.
+    group.is_lost = [](const Envelope& each) { return each.from.value + each.to.value == 4; };
+  } else {
+    group.cut(1, 3);
+  }
+  group.node(3).log_has_room();
   group.hold(1, Port::disk);
   group.propose(1, "a");
 
