@@ -167,6 +167,16 @@ void tend_damage(SimGroup& group) {
 void damage_all_copies(SimWorld& world, SimGroup& group) {
   const std::vector<SimReplica*> copies = group.serving();
   if (copies.size() < 2) return;
+  // The stored snapshot of a copy that is ahead would be an intact source for the others.
+  const auto has_source = [&](const SimReplica* each) {
+    return std::ranges::any_of(copies, [each](const SimReplica* other) {
+      const driver::LogRetention& log = other->driver().retention();
+      const Index stored =
+          (log.is_busy() ? other->driver().dispatched() : log.offered()).last.index;
+      return stored > each->driver().applied_index();
+    });
+  };
+  if (!group.is_on_disk && std::ranges::any_of(copies, has_source)) return;
   ++group.faults;
   group.disturb();
   for (SimReplica* each : copies)
