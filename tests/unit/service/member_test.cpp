@@ -125,7 +125,8 @@ TEST_CASE("A callback and the function of a read need not be copyable") {
       {},
       [own = std::move(promise)](const Result<int>& value) mutable { own.set_value(value); });
 
-  CHECK(must(get(std::move(answer))) == 7);
+  const int value = must(get(std::move(answer)));
+  CHECK(value == 7);
 }
 
 TEST_CASE("The destructor of a service answers all calls, and a Replica outlives it") {
@@ -143,7 +144,8 @@ TEST_CASE("The destructor of a service answers all calls, and a Replica outlives
   services.stop(0);
 
   CHECK(failed == 4);
-  CHECK_FALSE(get(std::move(blocked)));
+  const auto outcome = get(std::move(blocked));
+  CHECK_FALSE(outcome);
   CHECK(error_of(replica.status()) == Errc::stopped);
   CHECK(replica.node() == nullptr);
   replica.propose(Bytes::copy_of("a"), {}, count);
