@@ -1,4 +1,5 @@
 #include <bit>
+#include <cstdint>
 #include <sys/stat.h>
 #include <type_traits>
 
