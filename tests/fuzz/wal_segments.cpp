@@ -406,7 +406,7 @@ void check_damaged(MemoryDisk& disk, const wal::Segment& segment, Input& input) 
   disk.set_content(segment.path(), content);
 }
 
-/// Nothing of it changes, and whoever is to mend it is told where. What a salvage leaves must open.
+/// A refused log stays unchanged, and the error names the place. A salvaged log must open.
 void check_refused(MemoryDisk& disk, const Error& reason) {
   require(reason == Errc::corrupt_data, "another error: ", reason.message());
   const bool is_missing = reason.message().find("missing") != std::string::npos;
