@@ -75,7 +75,7 @@ void Comparisons::judge_if_complete() {
            (member == driver_.options().self.id || driver_.is_connected(member));
   };
   // The others may read their states for as long as a repair's transfer takes.
-  const bool has_time = driver_.now() < *deadline || driver_.repairs().is_receiving();
+  const bool has_time = driver_.now() < deadline.value() || driver_.repairs().is_receiving();
   if (has_time && std::ranges::any_of(members.all(), is_awaited)) return;
   round_->is_judged = true;
   propose({.kind = DigestNote::Kind::verdict,

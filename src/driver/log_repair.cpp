@@ -34,7 +34,7 @@ std::vector<NodeId> LogRepair::sources() const {
 void LogRepair::tick() {
   constexpr std::uint64_t timeouts_per_source = 2;
   const std::vector<NodeId> all = sources();
-  if (is_complete_ || all.empty()) return;
+  if (all.empty()) return;
   if (ticks_in_turn_ >= timeouts_per_source * driver_.options().raft.election_timeout_ticks)
     try_next_source();
   const NodeId source = all[turn_ % all.size()];
@@ -93,10 +93,10 @@ void LogRepair::take_entries(NodeId source, const AppendRequest& answer) {
   std::vector<Entry>& tail = lost_.tail;
   const std::size_t before = missing_;
   for (const Entry& entry : answer.entries) {
-    if (missing_ == tail.size() || entry.id != tail[missing_].id || !role.may_store(entry))
+    if (missing_ == tail.size() || entry.id != tail.at(missing_).id || !role.may_store(entry))
       continue;  // L3
     tail[missing_] = entry;
-    while (missing_ < tail.size() && tail[missing_].type != EntryType::lost)
+    while (missing_ < tail.size() && tail.at(missing_).type != EntryType::lost)
       ++missing_;
   }
   if (missing_ == before) return;

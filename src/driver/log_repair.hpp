@@ -34,6 +34,7 @@ class LogRepair {
  public:
   LogRepair(Driver& driver, Ports& ports, LostEntries lost);
 
+  /// Call it only until is_complete().
   void tick();
   void receive(const Envelope& envelope);
 

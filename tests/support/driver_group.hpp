@@ -50,7 +50,8 @@ class FakePorts final : public driver::Ports, public driver::GroupPorts {
   void rebuild_state(const SnapshotMeta& snapshot, EntryId last) override {
     rebuilds.emplace_back(snapshot, last);
   }
-  void compute_digest(const SnapshotMeta& /*state*/, std::uint64_t /*round*/) override {
+  void compute_digest(const SnapshotMeta& /*state*/, std::uint64_t round) override {
+    digest_round = round;
     ++digests;
   }
   [[nodiscard]] bool is_receiving_state() const override { return is_receiving; }
@@ -81,6 +82,7 @@ class FakePorts final : public driver::Ports, public driver::GroupPorts {
   int status_changes = 0;
   int restarts = 0;
   int digests = 0;
+  std::uint64_t digest_round = 0;
   bool is_receiving = false;
 };
 

@@ -15,7 +15,9 @@ bool bridge(LoadedLog& log, const EntryId& next) {
   if (next.index <= log.base.index) return false;
   const Index previous = next.index - 1;
   if (term_at(log, std::min(log.last, previous)) != next.term) return false;
-  if (previous > log.last && append(log, {next.term, log.last + 1})) log.last = previous;
+  if (previous <= log.last) return true;
+  if (log.terms.empty()) log.terms.push_back({log.last + 1, next.term});
+  log.last = previous;
   return true;
 }
 
@@ -60,9 +62,9 @@ class OutlineSearch {
 
   void erase(const ReplicaId& replica) {
     if (found_.erased.insert(replica).second) found_.since[replica.group] = place_;
-    const auto known = found_.groups.find(replica.group);
-    if (known != found_.groups.end() && erases(replica, known->second.member))
-      found_.groups.erase(known);
+    Groups& groups = found_.groups;
+    if (groups.contains(replica.group) && erases(replica, groups.at(replica.group).member))
+      groups.erase(replica.group);
   }
 
   Result<void> take_records(std::string_view payload) {

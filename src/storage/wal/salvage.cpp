@@ -79,11 +79,10 @@ class LogCopy {
 
   /// A gap may have replaced earlier entries, so only its ID shows that an entry still counts.
   Result<void> copy_batch(PersistBatch batch, const Place& place) {
-    const auto group = outline_.groups.find(batch.group);
-    if (group == outline_.groups.end()) return {};
+    if (!outline_.groups.contains(batch.group)) return {};
     const auto since = outline_.since.find(batch.group);
     if (since != outline_.since.end() && place < since->second) return {};
-    const LoadedLog& log = group->second.log;
+    const LoadedLog& log = outline_.groups.at(batch.group).log;
     std::erase_if(batch.append, [&log](const Entry& entry) {
       return entry.id.index <= log.snapshot.last.index ||
              term_at(log, entry.id.index) != entry.id.term;

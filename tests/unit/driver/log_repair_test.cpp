@@ -130,6 +130,23 @@ TEST_CASE("A member that a lost entry has added is a source once it leads or cam
   CHECK(member.node->membership()->is_voter(NodeId{5}));
 }
 
+TEST_CASE("A member with a lost entry remembers only so many newcomers", "[driver][repair]") {
+  Lacking member;
+  member.disconnect(2);
+  member.disconnect(3);
+  for (std::uint64_t caller = 10; caller <= 26; ++caller)
+    member.hear(caller, HeartbeatRequest{}, Term{3});
+  CHECK(member.asks() == to_string(NodeId{26}) + " for 3-4");
+}
+
+TEST_CASE("The repair of a log counts for the limit", "[driver][repair]") {
+  LoneReplica member;
+  member.options.max_repairs = 0;
+  member.store({kLost, kIntact}).start();
+  CHECK(member.ports.failures.size() == 1);
+  CHECK(member.reported(Kind::entries_lost) == 0);
+}
+
 TEST_CASE("A state replaces lost entries only if nothing acknowledged goes with them",
           "[driver][repair]") {
   struct Row {
@@ -253,6 +270,16 @@ TEST_CASE("A source sends members the intact entries that they name", "[driver][
 
   source.node->receive({{}, NodeId{2}, NodeId{1}, driver::kRepairTerm, request});
   CHECK(sent_by(source, 2, at(2, 7)).size() == 1);  // Both requests get one answer.
+}
+
+TEST_CASE("A request for no entry reaches neither the source's log nor its core",
+          "[driver][repair]") {
+  LoneReplica source;
+  source.store({kIntact}).start();
+  const AppendResponse request{{}, AppendResponse::Rejection{}};
+  CHECK(source.repairs().receive({{}, NodeId{2}, NodeId{1}, driver::kRepairTerm, request}));
+  CHECK(source.ports.fetches.empty());
+  CHECK(source.ports.sent.size() == 1);
 }
 
 TEST_CASE("A source sends no more entries than the transport carries", "[driver][repair]") {

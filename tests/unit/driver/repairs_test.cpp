@@ -297,12 +297,24 @@ TEST_CASE("A dispute pauses a repair until it ends, or a command names the sourc
 
 TEST_CASE("A repair turns to the other members when its named source is removed",
           "[driver][repair]") {
-  Follower member;
+  Follower member(1, voters(5));
   member.damage();
+  member.node->comparisons().fail_all(Errc::stopped);
   REQUIRE_FALSE(member.refuses(NodeId{3}));
   member.commit({EntryType::membership,
                  encode(MembershipChange{.steps = {{MemberOperation::remove, {NodeId{3}}}}})});
   CHECK(member.asks(2) == "2 for state 3");
+
+  CHECK_FALSE(member.installs(2, 4));  // Nobody has chosen this source, so it is compared first.
+  member.node->comparisons().fail_all(Errc::stopped);
+  CHECK(member.installs(2, 4));
+}
+
+TEST_CASE("Observers hear of damage and of each verdict", "[driver][repair]") {
+  Follower member;
+  member.ports.status_changes = 0;
+  GENERATE(false, true) ? member.damage() : member.judge({1, 2, 3}, {});
+  CHECK(member.ports.status_changes == 1);
 }
 
 TEST_CASE("A damaged leader asks a follower that seems to need a snapshot how far it is",

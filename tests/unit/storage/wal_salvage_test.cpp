@@ -61,6 +61,11 @@ class Script : public WalLog {
     groups_.erase(kOther);
     return record(wal::encode_erased, *erased_.insert({kOther, NodeId{member}}).first);
   }
+  /// Later summaries leave out the other group.
+  Script& forget() {
+    groups_.erase(kOther);
+    return *this;
+  }
   Script& summary(FrameKind kind = FrameKind::mark) {
     return frame(kind, wal::checkpoint_of(groups_, erased_, kind).bytes().substr(wal::kFrameBytes));
   }
@@ -165,13 +170,16 @@ TEST_CASE("A damaged log opens if later records prove its vote and its entries' 
   CHECK(Script().lost().append(2, 3).add(Batch().install(3, 9)).vote().outcome() == "3/2 @9");
   CHECK(Script().lost().add(Batch().truncate(2)).add(Batch().append(1, 2)).vote().outcome() ==
         "3/2 @0 1 1");
+  CHECK(Script().append(2, 3).lost().vote().append(1, 3).vote().outcome() == "3/2 @0 1 1 1");
+  CHECK(Script().add(Batch().install(1, 5)).lost().append(1, 6).append(1, 7).vote().outcome() ==
+        "3/2 @5 1? 1");
 }
 
 TEST_CASE("A damaged log stays as it is if a vote or the ID of an entry may be lost", "[wal]") {
   CHECK(Script().lost().vote().append(1, 3).outcome() == kUnproven);
   CHECK(Script().lost().append(1, 3).vote().outcome() == kUnproven);
   CHECK(Script().lost().append(2, 3).append(2, 4).vote().outcome() == kUnproven);
-  CHECK(Script().lost().pad().append(0, 0).vote().outcome() == kUnproven);
+  CHECK(Script().lost().pad().append(1, 0).vote().outcome() == kUnproven);
   CHECK(Script().with_loss().lost().vote().pad().outcome() == kUnproven);
   CHECK(Script().roll().vote().prepare(3).remove(2).outcome() == kUnproven);
 }
@@ -188,6 +196,7 @@ TEST_CASE("In a shared log, only a summary or a checkpoint is a proof", "[wal]")
 TEST_CASE("A salvage gives no replica the entries of an erased one", "[wal]") {
   const PersistBatch first = Batch(kOther).vote(1, 1).append(1, 1);
   CHECK(Script().begin(1).add(first).lost().erase(1).summary().outcome() == "1/1 @0 1 1, erased 1");
+  CHECK(Script().add(first).forget().with_loss().outcome() == "1/1 @0 1 1 1?");
   CHECK(Script().begin(1).add(first).with_loss().erase(1).outcome() == "1/1 @0 1 1 1?, erased 1");
   CHECK(Script().begin(1).add(first).erase(1).begin(2).lost().add(first).summary().outcome() ==
         "1/1 @0 1 1, erased 1, member 2 1/1 @0 1?");
