@@ -331,6 +331,7 @@ void SimChecks::sent(NodeId id, const Envelope& envelope) {
 }
 
 void SimChecks::acknowledged_change(NodeId id, Index index) {
+  if (is_off_) return;
   const Index durable = at(id).durable.hard.commit;
   require(durable >= index,
           "durable membership: ",

@@ -95,6 +95,7 @@ void SimImages::roll_back() {
     --host->faults.down;
   }
   write_for(milliseconds(world_.random.below(4'000)));
+  if (!world_.options.witness && world_.options.seed % 5 == 0) return split_voters(images);
   const std::size_t count =
       chance(world_.random, 60)
           ? hosts_.size()
@@ -103,6 +104,29 @@ void SimImages::roll_back() {
     restore(*hosts_[place], images[place]);
   restart({hosts_.begin(), hosts_.begin() + static_cast<std::ptrdiff_t>(count)});
   world_.marks.hit("images: disks rolled back");
+}
+
+/// Most machines become learners, and then return to images in which they are a quorum of voters.
+/// They go on alone for a while, so that each of two histories has a leader.
+void SimImages::split_voters(const std::vector<SimHost::Image>& images) {
+  const std::size_t count = hosts_.size() / 2 + 1;
+  for (auto& [id, group] : world_.groups) {
+    MembershipChange change;
+    for (std::size_t place = 0; place < count; ++place) {
+      if (const Member* member = hub::member_on(group.membership(), hosts_[place]->id()))
+        change.steps.push_back({MemberOperation::make_learner, Member{member->id}, true});
+    }
+    if (SimReplica* leader = group.leader()) leader->change_membership(change);
+  }
+  write_for(seconds(2));
+  for (std::size_t place = 0; place < hosts_.size(); ++place)
+    place < count ? restore(*hosts_[place], images[place])
+                  : static_cast<void>(take_image(*hosts_[place]));
+  for (std::size_t place = 0; place < hosts_.size(); ++place) {
+    if (place == count) write_for(seconds(5));
+    --hosts_[place]->faults.down;
+  }
+  world_.marks.hit("images: voters changed since");
 }
 
 /// All founders but one lose their disks, and found their groups again before that one returns.

@@ -37,6 +37,7 @@ class SimImages {
   [[nodiscard]] static SimHost::Image take_image(SimHost& host);
   void restore(SimHost& host, const SimHost::Image& image);
   void roll_back();
+  void split_voters(const std::vector<SimHost::Image>& images);
   void wipe();
   void clone();
   /// Lets the hosts start, and the last of them only after the others have written.

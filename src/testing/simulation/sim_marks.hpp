@@ -114,6 +114,7 @@ inline constexpr auto kMarks = std::to_array<std::string_view>({
     "images: disks rolled back",
     "images: founders wiped",
     "images: only copy kept",
+    "images: voters changed since",
     "leader: elected during a joint phase",
     "leader: elected with committed entries not applied",
     "leader: elected with entries that nobody committed",
