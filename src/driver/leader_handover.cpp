@@ -48,9 +48,13 @@ std::vector<NodeId> possible_successors(const RaftStatus& status,
     if (has_disk && status.membership->is_voter(member.node) && !member.witness)
       fit.push_back(member);
   }
-  const auto outcome = core::quorum_vote(
-      *status.membership, [&](NodeId voter) { return std::optional(electors.contains(voter)); });
-  if (outcome != core::VoteOutcome::won) return {};
+  // Node 1 hangs while it syncs the addition of voter 4, and so never calls it. Nodes 2 and 3 have
+  // applied the addition, and can be elected with node 4.
+  const auto may_elect = [&](NodeId voter) {
+    return electors.contains(voter) ||
+           std::ranges::count(status.progress, voter, &ProgressStatus::node) == 0;
+  };
+  if (!core::is_quorum(*status.membership, may_elect)) return {};
   std::stable_sort(fit.begin(), fit.end(), [](const auto& left, const auto& right) {
     return left.match > right.match;
   });

@@ -261,6 +261,20 @@ TEST_CASE("A leader that hangs while it syncs a removal hands over without the r
   CHECK((leads(group, 2) || leads(group, 3)));
 }
 
+TEST_CASE("A leader that hangs while it syncs an addition counts on the new voter",
+          "[driver][stall]") {
+  DriverGroup group({.joining = {4}});
+  group.elect(1);
+  group.hold(1, Port::disk);
+  const auto added = group.change(2, MemberOperation::make_voter, 4);
+  group.tick_all(2);
+  REQUIRE((added->count == 1 && !added->code));
+
+  group.tick_all(kStallTimeout + kElectionTimeout);
+
+  CHECK((leads(group, 2) || leads(group, 3)));
+}
+
 TEST_CASE("Disks or state machines that are all slow cause no election", "[driver][stall]") {
   const Port port = GENERATE(Port::disk, Port::state_machine);
   const int ticks_per_call = GENERATE(kStallTimeout + 5, 6 * kStallTimeout);
