@@ -104,6 +104,11 @@ void SimOperator::look_after(SimGroup& group) {
   for (const Member& member : members.members) {
     if (world_.hosts.at(member.host_id())->faults.is_lost)
       replace(by, *group.replicas.at(member.id));
+    // Another witness was added first, so this one may never be converted. (W2)
+    const bool is_spare = group.replicas.at(member.id)->is_witness() && !member.is_witness &&
+                          members.has_witness() && world_.is_calm_for(seconds(10));
+    if (is_spare)
+      return by.change_membership({.steps = {{MemberOperation::remove, {.id = member.id}}}});
   }
   if (lacks_witness(group) && !moves_.contains(group.id) && group.settled_leader() != nullptr &&
       !group.checks.has_pending_change())
