@@ -1,99 +1,129 @@
 #include "base/protobuf_wire.hpp"
 
+#include <algorithm>
+#include <array>
+
 namespace raftkit::base {
 
 namespace {
 
-constexpr std::uint32_t kVarint = 0;
-constexpr std::uint32_t kFixed64 = 1;
-constexpr std::uint32_t kLengthDelimited = 2;
-constexpr std::uint32_t kFixed32 = 5;
+enum class WireType : std::uint8_t { varint = 0, fixed64 = 1, length_delimited = 2, fixed32 = 5 };
+
+constexpr std::size_t kLongestVarint = 10;
+constexpr std::size_t kLongestTag = 5;
+
+char* put_varint(char* at, std::uint64_t value) {
+  for (; value >= 0x80; value >>= 7)
+    *at++ = static_cast<char>(value | 0x80);
+  *at++ = static_cast<char>(value);
+  return at;
+}
+
+char* put_tag(char* at, std::uint32_t field, WireType type) {
+  return put_varint(at, (std::uint64_t{field} << 3) | static_cast<std::uint64_t>(type));
+}
 
 }  // namespace
 
-void ProtoWriter::raw_varint(std::uint64_t value) {
-  while (value >= 0x80) {
-    bytes_.push_back(static_cast<char>((value & 0x7f) | 0x80));
-    value >>= 7;
-  }
-  bytes_.push_back(static_cast<char>(value));
+// --- writing
+
+inline char* ProtoWriter::end() {
+  constexpr std::size_t step = 64;
+  if (bytes_.size() - size_ < kLongestTag + kLongestVarint) bytes_.resize(size_ + step);
+  return bytes_.data() + size_;
+}
+
+void ProtoWriter::packed(std::uint64_t value) {
+  set_end(put_varint(end(), value));
 }
 
 void ProtoWriter::always_varint(std::uint32_t field, std::uint64_t value) {
-  raw_varint((std::uint64_t{field} << 3) | kVarint);
-  raw_varint(value);
+  set_end(put_varint(put_tag(end(), field, WireType::varint), value));
+}
+
+void ProtoWriter::fixed64(std::uint32_t field, std::uint64_t value) {
+  if (value == 0) return;
+  char* at = put_tag(end(), field, WireType::fixed64);
+#pragma GCC unroll 8  // then it is one instruction
+  for (unsigned shift = 0; shift < 64; shift += 8)
+    *at++ = static_cast<char>(value >> shift);
+  set_end(at);
 }
 
 void ProtoWriter::always_text(std::uint32_t field, std::string_view value) {
   text_head(field, value.size());
-  bytes_.append(value);
+  bytes_.replace(size_, value.size(), value);
+  size_ += value.size();
 }
 
 void ProtoWriter::text_head(std::uint32_t field, std::size_t size) {
-  raw_varint((std::uint64_t{field} << 3) | kLengthDelimited);
-  raw_varint(size);
+  set_end(put_varint(put_tag(end(), field, WireType::length_delimited), size));
 }
 
-std::optional<std::uint64_t> ProtoReader::raw_varint() {
-  std::uint64_t value = 0;
-  for (unsigned shift = 0; shift < 64; shift += 7) {
-    if (rest_.empty()) return std::nullopt;
-    const auto byte = static_cast<unsigned char>(rest_.front());
-    rest_.remove_prefix(1);
-    if (shift == 63 && byte > 1) return std::nullopt;
-    value |= std::uint64_t{byte & 0x7fU} << shift;
-    if ((byte & 0x80U) == 0) return value;
-  }
-  return std::nullopt;
+/// One byte was left for the length, which is enough for most.
+void ProtoWriter::set_length_before(std::size_t begin) {
+  std::array<char, kLongestVarint> length{};
+  const auto more = static_cast<std::size_t>(put_varint(length.data(), size_ - begin) - &length[1]);
+  bytes_[begin - 1] = length[0];
+  if (more > 0) bytes_.insert(begin, &length[1], more);
+  size_ += more;
 }
 
-std::optional<std::uint64_t> ProtoReader::fixed(std::size_t width) {
-  if (rest_.size() < width) return std::nullopt;
+// --- reading
+
+std::uint64_t ProtoReader::long_varint() {
   std::uint64_t value = 0;
-  for (std::size_t i = 0; i < width; ++i) {
-    value |= std::uint64_t{static_cast<unsigned char>(rest_[i])} << (8 * i);
+  for (std::size_t at = 0; at < std::min(rest_.size(), kLongestVarint); ++at) {
+    const auto byte = static_cast<unsigned char>(rest_[at]);
+    value |= std::uint64_t{byte & 0x7fU} << (7 * at);
+    if (byte >= 0x80) continue;
+    if (at + 1 == kLongestVarint && byte > 1) break;
+    rest_.remove_prefix(at + 1);
+    return value;
   }
-  rest_.remove_prefix(width);
+  failed_ = true;
+  return 0;
+}
+
+inline std::string_view ProtoReader::take(std::uint64_t size) {
+  if (size > rest_.size()) failed_ = true;
+  if (failed_) return {};
+  const std::string_view taken(rest_.data(), size);
+  rest_.remove_prefix(size);
+  return taken;
+}
+
+template <std::size_t Width>
+std::uint64_t ProtoReader::fixed() {
+  const std::string_view bytes = take(Width);
+  if (bytes.empty()) return 0;
+  std::uint64_t value = 0;
+#pragma GCC unroll 8  // then it is one instruction
+  for (std::size_t i = 0; i < Width; ++i)
+    value |= std::uint64_t{static_cast<unsigned char>(bytes[i])} << (8 * i);
   return value;
 }
 
-std::optional<std::uint32_t> ProtoReader::next() {
+/// Returns 0 at the end.
+std::uint32_t ProtoReader::read_field() {
   number_ = 0;
   text_ = {};
-  if (failed_ || rest_.empty()) return std::nullopt;
-  const auto tag = raw_varint();
-  std::optional<std::uint64_t> value;
-  if (tag && *tag >> 3 != 0 && *tag >> 32 == 0) {
-    switch (*tag & 7U) {
-      case kVarint:
-        value = raw_varint();
-        break;
-      case kFixed64:
-        value = fixed(8);
-        break;
-      case kFixed32:
-        value = fixed(4);
-        break;
-      case kLengthDelimited:
-        value = raw_varint();
-        if (value && *value <= rest_.size()) {
-          text_ = rest_.substr(0, *value);
-          rest_.remove_prefix(*value);
-          value = 0;
-        } else {
-          value.reset();
-        }
-        break;
-      default:
-        break;  // groups, long deprecated, and invalid types
-    }
+  if (failed_ || rest_.empty()) return 0;
+  const std::uint64_t tag = next_packed();
+  const auto type = static_cast<WireType>(tag & 7U);
+  if (type == WireType::varint) {
+    number_ = next_packed();
+  } else if (type == WireType::length_delimited) {
+    text_ = take(next_packed());
+  } else if (type == WireType::fixed64) {
+    number_ = fixed<8>();
+  } else if (type == WireType::fixed32) {
+    number_ = fixed<4>();
+  } else {
+    failed_ = true;  // groups, long deprecated, and invalid types
   }
-  if (!value) {
-    failed_ = true;
-    return std::nullopt;
-  }
-  number_ = *value;
-  return static_cast<std::uint32_t>(*tag >> 3);
+  if (tag >> 3 == 0 || tag >> 32 != 0) failed_ = true;
+  return failed_ ? 0 : static_cast<std::uint32_t>(tag >> 3);
 }
 
 }  // namespace raftkit::base

@@ -151,6 +151,8 @@ class Worker {
 
   void wait(std::unique_lock<std::mutex>& lock) {
     using Clock = std::chrono::steady_clock;
+    const auto is_over = [this] { return state_ != State::running || is_due_; };
+    if (spin_.count() == 0) return wake_.wait(lock, is_over);
     const auto end = Clock::now() + spin_;
     if (are_jobs_frequent_ && state_ == State::running) {
       lock.unlock();
@@ -158,7 +160,7 @@ class Worker {
         std::this_thread::yield();
       if (!lock) lock.lock();
     }
-    wake_.wait(lock, [this] { return state_ != State::running || is_due_; });
+    wake_.wait(lock, is_over);
     are_jobs_frequent_ = Clock::now() < end;
   }
 

@@ -24,8 +24,7 @@ namespace raftkit::wire {
          envelope.to_member != NodeId{};
 }
 
-/// How large a head may be. It unfolds to eight times its size while it is parsed, so it must not
-/// be as large as a whole message; four bytes are plenty for an entry that counts for sixteen.
+/// How large a head may be. Four bytes are plenty for an entry that counts for sixteen.
 [[nodiscard]] constexpr std::size_t max_head_bytes(std::size_t max_message_bytes) {
   return max_message_bytes / 4 + 65536;
 }
@@ -55,41 +54,31 @@ struct ReceivedMessage {
   bool is_notices = false;   ///< for decode_notices(), and not for Decoder
 };
 
-/// Turns envelopes into bytes. Owner: one thread at a time.
+/// Turns envelopes into bytes. Immutable.
 class Encoder {
  public:
   /// `max_message_bytes`: see size_bytes().
-  explicit Encoder(std::size_t max_message_bytes);
-  Encoder(Encoder&&) noexcept;
-  Encoder& operator=(Encoder&&) noexcept;
-  ~Encoder();
+  explicit Encoder(std::size_t max_message_bytes) : max_message_bytes_(max_message_bytes) {}
 
   /// Fills `encoded`, reusing its memory.
   /// Errors: message_too_large · invalid_argument: entries that are no run of a log.
-  [[nodiscard]] Result<void> encode(Envelope envelope, EncodedMessage& encoded);
+  [[nodiscard]] Result<void> encode(const Envelope& envelope, EncodedMessage& encoded) const;
 
  private:
-  struct Scratch;
-  std::unique_ptr<Scratch> scratch_;
   std::size_t max_message_bytes_;
 };
 
 /// Turns bytes into envelopes, and lets nothing pass that the layers above would have to doubt.
-/// Owner: one thread at a time.
+/// Immutable.
 class Decoder {
  public:
-  explicit Decoder(std::size_t max_message_bytes);
-  Decoder(Decoder&&) noexcept;
-  Decoder& operator=(Decoder&&) noexcept;
-  ~Decoder();
+  explicit Decoder(std::size_t max_message_bytes) : max_message_bytes_(max_message_bytes) {}
 
   /// Errors: malformed, saying what is wrong: not a protocol buffer, an unknown kind of message or
   /// entry, entries that are no run of a log, lengths that do not add up · message_too_large.
-  [[nodiscard]] Result<Envelope> decode(const ReceivedMessage& received);
+  [[nodiscard]] Result<Envelope> decode(const ReceivedMessage& received) const;
 
  private:
-  struct Scratch;
-  std::unique_ptr<Scratch> scratch_;
   std::size_t max_message_bytes_;
 };
 

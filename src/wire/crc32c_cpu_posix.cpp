@@ -39,6 +39,7 @@ namespace {
   std::uint64_t wide = ~seed;
   for (; bytes.size() >= kLaneBlockBytes; bytes = bytes.subspan(kLaneBlockBytes))
     wide = add_block(wide, bytes.data());
+#pragma GCC unroll 4
   for (; bytes.size() >= sizeof wide; bytes = bytes.subspan(sizeof wide))
     wide = add_word(wide, bytes.data());
   auto crc = static_cast<std::uint32_t>(wide);

@@ -1,243 +1,177 @@
+#include <algorithm>
 #include <array>
 #include <limits>
+#include <optional>
 #include <utility>
 
-#include <google/protobuf/arena.h>
-
+#include "base/protobuf_wire.hpp"
 #include "wire/codec.hpp"
 #include "wire/codec_checks.hpp"
-#include "wire/raftkit.pb.h"
+#include "wire/message_fields.hpp"
 
 namespace raftkit::wire {
 
 namespace {
 
-Error malformed(std::string what) {
-  return {Errc::malformed, std::move(what)};
+std::size_t count_packed(std::string_view list) {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      list, [](char each) { return static_cast<unsigned char>(each) < 0x80; }));
 }
 
-Result<VoteKind> vote_kind(proto::VoteKind kind) {
-  switch (kind) {
-    case proto::PRE_VOTE:
-      return VoteKind::pre_vote;
-    case proto::ELECTION:
-      return VoteKind::election;
-    case proto::TRANSFER:
-      return VoteKind::transfer;
-    default:
-      return malformed("unknown vote type " + std::to_string(static_cast<int>(kind)));
-  }
-}
-
-Result<EntryType> entry_type(std::uint32_t number) {
-  if (number > static_cast<std::uint32_t>(EntryType::hollow))
-    return malformed("unknown entry type " + std::to_string(number));
-  return static_cast<EntryType>(number);
-}
-
-EntryId entry_id(std::uint64_t term, std::uint64_t index) {
-  return {Term{term}, Index{index}};
-}
-
-/// Whether the parallel lists of an AppendRequest or ProposeRequest fit each other and the bytes
-/// that came.
-template <class Message>
-Result<void> check_lists(const Message& message, std::size_t payload_bytes, std::size_t max_bytes) {
-  const auto count = static_cast<std::size_t>(message.payload_bytes_size());
-  if (message.entry_types_size() != 0 && message.entry_types_size() != message.payload_bytes_size())
-    return malformed("the numbers of entry types and payloads differ");
-  std::uint64_t sum = 0;
-  for (const std::uint32_t length : message.payload_bytes())
-    sum += length;
-  if (sum != payload_bytes) {
-    return malformed("the message declares payloads of " + std::to_string(sum) + " bytes, but " +
-                     std::to_string(payload_bytes) + " arrived");
-  }
-  if (kMessageOverheadBytes + payload_bytes + count * Entry::kOverheadBytes > max_bytes)
-    return Error(Errc::message_too_large,
-                 std::to_string(count) + " entries in one message exceed the limit");
-  return {};
-}
-
-/// Turns the head into one kind of message, with payloads from behind it.
-class Reader {
+/// Fills an envelope through map_fields(), and keeps the first error.
+class FieldReader {
  public:
-  Reader(const proto::Envelope& head, const ReceivedMessage& received, std::size_t max_bytes)
-      : head_(head), received_(received), max_bytes_(max_bytes) {}
+  FieldReader(const ReceivedMessage& received, std::size_t max_bytes)
+      : received_(received), max_bytes_(max_bytes) {}
 
-  Result<Message> message() const {
-    const bool takes_payloads = head_.message_case() == proto::Envelope::kAppendRequest ||
-                                head_.message_case() == proto::Envelope::kProposeRequest;
-    if (!takes_payloads && !received_.payloads.empty())
-      return malformed("unexpected payload after a message of a type that has none");
-    switch (head_.message_case()) {
-      case proto::Envelope::kVoteRequest:
-        return vote_request(head_.vote_request());
-      case proto::Envelope::kVoteResponse:
-        return vote_response(head_.vote_response());
-      case proto::Envelope::kAppendRequest:
-        return append_request(head_.append_request());
-      case proto::Envelope::kAppendResponse:
-        return append_response(head_.append_response());
-      case proto::Envelope::kHeartbeatRequest:
-        return Message(HeartbeatRequest{Index{head_.heartbeat_request().commit()},
-                                        head_.heartbeat_request().read_round(),
-                                        head_.heartbeat_request().to_witness()});
-      case proto::Envelope::kHeartbeatResponse:
-        return Message(HeartbeatResponse{head_.heartbeat_response().read_round(),
-                                         Index{head_.heartbeat_response().wants_state()}});
-      case proto::Envelope::kSnapshotRequest:
-        return snapshot_request(head_.snapshot_request());
-      case proto::Envelope::kTransferRequest:
-        return Message(TransferRequest{NodeId{head_.transfer_request().target()}});
-      case proto::Envelope::kTimeoutNow:
-        return Message(TimeoutNow{});
-      case proto::Envelope::kProposeRequest:
-        return propose_request(head_.propose_request());
-      case proto::Envelope::kProposeResponse:
-        return propose_response(head_.propose_response());
-      case proto::Envelope::kReadIndexRequest:
-        return Message(ReadIndexRequest{ReadId{head_.read_index_request().read()},
-                                        Term{head_.read_index_request().reader_term()}});
-      case proto::Envelope::kReadIndexResponse:
-        return Message(ReadIndexResponse{ReadId{head_.read_index_response().read()},
-                                         Index{head_.read_index_response().index()}});
-      case proto::Envelope::MESSAGE_NOT_SET:
-        break;
+  [[nodiscard]] std::optional<Error> read(Envelope& envelope) {
+    const auto [kind, body] =
+        split({reinterpret_cast<const char*>(received_.head.data()), received_.head.size()});
+    envelope.group = received_.group;
+    map_fields(*this, envelope);
+    if (envelope.from == NodeId{0} || envelope.to == NodeId{0})
+      refuse("the message has no sender or no receiver");
+    term_ = envelope.term;
+    fields_ = {};
+    split(body);
+    read_message(kind, envelope.message);
+    if (taken_bytes_ != received_.payloads.size()) {
+      refuse("the message declares payloads of " + std::to_string(taken_bytes_) + " bytes, but " +
+             std::to_string(received_.payloads.size()) + " arrived");
     }
-    return malformed("unknown message type");
+    return std::move(error_);
+  }
+
+  template <class Number>
+  void number(std::uint32_t field, Number& value) {
+    value = static_cast<Number>(fields_.at(field).number);
+  }
+  void number(std::uint32_t field, VoteKind& kind) {
+    kind = enumerator(fields_.at(field).number, VoteKind::transfer, "unknown vote type ");
+  }
+  void fixed(std::uint32_t field, std::uint64_t& value) { number(field, value); }
+  void bytes(std::uint32_t field, Bytes& value) {
+    if (!text(field).empty()) value = Bytes::copy_of(text(field));
+  }
+  template <class Value>
+  bool has(std::uint32_t field, std::optional<Value>& value) {
+    if (fields_.at(field).number != 0) value = Value{};
+    return value.has_value();
+  }
+
+  void membership(std::uint32_t field, MembershipPtr& value) {
+    auto decoded = decode_membership(Bytes::copy_of(text(field)));
+    if (!decoded) return fail(decoded.error());
+    value = std::make_shared<const Membership>(*std::move(decoded));
+  }
+
+  void entries(std::uint32_t terms_field, ListFields lists, AppendRequest& request) {
+    payloads(lists, request.entries);
+    Index index = request.previous.index;
+    if (index.value > std::numeric_limits<std::uint64_t>::max() - request.entries.size())
+      return refuse("entries beyond the last possible index");
+    base::ProtoReader terms(text(terms_field));
+    for (Entry& entry : request.entries)
+      entry.id = {Term{terms.next_packed()}, ++index};
+    if (!terms.is_used_up()) refuse("the numbers of entry terms and payloads differ");
+    if (auto wrong = what_is_wrong(request, term_)) refuse(*std::move(wrong));
+  }
+
+  template <class Items>
+  void payloads(ListFields lists, Items& items) {
+    const std::size_t count = count_packed(text(lists.lengths));
+    if (kMessageOverheadBytes + received_.payloads.size() + count * Entry::kOverheadBytes >
+        max_bytes_) {
+      return fail({Errc::message_too_large,
+                   std::to_string(count) + " entries in one message exceed the limit"});
+    }
+    // A message's entries come and go together, so they share one piece of memory. Only what would
+    // pin a whole receive buffer is copied.
+    const Bytes all = received_.owner != nullptr
+                          ? Bytes::aliasing(received_.owner, received_.payloads)
+                          : Bytes::copy_of(received_.payloads);
+    base::ProtoReader types(text(lists.types));
+    base::ProtoReader lengths(text(lists.lengths));
+    items.reserve(count);
+    while (items.size() < count) {
+      const std::uint64_t length = lengths.next_packed();
+      if (length > all.size() - taken_bytes_)
+        return refuse("the message declares more than the " + std::to_string(all.size()) +
+                      " bytes of payloads that arrived");
+      auto& item = items.emplace_back();
+      if (!text(lists.types).empty())
+        item.type = enumerator(types.next_packed(), EntryType::hollow, "unknown entry type ");
+      item.payload = all.slice(taken_bytes_, length);
+      taken_bytes_ += length;
+    }
+    if (!types.is_used_up() || !lengths.is_used_up())
+      refuse("the numbers of entry types and payloads differ");
   }
 
  private:
-  /// All payloads as one piece of memory that the single ones are slices of. A message's entries
-  /// come and go together, so nothing is pinned that would not be there anyway; a copy is made only
-  /// of what would otherwise pin a whole receive buffer.
-  Bytes payloads() const {
-    return received_.owner != nullptr ? Bytes::aliasing(received_.owner, received_.payloads)
-                                      : Bytes::copy_of(received_.payloads);
-  }
+  struct Field {
+    std::uint64_t number = 0;
+    std::string_view text;
+  };
 
-  static Result<Message> vote_request(const proto::VoteRequest& in) {
-    const auto kind = vote_kind(in.kind());
-    if (!kind) return kind.error();
-    return Message(VoteRequest{*kind, entry_id(in.last_term(), in.last_index()), in.priority()});
-  }
-
-  static Result<Message> vote_response(const proto::VoteResponse& in) {
-    const auto kind = vote_kind(in.kind());
-    if (!kind) return kind.error();
-    return Message(VoteResponse{
-        *kind, in.granted(), entry_id(in.commit_term(), in.commit_index()), in.outranks()});
-  }
-
-  Result<Message> append_request(const proto::AppendRequest& in) const {
-    if (auto fits = check_lists(in, received_.payloads.size(), max_bytes_); !fits)
-      return std::move(fits).error();
-    if (in.entry_terms_size() != in.payload_bytes_size())
-      return malformed("the numbers of entry terms and payloads differ");
-    const auto count = static_cast<std::size_t>(in.payload_bytes_size());
-    if (in.previous_index() > std::numeric_limits<std::uint64_t>::max() - count)
-      return malformed("entries beyond the last possible index");
-
-    AppendRequest request;
-    request.previous = entry_id(in.previous_term(), in.previous_index());
-    request.commit = Index{in.commit()};
-    request.entries.reserve(count);
-    const Bytes all = payloads();
-    std::size_t offset = 0;
-    for (int i = 0; i < in.payload_bytes_size(); ++i) {
-      const auto type = entry_type(in.entry_types_size() == 0 ? 0 : in.entry_types(i));
-      if (!type) return type.error();
-      const std::size_t length = in.payload_bytes(i);
-      request.entries.push_back(
-          {entry_id(in.entry_terms(i), in.previous_index() + 1 + static_cast<std::uint64_t>(i)),
-           *type,
-           all.slice(offset, length)});
-      offset += length;
+  /// Fills `fields_`. Returns the field that holds an envelope's message, and its content.
+  std::pair<std::uint32_t, std::string_view> split(std::string_view encoded) {
+    std::pair<std::uint32_t, std::string_view> message;
+    base::ProtoReader in(encoded);
+    while (const auto field = in.next()) {
+      if (*field <= kLastField) {
+        fields_[*field] = {in.number(), in.text()};
+      } else if (in.is_text() &&
+                 std::ranges::find(kMessageFields, *field) != kMessageFields.end()) {
+        message = {*field, in.text()};
+      }
     }
-    if (auto wrong = what_is_wrong(request, Term{head_.term()}))
-      return malformed(*std::move(wrong));
-    return Message(std::move(request));
+    if (in.failed()) refuse("the message head is not a valid protocol buffer");
+    return message;
   }
 
-  static Result<Message> append_response(const proto::AppendResponse& in) {
-    AppendResponse response{Index{in.index()}, std::nullopt};
-    if (in.rejected())
-      response.rejection = AppendResponse::Rejection{entry_id(in.hint_term(), in.hint_index())};
-    return Message(response);
-  }
-
-  static Result<Message> snapshot_request(const proto::SnapshotRequest& in) {
-    auto membership = decode_membership(Bytes::copy_of(in.membership()));
-    if (!membership) return std::move(membership).error();
-    return Message(SnapshotRequest{{entry_id(in.last_term(), in.last_index()),
-                                    std::make_shared<const Membership>(*std::move(membership))},
-                                   in.state_bytes()});
-  }
-
-  Result<Message> propose_request(const proto::ProposeRequest& in) const {
-    if (auto fits = check_lists(in, received_.payloads.size(), max_bytes_); !fits)
-      return std::move(fits).error();
-    ProposeRequest request{{in.incarnation(), in.sequence()}, {}};
-    request.proposals.reserve(static_cast<std::size_t>(in.payload_bytes_size()));
-    const Bytes all = payloads();
-    std::size_t offset = 0;
-    for (int i = 0; i < in.payload_bytes_size(); ++i) {
-      const auto type = entry_type(in.entry_types_size() == 0 ? 0 : in.entry_types(i));
-      if (!type) return type.error();
-      const std::size_t length = in.payload_bytes(i);
-      request.proposals.push_back({*type, all.slice(offset, length)});
-      offset += length;
+  template <std::size_t Alternative = 0>
+  void read_message(std::uint32_t field, Message& message) {
+    if constexpr (Alternative == kMessageFields.size()) {
+      refuse("unknown message type");
+    } else if (field == kMessageFields[Alternative]) {
+      map_fields(*this, message.emplace<Alternative>());
+    } else {
+      read_message<Alternative + 1>(field, message);
     }
-    return Message(std::move(request));
   }
 
-  static Result<Message> propose_response(const proto::ProposeResponse& in) {
-    ProposeResponse response{{in.incarnation(), in.sequence()}, std::nullopt};
-    if (in.appended()) response.first = entry_id(in.first_term(), in.first_index());
-    return Message(response);
+  template <class Enum>
+  Enum enumerator(std::uint64_t value, Enum last, const char* complaint) {
+    if (value <= static_cast<std::uint64_t>(last)) return static_cast<Enum>(value);
+    refuse(complaint + std::to_string(value));
+    return last;
   }
 
-  const proto::Envelope& head_;
+  [[nodiscard]] std::string_view text(std::uint32_t field) const { return fields_.at(field).text; }
+  void refuse(std::string what) { fail({Errc::malformed, std::move(what)}); }
+  void fail(Error error) {
+    if (!error_) error_ = std::move(error);
+  }
+
   const ReceivedMessage& received_;
   std::size_t max_bytes_;
+  std::array<Field, kLastField + 1> fields_;
+  Term term_;
+  std::size_t taken_bytes_ = 0;  // of the payloads
+  std::optional<Error> error_;
 };
 
 }  // namespace
 
-/// A message costs no allocation as long as it fits the block.
-struct Decoder::Scratch {
-  alignas(std::max_align_t) std::array<char, 4096> block;
-  google::protobuf::Arena arena{block.data(), block.size()};
-};
-
-Decoder::Decoder(std::size_t max_message_bytes)
-    : scratch_(std::make_unique<Scratch>()), max_message_bytes_(max_message_bytes) {}
-Decoder::Decoder(Decoder&&) noexcept = default;
-Decoder& Decoder::operator=(Decoder&&) noexcept = default;
-Decoder::~Decoder() = default;
-
-Result<Envelope> Decoder::decode(const ReceivedMessage& received) {
-  scratch_->arena.Reset();
+Result<Envelope> Decoder::decode(const ReceivedMessage& received) const {
   if (received.head.size() > max_head_bytes(max_message_bytes_))
     return Error(
         Errc::message_too_large,
         "the message head is too large: " + std::to_string(received.head.size()) + " bytes");
-  auto* head = proto::Envelope::default_instance().New(&scratch_->arena);
-  if (!head->ParseFromArray(received.head.data(), static_cast<int>(received.head.size())))
-    return malformed("the message head is not a valid protocol buffer");
-  if (head->from() == 0 || head->to() == 0)
-    return malformed("the message has no sender or no receiver");
-  auto message = Reader(*head, received, max_message_bytes_).message();
-  if (!message) return std::move(message).error();
-  Envelope envelope{received.group,
-                    NodeId{head->from()},
-                    NodeId{head->to()},
-                    Term{head->term()},
-                    *std::move(message)};
-  envelope.from_member = NodeId{head->from_member()};
-  envelope.to_member = NodeId{head->to_member()};
-  if (!head->report().empty()) envelope.report = Bytes::copy_of(head->report());
+  Envelope envelope;
+  if (auto error = FieldReader(received, max_message_bytes_).read(envelope))
+    return *std::move(error);
   return envelope;
 }
 

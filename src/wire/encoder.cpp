@@ -1,125 +1,52 @@
 #include <algorithm>
-#include <array>
 #include <utility>
 
-#include <google/protobuf/arena.h>
-
+#include "base/protobuf_wire.hpp"
 #include "wire/codec.hpp"
 #include "wire/codec_checks.hpp"
-#include "wire/raftkit.pb.h"
+#include "wire/message_fields.hpp"
 
 namespace raftkit::wire {
 
 namespace {
 
-proto::VoteKind to_proto(VoteKind kind) {
-  switch (kind) {
-    case VoteKind::pre_vote:
-      return proto::PRE_VOTE;
-    case VoteKind::election:
-      return proto::ELECTION;
-    case VoteKind::transfer:
-      return proto::TRANSFER;
-  }
-  return proto::ELECTION;
-}
+/// Writes the head through map_fields(), and collects the payloads.
+struct FieldWriter {
+  base::ProtoWriter out;
+  std::vector<Bytes>& shared;
 
-/// Entries and proposals alike: types only if one of them is special, lengths, and the payloads
-/// themselves.
-template <class Message, class Items>
-void add_payloads(Message& message, Items& items, EncodedMessage& encoded) {
-  const bool all_normal = std::all_of(
-      items.begin(), items.end(), [](const auto& item) { return item.type == EntryType::normal; });
-  for (auto& item : items) {
-    if (!all_normal) message.add_entry_types(static_cast<std::uint32_t>(item.type));
-    message.add_payload_bytes(static_cast<std::uint32_t>(item.payload.size()));
-    if (!item.payload.empty()) encoded.payloads.push_back(std::move(item.payload));
+  void number(std::uint32_t field, auto value) {
+    out.varint(field, static_cast<std::uint64_t>(value));
   }
-}
+  void fixed(std::uint32_t field, std::uint64_t value) { out.fixed64(field, value); }
+  void bytes(std::uint32_t field, const Bytes& value) { out.text(field, value.view()); }
+  bool has(std::uint32_t field, const auto& optional) {
+    number(field, optional.has_value());
+    return optional.has_value();
+  }
+  void membership(std::uint32_t field, const MembershipPtr& value) {
+    bytes(field, raftkit::encode(*value));
+  }
 
-/// Fills the head from one kind of message, and takes its payloads.
-struct Filler {
-  proto::Envelope& out;
-  EncodedMessage& encoded;
-
-  void operator()(VoteRequest& request) const {
-    auto& message = *out.mutable_vote_request();
-    message.set_kind(to_proto(request.kind));
-    message.set_last_term(request.last.term.value);
-    message.set_last_index(request.last.index.value);
-    message.set_priority(request.priority);
+  void entries(std::uint32_t terms_field, ListFields lists, const AppendRequest& request) {
+    list(terms_field, request.entries, [](const Entry& entry) { return entry.id.term.value; });
+    payloads(lists, request.entries);
   }
-  void operator()(VoteResponse& response) const {
-    auto& message = *out.mutable_vote_response();
-    message.set_kind(to_proto(response.kind));
-    message.set_granted(response.granted);
-    message.set_commit_term(response.commit.term.value);
-    message.set_commit_index(response.commit.index.value);
-    message.set_outranks(response.outranks);
+  void payloads(ListFields lists, const auto& items) {
+    const auto type_of = [](const auto& item) { return static_cast<std::uint64_t>(item.type); };
+    if (std::ranges::any_of(items, [](const auto& item) { return item.type != EntryType::normal; }))
+      list(lists.types, items, type_of);
+    list(lists.lengths, items, [](const auto& item) { return item.payload.size(); });
+    for (const auto& item : items) {
+      if (!item.payload.empty()) shared.push_back(item.payload);
+    }
   }
-  void operator()(AppendRequest& request) const {
-    auto& message = *out.mutable_append_request();
-    message.set_previous_term(request.previous.term.value);
-    message.set_previous_index(request.previous.index.value);
-    message.set_commit(request.commit.value);
-    for (const Entry& entry : request.entries)
-      message.add_entry_terms(entry.id.term.value);
-    add_payloads(message, request.entries, encoded);
-  }
-  void operator()(AppendResponse& response) const {
-    auto& message = *out.mutable_append_response();
-    message.set_index(response.index.value);
-    message.set_rejected(response.rejection.has_value());
-    if (!response.rejection) return;
-    message.set_hint_term(response.rejection->hint.term.value);
-    message.set_hint_index(response.rejection->hint.index.value);
-  }
-  void operator()(HeartbeatRequest& request) const {
-    auto& message = *out.mutable_heartbeat_request();
-    message.set_commit(request.commit.value);
-    message.set_read_round(request.read_round);
-    message.set_to_witness(request.to_witness);
-  }
-  void operator()(HeartbeatResponse& response) const {
-    out.mutable_heartbeat_response()->set_read_round(response.read_round);
-    out.mutable_heartbeat_response()->set_wants_state(response.wants_state.value);
-  }
-  void operator()(SnapshotRequest& request) const {
-    auto& message = *out.mutable_snapshot_request();
-    message.set_last_term(request.snapshot.last.term.value);
-    message.set_last_index(request.snapshot.last.index.value);
-    message.set_state_bytes(request.state_bytes);
-    const Bytes membership = raftkit::encode(*request.snapshot.membership);
-    message.set_membership(membership.data(), membership.size());
-  }
-  void operator()(TransferRequest& request) const {
-    out.mutable_transfer_request()->set_target(request.target.value);
-  }
-  void operator()(TimeoutNow&) const { out.mutable_timeout_now(); }
-  void operator()(ProposeRequest& request) const {
-    auto& message = *out.mutable_propose_request();
-    message.set_incarnation(request.tag.incarnation);
-    message.set_sequence(request.tag.sequence);
-    add_payloads(message, request.proposals, encoded);
-  }
-  void operator()(ProposeResponse& response) const {
-    auto& message = *out.mutable_propose_response();
-    message.set_incarnation(response.tag.incarnation);
-    message.set_sequence(response.tag.sequence);
-    message.set_appended(response.first.has_value());
-    if (!response.first) return;
-    message.set_first_term(response.first->term.value);
-    message.set_first_index(response.first->index.value);
-  }
-  void operator()(ReadIndexRequest& request) const {
-    auto& message = *out.mutable_read_index_request();
-    message.set_read(request.read.value);
-    message.set_reader_term(request.reader_term.value);
-  }
-  void operator()(ReadIndexResponse& response) const {
-    auto& message = *out.mutable_read_index_response();
-    message.set_read(response.read.value);
-    message.set_index(response.index.value);
+  void list(std::uint32_t field, const auto& items, const auto& number_of) {
+    if (items.empty()) return;
+    out.nested(field, [&] {
+      for (const auto& item : items)
+        out.packed(number_of(item));
+    });
   }
 };
 
@@ -142,25 +69,13 @@ Error too_large(const Envelope& envelope, std::size_t size, std::size_t limit) {
 
 }  // namespace
 
-/// A message costs no allocation as long as it fits the block.
-struct Encoder::Scratch {
-  alignas(std::max_align_t) std::array<char, 4096> block;
-  google::protobuf::Arena arena{block.data(), block.size()};
-};
-
-Encoder::Encoder(std::size_t max_message_bytes)
-    : scratch_(std::make_unique<Scratch>()), max_message_bytes_(max_message_bytes) {}
-Encoder::Encoder(Encoder&&) noexcept = default;
-Encoder& Encoder::operator=(Encoder&&) noexcept = default;
-Encoder::~Encoder() = default;
-
 void EncodedMessage::clear() {
   head.clear();
   payloads.clear();
   bytes = 0;
 }
 
-Result<void> Encoder::encode(Envelope envelope, EncodedMessage& encoded) {
+Result<void> Encoder::encode(const Envelope& envelope, EncodedMessage& encoded) const {
   encoded.clear();
   encoded.message_class = message_class(envelope.message);
   encoded.group = envelope.group;
@@ -168,16 +83,12 @@ Result<void> Encoder::encode(Envelope envelope, EncodedMessage& encoded) {
   if (size > max_message_bytes_) return too_large(envelope, size, max_message_bytes_);
   if (auto checked = check(envelope); !checked) return checked;
 
-  auto* out = proto::Envelope::default_instance().New(&scratch_->arena);
-  out->set_from(envelope.from.value);
-  out->set_to(envelope.to.value);
-  out->set_term(envelope.term.value);
-  out->set_from_member(envelope.from_member.value);
-  out->set_to_member(envelope.to_member.value);
-  if (!envelope.report.empty()) out->set_report(envelope.report.data(), envelope.report.size());
-  std::visit(Filler{*out, encoded}, envelope.message);
-  (void)out->AppendToString(&encoded.head);  // fails only beyond 2 GiB
-  scratch_->arena.Reset();
+  FieldWriter writer{base::ProtoWriter(std::move(encoded.head)), encoded.payloads};
+  map_fields(writer, envelope);
+  writer.out.nested(kMessageFields.at(envelope.message.index()), [&] {
+    std::visit([&writer](const auto& message) { map_fields(writer, message); }, envelope.message);
+  });
+  encoded.head = writer.out.take();
 
   encoded.bytes = encoded.head.size();
   for (const Bytes& payload : encoded.payloads)

@@ -50,16 +50,12 @@ std::span<const std::span<const std::byte>> WriteBatch::buffers() {
 FrameWriter::FrameWriter(ConnectionSeed seed, std::size_t max_message_bytes)
     : seed_(seed), max_message_bytes_(max_message_bytes), encoder_(max_message_bytes) {}
 
-bool FrameWriter::is_busy(MessageClass message_class) const {
-  return pending_[static_cast<std::size_t>(message_class)].busy;
-}
-
-Result<void> FrameWriter::begin(Envelope envelope) {
+Result<void> FrameWriter::begin(const Envelope& envelope) {
   Pending& slot = pending(message_class(envelope.message));
   if (slot.busy)
     return Error(Errc::invalid_argument,
                  "the previous message of this class is not completely written");
-  if (auto encoded = encoder_.encode(std::move(envelope), slot.message); !encoded) return encoded;
+  if (auto encoded = encoder_.encode(envelope, slot.message); !encoded) return encoded;
   const bool is_control = slot.message.message_class == MessageClass::control;
   slot.begin(is_control ? FrameKind::control : FrameKind::bulk);
   return {};

@@ -64,11 +64,13 @@ class FrameWriter {
   FrameWriter(ConnectionSeed seed, std::size_t max_message_bytes);
 
   /// Whether a message of this class is unfinished.
-  [[nodiscard]] bool is_busy(MessageClass message_class) const;
+  [[nodiscard]] bool is_busy(MessageClass message_class) const {
+    return pending_[static_cast<std::size_t>(message_class)].busy;
+  }
 
   /// Takes a message. Errors: as Encoder::encode, and invalid_argument if one of its class is
   /// unfinished; nothing of the message is sent then.
-  [[nodiscard]] Result<void> begin(Envelope envelope);
+  [[nodiscard]] Result<void> begin(const Envelope& envelope);
   /// Takes notices as the next control message; none may be unfinished. Errors: message_too_large.
   [[nodiscard]] Result<void> begin(const Notices& notices);
 

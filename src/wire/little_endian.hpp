@@ -1,9 +1,11 @@
 // Numbers of fixed width in frames and records: always little-endian.
 #pragma once
 
+#include <bit>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <span>
 
 namespace raftkit::wire {
@@ -11,8 +13,11 @@ namespace raftkit::wire {
 /// Writes `value` to the first sizeof(value) bytes of `to`, which must be that long.
 template <std::unsigned_integral Number>
 void store_little_endian(std::span<std::byte> to, Number value) {
+  if constexpr (std::endian::native == std::endian::little) {
+    std::memcpy(to.data(), &value, sizeof value);
+    return;
+  }
   const std::uint64_t wide = value;
-#pragma GCC unroll 8  // then it is one instruction
   for (std::size_t i = 0; i < sizeof(Number); ++i)
     to[i] = std::byte{static_cast<unsigned char>((wide >> (8 * i)) & 0xffU)};
 }

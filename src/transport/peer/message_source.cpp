@@ -10,7 +10,7 @@ namespace {
 std::optional<Result<void>> begin_one(wire::FrameWriter& writer,
                                       MessageSource& source,
                                       MessageClass message_class) {
-  if (auto envelope = source.next(message_class)) return writer.begin(*std::move(envelope));
+  if (const auto envelope = source.next(message_class)) return writer.begin(*envelope);
   if (message_class != MessageClass::control) return std::nullopt;
   if (const auto notices = source.next_notices()) return writer.begin(*notices);
   return std::nullopt;

@@ -22,7 +22,7 @@ class PeerDriver : public std::enable_shared_from_this<PeerDriver> {
   PeerDriver& operator=(const PeerDriver&) = delete;
 
   void start() { drive(); }
-  void send(Envelope envelope) { link_.send(std::move(envelope)); }
+  void send(Envelope&& envelope) { link_.send(std::move(envelope)); }
   void send(wire::Notices notices) { link_.send(std::move(notices)); }
   /// After one or several send().
   void flush();

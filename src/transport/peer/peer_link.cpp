@@ -242,7 +242,7 @@ void PeerLink::send(Envelope envelope) {
   }
   const MessageClass kind = message_class(envelope.message);
   const std::size_t size = wire::size_bytes(envelope);
-  if (reserve(kind, size)) queue(kind).messages.push_back({std::move(envelope), size});
+  if (reserve(kind, size)) queue(kind).messages.emplace_back(std::move(envelope), size);
 }
 
 void PeerLink::send(wire::Notices notices) {
@@ -252,7 +252,7 @@ void PeerLink::send(wire::Notices notices) {
   }
   const std::size_t size = wire::size_bytes(notices);
   if (reserve(MessageClass::control, size))
-    queue(MessageClass::control).messages.push_back({std::move(notices), size});
+    queue(MessageClass::control).messages.emplace_back(std::move(notices), size);
 }
 
 bool PeerLink::reserve(MessageClass kind, std::size_t size) {

@@ -164,6 +164,9 @@ class PeerLink {
   static constexpr std::size_t kManyRounds = 5;
 
   struct Queued {
+    template <class Kind>
+    Queued(Kind&& what, std::size_t size) : message(std::forward<Kind>(what)), bytes(size) {}
+
     std::variant<Envelope, wire::Notices> message;
     std::size_t bytes = 0;
   };

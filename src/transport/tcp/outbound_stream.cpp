@@ -31,6 +31,8 @@ OutboundStream::OutboundStream(
 void OutboundStream::start(std::chrono::milliseconds peers_idle_timeout) {
   const auto own = context_->options.idle_timeout;
   longest_silence_ = peers_idle_timeout.count() > 0 ? std::min(own, peers_idle_timeout) : own;
+  error_code ignored;
+  if (!stream_.is_encrypted()) stream_.lowest_layer().non_blocking(true, ignored);
   watch_for_end();
   tick();
 }
@@ -41,12 +43,16 @@ void OutboundStream::close() {
   stream_.close();
 }
 
-void OutboundStream::flush() {
+void OutboundStream::flush(Sending sending) {
   if (writing_ || owner_ == nullptr) return;
   batch_.clear();
   gather(batch_, writer_, *owner_);
   if (batch_.empty()) return owner_->on_drained();
   if (is_ping_due_) add_ping();
+  begin_write();
+  // After a full batch the owner has more, and the strand's other work must get its turn first.
+  if (sending == Sending::at_once && batch_.bytes() < kWriteBytes && advance(write_at_once()))
+    return owner_->on_drained();
   write();
 }
 
@@ -54,6 +60,7 @@ void OutboundStream::ping() {
   if (writing_ || owner_ == nullptr) return;
   batch_.clear();
   add_ping();
+  begin_write();
   write();
 }
 
@@ -71,25 +78,36 @@ void OutboundStream::measure_round_trip() {
     meter->observe_round_trip(*estimate);
 }
 
+void OutboundStream::begin_write() {
+  buffers_.clear();
+  next_buffer_ = 0;
+  for (const auto buffer : batch_.buffers())
+    buffers_.emplace_back(buffer.data(), buffer.size());
+  writing_ = true;
+}
+
+/// Returns how many bytes the socket has taken. The write() that follows meets any error again.
+std::size_t OutboundStream::write_at_once() {
+  tcp::socket& socket = stream_.lowest_layer();
+  if (stream_.is_encrypted() || !socket.non_blocking()) return 0;
+  error_code ignored;
+  return buffers_.size() == 1 ? socket.write_some(buffers_.front(), ignored)
+                              : socket.write_some(buffers_, ignored);
+}
+
 void OutboundStream::write() {
-  if (!writing_) {
-    buffers_.clear();
-    next_buffer_ = 0;
-    for (const auto buffer : batch_.buffers())
-      buffers_.emplace_back(buffer.data(), buffer.size());
-    writing_ = true;
-    last_progress_ = Clock::now();
-  }
+  last_progress_ = Clock::now();
   stream_.async_write_some(
       BufferRange{buffers_.data() + next_buffer_, buffers_.data() + buffers_.size()},
       [self = shared_from_this()](boost::system::error_code ec, std::size_t count) {
         if (self->owner_ == nullptr) return;
         if (ec) return self->broken(Error(Errc::peer_unreachable, describe(ec)));
-        self->on_written(count);
+        self->advance(count) ? self->flush(Sending::with_handler) : self->write();
       });
 }
 
-void OutboundStream::on_written(std::size_t count) {
+bool OutboundStream::advance(std::size_t count) {
+  if (count == 0) return false;
   last_progress_ = Clock::now();
   context_->count(peer_, PeerCounterMetric::sent_bytes, count);
   while (count != 0) {
@@ -99,10 +117,10 @@ void OutboundStream::on_written(std::size_t count) {
     count -= part;
     if (buffer.size() == 0) ++next_buffer_;
   }
-  if (next_buffer_ != buffers_.size()) return write();
+  if (next_buffer_ != buffers_.size()) return false;
   writing_ = false;
   batch_.clear();
-  flush();
+  return true;
 }
 
 void OutboundStream::watch_for_end() {

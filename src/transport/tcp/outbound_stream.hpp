@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -34,8 +35,11 @@ class OutboundStream : public std::enable_shared_from_this<OutboundStream> {
 
   /// The peer closes a connection that is idle for `peers_idle_timeout`; 0: it has not said.
   void start(std::chrono::milliseconds peers_idle_timeout);
+  /// A write `at_once` needs no completion handler if the socket takes all of it. Until the handler
+  /// of any other write runs, further messages gather for the next one.
+  enum class Sending : std::uint8_t { at_once, with_handler };
   /// The owner has messages, perhaps.
-  void flush();
+  void flush(Sending sending);
   /// Shows that we live, unless something is being written anyway.
   void ping();
   void close();
@@ -43,8 +47,11 @@ class OutboundStream : public std::enable_shared_from_this<OutboundStream> {
  private:
   void add_ping();
   void measure_round_trip();
+  void begin_write();
+  [[nodiscard]] std::size_t write_at_once();
   void write();
-  void on_written(std::size_t count);
+  /// Returns whether the whole batch is written.
+  [[nodiscard]] bool advance(std::size_t count);
   void watch_for_end();
   void tick();
   void broken(Error error);

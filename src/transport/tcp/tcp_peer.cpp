@@ -44,7 +44,8 @@ Result<void> TcpPeer::send_exchange(wire::Exchange exchange) {
   if (auto able = takes_exchanges(); !able) return able;
   if (wire::size_bytes(exchange) > tcp_->options.max_message_bytes) return Errc::message_too_large;
   if (auto queued = exchanges_.push(std::move(exchange)); !queued) return queued;
-  flush();
+  // Each request comes in a call of its own, so the next ones must be able to share a write.
+  if (stream_ != nullptr) stream_->flush(OutboundStream::Sending::with_handler);
   return {};
 }
 
@@ -182,10 +183,12 @@ void TcpPeer::hang_up() {
 }
 
 void TcpPeer::push() {
-  if (stream_ != nullptr) stream_->flush();
+  if (stream_ != nullptr && (link().queued_bytes() > 0 || link().is_removed()))
+    stream_->flush(OutboundStream::Sending::at_once);
 }
 
 std::optional<Envelope> TcpPeer::next(MessageClass message_class) {
+  if (link().queued_messages(message_class) == 0) return std::nullopt;
   // The peer learns why when its own connection is closed, and it calls again.
   if (!tcp_->admit_program(program_)) return std::nullopt;
   return take_next(message_class);

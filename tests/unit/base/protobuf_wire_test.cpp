@@ -63,3 +63,17 @@ TEST_CASE("Malformed input ends the walk and is reported", "[base]") {
   CHECK_FALSE(reader.next());
   CHECK(reader.failed());
 }
+
+TEST_CASE("A nested list has the length of its content, however long that is", "[base]") {
+  const std::size_t count = GENERATE(0U, 127U, 128U, 16'384U);
+  ProtoWriter nested("the memory of an earlier message");
+  nested.nested(1, [&] {
+    for (std::size_t each = 0; each < count; ++each)
+      nested.packed('a');
+  });
+  nested.varint(2, 3);
+  ProtoWriter plain;
+  plain.always_text(1, std::string(count, 'a'));
+  plain.varint(2, 3);
+  CHECK(nested.take() == plain.bytes());
+}

@@ -1,5 +1,6 @@
 #include "wire/codec.hpp"
 
+#include <boost/algorithm/hex.hpp>
 #include <catch2/catch.hpp>
 #include <rapidcheck.h>
 
@@ -62,6 +63,9 @@ TEST_CASE("Every message survives encoding and decoding", "[wire]") {
         RC_ASSERT(encoder.encode(envelope, encoded).has_value());
         const auto payloads = joined_payloads(encoded);
         RC_ASSERT(encoded.bytes == encoded.head.size() + payloads->size());
+        proto::Envelope parsed;
+        RC_ASSERT(parsed.ParseFromString(encoded.head));
+        RC_ASSERT(parsed.SerializeAsString() == encoded.head);
 
         const auto copied =
             decoder.decode({encoded.group, bytes_of(encoded.head), bytes_of(*payloads), nullptr});
@@ -72,6 +76,40 @@ TEST_CASE("Every message survives encoding and decoding", "[wire]") {
         RC_ASSERT(shared.has_value());
         RC_ASSERT(*shared == envelope);
       });
+}
+
+TEST_CASE("Each kind of message has the bytes that protoc gives it", "[wire][format]") {
+  const EntryId id{Term{3}, Index{300}};
+  AppendRequest append{id, Index{5}, {}};
+  append.entries.push_back({{Term{4}, Index{301}}, EntryType::membership, Bytes::copy_of("ab")});
+  ProposeRequest propose{{5, 6}, {}};
+  propose.proposals.push_back({EntryType::membership, Bytes::copy_of("ab")});
+  const std::string addresses =
+      "0901000000000000001102000000000000001807210800000000000000290900000000000000320172";
+  const std::vector<std::pair<Message, std::string>> samples = {
+      {VoteRequest{VoteKind::transfer, id, 5}, "8201090802100318AC022005"},
+      {VoteResponse{VoteKind::pre_vote, true, id, false}, "8A01071001180320AC02"},
+      {append, "920110080310AC0218052201042A0101320102"},
+      {AppendResponse{Index{5}, AppendResponse::Rejection{id}}, "9A010908051001180320AC02"},
+      {HeartbeatRequest{Index{5}, 6, true}, "A20106080510061801"},
+      {HeartbeatResponse{5, Index{6}}, "AA010408051006"},
+      {SnapshotRequest{{id, std::make_shared<Membership>()}, 5}, "B20107080310AC022005"},
+      {TransferRequest{NodeId{5}}, "BA0109090500000000000000"},
+      {TimeoutNow{}, "C20100"},
+      {propose, "CA011109050000000000000010061A0101220102"},
+      {ProposeResponse{{5, 6}, id}, "D2011209050000000000000010061801200328AC02"},
+      {ReadIndexRequest{ReadId{5}, Term{6}}, "DA010408051006"},
+      {ReadIndexResponse{ReadId{5}, Index{6}}, "E2010408051006"}};
+
+  for (const auto& [message, hex] : samples) {
+    Envelope envelope{GroupId{}, NodeId{1}, NodeId{2}, Term{7}, message};
+    envelope.from_member = NodeId{8};
+    envelope.to_member = NodeId{9};
+    envelope.report = Bytes::copy_of("r");
+    EncodedMessage encoded;
+    REQUIRE(Encoder(kLimit).encode(envelope, encoded));
+    CHECK(boost::algorithm::hex(encoded.head) == addresses + hex);
+  }
 }
 
 TEST_CASE("The payloads of an encoded message are those of its entries, not copies", "[wire]") {
