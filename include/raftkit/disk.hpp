@@ -90,6 +90,7 @@ class Disk {
   [[nodiscard]] virtual Result<std::unique_ptr<FileLock>> lock(const std::string& path) = 0;
 
   /// Bytes an unprivileged process may still write; the largest number if that is not known.
+  /// An answer of posix_disk() that is at least 1 GiB may be up to 10 ms old.
   [[nodiscard]] virtual Result<std::uint64_t> free_bytes(const std::string& path) = 0;
 
   /// Creates `to` as a hard link to the file `from`. The new name is durable after

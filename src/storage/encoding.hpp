@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <concepts>
 #include <cstddef>
 #include <span>
 #include <string>
@@ -25,6 +26,15 @@ void put(std::string& target, std::type_identity_t<Number> value) {
   std::array<std::byte, sizeof(Number)> bytes;
   wire::store_little_endian<Number>(bytes, value);
   target.append(text_of(bytes));
+}
+
+/// Returns the numbers one after another, each in its own width.
+template <std::unsigned_integral... Number>
+[[nodiscard]] std::array<std::byte, (sizeof(Number) + ...)> pack(Number... values) {
+  std::array<std::byte, (sizeof(Number) + ...)> bytes;
+  std::size_t at = 0;
+  ((wire::store_little_endian(std::span(bytes).subspan(at), values), at += sizeof values), ...);
+  return bytes;
 }
 
 /// Takes a record apart from the front. Reading past its end yields zeros and sets failed().

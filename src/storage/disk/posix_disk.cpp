@@ -1,4 +1,6 @@
 #include <algorithm>
+#include <array>
+#include <chrono>
 #include <dirent.h>
 #include <fcntl.h>
 #include <filesystem>
@@ -18,6 +20,12 @@ namespace {
 using posix::Descriptor;
 using posix::open_descriptor;
 using posix::system_error;
+
+struct FreeSpace {
+  std::size_t path_hash = 0;
+  std::uint64_t bytes = 0;
+  std::chrono::steady_clock::time_point valid_until;
+};
 using posix::without_interruption;
 
 bool is_directory(const std::string& path) {
@@ -146,11 +154,22 @@ class PosixDisk final : public Disk {
     return system_error("lock", path, errno);
   }
 
+  /// A log asks before each write. While there is ample space, one answer serves for a moment.
   Result<std::uint64_t> free_bytes(const std::string& path) override {
+    constexpr std::uint64_t ample_bytes = std::uint64_t{1} << 30;
+    constexpr std::chrono::milliseconds moment{10};
+    thread_local std::array<FreeSpace, 2> recent;  // of a log and of its state machine
+    const auto now = std::chrono::steady_clock::now();
+    const std::size_t path_hash = std::hash<std::string>()(path);
+    for (const FreeSpace& each : recent) {
+      if (each.path_hash == path_hash && now < each.valid_until) return each.bytes;
+    }
     struct statvfs status {};
     if (::statvfs(path.c_str(), &status) != 0)
       return system_error("get the free disk space of", path, errno);
-    return posix::free_bytes_for_files(status, path);
+    const std::uint64_t bytes = posix::free_bytes_for_files(status, path);
+    if (bytes >= ample_bytes) recent = {FreeSpace{path_hash, bytes, now + moment}, recent[0]};
+    return bytes;
   }
 
   Result<void> link(const std::string& from, const std::string& to) override {

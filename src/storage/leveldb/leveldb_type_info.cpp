@@ -1,7 +1,7 @@
 // Type information for LevelDB's base classes, which a LevelDB without RTTI lacks.
 //
 // LevelDB builds itself with -fno-rtti, and the type information of a derived class refers to that
-// of its base. For a class without bases, that is only a name. These stand-ins make the compiler
+// of its base. That is only a name and the bases. These stand-ins make the compiler
 // emit it as weak symbols, which give way to those of a LevelDB that has RTTI. This file must not
 // see LevelDB's headers, so it is compiled alone and without link-time optimization.
 //
@@ -15,6 +15,7 @@ namespace leveldb {
 class Cache {};
 class DB {};
 class Env {};
+class EnvWrapper : public Env {};
 class FileLock {};
 class Iterator {};
 class RandomAccessFile {};
@@ -33,6 +34,7 @@ namespace raftkit::storage {
 [[gnu::used]] const std::array kLevelDbBases = {&typeid(leveldb::Cache),
                                                 &typeid(leveldb::DB),
                                                 &typeid(leveldb::Env),
+                                                &typeid(leveldb::EnvWrapper),
                                                 &typeid(leveldb::FileLock),
                                                 &typeid(leveldb::Iterator),
                                                 &typeid(leveldb::RandomAccessFile),

@@ -32,12 +32,8 @@ constexpr std::uint8_t kTruncates = 8;
 
 constexpr std::string_view kNewer = ", possibly written by a newer release";
 
-std::string bytes_of_id(const SegmentId& segment) {
-  std::string bytes;
-  put<std::uint64_t>(bytes, segment.log[0]);
-  put<std::uint64_t>(bytes, segment.log[1]);
-  put<std::uint64_t>(bytes, segment.sequence);
-  return bytes;
+auto bytes_of_id(const SegmentId& segment) {
+  return pack(segment.log[0], segment.log[1], segment.sequence);
 }
 
 std::uint32_t crc_of(std::string_view bytes, std::uint32_t seed = 0) {
@@ -47,7 +43,7 @@ std::uint32_t crc_of(std::string_view bytes, std::uint32_t seed = 0) {
 std::string header_start(const SegmentId& segment) {
   std::string header(kHeaderMagic);
   put<std::uint32_t>(header, segment.version);
-  return header + bytes_of_id(segment);
+  return header.append(text_of(bytes_of_id(segment)));
 }
 
 Error corrupt(std::string_view reason, std::string_view more = {}) {
@@ -55,9 +51,8 @@ Error corrupt(std::string_view reason, std::string_view more = {}) {
 }
 
 void put_hard_state(std::string& target, const HardState& state) {
-  put<std::uint64_t>(target, state.term.value);
-  put<std::uint64_t>(target, state.voted_for ? state.voted_for->value : 0);
-  put<std::uint64_t>(target, state.commit.value);
+  target +=
+      text_of(pack(state.term.value, state.voted_for.value_or(NodeId{}).value, state.commit.value));
 }
 
 HardState take_hard_state(RecordReader& reader, std::uint8_t flags) {
@@ -88,8 +83,7 @@ Result<SnapshotMeta> take_snapshot(RecordReader& reader) {
 }
 
 void begin_record(std::string& target, RecordKind kind, GroupId group) {
-  put<std::uint8_t>(target, static_cast<std::uint8_t>(kind));
-  put<std::uint64_t>(target, group.value);
+  target += text_of(pack(static_cast<std::uint8_t>(kind), group.value));
 }
 
 Result<void> take_entries(RecordReader& reader,
@@ -237,19 +231,17 @@ std::uint32_t first_before(const SegmentId& segment) {
 std::uint32_t finish_frame(std::span<char> frame,
                            const SegmentId& segment,
                            const FrameHeader& header) {
-  std::string front(kFrameMagic);
-  put<std::uint32_t>(front, 0);
-  put<std::uint32_t>(front, static_cast<std::uint32_t>(frame.size() - kFrameBytes));
-  put<std::uint32_t>(front, header.before);
-  put<std::uint64_t>(front, header.offset);
-  put<std::uint64_t>(front, header.durable);
-  put<std::uint32_t>(front, static_cast<std::uint32_t>(header.kind));
-  const std::string_view payload(frame.data() + kFrameBytes, frame.size() - kFrameBytes);
-  const std::uint32_t crc = checksum(segment, front, payload);
-  std::string field;
-  put<std::uint32_t>(field, crc);
-  front.replace(kFrameMagic.size(), field.size(), field);
-  std::copy(front.begin(), front.end(), frame.begin());
+  const auto covered = pack(static_cast<std::uint32_t>(frame.size() - kFrameBytes),
+                            header.before,
+                            header.offset,
+                            header.durable,
+                            static_cast<std::uint32_t>(header.kind));
+  static_assert(kChecksumEnd + sizeof covered == kFrameBytes);
+  std::ranges::copy(kFrameMagic, frame.begin());
+  std::ranges::copy(text_of(covered), frame.begin() + kChecksumEnd);
+  const std::string_view whole(frame.data(), frame.size());
+  const std::uint32_t crc = checksum(segment, whole, whole.substr(kFrameBytes));
+  wire::store_little_endian(std::as_writable_bytes(frame).subspan(kFrameMagic.size()), crc);
   return crc;
 }
 
@@ -270,7 +262,7 @@ std::uint32_t checksum(const SegmentId& segment,
                        std::string_view header,
                        std::string_view payload) {
   const std::string_view covered = header.substr(kChecksumEnd, kFrameBytes - kChecksumEnd);
-  return crc_of(payload, crc_of(covered, crc_of(bytes_of_id(segment))));
+  return crc_of(payload, crc_of(covered, wire::crc32c(bytes_of_id(segment), 0)));
 }
 
 void encode_batch(const PersistBatch& batch, std::string& target) {
@@ -288,9 +280,9 @@ void encode_batch(const PersistBatch& batch, std::string& target) {
   if (batch.append.empty()) return;
   put<std::uint64_t>(target, batch.append.front().id.index.value);
   for (const Entry& entry : batch.append) {
-    put<std::uint8_t>(target, static_cast<std::uint8_t>(entry.type));
-    put<std::uint64_t>(target, entry.id.term.value);
-    put<std::uint32_t>(target, static_cast<std::uint32_t>(entry.payload.size()));
+    target += text_of(pack(static_cast<std::uint8_t>(entry.type),
+                           entry.id.term.value,
+                           static_cast<std::uint32_t>(entry.payload.size())));
     target += entry.payload.view();
   }
 }

@@ -11,6 +11,7 @@ GroupIndex::GroupIndex(Groups groups, Tombstones erased)
       version_(erased_.empty() ? kFirstVersion : kReplicaVersion) {
   for (auto& [id, group] : groups_) {
     if (group.member != NodeId{0}) version_ = kReplicaVersion;
+    share_founders(group.log.snapshot);
     set_holder(id, group, group.oldest_segment().value_or(0));
   }
 }
@@ -25,6 +26,7 @@ void GroupIndex::update(std::map<GroupId, LoadedLog>& logs, std::span<const Writ
     } else {
       checkpoint_bytes_ += checkpoint_record_bytes(log);
       checkpoint_bytes_ -= checkpoint_record_bytes(present);
+      share_founders(log.snapshot);
     }
     present = std::move(log);
   }
@@ -83,6 +85,16 @@ std::vector<LogHolder> GroupIndex::holders_of(std::uint64_t sequence) const {
         {id, group.live_bytes(), group.places.first_after(sequence).value_or(group.log.last + 1)});
   }
   return holders;
+}
+
+/// A group keeps its first membership until it takes a snapshot, which an idle one never does. The
+/// groups that were founded on the same hosts share one copy.
+void GroupIndex::share_founders(SnapshotMeta& snapshot) {
+  constexpr std::size_t most_kinds = 256;
+  if (snapshot.last.index != Index{1}) return;
+  if (founders_.size() == most_kinds) founders_.clear();
+  const std::string encoded(encode(*snapshot.membership).view());
+  snapshot.membership = founders_.try_emplace(encoded, snapshot.membership).first->second;
 }
 
 Group& GroupIndex::find_or_add(GroupId id) {

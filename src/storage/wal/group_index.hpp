@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "raftkit/shared_log.hpp"
@@ -51,11 +52,13 @@ class GroupIndex {
   [[nodiscard]] std::vector<LogHolder> holders_of(std::uint64_t sequence) const;
 
  private:
+  void share_founders(SnapshotMeta& snapshot);
   Group& find_or_add(GroupId id);
   void set_holder(GroupId id, Group& group, std::uint64_t sequence);
 
   Groups groups_;
   Tombstones erased_;
+  std::map<std::string, MembershipPtr> founders_;       // by their encoding
   std::map<std::uint64_t, std::set<GroupId>> holders_;  // by Group::held_segment; no set is empty
   std::uint64_t checkpoint_bytes_ = kFrameBytes;
   std::uint32_t version_ = kFirstVersion;

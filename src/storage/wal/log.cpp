@@ -188,7 +188,6 @@ class WalLog final : public LogStorage, public SharedLog {
   struct Change {
     LogChanges groups;
     wal::AppendOptions options;
-    std::vector<Encoded> batches = {};
     std::vector<ReplicaId> begun = {};
     std::span<const ReplicaId> erased = {};
     bool may_free = true;
@@ -204,6 +203,7 @@ class WalLog final : public LogStorage, public SharedLog {
 
   Change begin_change(const wal::AppendOptions& options = {}) {
     frames_.clear();
+    encoded_.clear();
     const auto find_log = [this](GroupId id) {
       const wal::Group* group = index_.find(id);
       return group == nullptr ? nullptr : &group->log;
@@ -231,7 +231,7 @@ class WalLog final : public LogStorage, public SharedLog {
   void encode(const PersistBatch& batch, std::string& frame, Change& change) {
     const std::uint64_t offset = frames_.size();
     wal::encode_batch(batch, frame);
-    change.batches.push_back({&batch, frames_.newest(), offset, frames_.size() - offset});
+    encoded_.push_back({&batch, frames_.newest(), offset, frames_.size() - offset});
     change.options.needs_sync = change.options.needs_sync || batch.needs_sync();
     if (!batch.append.empty()) change.options.need = wal::Need::entries;
   }
@@ -241,12 +241,11 @@ class WalLog final : public LogStorage, public SharedLog {
     if (frames_.size() == 0) return {};
     const auto at = chain_.append(frames_, change.options);
     if (!at) return at.error();
-    std::vector<wal::WrittenBatch> written;
-    written.reserve(change.batches.size());
+    written_.clear();
     const std::string_view bytes = frames_.bytes();
-    for (const auto& [batch, frame, offset, length] : change.batches) {
+    for (const auto& [batch, frame, offset, length] : encoded_) {
       const wal::Place place{at->sequence, at->offset + frame};
-      written.push_back({batch, {place, at->offset + offset, bytes.substr(offset, length)}});
+      written_.push_back({batch, {place, at->offset + offset, bytes.substr(offset, length)}});
     }
     {
       const std::lock_guard lock(mutex_);
@@ -254,7 +253,7 @@ class WalLog final : public LogStorage, public SharedLog {
         index_.erase(replica);
       for (const ReplicaId& replica : change.begun)
         index_.begin(replica);
-      index_.update(change.groups.logs(), written);
+      index_.update(change.groups.logs(), written_);
     }
     frames_.clear();  // an idle log does not keep the memory of a large write
     return change.may_free ? chain_.free_unused() : Result<void>();
@@ -301,7 +300,11 @@ class WalLog final : public LogStorage, public SharedLog {
   }
 
   const std::unique_ptr<FileLock> lock_;
+  // These three belong to the present call, and are kept for their memory.
   wal::Frames frames_;
+  std::vector<Encoded> encoded_;
+  std::vector<wal::WrittenBatch> written_;
+
   SkippedGroups skipped_;
 
   std::mutex mutex_;  // guards index_, which only the writer changes; locked before chain_'s mutex

@@ -221,4 +221,22 @@ TEST_CASE("A log agrees with a simple model after random calls and power losses"
   }
 }
 
+TEST_CASE("Groups share one copy of their founders only if those are equal", "[storage][wal]") {
+  SharedWal log;
+  std::vector<NewReplica> replicas;
+  for (const std::uint64_t group : {1U, 2U, 3U})
+    replicas.push_back({NodeId{1}, Batch(GroupId{group}).install(1, 1)});
+  const MembershipPtr others = snapshot(1, 7).membership;
+  replicas.back().first.snapshot = SnapshotMeta{{Term{1}, Index{1}}, others};
+  const auto founders_of = [&log](std::uint64_t group) {
+    return log->load(GroupId{group}).value().value_or(LoadedLog{}).snapshot.membership;
+  };
+
+  REQUIRE(log.shared().begin(replicas));
+
+  CHECK(founders_of(1) == founders_of(2));
+  CHECK(*founders_of(2) == *snapshot(1, 1).membership);
+  CHECK(*founders_of(3) == *others);
+}
+
 }  // namespace raftkit::test
