@@ -109,6 +109,9 @@ class RawNode {
   /// As report_unreachable(), because the connection broke. A leader with a witness does not wait
   /// for `peer` until it hears from it again.
   void report_disconnected(NodeId peer);
+  /// Tells a follower that `entry` is committed, which the embedder has learned from the leader in
+  /// its own way. The node sends no reply. It ignores an entry that its log does not hold.
+  void report_committed(EntryId entry);
 
   /// How the transfer of a snapshot to `peer` ended, as far as the sender can tell.
   void report_snapshot(NodeId peer, SnapshotOutcome outcome);
@@ -149,6 +152,8 @@ class RawNode {
   void take_ready(Ready& ready);
 
   [[nodiscard]] RaftStatus status() const;
+  /// Writes status() over `status`, and reuses its memory.
+  void read_status(RaftStatus& status) const;
   /// The part of status() that costs nothing to ask for.
   [[nodiscard]] SoftState soft_state() const;
   [[nodiscard]] Term term() const;

@@ -129,9 +129,8 @@ void Raft::refuse_vote(NodeId candidate, VoteKind kind) {
 /// A vote that is given says the same. Node 1 replaced nodes 2 and 4 as a voter. Node 2 led, has
 /// demoted itself and votes for node 1; node 4 has left and is silent. Without knowing that the
 /// change is committed, node 1 would need both.
-void Raft::learn_commit(const VoteResponse& response) {
-  if (response.commit.index > log_.commit() && log_.matches(response.commit))
-    log_.commit_to(response.commit.index);
+void Raft::learn_commit(EntryId entry) {
+  if (entry.index > log_.commit() && log_.matches(entry)) log_.commit_to(entry.index);
 }
 
 void Raft::on_vote_response(const Envelope& envelope, const VoteResponse& response) {

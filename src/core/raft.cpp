@@ -248,7 +248,7 @@ Result<void> Raft::step(Envelope&& envelope) {
   if (auto* self = std::get_if<Leader>(&state_)) return step_leader(*self, envelope);
   if (is_from_leader(envelope.message)) return step_from_leader(envelope);
   if (const auto* response = std::get_if<VoteResponse>(&envelope.message)) {
-    learn_commit(*response);
+    learn_commit(response->commit);
     on_vote_response(envelope, *response);
     return {};
   }
@@ -337,29 +337,28 @@ void Raft::snapshot_available(SnapshotMeta snapshot) {
   snapshot_wanted_ = Wanted::no;
 }
 
-RaftStatus Raft::status() const {
-  RaftStatus status{.id = options_.id,
-                    .role = role(),
-                    .term = ballot_.term,
-                    .voted_for = ballot_.voted_for,
-                    .leader = leader(),
-                    .first = log_.first(),
-                    .last = log_.last(),
-                    .stable = log_.stable(),
-                    .commit = log_.commit(),
-                    .applied = log_.applied(),
-                    .membership = membership_,
-                    .transfer_target = std::nullopt,
-                    .progress = {},
-                    .relies_on_witness = relies_on_witness(),
-                    .awaits_conversion = awaits_conversion()};
+void Raft::read_status(RaftStatus& status) const {
+  status.id = options_.id;
+  status.role = role();
+  status.term = ballot_.term;
+  status.voted_for = ballot_.voted_for;
+  status.leader = leader();
+  status.first = log_.first();
+  status.last = log_.last();
+  status.stable = log_.stable();
+  status.commit = log_.commit();
+  status.applied = log_.applied();
+  status.membership = membership_;
+  status.transfer_target = std::nullopt;
+  status.progress.clear();
+  status.relies_on_witness = relies_on_witness();
+  status.awaits_conversion = awaits_conversion();
   if (const auto* self = std::get_if<Leader>(&state_)) {
     status.transfer_target = self->transfer_target;
     status.progress.reserve(self->tracker.all().size());
     for (const Progress& progress : self->tracker.all())
       status.progress.push_back(progress.status());
   }
-  return status;
 }
 
 }  // namespace raftkit::core

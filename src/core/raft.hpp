@@ -42,6 +42,7 @@ class Raft {
   void report_unreachable(NodeId peer);
   void report_disconnected(NodeId peer);
   void report_snapshot(NodeId peer, SnapshotOutcome outcome);
+  void learn_commit(EntryId entry);
   void persisted(PersistId id);
   MembershipPtr membership_applied(const Entry& entry);
   void applied(Index index);
@@ -58,7 +59,7 @@ class Raft {
            snapshot_wanted_ == Wanted::yes;
   }
   void take_ready(Ready& ready);
-  [[nodiscard]] RaftStatus status() const;
+  void read_status(RaftStatus& status) const;
   [[nodiscard]] Bytes lineage() const;
   [[nodiscard]] SoftState soft_state() const { return {leader(), role()}; }
   [[nodiscard]] Term term() const { return ballot_.term; }
@@ -142,7 +143,6 @@ class Raft {
   void ask_for_votes(VoteKind kind, Term term);
   void on_vote_request(const Envelope& envelope, const VoteRequest& request);
   void refuse_vote(NodeId candidate, VoteKind kind);
-  void learn_commit(const VoteResponse& response);
   void on_vote_response(const Envelope& envelope, const VoteResponse& response);
   void conclude_election(VoteOutcome outcome);
 

@@ -20,7 +20,7 @@ struct RawNode::Impl {
         return call();
       } catch (const base::InvariantViolation& found) {
         violation = found.what();
-        last_event = event::InvariantViolated{found.id(), found.what()};
+        last_event = std::make_unique<Event>(event::InvariantViolated{found.id(), found.what()});
       }
     }
     if constexpr (std::is_constructible_v<Value, Error>) {
@@ -32,7 +32,7 @@ struct RawNode::Impl {
 
   core::Raft raft;
   std::string violation;
-  std::optional<Event> last_event;  // reported with the next take_ready
+  std::unique_ptr<Event> last_event;  // reported with the next take_ready
 };
 
 Result<RawNode> RawNode::create(const RaftOptions& options, InitialState initial) {
@@ -107,6 +107,12 @@ void RawNode::release_leader() {
   impl_->guarded([&] { impl_->raft.release_leader(); });
 }
 
+void RawNode::report_committed(EntryId entry) {
+  impl_->guarded([&] {
+    if (soft_state().role != Role::leader) impl_->raft.learn_commit(entry);
+  });
+}
+
 void RawNode::report_unreachable(NodeId peer) {
   impl_->guarded([&] { impl_->raft.report_unreachable(peer); });
 }
@@ -163,12 +169,18 @@ void RawNode::take_ready(Ready& ready) {
   impl_->guarded([&] { impl_->raft.take_ready(ready); });
   if (!impl_->violation.empty()) {
     ready.clear();
-    if (impl_->last_event) ready.events.push_back(*std::exchange(impl_->last_event, std::nullopt));
+    if (impl_->last_event) ready.events.push_back(*std::exchange(impl_->last_event, nullptr));
   }
 }
 
 RaftStatus RawNode::status() const {
-  return impl_->raft.status();
+  RaftStatus status;
+  read_status(status);
+  return status;
+}
+
+void RawNode::read_status(RaftStatus& status) const {
+  impl_->raft.read_status(status);
 }
 
 SoftState RawNode::soft_state() const {

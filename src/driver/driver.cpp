@@ -193,7 +193,7 @@ void Driver::alarm() {
   failover_.alarm();
 }
 
-bool Driver::step(Envelope envelope) {
+bool Driver::step(Envelope&& envelope) {
   const bool is_heartbeat = std::holds_alternative<HeartbeatRequest>(envelope.message);
   const NodeId from = envelope.from;
   const auto stepped = node_.step(std::move(envelope));
@@ -227,7 +227,10 @@ void Driver::receive(Envelope envelope, StoreId store) {
   metrics_.add(CounterMetric::messages_received, 1);
   if (!reports_.admit(envelope) || withholds(envelope)) return;
   if (repairs_.receive(envelope)) return;
-  if (const auto* append = std::get_if<AppendRequest>(&envelope.message)) {
+  if (auto* append = std::get_if<AppendRequest>(&envelope.message)) {
+    // A notice may have overtaken the entries that it commits.
+    if (envelope.term == noticed_commit_.term)
+      append->commit = std::max(append->commit, noticed_commit_.index);
     heard_commit_ = std::max(heard_commit_, append->commit);
     // With this hint the leader goes back beyond the first entry of its log. (S5)
     if (history_checks_.needs_snapshot()) {
@@ -486,7 +489,7 @@ void Driver::on_soft_state(const SoftState& state) {
   ports_.own().status_changed();
 }
 
-void Driver::write(PersistBatch batch, std::optional<SnapshotMeta> restore) {
+void Driver::write(PersistBatch&& batch, std::optional<SnapshotMeta> restore) {
   if (restore) {
     const Index snapshot = restore->last.index;
     retention_.files().installing(snapshot);
@@ -506,6 +509,14 @@ void Driver::write(PersistBatch batch, std::optional<SnapshotMeta> restore) {
 }
 
 // --- for a host of many groups
+
+void Driver::on_committed(NodeId leader, StoreId store, EntryId entry) {
+  if (life_.is_over() || soft_state().leader != leader || term() != entry.term) return;
+  if (reports_.is_estranged(leader) || (store != StoreId{0} && is_another(leader, store))) return;
+  heard_commit_ = std::max(heard_commit_, entry.index);
+  noticed_commit_ = entry;
+  node_.report_committed(entry);
+}
 
 bool Driver::has_callers() const {
   return proposals_.pending() > 0 || reads_.pending() > 0 || !transfers_.empty() ||

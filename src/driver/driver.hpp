@@ -196,8 +196,13 @@ class Driver {
   /// ticks only for heartbeats and elections.
   [[nodiscard]] bool is_idle() const;
   [[nodiscard]] bool has_callers() const;
+  [[nodiscard]] bool holds_messages() const { return !outgoing_.is_empty(); }
   /// Returns whether committed entries may wait a few milliseconds for more to be applied with.
   [[nodiscard]] bool may_delay_apply() const;
+  /// `leader` says that `entry`, which is of its own term, is committed. It expects no reply.
+  void on_committed(NodeId leader, StoreId store, EntryId entry);
+  /// The node gets no ticks for a while.
+  void on_sleep() { outgoing_.on_sleep(); }
   /// Returns whether the node had taken part in no term when it started.
   [[nodiscard]] bool is_new() const { return is_new_; }
   /// Returns the memory of the pending proposals and of the entries.
@@ -221,6 +226,7 @@ class Driver {
   [[nodiscard]] std::optional<Errc> refusal_of_callers() const;
   [[nodiscard]] bool has_dispatched_this_term() const { return dispatched_.last.term == term(); }
   [[nodiscard]] RaftStatus status() const { return node_.status(); }
+  void read_status(RaftStatus& status) const { node_.read_status(status); }
   [[nodiscard]] SoftState soft_state() const { return node_.soft_state(); }
   [[nodiscard]] bool leads() const { return soft_state().role == Role::leader; }
   [[nodiscard]] std::uint64_t now() const { return now_; }  ///< in ticks
@@ -277,10 +283,10 @@ class Driver {
   [[nodiscard]] Ready& take_ready();
   void carry_out(Ready& ready);
   void on_soft_state(const SoftState& state);
-  void write(PersistBatch batch, std::optional<SnapshotMeta> restore);
+  void write(PersistBatch&& batch, std::optional<SnapshotMeta> restore);
   void complete_next_write();
   /// Whether the core took it in.
-  bool step(Envelope envelope);
+  bool step(Envelope&& envelope);
   /// Returns whether the message is not for the core, because of a promise or a blocked leader.
   [[nodiscard]] bool withholds(const Envelope& envelope);
   void on_forwarded(const Envelope& envelope, ProposeRequest& request);
@@ -330,6 +336,7 @@ class Driver {
   SnapshotMeta dispatched_;  // the state after the last entry handed to the state machine
   Index applied_;            // what the state machine has reported
   Index heard_commit_;
+  EntryId noticed_commit_;                  // from on_committed()
   std::size_t newly_dispatched_bytes_ = 0;  // since the state machine last reported
 
   Contacts contacts_;

@@ -1,7 +1,6 @@
 #include "driver/outgoing.hpp"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "driver/erase.hpp"
@@ -20,7 +19,7 @@ bool is_empty_append(const Envelope& envelope) {
 
 }  // namespace
 
-void Outgoing::add(Envelope envelope) {
+void Outgoing::add(Envelope&& envelope) {
   Queue& queue = queues_[envelope.to];
   Urgency urgency = Urgency::immediate;
   if (std::holds_alternative<ProposeResponse>(envelope.message)) {
@@ -37,17 +36,6 @@ void Outgoing::add(Envelope envelope) {
   }
   queue.urgency = std::max(queue.urgency, urgency);
   queue.envelopes.push_back(std::move(envelope));
-}
-
-std::vector<Envelope> Outgoing::take(Urgency least) {
-  std::vector<Envelope> taken;
-  for (auto& [peer, queue] : queues_) {
-    if (queue.urgency < least) continue;
-    std::move(queue.envelopes.begin(), queue.envelopes.end(), std::back_inserter(taken));
-    queue.envelopes.clear();
-    queue.urgency = Urgency::commit_index;
-  }
-  return taken;
 }
 
 void Outgoing::on_written() {

@@ -32,14 +32,28 @@ class Outgoing {
   /// because the next append would come too late.
   explicit Outgoing(std::uint32_t frequent_writes) : frequent_writes_(frequent_writes) {}
 
-  void add(Envelope envelope);
-  /// Removes and returns all messages for each peer that has a message of at least this urgency.
-  [[nodiscard]] std::vector<Envelope> take(Urgency least);
+  void add(Envelope&& envelope);
+  /// Calls `send` with all messages for each peer that has one of at least this urgency, and
+  /// removes them.
+  template <class Send>
+  void take(Urgency least, const Send& send) {
+    for (auto& [peer, queue] : queues_) {
+      if (queue.urgency < least || queue.envelopes.empty()) continue;
+      send(queue.envelopes);
+      queue.envelopes.clear();
+      queue.urgency = Urgency::commit_index;
+    }
+  }
 
   /// Called when the disk has finished a write. It writes the entries queued here next, so they
   /// become urgent.
   void on_written();
   void tick();
+  /// Writes with pauses between them are not frequent, although no tick has separated them.
+  void on_sleep() {
+    writes_in_tick_ = 0;
+    are_writes_frequent_ = false;
+  }
   /// Drops the messages queued for `peer`, just as those in flight are lost.
   void on_disconnected(NodeId peer) { queues_.erase(peer); }
 

@@ -44,7 +44,8 @@ void PayloadLimits::send(Envelope envelope) {
     }
     bytes += entry.size_bytes();
     if (bytes > limit && !rest.entries.empty()) {
-      outgoing_.add(envelope);
+      Envelope part = envelope;
+      outgoing_.add(std::move(part));
       rest.previous = rest.entries.back().id;
       rest.entries.clear();
       bytes = entry.size_bytes();

@@ -179,18 +179,20 @@ void Driver::send_due() {
 }
 
 void Driver::send_outgoing(Outgoing::Urgency least) {
-  auto ready = outgoing_.take(least);
-  if (ready.empty() || life_.failure()) return;
-  metrics_.add(CounterMetric::messages_sent, ready.size());
-  reports_.attach(ready);
-  ports_.send(ready);
+  outgoing_.take(least, [this](std::span<Envelope> ready) {
+    if (life_.failure()) return;
+    metrics_.add(CounterMetric::messages_sent, ready.size());
+    reports_.attach(ready);
+    ports_.send(ready);
+  });
 }
 
 void Driver::send_after_write(std::vector<Envelope>& envelopes) {
-  const auto own =
-      std::stable_partition(envelopes.begin(), envelopes.end(), [&](const Envelope& envelope) {
-        return envelope.to != options_.raft.id;
-      });
+  const auto is_for_peer = [this](const Envelope& each) { return each.to != options_.raft.id; };
+  auto own = std::ranges::find_if_not(envelopes, is_for_peer);
+  // stable_partition() allocates, even if it has nothing to move.
+  if (std::any_of(own, envelopes.end(), is_for_peer))
+    own = std::stable_partition(own, envelopes.end(), is_for_peer);
   const std::span<Envelope> to_peers(envelopes.begin(), own);
   if (!to_peers.empty()) {
     metrics_.add(CounterMetric::messages_sent, to_peers.size());

@@ -134,6 +134,7 @@ void Proposals::answer(Waiter& waiter, error_code code, Proposed proposed) {
 }
 
 void Proposals::submit(RawNode& node, const std::set<NodeId>& connected) {
+  if (queue_.empty()) return;
   refuse_other_terms(node);
   const auto [leader, role] = node.soft_state();
   if (!leader) return;

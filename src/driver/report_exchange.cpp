@@ -360,11 +360,23 @@ const ReportExchange::Known* ReportExchange::find(NodeId peer) const {
   return found == peers_.end() || !found->known ? nullptr : &*found->known;
 }
 
+bool ReportExchange::is_estranged(NodeId peer) const {
+  const auto found = std::ranges::find(peers_, peer, &Peer::id);
+  return found != peers_.end() && found->is_estranged;
+}
+
 bool ReportExchange::owes_leader_a_report() const {
   const auto leader =
       std::ranges::find(peers_, driver_.soft_state().leader.value_or(NodeId{}), &Peer::id);
   return leader != peers_.end() && leader->known &&
          leader->told != health_of(driver_.options().self.id).condition;
+}
+
+bool ReportExchange::is_exchanging() const {
+  return std::ranges::any_of(peers_, [this](const Peer& peer) {
+    return peer.known && (peer.wish == Wish::confirmation || peer.owed_echo != 0) &&
+           driver_.is_connected(peer.id);
+  });
 }
 
 bool ReportExchange::knows_one_that_cannot_write() const {

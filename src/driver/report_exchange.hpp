@@ -58,10 +58,14 @@ class ReportExchange {
 
   /// Returns null if `peer` has not reported, as an older release never does.
   [[nodiscard]] const Known* find(NodeId peer) const;
+  /// Returns whether the messages of `peer` are ignored (H2).
+  [[nodiscard]] bool is_estranged(NodeId peer) const;
   /// Returns this member's own health, or the last one that `member` has reported, or else `works`.
   [[nodiscard]] MemberHealth health_of(NodeId member) const;
   /// Returns whether this follower's condition has changed since its last report to the leader.
   [[nodiscard]] bool owes_leader_a_report() const;
+  /// Returns whether a connected peer has yet to confirm a report, or awaits an echo (X3).
+  [[nodiscard]] bool is_exchanging() const;
   [[nodiscard]] bool knows_one_that_cannot_write() const;
   /// Returns whether the leader of this term, which may be this member, is blocked.
   [[nodiscard]] bool knows_blocked_leader() const {

@@ -44,6 +44,7 @@ void HostedReplica::end_stop() {
 
 void HostedReplica::request(base::UniqueFunction<void()> call) {
   writes_in_bulk_ = false;
+  sleep_.note_request();
   wake(WakeCause::caller);
   after_requests(std::move(call));
 }
@@ -61,6 +62,7 @@ void HostedReplica::account_memory() {
 void HostedReplica::after_flush() {
   sleep_.review();  // The members, or the leader, may have changed while it slept.
   if (state() != State::awake || !context_.memory.allows_caches()) driver_->release_memory();
+  may_probe_ = may_probe_ && driver_->holds_messages();
   account_memory();
   balancer_.review();
 }
@@ -87,6 +89,10 @@ bool HostedReplica::takes(const Envelope& envelope) {
     if (std::holds_alternative<HeartbeatRequest>(envelope.message)) peer->has_refused = false;
     set_absent(*peer, false);
   }
+  const auto* response = std::get_if<AppendResponse>(&envelope.message);
+  if (response != nullptr ? response->rejection.has_value()
+                          : std::holds_alternative<HeartbeatResponse>(envelope.message))
+    may_probe_ = true;
   if (state() == State::asleep && sleep_.can_sleep_through(envelope)) {
     if (std::holds_alternative<VoteRequest>(envelope.message)) return false;
     sleep_.note_heartbeat();
@@ -149,6 +155,7 @@ bool HostedReplica::has_quorum(Self self) const {
 
 void HostedReplica::set_state(State state) {
   sleep_.enter(state);
+  if (state == State::asleep) driver_->on_sleep();
   static_cast<void>(input());
 }
 

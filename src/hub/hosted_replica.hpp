@@ -57,6 +57,8 @@ class HostedReplica final : public Replica {
   void wake_as_follower(NodeId leader, WakeCause cause);
 
   // hosted_replica_notices.cpp
+  void send(std::span<Envelope> envelopes) override;
+  [[nodiscard]] bool only_commits(const Envelope& envelope) const;
   void notify_all(NoticeKind kind, Index index = {}, Errc error = {});
   void introduce();
   void on_sleep(const Notice& notice);
@@ -72,6 +74,7 @@ class HostedReplica final : public Replica {
   Balancer balancer_{context_, *this};
   std::uint64_t next_introduction_ = 0;
   std::size_t held_bytes_ = 0;
+  bool may_probe_ = false;       // An empty append may be a probe, which needs its reply.
   bool writes_in_bulk_ = false;  // It is new, has not published itself, and has had no request.
 };
 

@@ -1,5 +1,6 @@
 // The notices that a replica sends and receives.
 #include <string>
+#include <variant>
 
 #include "base/founders.hpp"
 #include "driver/era.hpp"
@@ -22,6 +23,23 @@ void HostedReplica::notify(NodeId member, NoticeKind kind, Index index, Errc err
 void HostedReplica::notify_all(NoticeKind kind, Index index, Errc error) {
   for (const Peer& peer : peers_.all())
     notify(peer.member, kind, index, error);
+}
+
+void HostedReplica::send(std::span<Envelope> envelopes) {
+  for (Envelope& envelope : envelopes) {
+    if (only_commits(envelope)) {
+      notify(envelope.to, NoticeKind::commit, std::get<AppendRequest>(envelope.message).commit);
+    } else {
+      Replica::send({&envelope, 1});
+    }
+  }
+}
+
+bool HostedReplica::only_commits(const Envelope& envelope) const {
+  const auto* append = std::get_if<AppendRequest>(&envelope.message);
+  return append != nullptr && append->entries.empty() && envelope.report.empty() && !may_probe_ &&
+         append->previous == EntryId{driver_->term(), append->commit} &&
+         context_.links.takes_commit_notices(peers_.host_of(envelope.to));
 }
 
 /// Wakes a leader that this replica has missed. The answers also tell a replica that it was
@@ -53,6 +71,8 @@ void HostedReplica::on_notice(NodeId host, StoreId store, const Notice& notice) 
       if (notice.error != Errc{}) input().reports().on_failed(notice.from, notice.error);
       on_absent(*peer);
       return;
+    case NoticeKind::commit:
+      return input().on_committed(notice.from, store, {notice.term, notice.index});
     case NoticeKind::claim:
       return balancer_.on_claim(notice);
     case NoticeKind::welcome:

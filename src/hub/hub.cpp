@@ -50,6 +50,15 @@ Replica* Hub::find(GroupId group) const {
   return runs ? at->second : nullptr;
 }
 
+std::vector<Replica*> Hub::sorted_replicas() const {
+  std::vector<Replica*> sorted;
+  sorted.reserve(replicas_.size());
+  for (const auto& [group, replica] : replicas_)
+    sorted.push_back(replica);
+  std::ranges::sort(sorted, {}, &Replica::group);
+  return sorted;
+}
+
 HubStatus Hub::status() const {
   const std::size_t groups = replicas_.size() - removing_;
   const std::size_t with_leader = context_.metrics.sum(GaugeMetric::has_leader);
@@ -160,7 +169,7 @@ Replica* Hub::find_or_deny(NodeId host, const Notice& notice) {
   return nullptr;
 }
 
-void Hub::receive(Envelope envelope, StoreId store) {
+void Hub::receive(Envelope&& envelope, StoreId store) {
   const Notice address{
       NoticeKind::wake, envelope.group, sender_of(envelope), receiver_of(envelope)};
   if (Replica* replica = find_or_deny(envelope.from, address))

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -32,6 +33,7 @@ struct WriteReport {
   struct Batch {
     GroupId group;
     PersistId id;
+    bool is_awaited = true;  ///< false for a commit index alone
   };
   std::vector<Batch> batches;
   Result<void> outcome;
@@ -103,7 +105,7 @@ class Hub {
 
   // --- the transport's reports. Nodes are named by their host IDs.
 
-  void receive(Envelope envelope, StoreId store);
+  void receive(Envelope&& envelope, StoreId store);
   void on_notices(NodeId host, StoreId store, const Bytes& bytes);
   void on_peer(const PeerReport& report);
   /// Any host of the cluster is let in, and each group decides on its members. A single Node is a
@@ -135,9 +137,16 @@ class Hub {
   [[nodiscard]] const std::optional<Error>& failure() const { return failure_; }
 
  private:
+  struct GroupHash {
+    std::size_t operator()(GroupId group) const noexcept { return group.value; }
+  };
+
+  /// The order of a hash table depends on the standard library, and must not become that of
+  /// messages.
+  [[nodiscard]] std::vector<Replica*> sorted_replicas() const;
   template <class Visit>
   void for_each_replica(const Visit& visit) {
-    for (const auto& [group, replica] : replicas_) {
+    for (Replica* replica : sorted_replicas()) {
       if (replica->state() != Replica::State::ended) visit(*replica);
     }
   }
@@ -161,7 +170,7 @@ class Hub {
   Context context_;
   Catalog catalog_;
   LogKeeper keeper_{context_.options};
-  std::map<GroupId, Replica*> replicas_;  // until remove() has completed
+  std::unordered_map<GroupId, Replica*, GroupHash> replicas_;  // until remove() has completed
   std::size_t removing_ = 0;
   std::vector<GroupId> flushing_;
   // By group and host, the members that have called a replica that was not running. They sleep on

@@ -61,7 +61,7 @@ void Hub::tick_log() {
 
 void Hub::written(const WriteReport& report) {
   context_.log.on_written(report.batches.size());
-  for (const auto& [group, id] : report.batches) {
+  for (const auto& [group, id, is_awaited] : report.batches) {
     Replica& replica = *replicas_.at(group);
     --replica.pending_writes_;
     if (!report.outcome) continue;
@@ -69,7 +69,7 @@ void Hub::written(const WriteReport& report) {
       replica.input().fail({Errc::invariant_violated,
                             "write " + std::to_string(id.value) + " does not continue the log"});
     }
-    replica.input().persisted(id, {});
+    (is_awaited ? replica.input() : *replica.driver_).persisted(id, {});
   }
   if (!report.outcome) return fail(report.outcome.error());
   keeper_.earn(context_.log.take_written_bytes());

@@ -139,7 +139,7 @@ Links::Arrival Links::on_notices(NodeId host, const Notices& notices) {
   link.expected_number = notices.number + 1;
   link.wants_beats = notices.wants_beats;
   link.cannot_write = notices.cannot_write;
-  link.is_older = notices.version == 0;
+  link.version = notices.version;
   tickets_.on_grant(host, notices.granted_ticket);
   // A host that cannot hear the grant must not hold a place.
   set_ticket_of(host, link.connection ? notices.ticket : 0);
@@ -249,7 +249,12 @@ bool Links::is_single_node(NodeId host) const {
 
 bool Links::is_older(NodeId host) const {
   const Link* link = find(host);
-  return is_single_node(host) || (link != nullptr && link->is_older);
+  return is_single_node(host) || (link != nullptr && link->version == 0U);
+}
+
+bool Links::takes_commit_notices(NodeId host) const {
+  const Link* link = find(host);
+  return link != nullptr && link->heard_since && link->carries_groups && link->version >= 2U;
 }
 
 bool Links::is_heard(NodeId host) const {

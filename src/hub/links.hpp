@@ -74,6 +74,7 @@ class Links {
   [[nodiscard]] bool is_single_node(NodeId host) const;
   /// The host is known to send no notices, or those of version 0.
   [[nodiscard]] bool is_older(NodeId host) const;
+  [[nodiscard]] bool takes_commit_notices(NodeId host) const;
   /// The host has granted a ticket, or cannot be asked for one.
   [[nodiscard]] bool admits_snapshot(NodeId host) const;
   [[nodiscard]] bool is_heard(NodeId host) const;
@@ -105,7 +106,7 @@ class Links {
     std::uint64_t expected_number = 0;
     bool wants_beats = false;
     bool cannot_write = false;
-    bool is_older = false;
+    std::optional<std::uint32_t> version;  // of its last notices
   };
 
   [[nodiscard]] const Link* find(NodeId host) const;

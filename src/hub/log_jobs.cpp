@@ -20,7 +20,7 @@ void answer_all(std::vector<LogHandler>& handlers, const Result<void>& outcome) 
 
 }  // namespace
 
-void LogJobs::write(PersistBatch batch, Urgency urgency) {
+void LogJobs::write(PersistBatch&& batch, Urgency urgency) {
   ++pending_writes_;
   written_bytes_ += kBatchBytes;
   for (const Entry& entry : batch.append)
@@ -54,7 +54,7 @@ void LogJobs::submit() {
     bulk_writes_ = 0;
     ports_.wake_disk();
   }
-  if (running_) return;
+  if (running_ || (compactions_.empty() && next_.maintenance.is_empty())) return;
   // While an application starts thousands of groups, each sync is made worth its while.
   const std::size_t begins = next_.maintenance.begin.size();
   if (are_begins_held_ && begins > 0 && begins < kFullBatchOfBegins) return;

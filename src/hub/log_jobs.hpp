@@ -27,7 +27,7 @@ class LogJobs {
 
   /// A write `in_bulk` waits for the next tick, unless many others come first.
   enum class Urgency : std::uint8_t { this_turn, in_bulk, next_tick };
-  void write(PersistBatch batch, Urgency urgency);
+  void write(PersistBatch&& batch, Urgency urgency);
   void compact(LogCompaction compaction) { compactions_.push_back(std::move(compaction)); }
   void begin(NewReplica replica, LogHandler done);
   void erase(const ReplicaId& replica, LogHandler done);

@@ -33,7 +33,7 @@ Result<std::optional<Notice>> notice_from(std::string_view bytes) {
     set_notice_field(notice, *field, number);
   }
   if (reader.failed()) return Error(Errc::malformed, "malformed notice");
-  if (kind == 0 || kind > static_cast<std::uint64_t>(NoticeKind::dismiss))
+  if (kind == 0 || kind > static_cast<std::uint64_t>(NoticeKind::commit))
     return std::optional<Notice>();
   notice.kind = static_cast<NoticeKind>(kind);
   return std::optional(notice);
@@ -52,19 +52,19 @@ Bytes encode(const Notices& notices) {
   writer.varint(8, notices.granted_ticket);
   writer.varint(9, notices.beat_milliseconds);
   for (const Notice& notice : notices.notices) {
-    base::ProtoWriter one;
-    one.varint(1, static_cast<std::uint64_t>(notice.kind));
-    one.varint(2, notice.group.value);
-    one.varint(3, notice.from.value);
-    one.varint(4, notice.to.value);
-    one.varint(5, notice.term.value);
-    one.varint(6, notice.index.value);
-    one.varint(7, static_cast<std::uint64_t>(notice.error));
-    one.varint(8, notice.founding_digest);
-    one.varint(9, notice.wants_welcome ? 1 : 0);
-    one.varint(10, notice.is_witness ? 1 : 0);
-    one.varint(11, notice.is_newcomer ? 1 : 0);
-    writer.always_text(3, one.bytes());
+    writer.nested(3, [&] {
+      writer.varint(1, static_cast<std::uint64_t>(notice.kind));
+      writer.varint(2, notice.group.value);
+      writer.varint(3, notice.from.value);
+      writer.varint(4, notice.to.value);
+      writer.varint(5, notice.term.value);
+      writer.varint(6, notice.index.value);
+      writer.varint(7, static_cast<std::uint64_t>(notice.error));
+      writer.varint(8, notice.founding_digest);
+      writer.varint(9, notice.wants_welcome ? 1 : 0);
+      writer.varint(10, notice.is_witness ? 1 : 0);
+      writer.varint(11, notice.is_newcomer ? 1 : 0);
+    });
   }
   return Bytes::copy_of(writer.bytes());
 }

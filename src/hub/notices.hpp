@@ -35,6 +35,9 @@ enum class NoticeKind : std::uint8_t {
   inquire = 9,
   /// Answers `inquire`: a linearizable read has shown that the member was removed.
   dismiss = 10,
+  /// From a leader: its entry at `index` is of its own term, and committed. It takes the place of
+  /// an empty append, and of the reply to that.
+  commit = 11,
 };
 
 /// A notice from one member of a group to another.
@@ -60,8 +63,9 @@ struct Notice {
 struct Notices {
   /// So many fit into the 256 KiB that a transport carries.
   static constexpr std::size_t kMost = 3'000;
-  /// 0 up to raftkit 0.3.0. From 1 on, a host sends `welcome` and grants snapshot tickets.
-  static constexpr std::uint32_t kVersion = 1;
+  /// 0 up to raftkit 0.3.0. From 1 on, a host sends `welcome` and grants snapshot tickets. From 2
+  /// on, it understands `commit`.
+  static constexpr std::uint32_t kVersion = 2;
 
   std::uint64_t epoch = 0;
   std::uint64_t number = 0;

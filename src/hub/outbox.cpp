@@ -78,6 +78,7 @@ bool Outbox::hold(Envelope envelope) {
 
 std::vector<Outbox::Overflow> Outbox::send(bool has_notices) {
   std::vector<Overflow> overflows;
+  if (!has_notices && leaving_.empty() && backlogs_.empty()) return overflows;
   rooms_.clear();
   auto end = leaving_.begin();
   for (auto at = end; at != leaving_.end(); ++at) {

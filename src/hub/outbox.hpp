@@ -23,7 +23,7 @@ class Outbox {
   Outbox(std::size_t window_bytes, HostPorts& ports) : window_bytes_(window_bytes), ports_(ports) {}
 
   /// `envelope` is addressed to a host.
-  void add(Envelope envelope) { leaving_.push_back(std::move(envelope)); }
+  void add(Envelope&& envelope) { leaving_.push_back(std::move(envelope)); }
 
   /// A group whose messages to a host were dropped, because too many of them were waiting.
   struct Overflow {

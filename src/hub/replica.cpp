@@ -96,7 +96,7 @@ void Replica::flush() {
   ports_.flushed();
 }
 
-void Replica::receive(Envelope envelope, StoreId store) {
+void Replica::receive(Envelope&& envelope, StoreId store) {
   const NodeId sender = sender_of(envelope);
   if (driver_->is_fenced(sender, envelope.term) || !peers_.note_sender(sender, envelope.from))
     return;
@@ -171,14 +171,18 @@ void Replica::start_transfer(const SnapshotSlots::Wish& wish) {
   }
   // The snapshot that the core asked for may have been replaced while the wish was waiting.
   const SnapshotRequest newest{driver_->retention().offered()};
-  ports_.open_snapshot(between_hosts({group_, member(), wish.member, wish.term, newest}), *current);
+  Envelope request{group_, member(), wish.member, wish.term, newest};
+  address_hosts(request);
+  ports_.open_snapshot(std::move(request), *current);
 }
 
 // --- what the driver asks for
 
 void Replica::send(std::span<Envelope> envelopes) {
-  for (Envelope& envelope : envelopes)
-    context_.outbox.add(between_hosts(std::move(envelope)));
+  for (Envelope& envelope : envelopes) {
+    address_hosts(envelope);
+    context_.outbox.add(std::move(envelope));
+  }
 }
 
 void Replica::membership_changed(const MembershipPtr& membership, std::vector<PeerAddress> peers) {
@@ -189,7 +193,7 @@ void Replica::membership_changed(const MembershipPtr& membership, std::vector<Pe
   ports_.status_changed();
 }
 
-void Replica::submit(PersistBatch batch, LogJobs::Urgency urgency) {
+void Replica::submit(PersistBatch&& batch, LogJobs::Urgency urgency) {
   ++pending_writes_;
   batch.group = group_;
   context_.log.write(std::move(batch), urgency);
@@ -200,13 +204,12 @@ void Replica::send_snapshot(Envelope request, const SnapshotMeta& /*current*/) {
   context_.snapshots.add({group_, peers_.host_of(request.to), request.to, request.term, is_voter});
 }
 
-Envelope Replica::between_hosts(Envelope envelope) const {
+void Replica::address_hosts(Envelope& envelope) const {
   envelope.group = group_;
   const NodeId from = std::exchange(envelope.from, context_.options.self);
   const NodeId to = std::exchange(envelope.to, peers_.host_of(envelope.to));
   if (from != envelope.from) envelope.from_member = from;
   if (to != envelope.to) envelope.to_member = to;
-  return envelope;
 }
 
 }  // namespace raftkit::hub

@@ -65,7 +65,7 @@ class Replica : public driver::Ports {
   void flush();
   virtual void after_flush() {}
   virtual void tick() { input().tick(); }
-  void receive(Envelope envelope, StoreId store);
+  void receive(Envelope&& envelope, StoreId store);
   /// Returns whether the driver gets the message, which names members and not hosts.
   [[nodiscard]] virtual bool takes(const Envelope& /*envelope*/) { return true; }
   virtual void on_report(const PeerReport& report);
@@ -74,8 +74,8 @@ class Replica : public driver::Ports {
   void report_connection(Peer& peer);
   void start_fetch(const FetchRequest& request);
   void start_transfer(const SnapshotSlots::Wish& wish);
-  void submit(PersistBatch batch, LogJobs::Urgency urgency);
-  [[nodiscard]] Envelope between_hosts(Envelope envelope) const;
+  void submit(PersistBatch&& batch, LogJobs::Urgency urgency);
+  void address_hosts(Envelope& envelope) const;
 
   // driver::Ports
   void send(std::span<Envelope> envelopes) override;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <variant>
 
+#include "base/founders.hpp"
 #include "core/quorum.hpp"
 #include "hub/hosted_replica.hpp"
 
@@ -33,6 +34,27 @@ void SleepPolicy::review() {
 
 void SleepPolicy::catch_up() {
   if (std::exchange(is_behind_, false)) doubt();
+}
+
+void SleepPolicy::note_request() {
+  if (state_ == State::asleep && driver().leads()) woken_at_ = driver().dispatched();
+}
+
+/// A leader that was woken for a few commands needs no round of heartbeats, because its followers
+/// have just acknowledged them. A change of the members may have left work for a tick, and only a
+/// heartbeat carries the echo of a report. Now and then it takes the tick anyway, so that its
+/// periodic work, such as measuring round trips, goes on.
+bool SleepPolicy::tick() {
+  constexpr std::uint64_t few_entries = 2;
+  constexpr std::uint64_t entries_per_tick = 32;
+  const auto before = std::exchange(woken_at_, std::nullopt);
+  const SnapshotMeta& now = driver().dispatched();
+  const bool was_brief =
+      before && before->membership == now.membership && now.last.index > before->last.index &&
+      now.last.index <= before->last.index + few_entries &&
+      now.last.index.value / entries_per_tick == before->last.index.value / entries_per_tick &&
+      !driver().reports().is_exchanging();
+  return (std::exchange(is_quiet_, true) || was_brief) && may_fall_asleep();
 }
 
 /// A follower falls asleep only when its leader says so: see accept().
@@ -83,9 +105,23 @@ bool SleepPolicy::are_followers_settled(const RaftStatus& status) const {
   });
 }
 
+/// Member 1 needs the vote of member 4, which was added but has not started. Member 4 will start
+/// without knowing its group, so member 1 must keep calling it. A founder calls the others itself.
+bool SleepPolicy::may_get_quorum() const {
+  const Membership& members = *driver().membership();
+  return core::is_quorum(members, [&](NodeId voter) {
+    if (voter == replica_.member() || replica_.is_available(voter)) return true;
+    const Member* described = members.find(voter);
+    const Peer* peer = replica_.peers().find(voter);
+    const bool was_added = driver().knows_up_to() > Index{1} && !base::is_founder(members, voter);
+    return was_added && described != nullptr && described->store == StoreId{0} && peer != nullptr &&
+           peer->is_absent && context_.links.is_heard(peer->host.node);
+  });
+}
+
 bool SleepPolicy::may_stay_asleep() const {
   const auto leader = driver().soft_state().leader;
-  if (!leader) return !replica_.has_quorum(HostedReplica::Self::included);
+  if (!leader) return !may_get_quorum();
   if (!driver().leads()) {
     const Peer* peer = replica_.peers().find(*leader);
     return peer != nullptr && !peer->is_absent && context_.links.is_heard(peer->host.node);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <utility>
 
 #include "hub/replica.hpp"
@@ -30,10 +31,12 @@ class SleepPolicy {
   void review();
   /// The host can write again, so a follower that fell asleep behind its leader must wake.
   void catch_up();
+  /// Call it before a caller's request wakes the replica.
+  void note_request();
   void note_activity() { is_quiet_ = false; }
   void note_heartbeat() { since_ = context_.now; }
   /// Returns whether the replica may fall asleep in this tick.
-  [[nodiscard]] bool tick() { return std::exchange(is_quiet_, true) && may_fall_asleep(); }
+  [[nodiscard]] bool tick();
   /// Returns whether the follower obeys a `sleep` notice. If so, the caller must put it to sleep.
   [[nodiscard]] bool accept(const Notice& notice);
 
@@ -47,6 +50,7 @@ class SleepPolicy {
   [[nodiscard]] bool may_fall_asleep() const;
   [[nodiscard]] bool are_followers_settled(const RaftStatus& status) const;
   [[nodiscard]] bool can_end_reliance() const;
+  [[nodiscard]] bool may_get_quorum() const;
 
   Context& context_;
   HostedReplica& replica_;
@@ -55,6 +59,8 @@ class SleepPolicy {
   bool is_behind_ = false;   // it fell asleep without being settled
   bool is_quiet_ = false;    // nothing but heartbeats since the last tick
   std::uint64_t since_ = 0;  // the tick from which on it has missed ticks
+  // A leader's state, from a caller's wake-up until the next tick.
+  std::optional<SnapshotMeta> woken_at_;
 };
 
 }  // namespace raftkit::hub

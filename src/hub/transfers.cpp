@@ -99,7 +99,7 @@ void SnapshotSlots::drop(GroupId group) {
 // --- entries
 
 std::optional<FetchQueue::Wish> FetchQueue::take_next(const Outbox& outbox) {
-  if (running_ >= kMostRunning) return std::nullopt;
+  if (waiting_.empty() || running_ >= kMostRunning) return std::nullopt;
   auto at = waiting_.upper_bound(last_host_);
   for (std::size_t tried = 0; tried < waiting_.size(); ++tried, ++at) {
     if (at == waiting_.end()) at = waiting_.begin();

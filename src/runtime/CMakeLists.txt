@@ -3,7 +3,7 @@ raftkit_layer(runtime
           engine_peers.cpp engine_ports.cpp group.cpp group_calls.cpp group_log.cpp group_ports.cpp group_requests.cpp
           group_status.cpp guarded_metrics.cpp host.cpp host_drain.cpp host_groups.cpp host_options.cpp interruption.cpp node.cpp
           node_options.cpp replica_owner.cpp requests.cpp scrubber.cpp session_client.cpp snapshot_gate.cpp
-          snapshot_room.cpp snapshot_transfers.cpp state_checks.cpp
+          snapshot_room.cpp snapshot_transfers.cpp state_checks.cpp strand.cpp
   PUBLIC raftkit::hub raftkit::sessions Threads::Threads)
 
 raftkit_uses_asio(raftkit_runtime)

@@ -57,6 +57,7 @@ void DiskWorker::maintain(hub::LogMaintenance maintenance) {
 }
 
 void DiskWorker::write_all() {
+  constexpr std::size_t most_spare_writes = 256;
   if (!writes_.empty()) {
     auto skipped = health_ ? write_log() : health_.error();
     if (!skipped && skipped.error() == Errc::out_of_space) {
@@ -66,8 +67,10 @@ void DiskWorker::write_all() {
     if (!skipped) health_ = skipped.error();
     hub::WriteReport report{{}, health_, skipped ? *std::move(skipped) : std::vector<GroupId>()};
     report.batches.reserve(writes_.size());
-    for (const PersistBatch& batch : std::exchange(writes_, {}))
-      report.batches.push_back({batch.group, batch.id});
+    for (const PersistBatch& batch : writes_)
+      report.batches.push_back({batch.group, batch.id, batch.needs_sync()});
+    writes_.clear();
+    if (writes_.capacity() > most_spare_writes) writes_.shrink_to_fit();
     if (shared_ != nullptr && health_) report.log_bytes = shared_->used_bytes();
     reports_.written(std::move(report));
   }

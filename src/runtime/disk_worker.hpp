@@ -32,7 +32,7 @@ class DiskWorker {
  public:
   /// Called on the worker's thread.
   struct Reports {
-    std::function<void(hub::WriteReport)> written;
+    std::function<void(hub::WriteReport&&)> written;
     std::function<void(Error)> is_full;  ///< something is held: after every attempt
     std::function<void()> has_room;      ///< nothing is any more
     /// How long writing a group took.
@@ -50,7 +50,7 @@ class DiskWorker {
 
   void write(PersistBatch batch) { worker_.add(std::move(batch)); }
   /// Waits for the next job, or for wake().
-  void write_later(PersistBatch batch) { worker_.add_quietly(std::move(batch)); }
+  void write_later(PersistBatch&& batch) { worker_.add_quietly(std::move(batch)); }
   void wake() { worker_.wake(); }
   /// Another attempt at what is held, if anything is.
   void try_held() {

@@ -175,17 +175,27 @@ void Engine::on_tick() {
 // --- turns
 
 void Engine::in_strand(Job job) {
-  inbox_.add(std::move(job), [this](auto burst) {
-    loop_.post([self = shared_from_this(), burst = std::move(burst)] {
-      std::size_t count = 0;
-      for (Job& each : self->inbox_.take(burst)) {
-        each.replica == nullptr ? each.work() : each.replica->request(std::move(each.work));
-        if (++count % self->options_.jobs_per_turn == 0) self->turn();
-      }
-      if (self->gathers_input()) return self->schedule_turn();
-      if (!self->is_turn_scheduled_) self->turn();
+  bool is_unscheduled = false;
+  inbox_.add(std::move(job), [&](auto burst) {
+    is_unscheduled = loop_.enqueue([self = shared_from_this(), burst = std::move(burst)]() mutable {
+      self->run_jobs(std::move(burst));
     });
   });
+  if (is_unscheduled) loop_.schedule();
+}
+
+void Engine::run_jobs(Inbox<Job>::Burst burst) {
+  std::vector<Job> jobs = std::move(spare_jobs_);
+  inbox_.take(std::move(burst), jobs);
+  std::size_t count = 0;
+  for (Job& each : jobs) {
+    each.replica == nullptr ? each.work() : each.replica->request(std::move(each.work));
+    if (++count % options_.jobs_per_turn == 0) turn();
+  }
+  jobs.clear();
+  spare_jobs_ = std::move(jobs);
+  if (gathers_input()) return schedule_turn();
+  if (!is_turn_scheduled_) turn();
 }
 
 void Engine::schedule_turn() {
@@ -193,11 +203,12 @@ void Engine::schedule_turn() {
 }
 
 void Engine::post_turn(unsigned delays) {
-  loop_.post([self = shared_from_this(), delays] {
+  auto handler = [self = shared_from_this(), delays] {
     if (delays > 0) return self->post_turn(delays - 1);
     self->is_turn_scheduled_ = false;
     self->turn();
-  });
+  };
+  delays > 0 ? loop_.defer(std::move(handler)) : loop_.post(std::move(handler));
 }
 
 void Engine::turn_soon() {

@@ -157,6 +157,8 @@ class Engine final : private hub::HostPorts,
   [[nodiscard]] LogSink& log_sink() const { return *log_sink_; }
   [[nodiscard]] MetricsSink& metrics() const { return *metrics_; }
   [[nodiscard]] ApplyPool& apply_pool() { return apply_pool_; }
+  /// Any group may write over it, which spares it an allocation in each turn.
+  [[nodiscard]] RaftStatus& scratch_status() { return scratch_status_; }
   [[nodiscard]] Scrubber& scrubber() { return scrubber_; }
   [[nodiscard]] std::uint64_t now() const override;
   [[nodiscard]] EngineListener* listener() const { return listener_; }
@@ -186,7 +188,8 @@ class Engine final : private hub::HostPorts,
   }
   [[nodiscard]] DiskWorker::Reports disk_reports();
   /// Passes a worker's report to the hub. Any thread.
-  void tell_hub(Work report);
+  template <class Report>
+  void tell_hub(Report report);
 
   // engine_peers.cpp: TransportHandler, GroupHandler and RequestHandler
   void on_message(Envelope envelope, StoreId store) override;
@@ -215,6 +218,7 @@ class Engine final : private hub::HostPorts,
   // engine.cpp
   void arm_tick();
   void on_tick();
+  void run_jobs(Inbox<Job>::Burst burst);
   [[nodiscard]] bool gathers_input() const { return !is_finished() && hub_.awake_groups() > 1; }
   /// Lets the executor's other work go first `delays` times.
   void post_turn(unsigned delays);
@@ -226,6 +230,7 @@ class Engine final : private hub::HostPorts,
   EventLoop loop_;
   EngineTracer* tracer_;
   Inbox<Job> inbox_;
+  std::vector<Job> spare_jobs_;  // empty, and kept for its memory
   std::shared_ptr<LogSink> log_sink_;
   std::shared_ptr<MetricsSink> metrics_;
   std::shared_ptr<LogStorage> log_;
@@ -254,6 +259,7 @@ class Engine final : private hub::HostPorts,
   /// While only threads are waited for, nothing else would keep the executor running.
   std::optional<boost::asio::executor_work_guard<boost::asio::any_io_executor>> ending_;
 
+  RaftStatus scratch_status_;
   std::set<GroupId> asking_;
   /// Each snapshot that is being received holds a copy, so its use count limits them.
   std::shared_ptr<char> receiving_slots_ = std::make_shared<char>();

@@ -82,7 +82,8 @@ void Engine::maintain(hub::LogMaintenance maintenance) {
   if (phase_ == Phase::running || !hub_.is_empty()) disk_.maintain(std::move(maintenance));
 }
 
-void Engine::tell_hub(Work report) {
+template <class Report>
+void Engine::tell_hub(Report report) {
   in_strand({nullptr, [this, report = std::move(report)]() mutable {
                if (!is_finished()) report();
              }});
@@ -90,7 +91,7 @@ void Engine::tell_hub(Work report) {
 
 DiskWorker::Reports Engine::disk_reports() {
   return {.written =
-              [this](hub::WriteReport report) {
+              [this](hub::WriteReport&& report) {
                 tell_hub([this, report = std::move(report)] { hub_.written(report); });
               },
           .is_full =
@@ -98,8 +99,9 @@ DiskWorker::Reports Engine::disk_reports() {
                 tell_hub([this, error = std::move(error)] { hub_.log_is_full(error); });
               },
           .has_room = [this] { tell_hub([this] { hub_.log_has_room(); }); },
-          .took = [slow = SlownessLog(log_sink_, options_.heartbeat_interval)](
-                      auto time) mutable { slow.report("slow_disk", "writing to the log", time); },
+          .took = [slow = SlownessLog(log_sink_, options_.heartbeat_interval),
+                   what = std::string("writing to the log")](
+                      auto time) mutable { slow.report("slow_disk", what, time); },
           .maintained =
               [this](hub::MaintenanceReport report) {
                 tell_hub([this, report = std::move(report)] { hub_.maintained(report); });

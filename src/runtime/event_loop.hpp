@@ -3,10 +3,10 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <typeinfo>
 #include <utility>
-#include <variant>
 
 #include <boost/asio/io_context.hpp>
 
@@ -14,6 +14,7 @@
 #include "runtime/asio.hpp"
 #include "runtime/boot_clock.hpp"
 #include "runtime/driver_options.hpp"
+#include "runtime/strand.hpp"
 
 namespace raftkit::runtime {
 
@@ -67,17 +68,32 @@ class EventLoop {
 
   /// `system` is null outside a simulation.
   EventLoop(const boost::asio::any_io_executor& executor, SimulatedSystem* system)
-      : strand_(strand_on(executor)), system_(system) {}
+      : system_(system) {
+    if (system == nullptr && executor.target_type() == typeid(Strand::Inner)) {
+      own_strand_ = std::make_shared<Strand>(*executor.target<Strand::Inner>());
+    } else {
+      asio_strand_.emplace(executor);
+    }
+  }
 
-  template <class Handler>
-  void post(Handler handler) const {
-    if (system_ != nullptr) return system_->post(std::move(handler));
-    std::visit([&](const auto& strand) { boost::asio::post(strand, std::move(handler)); }, strand_);
+  /// These four are as in Strand.
+  void post(Strand::Handler handler) const {
+    if (enqueue(std::move(handler))) schedule();
+  }
+  [[nodiscard]] bool enqueue(Strand::Handler handler) const {
+    if (own_strand_ != nullptr) return own_strand_->enqueue(std::move(handler));
+    system_ != nullptr ? system_->post(std::move(handler))
+                       : boost::asio::post(*asio_strand_, std::move(handler));
+    return false;
+  }
+  void schedule() const { own_strand_->schedule(); }
+  void defer(Strand::Handler handler) const {
+    own_strand_ != nullptr ? own_strand_->defer(std::move(handler)) : post(std::move(handler));
   }
 
   [[nodiscard]] boost::asio::any_io_executor strand() const {
-    return std::visit([](const auto& strand) { return boost::asio::any_io_executor(strand); },
-                      strand_);
+    return own_strand_ != nullptr ? own_strand_->executor()
+                                  : boost::asio::any_io_executor(*asio_strand_);
   }
   [[nodiscard]] Time now() const {
     return system_ != nullptr ? Time(system_->now()) : Time::clock::now();
@@ -91,18 +107,8 @@ class EventLoop {
   }
 
  private:
-  using Plain = boost::asio::io_context::executor_type;
-  using Strand =
-      std::variant<boost::asio::strand<Plain>, boost::asio::strand<boost::asio::any_io_executor>>;
-
-  /// A strand on an any_io_executor allocates several times for each handler.
-  static Strand strand_on(const boost::asio::any_io_executor& executor) {
-    if (executor.target_type() == typeid(Plain))
-      return Strand(std::in_place_index<0>, *executor.target<Plain>());
-    return Strand(std::in_place_index<1>, executor);
-  }
-
-  Strand strand_;
+  std::shared_ptr<Strand> own_strand_;  // for the plain executor of an io_context
+  std::optional<boost::asio::strand<boost::asio::any_io_executor>> asio_strand_;  // for any other
   SimulatedSystem* system_;
 };
 

@@ -7,57 +7,64 @@
 
 namespace raftkit::runtime {
 
+namespace {
+
+/// A turn changes few fields, so it writes them in place.
+void update_status(NodeStatus& status, const driver::Driver& driver, const RaftStatus& raft) {
+  status.id = raft.id;
+  if (driver.life().failure()) status.failure = driver.life().revealed_failure();
+  const bool runs = !driver.life().has_ended() && !status.failure;
+  status.role = runs ? raft.role : Role::follower;
+  status.term = raft.term;
+  status.leader = runs ? raft.leader : std::nullopt;
+  status.first = raft.first;
+  status.last = raft.last;
+  status.commit = raft.commit;
+  status.applied = driver.applied_index();
+  status.membership = driver.membership();
+  status.log_full = driver.is_log_full();
+  status.published = driver.is_published() && driver.is_sound();
+  status.stalled = driver.handover().is_stalled();
+  status.relies_on_witness = runs && raft.relies_on_witness;
+  status.leader_commit = std::max(raft.commit, driver.heard_commit());
+  status.health = driver.repairs().health();
+  status.comparison = driver.comparisons().latest();
+  status.leader_blocked = driver.reports().knows_blocked_leader();
+  status.followers.clear();
+  for (const ProgressStatus& each : raft.progress) {
+    if (!runs || each.node == raft.id) continue;
+    const driver::MemberHealth health = driver.reports().health_of(each.node);
+    status.followers.push_back({each.node,
+                                each.match,
+                                each.state,
+                                driver.is_connected(each.node),
+                                health.applied,
+                                health.works() ? error_code() : make_error_code(health.error)});
+  }
+}
+
+}  // namespace
+
 void GroupStatus::publish() {
   const driver::Driver& driver = group_.replica().driver();
-  const RaftStatus raft = driver.status();
-  NodeStatus now{.id = raft.id,
-                 .cluster = group_.engine().options().identity.cluster,
-                 .role = raft.role,
-                 .term = raft.term,
-                 .leader = raft.leader,
-                 .first = raft.first,
-                 .last = raft.last,
-                 .commit = raft.commit,
-                 .applied = driver.applied_index(),
-                 .membership = driver.membership(),
-                 .log_full = driver.is_log_full(),
-                 .published = driver.is_published() && driver.is_sound(),
-                 .failure = driver.life().revealed_failure(),
-                 .stalled = driver.handover().is_stalled(),
-                 .group = group_.id(),
-                 .relies_on_witness = raft.relies_on_witness,
-                 .leader_commit = std::max(raft.commit, driver.heard_commit()),
-                 .health = driver.repairs().health(),
-                 .comparison = driver.comparisons().latest(),
-                 .leader_blocked = driver.reports().knows_blocked_leader()};
-  group_.transfers().follow(driver.repairs());
-  if (driver.life().has_ended() || now.failure) {
-    now.role = Role::follower;
-    now.leader.reset();
-    now.relies_on_witness = false;
-  }
-  if (now.relies_on_witness != status_.relies_on_witness) group_.log().write_reliance(now);
-  if (status_.membership != nullptr && now.membership->level > status_.membership->level) {
+  RaftStatus& raft = group_.engine().scratch_status();
+  driver.read_status(raft);
+  const bool relied_on_witness = status_.relies_on_witness;
+  const std::uint32_t level = driver.membership()->level;
+  if (status_.membership != nullptr && level > status_.membership->level) {
     group_.log().log(LogLevel::info,
                      "level_raised",
                      "the group now uses a newer version of the application's commands",
-                     {{"level", std::to_string(now.membership->level)}});
+                     {{"level", std::to_string(level)}});
   }
-  now.followers.reserve(raft.progress.size());
-  for (const ProgressStatus& each : raft.progress) {
-    if (now.role != Role::leader || each.node == raft.id) continue;
-    const driver::MemberHealth health = driver.reports().health_of(each.node);
-    now.followers.push_back({each.node,
-                             each.match,
-                             each.state,
-                             driver.is_connected(each.node),
-                             health.applied,
-                             health.works() ? error_code() : make_error_code(health.error)});
-  }
+  group_.transfers().follow(driver.repairs());
   {
     const std::lock_guard lock(mutex_);
-    std::swap(status_, now);
+    status_.cluster = group_.engine().options().identity.cluster;
+    status_.group = group_.id();
+    update_status(status_, driver, raft);
   }
+  if (status_.relies_on_witness != relied_on_witness) group_.log().write_reliance(status_);
   if (!std::exchange(has_news_, false)) return;
   observers_.notify(status_);
   if (EngineListener* host = group_.engine().listener()) host->on_status(status_);

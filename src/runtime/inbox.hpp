@@ -1,6 +1,7 @@
 // A queue through which other threads pass jobs to a strand in batches.
 #pragma once
 
+#include <cstddef>
 #include <memory>
 #include <mutex>
 #include <utility>
@@ -23,23 +24,27 @@ class Inbox {
     const std::lock_guard lock(mutex_);
     burst = open_.lock();
     if (burst != nullptr) return burst->push_back(std::move(job));
-    open_ = burst = std::make_shared<std::vector<Job>>();
+    open_ = burst = spare_ != nullptr ? std::move(spare_) : std::make_shared<std::vector<Job>>();
     burst->push_back(std::move(job));
     // Under the lock. Otherwise a worker's report could join a burst that is not posted yet, and
     // the end of a stop, which that worker posts next, would overtake the report.
     post(burst);
   }
 
-  /// Closes the burst and returns its jobs. The next job begins a new burst.
-  [[nodiscard]] std::vector<Job> take(const Burst& burst) {
+  /// Closes the burst, and swaps its jobs into `jobs`, which must be empty. The next job begins a
+  /// new burst.
+  void take(Burst burst, std::vector<Job>& jobs) {
+    constexpr std::size_t most_spare_jobs = 1'024;
     const std::lock_guard lock(mutex_);
     open_.reset();
-    return std::move(*burst);
+    jobs.swap(*burst);
+    if (burst->capacity() <= most_spare_jobs) spare_ = std::move(burst);
   }
 
  private:
-  std::mutex mutex_;  // guards open_ and what it points to
+  std::mutex mutex_;  // guards what follows, and what open_ points to
   std::weak_ptr<std::vector<Job>> open_;
+  Burst spare_;  // empty, and kept for its memory
 };
 
 }  // namespace raftkit::runtime

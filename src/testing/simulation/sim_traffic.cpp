@@ -110,7 +110,8 @@ bool SimTraffic::sends_notices(NodeId host, const Bytes& notices) {
     if (notice.kind != hub::NoticeKind::inquire)
       host_.group(notice.group).last_message = world_.now();
     const SimNotice sent{host_.id(), host, notice};
-    const bool is_kept = world_.options.owned && notice.kind >= hub::NoticeKind::invite;
+    const bool is_kept = world_.options.owned && notice.kind >= hub::NoticeKind::invite &&
+                         notice.kind <= hub::NoticeKind::dismiss;
     if (is_kept && std::ranges::count(world_.notices, sent) == 0) world_.notices.push_back(sent);
   }
   if (decoded->notices.empty() || notices_to_lose_ == 0) return true;

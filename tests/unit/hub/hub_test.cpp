@@ -64,7 +64,7 @@ TEST_CASE("A message for another member of a running group is dropped", "[hub]")
   Envelope envelope = heartbeat(1);
   envelope.to_member = NodeId{33};
 
-  hubs.host(3).hub->receive(envelope, StoreId{101});
+  hubs.host(3).hub->receive(std::move(envelope), StoreId{101});
   hubs.settle();
 
   CHECK(hubs.raft(3, 1).term == Term{2});
@@ -77,7 +77,7 @@ TEST_CASE("A message is dropped if its sender is known to run on another host", 
   Envelope envelope = heartbeat(1);
   envelope.from_member = NodeId{2};
 
-  hubs.host(3).hub->receive(envelope, StoreId{101});
+  hubs.host(3).hub->receive(std::move(envelope), StoreId{101});
   hubs.settle();
 
   CHECK(hubs.raft(3, 1).term == Term{2});

@@ -274,7 +274,8 @@ bool Hubs::deliver(NodeId id, FakeHost& from) {
     FakeHost* to = from.connected.contains(packet.to) ? running(packet.to) : nullptr;
     if (const auto* envelope = std::get_if<Envelope>(&packet.content)) {
       messages.push_back(*envelope);
-      if (to != nullptr && !loses_message(*envelope)) to->hub->receive(*envelope, from.store);
+      Envelope copy = *envelope;
+      if (to != nullptr && !loses_message(copy)) to->hub->receive(std::move(copy), from.store);
       continue;
     }
     const auto& bytes = std::get<Bytes>(packet.content);

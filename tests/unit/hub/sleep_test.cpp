@@ -159,6 +159,20 @@ TEST_CASE("A group stays awake until its learner has started and caught up", "[h
   CHECK(hubs.raft(4, 1).membership->is_learner(NodeId{44}));
 }
 
+TEST_CASE("Replicas without a leader keep calling a new voter that they need", "[hub][sleep]") {
+  Hubs hubs({.hosts = 4});
+  const Member voter{.id = NodeId{44}, .host = NodeId{4}};
+  REQUIRE(hubs.succeeds(hubs.change(1, MemberOperation::make_voter, voter)));
+  hubs.tick(2);
+  hubs.kill(1);
+
+  hubs.tick(5 * kTimeoutTicks);
+  CHECK(hubs.state(2, 1) == State::awake);
+
+  hubs.join(4, 1, 44);
+  CHECK(hubs.within(5 * kTimeoutTicks, [&] { return hubs.leads(2, 1) || hubs.leads(3, 1); }));
+}
+
 TEST_CASE("A replica that starts late wakes a leader that joined while it was away",
           "[hub][sleep]") {
   Hubs hubs({.hosts = 5});
