@@ -255,6 +255,12 @@ Result<std::optional<Remaining>> Lessor::remaining(std::int64_t id) const {
   return std::optional(remaining);
 }
 
+seconds Lessor::granted(std::int64_t id) const {
+  const std::lock_guard lock(mutex_);
+  const auto entry = leases_.find(id);
+  return seconds(entry == leases_.end() ? 0 : entry->second.ttl);
+}
+
 std::vector<std::int64_t> Lessor::ids_by_expiry() const {
   std::vector<std::pair<Clock::time_point, std::int64_t>> leases;
   {

@@ -101,6 +101,8 @@ class Lessor final : public LeaseObserver, public std::enable_shared_from_this<L
   void renew(std::int64_t id, RenewDone done);
   /// Returns nothing if this member has no such lease. Errors: not_leader.
   [[nodiscard]] raftkit::Result<std::optional<Remaining>> remaining(std::int64_t id) const;
+  /// Returns the full TTL, also on a follower; 0 for a lease that this member does not know.
+  [[nodiscard]] std::chrono::seconds granted(std::int64_t id) const;
   /// Returns the IDs of all leases, earliest expiry first. A follower does not see renewals, so it
   /// computes each expiry from the grant.
   [[nodiscard]] std::vector<std::int64_t> ids_by_expiry() const;

@@ -48,6 +48,7 @@ Result<std::shared_ptr<Database>> Database::open(raftkit::storage::Disk& disk,
   std::shared_ptr<Database> database(new Database);
   database->directory_ = directory;
   database->env_ = raftkit::storage::make_leveldb_env(disk);
+  database->merges_ = std::make_unique<MergeGate>(*database->env_, options.write_buffer_bytes);
   database->filter_.reset(leveldb::NewBloomFilterPolicy(kFilterBitsPerKey));
   database->cache_ = make_block_cache(options.cache_bytes);
 
@@ -58,11 +59,12 @@ Result<std::shared_ptr<Database>> Database::open(raftkit::storage::Disk& disk,
   settings.block_cache = database->cache_.get();
   settings.write_buffer_size = options.write_buffer_bytes;
   settings.max_open_files = options.open_tables;
-  settings.env = database->env_.get();
+  settings.env = database->merges_.get();
   leveldb::DB* opened = nullptr;
-  const leveldb::Status status = leveldb::DB::Open(settings, directory, &opened);
+  leveldb::Status status;
+  database->merges_->merging([&] { status = leveldb::DB::Open(settings, directory, &opened); });
   if (!status.ok()) return database->error(status);
-  auto verified = verify_reads(std::unique_ptr<leveldb::DB>(opened));
+  auto verified = verify_reads(std::unique_ptr<leveldb::DB>(opened), *database->merges_);
   auto values = ValueLog::open(disk, directory, options.values);
   if (!values) return std::move(values).error();
   database->values_ = *std::move(values);

@@ -16,6 +16,7 @@
 #include "raftkit/disk.hpp"
 #include "raftkit/result.hpp"
 
+#include "mvcc/db/merge_gate.hpp"
 #include "mvcc/db/priority_mutex.hpp"
 #include "mvcc/db/slice.hpp"
 #include "mvcc/db/staged_db.hpp"
@@ -95,6 +96,7 @@ class Database {
   std::function<void()> then_;
   const std::shared_ptr<const void> postponements_ = std::make_shared<char>();
   std::unique_ptr<leveldb::Env> env_;
+  std::unique_ptr<MergeGate> merges_;
   std::unique_ptr<const leveldb::FilterPolicy> filter_;
   std::unique_ptr<leveldb::Cache> cache_;
   std::unique_ptr<ValueLog> values_;

@@ -1,6 +1,7 @@
 // Questions about leases, and which member answers them.
 #include "rpc/leases/lease_keeper.hpp"
 
+#include <boost/asio/post.hpp>
 #include <catch2/catch.hpp>
 
 #include "../kvstore/machine.hpp"
@@ -145,6 +146,24 @@ TEST_CASE("Questions that wait for others share one request, and keep their orde
 
   CHECK(order == std::vector{1, 2, 3});
   CHECK(members.follower.replica.asked.size() == 1);
+}
+
+TEST_CASE("A renewal waits for others in proportion to its TTL", "[kvstore][lease]") {
+  using std::chrono::seconds;
+  CHECK(LeaseKeeper::longest_wait(seconds(2)).count() == 20);
+  CHECK(LeaseKeeper::longest_wait(seconds::max()).count() == 300);
+
+  Pair members("4");
+  for (const std::int64_t id : {7, 8}) {  // The follower does not know how short lease 8 is.
+    LeaseQuestion question;
+    question.set_id(id);
+    members.follower.keeper.ask_with_others(question, [](const auto&) {});
+  }
+  boost::asio::steady_timer half_of_the_wait(members.io, std::chrono::milliseconds(50));
+  half_of_the_wait.async_wait([&](auto) {
+    boost::asio::post(members.io, [&] { CHECK(members.follower.replica.asked.size() == 1); });
+  });
+  members.io.run();
 }
 
 TEST_CASE("A leader that cannot be reached at first is asked again", "[kvstore][lease]") {

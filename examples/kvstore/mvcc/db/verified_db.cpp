@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <leveldb/iterator.h>
+#include <leveldb/write_batch.h>
 
 namespace kvstore::mvcc {
 
@@ -57,7 +58,16 @@ class VerifiedIterator final : public leveldb::Iterator {
 
 class VerifiedDb final : public leveldb::DB {
  public:
-  explicit VerifiedDb(std::unique_ptr<leveldb::DB> inner) : inner_(std::move(inner)) {}
+  VerifiedDb(std::unique_ptr<leveldb::DB> inner, MergeGate& merges)
+      : inner_(std::move(inner)), merges_(merges) {}
+  VerifiedDb(const VerifiedDb&) = delete;
+  VerifiedDb(VerifiedDb&&) = delete;
+  VerifiedDb& operator=(const VerifiedDb&) = delete;
+  VerifiedDb& operator=(VerifiedDb&&) = delete;
+  /// LevelDB waits for the job that it has scheduled.
+  ~VerifiedDb() override {
+    merges_.merging([this] { inner_.reset(); });
+  }
 
   Status Get(const leveldb::ReadOptions& options, const Slice& key, std::string* value) override {
     return inner_->Get(verified(options), key, value);
@@ -68,13 +78,15 @@ class VerifiedDb final : public leveldb::DB {
   }
 
   Status Put(const leveldb::WriteOptions& options, const Slice& key, const Slice& value) override {
-    return inner_->Put(options, key, value);
+    return DB::Put(options, key, value);
   }
   Status Delete(const leveldb::WriteOptions& options, const Slice& key) override {
-    return inner_->Delete(options, key);
+    return DB::Delete(options, key);
   }
   Status Write(const leveldb::WriteOptions& options, leveldb::WriteBatch* updates) override {
-    return inner_->Write(options, updates);
+    Status status;
+    merges_.writing(updates->ApproximateSize(), [&] { status = inner_->Write(options, updates); });
+    return status;
   }
   const leveldb::Snapshot* GetSnapshot() override { return inner_->GetSnapshot(); }
   void ReleaseSnapshot(const leveldb::Snapshot* snapshot) override {
@@ -87,17 +99,18 @@ class VerifiedDb final : public leveldb::DB {
     inner_->GetApproximateSizes(range, count, sizes);
   }
   void CompactRange(const Slice* begin, const Slice* end) override {
-    inner_->CompactRange(begin, end);
+    merges_.merging([&] { inner_->CompactRange(begin, end); });
   }
 
  private:
   std::unique_ptr<leveldb::DB> inner_;
+  MergeGate& merges_;
 };
 
 }  // namespace
 
-std::unique_ptr<leveldb::DB> verify_reads(std::unique_ptr<leveldb::DB> db) {
-  return std::make_unique<VerifiedDb>(std::move(db));
+std::unique_ptr<leveldb::DB> verify_reads(std::unique_ptr<leveldb::DB> db, MergeGate& merges) {
+  return std::make_unique<VerifiedDb>(std::move(db), merges);
 }
 
 }  // namespace kvstore::mvcc

@@ -5,6 +5,8 @@
 
 #include <leveldb/db.h>
 
+#include "mvcc/db/merge_gate.hpp"
+
 namespace kvstore::mvcc {
 
 /// Wraps `db` to remove two pitfalls of LevelDB.
@@ -14,6 +16,8 @@ namespace kvstore::mvcc {
 /// A LevelDB iterator skips a table or block that it cannot read, stays valid, and reports the
 /// error only in status(). The wrapper's iterator becomes invalid instead, so that a scan cannot
 /// continue past missing data.
-[[nodiscard]] std::unique_ptr<leveldb::DB> verify_reads(std::unique_ptr<leveldb::DB> db);
+/// `merges` is the environment of `db`, and hears of each write.
+[[nodiscard]] std::unique_ptr<leveldb::DB> verify_reads(std::unique_ptr<leveldb::DB> db,
+                                                        MergeGate& merges);
 
 }  // namespace kvstore::mvcc

@@ -1,5 +1,6 @@
 #include "rpc/leases/lease_keeper.hpp"
 
+#include <algorithm>
 #include <iterator>
 #include <random>
 #include <utility>
@@ -22,7 +23,6 @@ using raftkit::Result;
 namespace {
 
 constexpr std::chrono::milliseconds kRetryAfter{50};
-constexpr std::chrono::milliseconds kGatherFor{25};
 constexpr std::size_t kQuestionsPerBatch = 1'000;
 constexpr std::size_t kMaxBatchesInFlight = 16;
 // For a leader of kvstore 0.2.0, which takes one question in a request.
@@ -100,10 +100,16 @@ void LeaseKeeper::ask(const LeaseQuestion& question, Done done) {
   send_soon();
 }
 
+/// etcd's Go client repeats a renewal that has no answer after 500 ms.
+std::chrono::milliseconds LeaseKeeper::longest_wait(std::chrono::seconds ttl) {
+  return std::chrono::milliseconds(std::min(ttl, std::chrono::seconds(30))) / 100;
+}
+
 void LeaseKeeper::ask_with_others(const LeaseQuestion& question, Done done) {
   gathered_.emplace_back(question, std::move(done));
-  if (gathered_.size() > 1) return;
-  gathering_.expires_after(kGatherFor);
+  const auto due = std::chrono::steady_clock::now() + longest_wait(lessor_->granted(question.id()));
+  if (gathered_.size() > 1 && gathering_.expiry() <= due) return;
+  gathering_.expires_at(due);
   gathering_.async_wait([this](error_code cancelled) {
     if (!cancelled) ask_gathered();
   });

@@ -48,9 +48,11 @@ class LeaseKeeper {
   /// passed. The caller bounds the number of waiting questions. Errors: no_leader, timed_out,
   /// overloaded, stopped, not_supported.
   void ask(const LeaseQuestion& question, Done done);
-  /// Like ask(), but waits up to 25 ms for other questions to share the messages and the read
-  /// round.
+  /// Like ask(), but waits up to longest_wait() for other questions to share the messages and the
+  /// read round.
   void ask_with_others(const LeaseQuestion& question, Done done);
+  /// Returns a hundredth of `ttl`, but at most 300 ms.
+  [[nodiscard]] static std::chrono::milliseconds longest_wait(std::chrono::seconds ttl);
   /// Answers the questions that another member has forwarded to this one.
   void answer(const LeaseQuestion& question, const Reply& reply);
   void answer(const LeaseQuestions& questions, const Reply& reply);

@@ -202,15 +202,18 @@ class KeepAlive final : public std::enable_shared_from_this<KeepAlive> {
                   : keeper_.ask(question, std::move(done));
   }
 
-  /// A client that has paused since its last answer renews by a timer, and is in no hurry.
+  /// A client that has paused since its last answer renews by a timer, and is in no hurry. After
+  /// half of the TTL, it is late.
   [[nodiscard]] bool is_periodic() const {
-    constexpr std::chrono::milliseconds pause{250};
-    return answered_at_ && std::chrono::steady_clock::now() - *answered_at_ >= pause;
+    if (!answered_at_) return false;
+    const std::chrono::duration<double> pause = std::chrono::steady_clock::now() - *answered_at_;
+    return pause >= std::chrono::milliseconds(250) && 2 * pause < answered_ttl_;
   }
 
   void answer(LeaseKeepAliveResponse& response, const Status& status) {
     --waiting_;
     answered_at_ = std::chrono::steady_clock::now();
+    answered_ttl_ = std::chrono::seconds(response.ttl());
     const auto call = call_.lock();
     if (call == nullptr) return;
     if (!status.is_ok()) return call->finish(status);
@@ -225,6 +228,7 @@ class KeepAlive final : public std::enable_shared_from_this<KeepAlive> {
   const Call::Executor io_;
   std::size_t waiting_ = 0;
   std::optional<std::chrono::steady_clock::time_point> answered_at_;
+  std::chrono::seconds answered_ttl_{0};
   bool has_ended_ = false;  // the client sends no more
 };
 
