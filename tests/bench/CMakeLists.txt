@@ -12,9 +12,9 @@ if(RAFTKIT_BUILD_EXAMPLES)
 endif()
 
 add_executable(node-bench cost_meter.cpp kv_processes.cpp node/floor.cpp node/libraft_cluster.cpp node/load.cpp node/main.cpp
-               node/raftkit_cluster.cpp)
+               node/raftkit_cluster.cpp node/slow_clock.cpp)
 target_include_directories(node-bench PRIVATE ${PROJECT_SOURCE_DIR}/tests)
-target_link_libraries(node-bench PRIVATE raftkit::raftkit raftkit_warnings)
+target_link_libraries(node-bench PRIVATE raftkit::raftkit raftkit_warnings ${CMAKE_DL_LIBS})
 raftkit_uses_asio(node-bench)
 # node-bench also measures libraft if Debian 12's libraft-dev and libuv1-dev are installed. The header of Debian 13's
 # libraft 0.22 does not compile as C++.

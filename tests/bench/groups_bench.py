@@ -194,6 +194,25 @@ class Bench:
         self._show_speedup("100 groups", "hosts / single Nodes", ([uses[100]], [separate]), 10)
         self._show_speedup("100 groups", "compared with 1 group", turns, 0.33)
 
+    def versions(self):
+        """Hosts with 64 callers, compared with the program of --older"""
+        if not self._options.older:
+            print("  This row is not measured without --older.")
+            return
+        for groups in SIZES:
+            with self._hosts(groups) as new, Cluster(self._options.older, groups, self._options.directory) as old:
+                uses = {new: collections.Counter(), old: collections.Counter()}
+                for cluster in (new, old, old, new):
+                    uses[cluster] += cluster.use_under_load(sleep(self._options.seconds / 2))
+                    cluster.settle()
+                now, then = (ratio(use, "cpu_us", "commits") for use in uses.values())
+                self._show_for(groups, "CPU time per commit, us", now)
+                self._show_for(groups, "CPU time per commit, now / older", now / then)
+                now, then = (ratio(use, "commits", "seconds") for use in uses.values())
+                self._show_for(groups, "commits per second, now / older", now / then)
+                now, then = (cluster.most(lambda member: member.ask("heap")["live_bytes"]) for cluster in uses)
+                self._show_for(groups, "live heap when idle, now / older", now / then)
+
     def loss(self):
         """The loss and the restart of a host with 10,000 groups"""
         gaps = collections.defaultdict(list)
@@ -356,13 +375,14 @@ def main():
     parser.add_argument("--rows", nargs="+", choices=rows, default=rows, metavar="ROW",
                         help=f"any of {', '.join(rows)} (default: all)")
     parser.add_argument("--before", type=pathlib.Path, help="groups-nodes, built with a raftkit that has no Host")
+    parser.add_argument("--older", type=pathlib.Path, help="groups-host of another version")
     parser.add_argument("--bin", type=pathlib.Path, default=BIN, help="the directory of groups-host and groups-nodes")
     parser.add_argument("--directory", default=os.curdir, help="for up to 3 GiB of temporary data, on a real disk (default: .)")
-    parser.add_argument("--seconds", type=float, default=3, help="of each load in the rows single and load (default: 3)")
+    parser.add_argument("--seconds", type=float, default=3, help="of each load in the rows single, load and versions (default: 3)")
     options = parser.parse_args()
     if options.seconds <= 0:
         parser.error(f"--seconds is {options.seconds}, but must be greater than 0")
-    for program in filter(None, (options.bin / "groups-host", options.bin / "groups-nodes", options.before)):
+    for program in filter(None, (options.bin / "groups-host", options.bin / "groups-nodes", options.before, options.older)):
         if not os.access(program, os.X_OK):
             parser.error(f"{program} is not a program; build the target `benchmarks`")
 

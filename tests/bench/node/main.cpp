@@ -1,14 +1,18 @@
 // Measures raftkit::Node as embedders use it, beside libraft and the bare disk and network.
+#include <csignal>
 #include <filesystem>
 #include <fstream>
 #include <map>
 #include <sstream>
+#include <thread>
+#include <unistd.h>
 
 #include "bench/cost_meter.hpp"
 #include "bench/kv_processes.hpp"
 #include "bench/node/cluster.hpp"
 #include "bench/node/floor.hpp"
 #include "bench/node/load.hpp"
+#include "bench/node/slow_clock.hpp"
 
 namespace raftkit::bench {
 
@@ -25,7 +29,8 @@ Three durable members in three processes, new for each measurement, commit rando
   --on-strand 0      leaves out raftkit with NodeOptions::apply_on_strand
   --spin US          NodeOptions::worker_spin
   --syscalls 1       counts system calls and calls of malloc, which slows them down; needs root
-  --commits N        only commits N commands with raftkit, one at a time, for a profiler
+  --commits N        only commits N commands with raftkit, one at a time, for Callgrind:
+                     the clock runs 30 times slower, and by that clock one begins every 500 us
   --floor 0          leaves out disk and network alone
   --directory D      where the data lie for a while, on a real disk (default .)
   --port N           the first of three (default 24500)
@@ -250,11 +255,32 @@ void run_round(const Options& options, const std::vector<Library>& libraries, Ta
   }
 }
 
+/// commit_cost.py has Callgrind write its counts whenever a process calls getpgrp().
+void on_cost_mark(int /*signal*/) {
+  ::getpgrp();
+}
+
+void commit_at_a_steady_pace(Cluster& cluster, Commands& commands, std::size_t count) {
+  for (std::size_t done = 0; done < count; ++done) {
+    const auto next = Clock::now() + std::chrono::microseconds(500);
+    propose_and_wait(cluster, commands.next());
+    std::this_thread::sleep_for((next - Clock::now()) * kClockSlowdown);
+  }
+  for (const int pid : cluster.pids())
+    ::kill(pid, SIGUSR2);
+  std::this_thread::sleep_for(std::chrono::seconds(1));
+}
+
 void commit_only(const Options& options) {
+  constexpr std::size_t warm_up =
+      400;  // After two ticks, all members know that writes are frequent.
+  (void)std::signal(SIGUSR2, on_cost_mark);
   Commands commands(options.command_bytes.at(0));
   auto cluster = start_raftkit(options.cluster);
-  for (std::size_t done = 0; done < options.commits; ++done)
-    propose_and_wait(*cluster, commands.next());
+  std::this_thread::sleep_for(std::chrono::seconds(2));  // The slower follower connects.
+  slow_down_clock();
+  commit_at_a_steady_pace(*cluster, commands, warm_up);
+  commit_at_a_steady_pace(*cluster, commands, options.commits);
   cluster.reset();
   std::filesystem::remove_all(options.cluster.directory);
 }
