@@ -128,6 +128,12 @@ class ProgressWatch {
 
   /// A member that is slow, but still answers in time, may lead. Then any commit counts.
   [[nodiscard]] bool is_slowed() const {
+    // With tiny appends, each read from a crawling disk brings a follower only a few entries.
+    const SimReplica* leader = group_.leader();
+    if (leader != nullptr && leader->host().faults.crawling_disk > 0 &&
+        leader->driver().options().raft.max_append_bytes < 1024 &&
+        std::ranges::any_of(leader->driver().status().progress, &ProgressStatus::fetching))
+      return true;
     const Replicas members = group_.members();
     return any_path(members,
                     [this](NodeId from, NodeId to) { return world_.network.is_slow(from, to); }) ||
