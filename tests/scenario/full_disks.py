@@ -285,7 +285,7 @@ def full_follower_serves_its_users_and_gives_no_backup(cluster: Cluster) -> None
         full.wait_for_log("disk_full")
         fill_disk(cluster, 2, left_mib=8)  # takes what the reserve has freed
         root.must("kv/put", key=b"key")
-        wait_until("the log is full again", lambda: cluster.log(2).rfind("log_full") > cluster.log(2).rfind("disk_full"))
+        wait_until("the log is full again", lambda: cluster.log(2).rfind("log_full") > cluster.log(2).rfind("log_has_room"))
 
         user = full.login()
         expect_equal("the renewal", user.must("lease/keepalive", ID=7)["result"]["TTL"], "600")

@@ -167,10 +167,11 @@ TEST_CASE("Without faults one leader stays, and every request succeeds", "[simul
     const auto report = simulate(options);
     CHECK_FALSE(report.failure);
     CHECK(report.appended > 100);
-    CHECK(report.unknown == 0);
-    // At its end, a run may cut off a minority.
-    CHECK(trace.str().find(" refused ") >= trace.str().find(" forsake "));
-    CHECK(leader_changes(trace.str()) == 1);
+    // At its end, a run may cut off a minority, and the leader with it.
+    const std::string calm = trace.str().substr(0, trace.str().find(" forsake "));
+    CHECK(calm.find(" unknown ") == std::string::npos);
+    CHECK(calm.find(" refused ") == std::string::npos);
+    CHECK(leader_changes(calm) == 1);
   }
 }
 
