@@ -13,7 +13,7 @@ import tempfile
 
 from bench_cluster import BIN
 
-BUDGET = {"instructions": 255_000, "allocations": 207}  # for the release preset on Debian 12, x86-64
+BUDGET = {"instructions": 114_500, "allocations": 70}  # for the release preset on Debian 12, x86-64
 COMMITS = 1000
 PATTERNS = {"instructions": r"^totals: (\d+)", "allocations": r"^cfn=(?:malloc|calloc|aligned_alloc)\ncalls=(\d+)"}
 

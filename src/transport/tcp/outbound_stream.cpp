@@ -6,8 +6,8 @@ namespace {
 
 /// A part of a vector of buffers, cheap to copy, which Asio does.
 struct BufferRange {
-  using value_type = asio::const_buffer;
-  using const_iterator = const asio::const_buffer*;
+  using value_type = asio::const_buffer;             // NOLINT(*-identifier-naming)
+  using const_iterator = const asio::const_buffer*;  // NOLINT(*-identifier-naming)
 
   [[nodiscard]] const_iterator begin() const { return first; }
   [[nodiscard]] const_iterator end() const { return last; }
