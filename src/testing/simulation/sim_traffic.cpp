@@ -76,10 +76,13 @@ void SimTraffic::check_repetition(const Envelope& envelope, NodeId host) {
   const auto* append = std::get_if<AppendRequest>(&envelope.message);
   if (append == nullptr || append->entries.empty()) return;
 
-  // A follower without disk space or memory drops what it gets.
+  // A follower without disk space or memory drops what it gets. So does one whose restore() fails,
+  // each time it is started again.
   const SimReplica* follower = world_.find(host, envelope.group);
   const bool is_taken = world_.images == nullptr && is_connected(host) && follower != nullptr &&
-                        !follower->driver().is_log_full() && world_.settings.has_ample_memory();
+                        !follower->driver().is_log_full() &&
+                        follower->host().faults.failed_restore == 0 &&
+                        world_.settings.has_ample_memory();
   Sent& sent = sent_[host][envelope.group];
   const Index first = append->entries.front().id.index;
   if (!is_taken || sent.term != envelope.term || sent.first != first) sent = {envelope.term, first};
