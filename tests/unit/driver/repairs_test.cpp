@@ -305,7 +305,8 @@ TEST_CASE("A repair turns to the other members when its named source is removed"
                  encode(MembershipChange{.steps = {{MemberOperation::remove, {NodeId{3}}}}})});
   CHECK(member.asks(2) == "2 for state 3");
 
-  CHECK_FALSE(member.installs(2, 4));  // Nobody has chosen this source, so it is compared first.
+  // The caller did not name this source, so the member compares it first.
+  CHECK_FALSE(member.installs(2, 4));
   member.node->comparisons().fail_all(Errc::stopped);
   CHECK(member.installs(2, 4));
 }
