@@ -342,6 +342,8 @@ void ReportExchange::on_failed(NodeId id, const Error& error) {
   known.health = {known.health.applied, Condition::failed, code_of(error)};
   known.heard_at = driver_.now();
   if (is_news) ports_.own().observe_health({HealthReport::Kind::peer_failed, error.message(), id});
+  // If it is started again before the next tick, its next report hides the failure. (C2)
+  driver_.membership_requests().tick_promotions();
 }
 
 void ReportExchange::review_settings() {

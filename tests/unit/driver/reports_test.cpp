@@ -342,6 +342,21 @@ TEST_CASE("A learner that stores entries but does not apply them is not promoted
   CHECK(group.node(1).membership()->is_voter(NodeId{4}));
 }
 
+TEST_CASE("A promotion ends with the learner's failure, although the learner restarts at once",
+          "[driver][reports]") {
+  Group group([](DriverOptions& options) { options.promote_learners = false; });
+  group.hold(4, Port::state_machine);
+  group.change(1, MemberOperation::make_learner, 4);
+  group.tick_all(2);
+  const auto promotion = group.promote(1, 4);
+  group.tick_all(2);
+  REQUIRE(promotion->count == 0);
+
+  group.node(1).reports().on_failed(NodeId{4}, Errc::io_error);
+
+  CHECK(promotion->code == Errc::io_error);
+}
+
 TEST_CASE("The last sound copy is not removed", "[driver][reports]") {
   Group group([](DriverOptions& options) { options.max_repairs = 1; });
   const bool is_last = GENERATE(false, true);
