@@ -109,6 +109,9 @@ class RawNode {
   /// As report_unreachable(), because the connection broke. A leader with a witness does not wait
   /// for `peer` until it hears from it again.
   void report_disconnected(NodeId peer);
+  /// Tells a leader whether `peer` could take over. If it could not, a leader that is being removed
+  /// does not hand over to it. The report lasts for the leader's term.
+  void report_fitness(NodeId peer, bool can_lead);
   /// Tells a follower that `entry` is committed, which the embedder has learned from the leader in
   /// its own way. The node sends no reply. It ignores an entry that its log does not hold.
   void report_committed(EntryId entry);

@@ -126,12 +126,18 @@ void Raft::note_pending_change(Leader& self) {
   self.membership_to_come = matters ? to_come : nullptr;
 }
 
+void Raft::report_fitness(NodeId peer, bool can_lead) {
+  auto* self = std::get_if<Leader>(&state_);
+  if (Progress* progress = self == nullptr ? nullptr : self->tracker.find(peer))
+    progress->can_lead = can_lead;
+}
+
 /// Tells a remaining voter that has the whole log to campaign at once. [thesis §3.10, §4.2.2]
 void Raft::name_successor(Leader& self) {
   const Progress* successor = nullptr;
   for (const Progress& progress : self.tracker.all()) {
     const bool is_fit = membership_->is_voter(progress.node()) && !progress.is_witness() &&
-                        progress.match() == log_.last();
+                        progress.can_lead && progress.match() == log_.last();
     if (is_fit && (successor == nullptr || progress.state() == ProgressState::replicate))
       successor = &progress;
   }
@@ -214,7 +220,7 @@ void Raft::leave_joint_if_due(Leader& self) {
       !self.transfer_target) {
     const Progress* best = nullptr;
     for (const Progress& each : self.tracker.all()) {
-      if (remains(each.node()) && !each.is_witness() &&
+      if (remains(each.node()) && !each.is_witness() && each.can_lead &&
           std::ranges::count(self.offered_joint_phase, each.node()) == 0 &&
           (best == nullptr || each.match() > best->match()))
         best = &each;

@@ -88,6 +88,8 @@ class Progress {
   /// Ticks since its last answer, up to an election timeout. Only a group with a witness counts
   /// them.
   std::uint32_t silent_ticks = 0;
+  /// As RawNode::report_fitness() has said last.
+  bool can_lead = true;
 
  private:
   /// Each heartbeat's answer repeats a probe, and heartbeats overtake appends. On a thin link the

@@ -41,6 +41,7 @@ class Raft {
   void set_priority(std::uint32_t priority) { options_.priority = priority; }
   void report_unreachable(NodeId peer);
   void report_disconnected(NodeId peer);
+  void report_fitness(NodeId peer, bool can_lead);
   void report_snapshot(NodeId peer, SnapshotOutcome outcome);
   void learn_commit(EntryId entry);
   void persisted(PersistId id);

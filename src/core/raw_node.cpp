@@ -121,6 +121,10 @@ void RawNode::report_disconnected(NodeId peer) {
   impl_->guarded([&] { impl_->raft.report_disconnected(peer); });
 }
 
+void RawNode::report_fitness(NodeId peer, bool can_lead) {
+  impl_->raft.report_fitness(peer, can_lead);
+}
+
 void RawNode::report_snapshot(NodeId peer, SnapshotOutcome outcome) {
   impl_->guarded([&] { impl_->raft.report_snapshot(peer, outcome); });
 }

@@ -39,6 +39,7 @@ bool Driver::dispatch_batch(std::span<Entry> entries) {
     }
     // Activated as it is handed on, so that a snapshot taken behind this batch carries it.
     batch.own.push_back(entry.id);
+    handover_.report_fitness(*membership());
     auto after = node_.membership_applied(entry);
     if (after == nullptr) return false;  // the core is poisoned, and nothing more is applied
     if (!follows_level(*after)) return false;
@@ -99,6 +100,7 @@ void Driver::applied(ApplyBatch batch, const Result<void>& outcome) {
   if (outcome) metrics_.add(CounterMetric::proposals_applied, batch.commands.size());
   metrics_.set(GaugeMetric::applied_index, batch.last.index.value);
   applied_ = std::max(applied_, batch.last.index);
+  if (membership()->is_joint()) handover_.report_fitness(*membership());
   node_.applied(batch.last.index);
   proposals_.on_applied(batch);
   reads_.on_applied(applied_);

@@ -149,6 +149,7 @@ void Driver::fail_callers(Errc reason) {
 // --- inputs
 
 void Driver::tick() {
+  if (membership()->is_joint()) handover_.report_fitness(*membership());
   ++now_;
   if (life_.must_reveal_failure(now_)) reveal_failure();
   outgoing_.tick();

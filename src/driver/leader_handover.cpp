@@ -96,6 +96,11 @@ void LeaderHandover::transfer_to(NodeId target) {
   node_.transfer_leadership(target);
 }
 
+void LeaderHandover::report_fitness(const Membership& members) {
+  for (const Member& each : members.members)
+    node_.report_fitness(each.id, reports_.health_of(each.id).works());
+}
+
 /// Node 1 has a full disk, and its messages do not reach node 2, which has the whole log. Node 2
 /// would look best at every attempt: its host's beats arrive, and the quorum check that ends a
 /// failed transfer forgets which voters have answered.

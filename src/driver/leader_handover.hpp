@@ -48,6 +48,9 @@ class LeaderHandover {
   void tick(const View& view, const Writes& writes);
   /// Starts a transfer. If this node remains the leader, it prefers other voters from then on.
   void transfer_to(NodeId target);
+  /// The core chooses the successor of a leader that is being removed, so it must know which
+  /// members work. (C4)
+  void report_fitness(const Membership& members);
 
   /// Returns the voter that is furthest among those that have been asked least often. With `after`,
   /// it must be a voter there, too.

@@ -68,6 +68,28 @@ TEST_CASE("A leader that loses its vote has a successor at once, and no proposal
   CHECK(group.applied(2) == std::vector<std::string>{"meanwhile", "after"});
 }
 
+TEST_CASE("A removed leader names a successor that works", "[driver][membership]") {
+  const std::uint64_t damaged = GENERATE(2U, 4U);
+  const std::uint64_t sound = 6 - damaged;
+  DriverGroup group({.voters = 4, .tune = [](driver::DriverOptions& options) {
+                       options.max_repairs = 1;
+                       options.kind = StateMachineKind::on_disk;
+                     }});
+  group.elect(1);
+  group.node(damaged).repairs().report_damage(Errc::damaged, UntilRepaired::keep_serving);
+  group.tick_all(3);
+  REQUIRE_FALSE(group.node(1).reports().health_of(NodeId{damaged}).works());
+
+  MembershipChange change = change_of(MemberOperation::remove, 1);
+  if (GENERATE(false, true)) change.steps.push_back(change_of(MemberOperation::remove, 3).steps[0]);
+  const auto removed = group.request_change(sound, change);
+  group.settle();
+
+  CHECK(is_ok(removed));
+  const auto leader = group.node(sound).soft_state().leader;
+  CHECK((leader == NodeId{sound} || leader == NodeId{3}));
+}
+
 TEST_CASE("A leader that is asked to remove itself hands over first", "[driver][membership]") {
   DriverGroup group(without_promotions(2));
   group.elect(1);
