@@ -87,7 +87,10 @@ bool SimChecks::has_pending_change() const {
     const LogImage& log = node.written;
     for (Index index = std::max(oracle_.last_chosen(), log.base().index) + 1; index <= log.last();
          ++index) {
-      if (log.at(index).type == EntryType::membership) return true;
+      // An entry cannot follow a committed one of a later term.
+      if (log.at(index).type == EntryType::membership &&
+          log.at(index).id.term >= oracle_.meta_at(oracle_.last_chosen()).last.term)
+        return true;
     }
   }
   return false;

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "testing/simulation/sim_damage.hpp"
+#include "testing/simulation/sim_move_mistakes.hpp"
 #include "testing/simulation/sim_progress.hpp"
 #include "testing/simulation/sim_recovery.hpp"
 
@@ -180,10 +181,12 @@ void SimCluster::finish() {
   if (options_.seed % 4 == 0) recovery.force_new_group();
   if (options_.damage && options_.seed % 4 == 2) damage_all_copies(world_, world_.group({}));
   if (options_.damage && options_.seed % 4 == 3) remove_last_copy(world_, world_.group({}));
-  const bool takes_images =
-      options_.unequal && !options_.command && !options_.owned && !options_.damage;
-  if (takes_images && options_.seed % 4 != 0 && !faults_.has_left_model() && !world_.is_cut_short())
-    images_.run();
+  const bool makes_mistakes =
+      options_.unequal && !options_.command && !options_.damage && options_.seed % 4 != 0;
+  if (!makes_mistakes || faults_.has_left_model() || world_.is_cut_short()) return;
+  faults_.heal();
+  world_.run_for(seconds(10));
+  options_.owned ? move_with_mistakes(world_, world_.group({})) : images_.run();
 }
 
 /// Compares the embedder's reads and states with a replay of the log.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 #include <utility>
+#include <variant>
 
 #include "testing/check.hpp"
 #include "testing/simulation/sim_host.hpp"
@@ -21,8 +22,6 @@ ListValue spare_list_of(const SimReplica& replica) {
 // --- what happens
 
 void SimImages::run() {
-  faults_.heal();
-  world_.run_for(seconds(10));
   std::set<NodeId> used;
   bool has_only_founders = world_.origin == nullptr && !world_.options.witness;
   for (auto& [id, group] : world_.groups) {
@@ -48,6 +47,7 @@ void SimImages::run() {
   const std::uint32_t choice = world_.random.below(6);
   choice == 0 ? clone() : (choice == 1 && has_only_founders ? wipe() : roll_back());
   write_for(seconds(5));
+  if (drops_reports_) return;
   for (auto& [id, group] : world_.groups)
     compare_those_that_serve(group);
 }
@@ -96,6 +96,7 @@ void SimImages::roll_back() {
   }
   write_for(milliseconds(world_.random.below(4'000)));
   if (!world_.options.witness && world_.options.seed % 5 == 0) return split_voters(images);
+  drops_reports_ = world_.options.seed % 5 == 1;
   const std::size_t count =
       chance(world_.random, 60)
           ? hosts_.size()
@@ -216,6 +217,7 @@ void SimImages::on_applied(const SimReplica& replica, const driver::ApplyBatch& 
 
 void SimImages::on_restored(const SimReplica& replica) {
   const ListValue before = std::exchange(values_[&replica], spare_list_of(replica));
+  if (drops_reports_) return;
   ListValue value = spare_list_of(replica);
   while (value.length > before.length) {
     const auto earlier = predecessors_.find(value.hash);
@@ -226,11 +228,34 @@ void SimImages::on_restored(const SimReplica& replica) {
       value == before, "images: a snapshot replaces commands that ", replica.id(), " has applied");
 }
 
-void SimImages::on_message(const SimHost& receiver, const Envelope& envelope) const {
+void SimImages::on_message(const SimHost& receiver, Envelope& envelope) const {
   const bool is_from_clone = clone_ != nullptr && clone_->is_up() &&
                              envelope.from == clone_->id() &&
                              clone_->traffic().is_connected(receiver.id());
   require(!is_from_clone, "images: ", receiver.id(), " listens to a clone");
+  if (!drops_reports_) return;
+  envelope.report = {};
+  if (const SimReplica* replica = receiver.find(envelope.group)) check_proof(*replica, envelope);
+}
+
+void SimImages::check_proof(const SimReplica& leader, const Envelope& envelope) const {
+  const auto* response = std::get_if<AppendResponse>(&envelope.message);
+  if (response == nullptr) return;
+  const NodeId member = hub::sender_of(envelope);
+  const auto is_proof = [&leader, member, term = envelope.term, index = response->index] {
+    return leader.leads() && leader.driver().term() == term &&
+           leader.driver().membership()->contains(member) && leader.driver().status().last < index;
+  };
+  if (!is_proof()) return;
+  world_.marks.hit("images: proof of a loss without reports");
+  leader.host().process().post(milliseconds(100), [&leader, member, is_proof] {
+    require(!is_proof() || leader.driver().reports().is_estranged(member),
+            "images: ",
+            leader.id(),
+            " still trusts ",
+            member,
+            ", which has acknowledged more than the leader's log holds");
+  });
 }
 
 void SimImages::compare_those_that_serve(SimGroup& group) {

@@ -16,6 +16,8 @@ namespace raftkit::testing {
 /// - I2: No snapshot replaces a state by one that does not continue it.
 /// - I3: A member that has stopped with a verdict does not start again from that disk.
 /// - I4: A clone stops, no member listens to it, and its original goes on.
+/// - I5: A leader ignores a member that has acknowledged more than its log holds. Some runs drop
+///   all reports, as older releases send none. I5 then takes the place of I1 and I2.
 ///
 /// The checks look at the spare list of each group. Owner: the simulation.
 class SimImages {
@@ -29,7 +31,7 @@ class SimImages {
   void on_started(const SimReplica& replica);
   void on_applied(const SimReplica& replica, const driver::ApplyBatch& batch);
   void on_restored(const SimReplica& replica);
-  void on_message(const SimHost& receiver, const Envelope& envelope) const;
+  void on_message(const SimHost& receiver, Envelope& envelope) const;
 
  private:
   void write_for(SimTime time);
@@ -43,6 +45,7 @@ class SimImages {
   /// Lets the hosts start, and the last of them only after the others have written.
   void restart(const std::vector<SimHost*>& hosts);
   void compare_those_that_serve(SimGroup& group);
+  void check_proof(const SimReplica& leader, const Envelope& envelope) const;
 
   SimWorld& world_;
   SimFaults& faults_;
@@ -52,6 +55,7 @@ class SimImages {
   std::map<const SimReplica*, ListValue> values_;    // as last seen in this run of the process
   std::map<std::uint64_t, ListValue> predecessors_;  // by the hash of a value
   const SimHost* clone_ = nullptr;
+  bool drops_reports_ = false;
 };
 
 }  // namespace raftkit::testing

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "runtime/group.hpp"
 #include "testing/simulation/sim_member_files.hpp"
@@ -103,6 +104,7 @@ class SimReplica final : public runtime::GroupTracer {
   [[nodiscard]] SimHost& host() const { return host_; }
   [[nodiscard]] SimGroup& group() const { return *group_; }
   [[nodiscard]] bool is_witness() const;
+  [[nodiscard]] std::uint64_t starts() const { return starts_; }
   /// Returns whether it is between prepare() and release().
   [[nodiscard]] bool is_in_use() const { return is_in_use_; }
   [[nodiscard]] bool is_up() const {
@@ -157,6 +159,7 @@ class SimReplica final : public runtime::GroupTracer {
   void on_failed(const Error& error) override;
   void check_promotions(const PersistBatch& batch) const;
   void check_leases(Role role);
+  void check_successor(NodeId target) const;
   void note_large_entries();
   [[nodiscard]] bool can_receive(const Entry& entry) const;
   void check_sizes(const PersistBatch& batch) const;
@@ -185,6 +188,7 @@ class SimReplica final : public runtime::GroupTracer {
   SimTime members_changed_at_{};
   ListMachine::Disk list_disk_;
   std::optional<SimMemberFiles> files_;  // of an embedder's state machine
+  std::uint64_t starts_ = 0;
   bool is_dismissed_ = false;
   bool is_forced_ = false;
   bool has_had_state_ = false;
@@ -197,7 +201,8 @@ class SimReplica final : public runtime::GroupTracer {
   ListMachine* lists_ = nullptr;
   std::shared_ptr<SnapshotSource> being_read_;
   std::shared_ptr<runtime::Group> runtime_;
-  bool is_starting_ = false;  // It is owned, and its start may still fail.
+  std::vector<NodeId> unfit_;  // the voters that did not work at its last flush, if it led then
+  bool is_starting_ = false;   // It is owned, and its start may still fail.
   bool is_stopping_ = false;
   bool is_ending_ = false;
   bool spoils_batch_ = false;

@@ -35,6 +35,7 @@ void SimReplica::on_recovered(runtime::Group& group, const driver::Recovered& re
   group_->marks.started(id_, world_.now(), recovered);
   group_->history.is_up(host_.id());
   note("start", recovered.initial.applied.value, id_.value);
+  ++starts_;
   runtime_ = group.shared_from_this();
   is_starting_ = world_.options.owned;
   ticks_without_leader_ = ticks_of_silence_ = 0;
@@ -198,6 +199,8 @@ void SimReplica::on_event(const Event& event) {
   world_.marks.hit_if(
       std::holds_alternative<event::TransferStarted>(event) && driver().is_log_full(),
       "disk: full leader hands over");
+  if (const auto* transfer = std::get_if<event::TransferStarted>(&event))
+    check_successor(transfer->target);
   // After one replacement the log is a prefix of the leader's, which never changes its own.
   require(!std::holds_alternative<event::SuffixReplaced>(event) ||
               !std::exchange(has_replaced_entries_, true),
@@ -217,6 +220,16 @@ void SimReplica::on_event(const Event& event) {
                               : change->role != Role::pre_candidate || !group_->keeps_quiet;
   require(is_allowed, "isolation: ", id_, " campaigns in a group that no fault has touched");
   if (world_.options.unequal && !checks().is_off()) check_leases(change->role);
+}
+
+/// The leader has chosen between its last flush and now, and a report may have come meanwhile. (C4)
+void SimReplica::check_successor(NodeId target) const {
+  require(std::ranges::count(unfit_, target) == 0 || driver().reports().health_of(target).works(),
+          "hand-over: ",
+          id_,
+          " hands over to ",
+          target,
+          ", which has reported that it does not work");
 }
 
 /// A client would rarely read the right key at the right moment.
@@ -264,7 +277,11 @@ void SimReplica::on_flushed() {
           " counts a snapshot as applied that it has yet to restore");
   if (driver().is_published() && !driver().leads())
     promise_ = milliseconds(driver().options().self.settings.promise_milliseconds);
+  unfit_.clear();
   if (driver().soft_state().role != Role::leader) return;
+  for (const NodeId voter : driver().membership()->voters) {
+    if (!driver().reports().health_of(voter).works()) unfit_.push_back(voter);
+  }
   require(!host_.is_impostor(),
           "identity: ",
           id_,

@@ -76,16 +76,15 @@ void SimTraffic::check_repetition(const Envelope& envelope, NodeId host) {
   const auto* append = std::get_if<AppendRequest>(&envelope.message);
   if (append == nullptr || append->entries.empty()) return;
 
-  // A follower without disk space or memory drops what it gets. So does one whose restore() fails,
-  // each time it is started again.
+  // A follower without disk space or memory drops what it gets. One that restarts may have lost it.
   const SimReplica* follower = world_.find(host, envelope.group);
   const bool is_taken = world_.images == nullptr && is_connected(host) && follower != nullptr &&
-                        !follower->driver().is_log_full() &&
-                        follower->host().faults.failed_restore == 0 &&
-                        world_.settings.has_ample_memory();
+                        !follower->driver().is_log_full() && world_.settings.has_ample_memory();
   Sent& sent = sent_[host][envelope.group];
   const Index first = append->entries.front().id.index;
-  if (!is_taken || sent.term != envelope.term || sent.first != first) sent = {envelope.term, first};
+  const std::uint64_t starts = follower == nullptr ? 0 : follower->starts();
+  if (!is_taken || sent.term != envelope.term || sent.first != first || sent.starts != starts)
+    sent = {envelope.term, first, starts};
   require(sent.bytes <= most_bytes + 4 * sent.largest,
           "bounded traffic: ",
           envelope.from,

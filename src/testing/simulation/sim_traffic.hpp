@@ -57,9 +57,10 @@ class SimTraffic final : public TransportHandler {
   /// What a leader has sent to one follower, in one term and on one connection.
   struct Sent {
     Term term;
-    Index first = {};         // of the last append with entries
-    std::size_t bytes = 0;    // of the appends in a row that began there
-    std::size_t largest = 0;  // of those
+    Index first = {};          // of the last append with entries
+    std::uint64_t starts = 0;  // of the follower
+    std::size_t bytes = 0;     // of the appends in a row that began there
+    std::size_t largest = 0;   // of those
   };
 
   void deliver(Envelope envelope, StoreId store);

@@ -1,5 +1,6 @@
 #include "testing/simulation/sim_transport.hpp"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -150,6 +151,8 @@ void SimTransport::call(NodeId to) {
   hello.versions = versions();
   hello.process = process_number_;
   hello.founding_digest = base::founding_digest_for(handler_.membership(), to);
+  if (std::ranges::count(peer.link.address().peer_urls, url_of(to)) == 0)
+    return;  // No machine has that address.
   // Whoever is called answers in its own process; a machine that is cut off does not answer.
   process_.post(network_.delay(identity_.node, to), [this, to, attempt, hello] {
     if (network_.is_cut(identity_.node, to) || network_.is_cut(to, identity_.node)) return;
