@@ -3,7 +3,7 @@
 
 // NOLINTBEGIN(cppcoreguidelines-macro-usage): they are for #if
 #define RAFTKIT_VERSION_MAJOR 0
-#define RAFTKIT_VERSION_MINOR 4
+#define RAFTKIT_VERSION_MINOR 5
 #define RAFTKIT_VERSION_PATCH 0
 /// 1.2.3 is 10203.
 #define RAFTKIT_VERSION_NUMBER \
