@@ -279,10 +279,10 @@
 # warning. In this file, write it as a number of nanoseconds.
 #warning-unary-request-duration: 300000000
 
-# Interval at which the leader compares the members' data to detect corruption. Each check costs
-# every member a few seconds of reading per gigabyte. An hourly check finds a difference before it
-# has spread far. 0 disables the check. In this file, write it as a number of nanoseconds. Must be
-# at least 0s.
+# Interval at which the leader compares the members' data to detect corruption. For each check,
+# every member reads its data at up to 16 MiB/s, or about a minute per GiB. An hourly check finds a
+# difference before it has spread far. 0 disables the check. In this file, write it as a number of
+# nanoseconds. Must be at least 0s.
 #corrupt-check-time: 3600000000000
 
 # etcd's level of detail for metrics: basic or extensive. /metrics is the same with both values, and

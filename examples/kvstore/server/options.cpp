@@ -152,9 +152,10 @@ void add_checks_of_data(config::OptionTable& table, ServerOptions& options) {
   table.add(
       {.name = "corrupt-check-time",
        .group = "Profiling and Monitoring",
-       .help = "Interval at which the leader compares the members' data to detect corruption. Each "
-               "check costs every member a few seconds of reading per gigabyte. An hourly check "
-               "finds a difference before it has spread far. 0 disables the check."},
+       .help = "Interval at which the leader compares the members' data to detect corruption. For "
+               "each check, every member reads its data at up to 16 MiB/s, or about a minute per "
+               "GiB. An hourly check finds a difference before it has spread far. 0 disables the "
+               "check."},
       config::bind(options.corrupt_check_time, {std::chrono::nanoseconds::zero(), std::nullopt}));
   table.add({.name = "experimental-initial-corrupt-check",
              .group = "Experimental",
