@@ -12,10 +12,11 @@ cd "$1"
 block() {
   awk -v mark="<!-- test: guide: $1 -->" '$0 == mark { found = 1 } /^```/ && found { if (inside++) exit; next } inside' "$page"
 }
-for file in CMakeLists.txt main.cpp; do
+for file in CMakeLists.txt main.cpp three_nodes.cpp; do
   text=$(block "$file")
   echo "$text" >"$file"
 done
+block 'three_nodes target' >>CMakeLists.txt
 if [ $# -gt 2 ]; then
   block FetchContent | sed "s|GIT_REPOSITORY URL|GIT_REPOSITORY $3|; s|GIT_TAG COMMIT|GIT_TAG $4|" >fetch.txt
   sed -i -e '/^find_package(raftkit/{r fetch.txt' -e 'd}' CMakeLists.txt
@@ -32,3 +33,5 @@ if [ "$(grep -xE 'kept|hello' output)" != "$(printf 'kept\nhello')" ] || grep -i
   cat output ./*.log
   exit 1
 fi
+counted=$(timeout 60 build/three_nodes)
+diff <(echo 'node 3 has counted 1') - <<<"$counted"
