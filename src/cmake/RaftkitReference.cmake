@@ -1,5 +1,5 @@
 # Writes the API reference: cmake -DDOXYGEN=PROGRAM -DVERSION=X.Y.Z -DOUTPUT=DIRECTORY -P RaftkitReference.cmake
-# Its first page is the guide's list of headers by task.
+# Its first page is reference_introduction.md, followed by the guide's list of headers by task.
 get_filename_component(root ${CMAKE_CURRENT_LIST_DIR}/../.. ABSOLUTE)
 
 file(READ ${root}/docs/embedding.md guide)
@@ -8,17 +8,30 @@ if(NOT guide MATCHES "\n## Which header to include\n(.*)")
 endif()
 string(REGEX REPLACE "\n## .*" "" tasks "${CMAKE_MATCH_1}")
 string(REGEX REPLACE "\\[([^]]*)\\]\\([^)]*\\)" "\\1" tasks "${tasks}")  # The manual's pages are not part of the reference.
-string(REPLACE "\n### " "\n# " tasks "${tasks}")
+string(REPLACE "\n### " "\n## " tasks "${tasks}")
+file(READ ${CMAKE_CURRENT_LIST_DIR}/reference_introduction.md introduction)
+set(page "${introduction}\n# Which header to include\n${tasks}")
+
+# The comment at the top of a header describes it. Indented lines in it are an example.
+file(GLOB headers RELATIVE ${root}/include ${root}/include/raftkit/*.hpp ${root}/include/raftkit/testing/*.hpp)
+foreach(header IN LISTS headers)
+  file(READ ${root}/include/${header} text)
+  if(NOT text MATCHES "^(//[^\n]*\n)+")
+    message(FATAL_ERROR "${header} does not begin with a comment that describes it.")
+  endif()
+  string(REPLACE "\n//" "\n///" comment "\n${CMAKE_MATCH_0}")
+  string(REPLACE "\n///   " "\n///     " comment "${comment}")
+  string(APPEND descriptions "/// @file ${header}${comment}\n")
+endforeach()
 
 file(REMOVE_RECURSE ${OUTPUT}/api)
-file(WRITE ${OUTPUT}/tasks.md "# API reference\n${tasks}")
+file(WRITE ${OUTPUT}/files.dox "${descriptions}")
 # Doxygen warns of specializations whose namespaces it has not seen.
 file(WRITE ${OUTPUT}/namespaces.dox "namespace std {} namespace boost { namespace asio {} namespace system {} }\n")
-file(WRITE ${OUTPUT}/Doxyfile "
+set(settings "
 PROJECT_NAME = raftkit
 PROJECT_NUMBER = ${VERSION}
-INPUT = tasks.md namespaces.dox \"${root}/include\"
-USE_MDFILE_AS_MAINPAGE = tasks.md
+INPUT = files.dox namespaces.dox \"${root}/include\"
 RECURSIVE = YES
 EXCLUDE = \"${root}/include/raftkit/detail\"
 EXCLUDE_SYMBOLS = detail runtime
@@ -29,9 +42,48 @@ EXTRACT_ALL = YES
 JAVADOC_AUTOBRIEF = YES
 SORT_MEMBER_DOCS = NO
 STRIP_CODE_COMMENTS = NO
+CASE_SENSE_NAMES = YES
 HTML_OUTPUT = api
 GENERATE_LATEX = NO
 HAVE_DOT = NO
 QUIET = YES
 ")
-execute_process(COMMAND ${DOXYGEN} WORKING_DIRECTORY ${OUTPUT} COMMAND_ERROR_IS_FATAL ANY)
+function(run_doxygen more_settings)
+  file(WRITE ${OUTPUT}/Doxyfile "${settings}${more_settings}\n")
+  execute_process(COMMAND ${DOXYGEN} WORKING_DIRECTORY ${OUTPUT} COMMAND_ERROR_IS_FATAL ANY)
+endfunction()
+
+# On the first page, Doxygen links a name only if it is fully qualified. A first run lists the page of each name.
+run_doxygen("GENERATE_HTML = NO\nGENERATE_TAGFILE = tags.xml")
+file(READ ${OUTPUT}/tags.xml tags)
+string(REGEX REPLACE "\n *" "" tags "${tags}")
+string(REGEX MATCHALL "`[A-Za-z0-9_:]+(\\(\\))?`" mentions "${page}")
+list(REMOVE_DUPLICATES mentions)
+foreach(mention IN LISTS mentions)
+  string(REPLACE "`" "" label ${mention})
+  string(REPLACE "()" "" name ${label})
+  set(owner "namespaceraftkit[^<.]*|[^<.]*_8hpp")
+  if(name MATCHES "^([A-Z].*)::(.*)")
+    set(owner "[^<.]*_1_1${CMAKE_MATCH_1}")
+    set(name ${CMAKE_MATCH_2})
+  endif()
+  if(tags MATCHES "<name>raftkit::([a-z]+::)?${name}</name><filename>((class|struct)[^<.]*)")
+    set(target ${CMAKE_MATCH_2}.html)
+  elseif(tags MATCHES "<name>${name}</name><anchorfile>(${owner})[^<]*</anchorfile><anchor>([^<]*)")
+    set(target "${CMAKE_MATCH_1}.html#${CMAKE_MATCH_2}")
+  else()
+    continue()
+  endif()
+  string(REPLACE ${mention} "<a class=\"el\" href=\"${target}\"><code>${label}</code></a>" page "${page}")
+endforeach()
+
+file(WRITE ${OUTPUT}/tasks.md "${page}")
+run_doxygen("INPUT += tasks.md\nUSE_MDFILE_AS_MAINPAGE = tasks.md")
+
+# Doxygen turns the two hyphens of an option such as --data-dir into a dash.
+file(GLOB pages ${OUTPUT}/api/*.html)
+foreach(path IN LISTS pages)
+  file(READ ${path} html)
+  string(REPLACE "&ndash;" "--" html "${html}")
+  file(WRITE ${path} "${html}")
+endforeach()
