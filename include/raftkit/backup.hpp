@@ -21,17 +21,24 @@ class Node;
 
 /// The description of a backup file.
 struct BackupInfo {
-  SnapshotMeta meta;                ///< the last applied entry, and the membership at that time
-  std::uint64_t content_bytes = 0;  ///< the size of the state machine's data
+  /// The last entry that the backup includes, and the membership at that entry.
+  SnapshotMeta meta;
+  /// The size of the state machine's data.
+  std::uint64_t content_bytes = 0;
 };
 
+/// How far the writing or reading of a backup has come.
 struct BackupProgress {
+  /// The number of bytes that have been written or read.
   std::uint64_t done_bytes = 0;
-  std::optional<std::uint64_t> total_bytes = {};  ///< not known while a backup is written
+  /// The number of bytes to read in all. It has no value while a backup is written.
+  std::optional<std::uint64_t> total_bytes = {};
 };
 
+/// The options for writing or reading a backup.
 struct BackupOptions {
-  storage::Disk* disk = nullptr;  ///< null: the operating system's
+  /// The file system to use. If it is null, that of the operating system is used.
+  storage::Disk* disk = nullptr;
   /// Called after each piece of at most 256 KiB, on the thread that reads or writes the file.
   std::function<void(const BackupProgress&)> progress = {};
 };
@@ -39,14 +46,24 @@ struct BackupOptions {
 /// Writes all of `source` to PATH.tmp, and renames that file to `path` when it is complete and
 /// durable. If anything fails before that, a file at `path` is unchanged. Blocks, and uses less
 /// than 1 MiB of memory.
-/// Errors: those of `source` · not_found: the directory does not exist · already_locked: another
-/// backup is being written to `path` · out_of_space · io_error.
+///
+/// Errors:
+/// - not_found: The directory does not exist.
+/// - already_locked: Another backup is being written to `path`.
+/// - out_of_space: The disk is full.
+/// - io_error: The operating system has refused a file operation.
+/// - state_machine_failed: `source` has thrown.
+/// - Those of `source`.
 [[nodiscard]] Result<BackupInfo> write_backup(SnapshotSource& source,
                                               const std::string& path,
                                               const BackupOptions& options = {});
 
-/// Reads the whole file and checks every checksum.
-/// Errors: not_found · io_error · corrupt_data: the file is damaged, truncated or not a backup.
+/// Reads a whole backup file and checks every checksum.
+///
+/// Errors:
+/// - not_found: The file does not exist.
+/// - io_error: The file cannot be read.
+/// - corrupt_data: The file is damaged, truncated or not a backup.
 [[nodiscard]] Result<BackupInfo> verify_backup(const std::string& path,
                                                const BackupOptions& options = {});
 
@@ -64,8 +81,8 @@ using SourceFactory = std::function<Result<std::unique_ptr<SnapshotSource>>()>;
 /// Of the source's membership, only the level is used.
 [[nodiscard]] SeedFactory seed_from_source(SourceFactory open);
 
-/// The same for a backup file, which is verified before the state machine sees any of it. The file
-/// is opened only if the seed is needed.
+/// Returns a seed that restores a backup file, by the rules of seed_from_source(). The file is
+/// verified before the state machine sees any of it. The file is opened only if the seed is needed.
 [[nodiscard]] SeedFactory seed_from_backup(std::string path, BackupOptions options = {});
 
 /// A backup that async_backup() has started. The destructor cancels it and waits for its thread, so
@@ -80,14 +97,20 @@ class BackupTask {
   virtual ~BackupTask() = default;
 };
 
+/// A callback that receives the result of async_backup().
 using BackupHandler = std::function<void(Result<BackupInfo>)>;
 
 /// Captures the state that `node` has applied, and writes it with write_backup() on a new thread
 /// while the node continues to serve. A follower may lag: to include every acknowledged write, wait
 /// for a linearizable read first. `done` is called once, on that thread, and must not throw.
-/// Errors: as Node::async_capture() and write_backup() · stopped: the task was destroyed ·
-/// unavailable: the node has not applied any entry yet · overloaded: no thread could be
-/// started, in which case `done` is called inside this function and the result is null.
+///
+/// Errors:
+/// - stopped: The task was destroyed.
+/// - unavailable: The node has not applied any entry yet.
+/// - overloaded: No thread could be started. `done` then runs inside this function, which returns
+///   null.
+/// - Those of Node::async_capture() and write_backup().
+///
 /// Threads: any.
 [[nodiscard]] std::unique_ptr<BackupTask> async_backup(Node& node,
                                                        std::string path,

@@ -58,7 +58,8 @@ struct Limited {
 
 }  // namespace detail
 
-/// Returns a completion token for raftkit's calls. It must be the outermost adapter of `token`.
+/// Returns a completion token that applies `limits` to one of raftkit's asynchronous calls. It must
+/// be the outermost adapter of `token`.
 template <class CompletionToken>
 [[nodiscard]] detail::Limited<std::decay_t<CompletionToken>> with_limits(CallLimits limits,
                                                                          CompletionToken&& token) {
@@ -67,9 +68,11 @@ template <class CompletionToken>
 
 }  // namespace raftkit
 
+/// Lets Asio use the result of raftkit::with_limits() as a completion token.
 template <class Token, class Signature>
 class boost::asio::async_result<raftkit::detail::Limited<Token>, Signature> {
  public:
+  /// Starts the operation with a handler that carries the limits. Only Asio calls it.
   template <class Initiation, class... Args>
   static auto initiate(Initiation initiation,
                        raftkit::detail::Limited<Token> token,

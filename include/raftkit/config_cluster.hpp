@@ -1,5 +1,4 @@
-// Who a new cluster consists of, and the IDs that follow from it: computed as etcd computes them,
-// so that the same flags give the same IDs.
+// The initial members of a new cluster, and their IDs, which raftkit computes as etcd does.
 #pragma once
 
 #include <cstdint>
@@ -20,6 +19,7 @@ struct ClusterMember {
   std::string name;
   std::vector<std::string> peer_urls;  ///< ascending, repetitions kept
   NodeId id;
+  /// Whether the member is a witness.
   bool is_witness = false;
 
   friend bool operator==(const ClusterMember&, const ClusterMember&) = default;
@@ -66,7 +66,8 @@ struct ClusterToken {
 [[nodiscard]] Result<NodeId> added_member_id(std::vector<std::string> peer_urls,
                                              std::int64_t unix_seconds);
 
-/// The IP addresses of a name or an address, each in one fixed notation; none if it has none.
+/// A callback that returns the IP addresses of a host name or address, each in one canonical
+/// notation. The result is empty if there are none.
 using HostLookup = std::function<std::vector<std::string>(const std::string& host)>;
 
 /// Whether the lists name the same schemes, ports and hosts, in any order. Two hosts are the same

@@ -31,8 +31,8 @@ enum class LogStorageKind {
   leveldb  ///< LevelDB
 };
 
-/// What the options hold without flags, environment and file. initial_cluster, its state and token,
-/// and log_storage apply only while there is no log.
+/// The command-line options of a member, with their defaults. `initial_cluster`, its state and
+/// token, and `log_storage` apply only while there is no log.
 struct MemberOptions {
   std::string config_file;
   std::string name{kDefaultName};
@@ -41,8 +41,9 @@ struct MemberOptions {
   std::uint64_t snapshot_count = kDefaultSnapshotCount;
   std::uint64_t snapshot_catchup_entries = kDefaultSnapshotCatchupEntries;
   std::uint64_t snapshot_bytes_per_second = 0;  ///< 0: no limit
-  std::uint64_t max_snapshots = 5;              ///< has no effect: one snapshot is kept
-  std::uint64_t max_wals = 5;                   ///< 0: any number
+  /// This option of etcd has no effect, because raftkit keeps one snapshot.
+  std::uint64_t max_snapshots = 5;
+  std::uint64_t max_wals = 5;  ///< 0: any number
   Milliseconds heartbeat_interval{100};
   Milliseconds election_timeout{1000};
   std::vector<Url> listen_peer_urls = parse_url_list(kDefaultPeerUrl).value();
@@ -51,18 +52,25 @@ struct MemberOptions {
   ClusterState initial_cluster_state = ClusterState::new_cluster;
   std::string initial_cluster_token = "etcd-cluster";
   bool pre_vote = true;
+  /// Makes this member the only one of its cluster, for recovery when a quorum is lost for good.
   bool force_new_cluster = false;
   std::string log_level = "info";
   std::vector<std::string> log_outputs = {"default"};
   std::string logger = "capnslog";
-  std::string wal_dir;                        ///< empty: the log lies in the data directory
-  bool initial_election_tick_advance = true;  ///< NodeOptions::shorten_first_wait
-  bool unsafe_no_fsync = false;               ///< nothing is made durable
-  /// Of the port for members. Versions of TLS and cipher suites count for the embedder's, too.
+  /// The directory of the log. If it is empty, the log is in the data directory.
+  std::string wal_dir;
+  /// Whether the member campaigns sooner after its start; see NodeOptions::shorten_first_wait.
+  bool initial_election_tick_advance = true;
+  /// Turns off all syncs, so that a power cut can lose acknowledged writes.
+  bool unsafe_no_fsync = false;
+  /// The TLS settings of the peer port. Its TLS versions and cipher suites are also meant for the
+  /// application's own ports.
   PortTls peer_tls;
-  /// Take certificates of members that are for other hosts than theirs.
+  /// Accepts a member's certificate even if it is for other hosts than those of the member's peer
+  /// URLs.
   bool skip_peer_san_verification = false;
-  std::uint64_t self_signed_cert_validity = 1;  ///< years
+  /// The lifetime of a generated self-signed certificate, in years.
+  std::uint64_t self_signed_cert_validity = 1;
   /// Peer URLs of the running cluster that this member was added to. If there are any,
   /// initial_cluster and initial_cluster_state are not used.
   std::vector<Url> initial_join = {};
@@ -75,7 +83,8 @@ struct MemberOptions {
   bool witness = false;
   /// The names of the witnesses in initial_cluster. All initial members need the same.
   std::vector<std::string> initial_witnesses = {};
-  std::uint64_t max_repairs = 3;  ///< HealthOptions::max_repairs
+  /// How many automatic repairs are allowed within 24 hours; see HealthOptions::max_repairs.
+  std::uint64_t max_repairs = 3;
 
   /// Whole heartbeat intervals in an election timeout, at least 5 if validate() agrees.
   [[nodiscard]] std::uint64_t election_timeout_ticks() const {
@@ -88,7 +97,7 @@ struct MemberOptions {
 /// table and stay in place.
 void add_member_options(OptionTable& table, MemberOptions& options);
 
-/// Adds --witness and --initial-witnesses. They are not among the options above, because the
+/// Adds --witness and --initial-witnesses. add_member_options() leaves them out, because the
 /// program must be prepared to run without its state machine.
 void add_witness_options(OptionTable& table, MemberOptions& options);
 
@@ -99,35 +108,45 @@ void add_witness_options(OptionTable& table, MemberOptions& options);
 /// The rules for every start. Errors: invalid_option, naming option, value and remedy.
 [[nodiscard]] Result<void> validate(const MemberOptions& options);
 
-/// The rules for a first start, to be checked only while there is no log: afterwards these options
-/// may hold anything. Gives the members that --initial-cluster names. With ClusterState::existing
-/// their IDs mean nothing, because the running cluster has given others. Host names are compared in
-/// any letter case, and not resolved. Errors: invalid_option, naming option, value and remedy ·
-/// not_supported: as member_id.
+/// Checks the options of a first start. Call it only while there is no log, because afterwards
+/// these options may hold anything. Gives the members that --initial-cluster names. With
+/// ClusterState::existing their IDs mean nothing, because the running cluster has given others.
+/// Host names are compared in any letter case, and not resolved.
+///
+/// Errors:
+/// - invalid_option: The message names the option, its value and the remedy.
+/// - not_supported: member_id() cannot compute an ID.
 [[nodiscard]] Result<InitialCluster> validate_bootstrap(const MemberOptions& options);
-/// As etcd and launch() do it: if this member's URLs differ in the two options, compares the
-/// addresses that `look_up` gives for their hosts.
+/// Checks the options of a first start, and resolves host names as etcd and launch() do. If this
+/// member's URLs differ between --initial-cluster and --initial-advertise-peer-urls, it compares
+/// the addresses that `look_up` gives. The result and the errors are those of the overload without
+/// `look_up`.
 [[nodiscard]] Result<InitialCluster> validate_bootstrap(const MemberOptions& options,
                                                         const HostLookup& look_up);
 
 // For options of an embedder that hold URLs; `option` is the name without dashes.
 
-/// Addresses to bind to: an IP address or "localhost", a port up to 65535, each port once; http,
-/// and https if the program serves that. Errors: invalid_option.
+/// Checks URLs to listen on. Each needs an IP address or "localhost", and a port of its own up to
+/// 65535. The scheme must be http, or https with `serves_https`. `option` is the option's name
+/// without dashes. Errors: invalid_option.
 [[nodiscard]] Result<void> check_listen_urls(std::string_view option,
                                              std::span<const Url> urls,
                                              bool serves_https = false);
 /// URLs to listen on, with the name of their option.
 struct ListenOption {
+  /// The name of the option, without dashes.
   std::string_view name;
+  /// The URLs that the option holds.
   std::span<const Url> urls;
-  bool serves_unix = false;   ///< the program serves unix and unixs there
-  bool shares_ports = false;  ///< it serves plain and encrypted connections at one address
+  /// Whether the program serves the schemes unix and unixs for this option.
+  bool serves_unix = false;
+  /// Whether the program can serve plain and encrypted connections at one address.
+  bool shares_ports = false;
 };
-/// As check_listen_urls() for a program that serves https.
+/// Checks the URLs of one option as check_listen_urls() does for a program that serves https.
 [[nodiscard]] Result<void> check_listen_option(const ListenOption& option);
-/// That no two of them need the same port of one address, for which the second listener would blame
-/// another process. 0.0.0.0 has the addresses of IPv4, [::] has all. Errors: invalid_option.
+/// Checks that no two URLs of `options` need the same port of one address. 0.0.0.0 covers all IPv4
+/// addresses, and `[::]` covers all addresses. Errors: invalid_option.
 [[nodiscard]] Result<void> check_listeners(std::span<const ListenOption> options);
 /// Addresses for others to connect to: any host, but some host. Errors: invalid_option.
 [[nodiscard]] Result<void> check_advertise_urls(std::string_view option, std::span<const Url> urls);

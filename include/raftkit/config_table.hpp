@@ -17,13 +17,14 @@ namespace raftkit::config {
 /// and environment.
 inline constexpr std::string_view kConfigFileOption = "config-file";
 
-/// As Option::file_key: the option cannot be set in a file.
+/// The value of Option::file_key for an option that cannot be set in a file.
 inline constexpr std::string_view kNoFileKey = "-";
 
 enum class OptionScope {
   every_start,
   first_start,  ///< ignored as soon as there is a log
-  never,        ///< taken so that what was written for another program can stay as it is
+  /// The option has no effect. It exists so that another program's configuration can stay as it is.
+  never,
 };
 
 /// What is written about an option; the rest follows from its value.
@@ -74,8 +75,9 @@ class OptionTable {
 
   explicit OptionTable(Program program) : program_(std::move(program)) {}
 
-  /// Names must be new to the table (but see Option::is_replaceable), and none of "help", "h",
-  /// "version". A mistake here makes every parse() fail with its description.
+  /// Adds an option and the variable that it sets. Names must be new to the table (but see
+  /// Option::is_replaceable), and none of "help", "h", "version". A mistake here makes every
+  /// parse() fail with its description.
   void add(Option option, std::unique_ptr<OptionValue> value);
   /// Checks run in the order of their addition until one refuses.
   void add_check(Check check) { checks_.push_back(std::move(check)); }
@@ -104,13 +106,14 @@ class OptionTable {
 [[nodiscard]] std::string help_text(const OptionTable& table);
 /// Every option with everything about it, by group, as Markdown tables.
 [[nodiscard]] std::string markdown_text(const OptionTable& table);
-/// A configuration file with every option that can stand in one and counts, by group, each with its
-/// help and behind a '#'. Without those signs it sets what the variables hold now.
+/// Returns a sample configuration file. It lists, by group and with their help, all options that a
+/// file can set and that have an effect. Each is commented out, and shows the current value of its
+/// variable.
 [[nodiscard]] std::string sample_file(const OptionTable& table);
-/// Every option that counts, by group, as the sections of a manual page: troff with the macros man.
+/// Returns the options that have an effect, by group, as sections of a man page in troff.
 [[nodiscard]] std::string manual_text(const OptionTable& table);
-/// A script that has bash complete the flags that count, and those values that are files,
-/// directories, true or false, or one of a few words.
+/// Returns a bash completion script. It completes the flags that have an effect, and values that
+/// are files, directories, booleans or one of a few words.
 [[nodiscard]] std::string bash_completion(const OptionTable& table);
 
 }  // namespace raftkit::config

@@ -14,15 +14,20 @@ namespace raftkit::config {
 
 /// The TLS settings of the peer port or of the client port.
 struct PortTls {
+  /// The certificates, trusted CAs and other TLS settings of the port.
   TlsOptions options;
-  bool auto_tls = false;  ///< use a generated self-signed certificate
+  /// Whether the port uses a generated self-signed certificate.
+  bool auto_tls = false;
 
   /// Whether the port has a certificate, and so can serve https.
   [[nodiscard]] bool is_usable() const { return auto_tls || !options.cert_file.empty(); }
 };
 
 /// Selects the peer options or the client options. Their names differ in more than a prefix.
-enum class PortUse : std::uint8_t { peers, clients };
+enum class PortUse : std::uint8_t {
+  peers,   ///< The options of the peer port, such as --peer-cert-file.
+  clients  ///< The options of the client port, such as --cert-file.
+};
 
 /// Adds the TLS options for clients (--cert-file, ...) or for peers (--peer-cert-file, ...). `port`
 /// must outlive the table and must not be moved.

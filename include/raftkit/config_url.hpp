@@ -46,8 +46,9 @@ class Url {
   [[nodiscard]] Result<std::uint16_t> port_number() const;
   /// "host:port", to connect to.
   [[nodiscard]] std::string host_port() const { return join_host_port(address_); }
-  /// https or unixs.
+  /// Returns whether the scheme is https or unixs.
   [[nodiscard]] bool is_encrypted() const { return scheme_ == "https" || scheme_ == "unixs"; }
+  /// Returns whether the URL names a Unix domain socket.
   [[nodiscard]] bool is_unix() const { return !socket_path_.empty(); }
   /// The file of a Unix domain socket: "a.sock:0" of unix://a.sock:0, "/run/a" of unix:///run/a.
   /// Empty with other schemes.
@@ -73,7 +74,7 @@ class Url {
 [[nodiscard]] Result<std::vector<Url>> parse_url_list(std::string_view text);
 
 [[nodiscard]] std::vector<std::string> texts(std::span<const Url> urls);
-/// The hosts alone.
+/// Returns the host of each URL.
 [[nodiscard]] std::vector<std::string> hosts(std::span<const Url> urls);
 
 /// The texts with commas between them.

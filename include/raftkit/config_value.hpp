@@ -63,11 +63,12 @@ struct Bounds {
 [[nodiscard]] std::unique_ptr<OptionValue> bind(std::string& variable);
 /// Between commas, repetitions and order kept; an empty text is an empty list.
 [[nodiscard]] std::unique_ptr<OptionValue> bind(std::vector<std::string>& variable);
-/// A name, a path or the like. Quotes around it, white space at its ends and a comment behind it
-/// are refused: they were meant for a shell or a file, and reach a program by mistake, e.g. out of
-/// docker's --env-file.
+/// Binds an option to a string that holds a name, a path or the like. Quotes around it, white space
+/// at its ends and a comment behind it are refused: they were meant for a shell or a file, and
+/// reach a program by mistake, e.g. out of docker's --env-file.
 [[nodiscard]] std::unique_ptr<OptionValue> bind_plain(std::string& variable);
-/// The same for each text of a list; white space beside the commas does not count.
+/// Binds an option to a comma-separated list of names or paths. It ignores white space beside the
+/// commas, and refuses quotes and comments as the overload for one string does.
 [[nodiscard]] std::unique_ptr<OptionValue> bind_plain(std::vector<std::string>& variable);
 /// Between commas, sorted; an empty text means the default.
 [[nodiscard]] std::unique_ptr<OptionValue> bind(std::vector<Url>& variable);

@@ -1,5 +1,4 @@
-// The only door between raftkit's stores and the file system, so that a simulated disk can stand
-// in.
+// The file system interface of raftkit's stores, which a test can replace with a simulated disk.
 #pragma once
 
 #include <atomic>
@@ -39,8 +38,12 @@ class ReadableFile {
  public:
   virtual ~ReadableFile() = default;
 
-  /// Bytes from `offset` on; less than asked for only at the end of the file. Errors: corrupt_data
-  /// if the device has lost them, as with a bad sector, which starts a repair · io_error.
+  /// Reads into `buffer` from `offset` on, and returns the number of bytes. It reads fewer than
+  /// `buffer` holds only at the end of the file.
+  ///
+  /// Errors:
+  /// - corrupt_data: The device has lost the bytes, as with a bad sector. This starts a repair.
+  /// - io_error: The read has failed for another reason.
   [[nodiscard]] virtual Result<std::size_t> read_at(std::uint64_t offset,
                                                     std::span<std::byte> buffer) const = 0;
   [[nodiscard]] virtual std::uint64_t size() const = 0;
@@ -114,8 +117,8 @@ struct DiskCounters {
 /// took. One per node where several share a process. Both arguments must outlive it.
 [[nodiscard]] std::unique_ptr<Disk> make_counting_disk(Disk& disk, DiskCounters& counters);
 
-/// `disk` without syncs: faster, and a power loss takes what the operating system had not written.
-/// For tests. `disk` must outlive it.
+/// Returns a wrapper of `disk` that skips all syncs, for tests. A power cut then loses what the
+/// operating system has not written yet. `disk` must outlive the result.
 [[nodiscard]] std::unique_ptr<Disk> make_unsynced_disk(Disk& disk);
 
 /// Writes beside, syncs, renames, syncs the directory: afterwards `path` holds `content`, or what

@@ -1,4 +1,4 @@
-// What the log is made of.
+// The entries of the Raft log.
 #pragma once
 
 #include <cstddef>

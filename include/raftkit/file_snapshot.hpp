@@ -32,9 +32,9 @@ class FileSnapshots {
   /// Errors: those of Disk.
   [[nodiscard]] static Result<FileSnapshots> open(Disk& disk, std::string directory);
 
-  /// Does the same for a state that is a whole directory, which no rename can replace, and enables
-  /// current() and make_current(). In `home`, it takes the names `staging` and `state-N`, and
-  /// removes what a crash has left of them.
+  /// Opens the snapshots of a state that is a whole directory, which no rename can replace. It
+  /// works as open() does, and also enables current() and make_current(). In `home`, it takes the
+  /// names `staging` and `state-N`, and removes what a crash has left of them.
   [[nodiscard]] static Result<FileSnapshots> open_directory(Disk& disk, const std::string& home);
 
   FileSnapshots(FileSnapshots&&) noexcept = default;
@@ -45,28 +45,39 @@ class FileSnapshots {
 
   /// Calls `produce` now, which must create a file or a directory at `path`, and returns a source
   /// that reads it. Use it if `produce` is quick, as a checkpoint made of hard links is.
-  /// Errors: those of `produce` and of Disk. The source also returns invalid_argument if the
-  /// snapshot exceeds a limit.
+  ///
+  /// Errors:
+  /// - invalid_argument, from the source: The snapshot has too many files, or a path is too long.
+  /// - Those of `produce` and of Disk.
   [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta,
                                                                 const Callback& produce);
 
-  /// Like capture(), but the source calls `produce` before its first read, on another thread and
-  /// while commands are applied. `produce` may take long. It must own a view of the state as of
-  /// `meta`, such as a read transaction, and is destroyed as soon as it has returned.
+  /// Returns a source as capture() does, but the source calls `produce` before its first read, on
+  /// another thread and while commands are applied. `produce` may take long. It must own a view of
+  /// the state as of `meta`, such as a read transaction, and is destroyed as soon as it has
+  /// returned.
   [[nodiscard]] std::unique_ptr<SnapshotSource> capture_lazily(const SnapshotMeta& meta,
                                                                Callback produce);
 
   /// Returns a sink whose commit() calls `install` with the path of the complete, verified and
-  /// durable file or directory. `install` must replace the state atomically and durably, normally
-  /// by renaming `path`. Whatever it leaves at `path` is removed.
+  /// durable file or directory. `install` must replace the state atomically and durably. Whatever
+  /// it leaves at `path` is removed.
+  /// - If the state is one file, rename `path` over it and sync its directory.
+  /// - If the state is a directory, use open_directory() and call make_current(). A rename cannot
+  ///   replace a directory that has files.
+  ///
+  /// A reader, a snapshot source or a digest source may still use the old database, so keep it open
+  /// until they have finished.
   ///
   /// The files may be hard links to the member's received snapshot, which is restored again if the
   /// process ends before the new state is durable. So do not modify them until then, unless they
   /// have another applied index than the one to restore, which happens only with a seed.
   ///
-  /// Errors of the sink: corrupt_data: the stream is damaged, truncated or no file snapshot, or has
-  /// a path that leads outside of `path` · not_supported: a newer version wrote it · those of
-  /// `install` and of Disk.
+  /// Errors of the sink:
+  /// - corrupt_data: The stream is damaged, truncated or not a file snapshot, or has a path that
+  ///   leads outside of `path`.
+  /// - not_supported: A newer release wrote the snapshot.
+  /// - Those of `install` and of Disk.
   [[nodiscard]] std::unique_ptr<SnapshotSink> restore(Callback install);
 
   /// Returns the path of the directory that holds the state, which is empty at first. Keep the
@@ -97,7 +108,10 @@ class FileSnapshots {
 
 /// Returns a source that reads the existing file or directory `path` and leaves it in place, for
 /// example to seed a cluster. Nothing may modify `path` meanwhile. `disk` must outlive the source.
-/// Errors of the source: those of Disk · invalid_argument: the snapshot exceeds a limit.
+///
+/// Errors of the source:
+/// - invalid_argument: The snapshot has too many files, or a path is too long.
+/// - Those of Disk.
 [[nodiscard]] std::unique_ptr<SnapshotSource> make_file_snapshot_source(Disk& disk,
                                                                         SnapshotMeta meta,
                                                                         std::string path);

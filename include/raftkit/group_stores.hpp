@@ -34,9 +34,13 @@ class GroupStores {
   /// on return. The host repeats a call that a crash has interrupted. Errors: io_error.
   [[nodiscard]] virtual Result<void> erase(GroupId group) = 0;
 
-  /// Like open(), for a state machine on disk that has_file_snapshots(). The store unpacks them, as
-  /// that of storage::open_unpacking_snapshot_store() does, so a restore needs no second copy.
-  /// Errors: those of open() · not_supported: the host calls open() instead.
+  /// Opens the store of one group as open() does, for a state machine on disk that
+  /// has_file_snapshots(). The store unpacks them, as that of
+  /// storage::open_unpacking_snapshot_store() does, so a restore needs no second copy.
+  ///
+  /// Errors:
+  /// - not_supported: These stores do not unpack snapshots. The host then calls open().
+  /// - Those of open().
   [[nodiscard]] virtual Result<std::unique_ptr<SnapshotStore>> open_unpacking(GroupId /*group*/) {
     return Error(Errc::not_supported, "these stores do not unpack file snapshots");
   }

@@ -21,14 +21,17 @@ class GroupHandler {
   GroupHandler& operator=(GroupHandler&&) = delete;
   virtual ~GroupHandler() = default;
 
-  /// `from` and `store` are those of the connection's handshake.
+  /// Delivers what another host has passed to GroupTransport::queue_notices(). `from` and `store`
+  /// are those of the connection's handshake.
   virtual void on_notices(NodeId from, StoreId store, Bytes notices) = 0;
 
-  /// Answers GroupTransport::report_when_drained().
+  /// Reports that no bulk message waits for `peer`, as GroupTransport::report_when_drained() has
+  /// asked.
   virtual void on_drained(NodeId peer) = 0;
 
-  /// As in RequestHandler, for groups other than 0.
+  /// Delivers a request for a group other than 0, by the rules of RequestHandler::on_request().
   virtual void on_group_request(GroupId group, NodeId from, std::uint64_t id, Bytes request) = 0;
+  /// Delivers a reply for a group other than 0, by the rules of RequestHandler::on_reply().
   virtual void on_group_reply(GroupId group,
                               NodeId from,
                               std::uint64_t id,
@@ -54,9 +57,9 @@ class GroupTransport {
   GroupTransport& operator=(GroupTransport&&) = delete;
   virtual ~GroupTransport() = default;
 
-  /// Call it at most once, before Transport::start(). From then on, the control queue of a peer
-  /// must hold a few messages of each group: raftkit's transports multiply their
-  /// `max_control_queue_bytes` by 8.
+  /// Sets the receiver of notices, and of the groups' requests and replies. Call it at most once,
+  /// before Transport::start(). From then on, the control queue of a peer must hold a few messages
+  /// of each group: raftkit's transports multiply their `max_control_queue_bytes` by 8.
   virtual void set_group_handler(GroupHandler& handler) = 0;
 
   /// Returns whether `peer` is connected and the connection carries groups.
@@ -75,12 +78,17 @@ class GroupTransport {
   /// may be left out if the connection breaks. Asking again before it comes yields no second call.
   virtual void report_when_drained(NodeId peer) = 0;
 
-  /// As in RequestTransport, for groups other than 0. Errors, too: not_supported if `to` is
-  /// connected and the connection carries no groups.
+  /// Queues a request for a group other than 0, by the rules of RequestTransport::send_request().
+  ///
+  /// Errors:
+  /// - not_supported: `to` is connected, but the connection carries no groups.
+  /// - Those of RequestTransport::send_request().
   [[nodiscard]] virtual Result<void> send_group_request(GroupId group,
                                                         NodeId to,
                                                         std::uint64_t id,
                                                         Bytes request) = 0;
+  /// Queues a reply for a group other than 0, by the rules of RequestTransport::send_reply(). The
+  /// errors are those of send_group_request().
   [[nodiscard]] virtual Result<void> send_group_reply(GroupId group,
                                                       NodeId to,
                                                       std::uint64_t id,

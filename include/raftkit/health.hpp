@@ -14,20 +14,26 @@
 
 namespace raftkit {
 
-/// A replica that is not sound still votes and stores the log. It applies no commands, answers its
-/// callers with Errc::damaged, sends no snapshots, and avoids the leadership.
+/// Whether a replica's state can be used. A replica that is not sound still votes and stores the
+/// log. It applies no commands, answers its callers with Errc::damaged, sends no snapshots, and
+/// avoids the leadership.
 enum class ReplicaHealth : std::uint8_t {
+  /// The replica applies commands and serves its callers.
   sound,
-  suspended,  ///< its digest differs from the majority's, or it cannot tell which copy is right; it
-              ///< waits for Node::repair()
-  repairing,  ///< it asks the other members for their state, or installs one
+  /// The replica waits for Node::repair(), because its digest differs from the majority's, or it
+  /// cannot tell which copy is right.
+  suspended,
+  /// The replica asks the other members for their state, or installs one.
+  repairing,
 };
 
 /// What a replica does between Node::report_damage() and the arrival of another member's state.
 enum class UntilRepaired : std::uint8_t {
+  /// The replica applies no commands, and answers its callers with Errc::damaged.
   stop_serving,
-  /// It stays sound until that state has arrived whole, however long there is no source. This is
-  /// for a state machine that verifies all that it reads, and so never gives a wrong answer.
+  /// The replica stays sound until another member's state has arrived whole, however long there is
+  /// no source. This is for a state machine that verifies all that it reads, and so never gives a
+  /// wrong answer.
   keep_serving,
 };
 
@@ -63,13 +69,17 @@ class DigestSource {
 /// The result of comparing the digests of a group's replicas. Members that gave no digest, or one
 /// of another version, are in neither list.
 struct DigestComparison {
-  Index index;  ///< of the state that was compared
+  /// The index at which the states were compared.
+  Index index;
   /// More than half of the data voters have the same digest, and the `differing` are suspended.
   bool has_majority = false;
+  /// The members whose digests agree.
   std::vector<NodeId> agreeing = {};
-  /// Without a majority, any difference puts all compared members here.
+  /// The members whose digest differs from the majority's. Without a majority, any difference puts
+  /// all compared members here.
   std::vector<NodeId> differing = {};
 
+  /// Returns whether the digests differ and no majority shows which is right.
   [[nodiscard]] bool is_disputed() const { return !has_majority && !differing.empty(); }
   friend bool operator==(const DigestComparison&, const DigestComparison&) = default;
 };

@@ -27,20 +27,25 @@ class GroupManager;
 
 /// What a host is made of. Log, stores and transport are required.
 struct HostParts {
-  std::unique_ptr<LogStorage> log;  ///< must also be a SharedLog
+  /// The log of all groups, which must also implement SharedLog.
+  std::unique_ptr<LogStorage> log;
+  /// The snapshot stores of the groups.
   std::unique_ptr<GroupStores> stores;
-  TransportFactory transport;  ///< its result must also be a GroupTransport
+  /// Makes the transport, which must also implement GroupTransport.
+  TransportFactory transport;
+  /// Receives the log lines of the host and its groups.
   std::shared_ptr<LogSink> log_sink = null_log_sink();
-  /// Receives the sums over all groups; may be null.
+  /// Receives the metrics, summed over all groups. It may be null.
   std::shared_ptr<MetricsSink> metrics = nullptr;
-  /// With this factory the host *owns its replicas*. It starts those that it has stored and those
-  /// that a group adds on it, and erases those that their group has removed. It calls the factory
-  /// on worker threads at each start of a data member, perhaps for several groups at once, and
-  /// before create() has returned. An error or exception fails only that replica.
+  /// Makes the state machine of a group. With this factory the host *owns its replicas*. It starts
+  /// those that it has stored and those that a group adds on it, and erases those that their group
+  /// has removed. It calls the factory on worker threads at each start of a data member, perhaps
+  /// for several groups at once, and before create() has returned. An error or exception fails only
+  /// that replica.
   std::function<Result<std::unique_ptr<StateMachine>>(GroupId group, bool is_first_start)>
       state_machine = {};
-  /// Changes the options of an owned replica at each start, on the same thread. They begin as
-  /// Host::node_options() without `promote_learners`.
+  /// Changes the options of an owned replica at each start, on the thread that calls
+  /// `state_machine`. They begin as Host::node_options() without `promote_learners`.
   std::function<void(GroupId group, NodeOptions& options)> tune_group = {};
 };
 
@@ -55,9 +60,15 @@ struct HostParts {
 class Host {
  public:
   /// Starts listening, with no group running. The protocol work of all groups runs in one strand on
-  /// `executor`. Errors: invalid_option · invalid_argument (a part is missing) · not_supported (the
-  /// log or the transport cannot be shared) · io_error · address_unavailable · overloaded (the
-  /// system has no thread left).
+  /// `executor`.
+  ///
+  /// Errors:
+  /// - invalid_option: HostOptions::validate() refuses an option.
+  /// - invalid_argument: A required part is missing.
+  /// - not_supported: The log is not a SharedLog, or the transport is not a GroupTransport.
+  /// - io_error: The operating system has refused an operation, or a part has thrown.
+  /// - address_unavailable: The transport cannot listen on its address.
+  /// - overloaded: The system cannot start another thread.
   static Result<std::unique_ptr<Host>> create(boost::asio::any_io_executor executor,
                                               const HostOptions& options,
                                               HostParts parts);
@@ -66,12 +77,15 @@ class Host {
   Host(Host&&) = delete;
   Host& operator=(const Host&) = delete;
   Host& operator=(Host&&) = delete;
+  /// Closes the host. Either async_stop() must have completed, or the executor must have stopped
+  /// running.
   // NOLINTNEXTLINE(bugprone-exception-escape): Asio throws only for an empty executor
   ~Host();
 
   /// Returns the groups that have data here, running or not, in ascending order. After a restart
   /// the application starts these, unless the host owns its replicas.
   [[nodiscard]] std::vector<GroupId> stored_groups() const;
+  /// Returns whether `group` has data here, whether or not it is running.
   [[nodiscard]] bool is_stored(GroupId group) const;
 
   /// Returns options with this host's identity and timing.
@@ -88,10 +102,13 @@ class Host {
   [[nodiscard]] std::shared_ptr<Node> find(GroupId group) const;
 
   /// Founds, restores or restarts an owned replica, and completes with void(Result<void>) when it
-  /// is running. A program can make the same call with `founders` at each start. Errors: those of
-  /// async_start_group() and of the factory, which are also logged · not_found (this host is no
-  /// founder) · already_exists (there is a seed or a generation, and the group is stored) ·
-  /// invalid_argument (the host does not own its replicas).
+  /// is running. A program can make the same call with `founders` at each start.
+  ///
+  /// Errors:
+  /// - not_found: The group is not stored here, and this host is not among the founders.
+  /// - already_exists: There is a seed or a generation, and the group is stored.
+  /// - invalid_argument: The host does not own its replicas.
+  /// - Those of async_start_group() and of HostParts::state_machine, which are also logged.
   template <class CompletionToken>
   auto async_start_replica(GroupId group, ReplicaOptions options, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(Result<void>)>(
@@ -107,9 +124,14 @@ class Host {
   /// Starts this host's replica of `group`, and completes with void(Result<std::unique_ptr<Node>>).
   /// A new replica is durable by then. Calls that overlap share their syncs. `state_machine` must
   /// live until the Node is destroyed or the call has failed, and one in memory must be empty.
-  /// Errors: those of Node::create() · already_exists (the group runs here, or another member of it
-  /// is stored here) · removed (this replica was erased) · overloaded (HostOptions::max_groups) ·
-  /// stopped · those of the seed · invalid_argument (the host owns its replicas).
+  ///
+  /// Errors:
+  /// - already_exists: The group runs here, or another member of it is stored here.
+  /// - removed: This replica was erased.
+  /// - overloaded: The host stores HostOptions::max_groups groups.
+  /// - invalid_argument: The host owns its replicas.
+  /// - stopped: The host is stopping or has stopped.
+  /// - Those of Node::create() and of GroupOptions::seed.
   template <class CompletionToken>
   auto async_start_group(GroupId group,
                          GroupOptions options,
@@ -125,7 +147,9 @@ class Host {
         std::move(options));
   }
 
-  /// The same with only GroupOptions::node.
+  /// Starts this host's replica of `group` with `options` as GroupOptions::node, and defaults for
+  /// the other GroupOptions. The result and the errors are those of the overload that takes
+  /// GroupOptions.
   template <class CompletionToken>
   auto async_start_group(GroupId group,
                          NodeOptions options,
@@ -139,9 +163,15 @@ class Host {
 
   /// Erases the data of a group that is not running, and completes with void(Result<void>). An
   /// owned replica is stopped first. That replica can never start again, so remove it from its
-  /// group first. The host can get a new replica of the group later. Errors: not_found ·
-  /// already_exists (the group runs, or is being started or erased) · out_of_space · io_error (the
-  /// replica is erased but some files are left; call again) · storage_failed · stopped.
+  /// group first. The host can get a new replica of the group later.
+  ///
+  /// Errors:
+  /// - not_found: The group is not stored here.
+  /// - already_exists: The group runs, or is being started or erased.
+  /// - out_of_space: The log has no room to record the erasure.
+  /// - io_error: The replica is erased, but some of its files are left. Call again.
+  /// - storage_failed: A write to the log has failed.
+  /// - stopped: The host is stopping or has stopped.
   template <class CompletionToken>
   auto async_erase_group(GroupId group, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(Result<void>)>(
@@ -193,10 +223,11 @@ class Host {
         token);
   }
 
-  /// Does not wait for disk, network or state machines.
+  /// Returns the status of the host, without waiting for disk, network or state machines.
   [[nodiscard]] HostStatus status() const;
 
-  /// Like Node::subscribe() for every group that runs now or is started later.
+  /// Calls `observer` on `on` when the status of a group changes, by the rules of
+  /// Node::subscribe(). It covers every group that runs now or is started later.
   Subscription subscribe(boost::asio::any_io_executor on,
                          std::function<void(GroupId, const NodeStatus&)> observer);
 

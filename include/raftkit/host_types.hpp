@@ -20,22 +20,28 @@ using LeaderRank = std::function<std::uint64_t(GroupId group, NodeId host)>;
 
 /// The settings that all groups of a host share.
 struct HostOptions {
+  /// The ID of the cluster. Hosts with different cluster IDs refuse each other.
   ClusterId cluster;
   /// The host's ID, data directory and addresses. `id` and `store` are required.
   Member self;
 
-  /// These apply to every group. They may differ between hosts, as during a rolling restart.
+  /// The time between two heartbeats of a leader, in every group. It may differ between hosts, as
+  /// during a rolling restart.
   std::chrono::milliseconds heartbeat_interval{100};
+  /// The election timeout of every group; see NodeOptions::election_timeout. It may differ between
+  /// hosts, as during a rolling restart.
   std::chrono::milliseconds election_timeout{1000};
 
   /// The threads that run the state machines, from 1 to 256. A state machine that blocks holds one
   /// of them. Snapshots are restored on all but one. Unless this is 1, up to 16 spare threads stand
   /// in for those that are held for an election timeout.
   std::size_t apply_threads = 2;
-  std::chrono::microseconds worker_spin{0};  ///< as in NodeOptions
+  /// How long worker threads poll for their next job before they sleep; see
+  /// NodeOptions::worker_spin.
+  std::chrono::microseconds worker_spin{0};
 
-  /// While the log is larger, the host frees its oldest part: it moves the entries of small groups
-  /// and has the other groups take snapshots. At least 1 MiB.
+  /// The size limit of the shared log. While the log is larger, the host frees its oldest part: it
+  /// moves the entries of small groups and has the other groups take snapshots. At least 1 MiB.
   std::uint64_t max_log_bytes = std::uint64_t{1} << 30;
   /// The memory for the proposals and entries of all groups, at least 1 MiB. Above a quarter of it,
   /// the host drops cached entries. Above half, the groups that hold more than their share refuse
@@ -53,26 +59,33 @@ struct HostOptions {
   /// Leaders hand over to a voter of a higher rank once its host has been reachable for 30 election
   /// timeouts. Turn it off to place leaders with Node::async_transfer_leadership().
   bool balance_leaders = true;
-  LeaderRank rank = {};  ///< empty: a hash of the group and the host
+  /// Ranks the hosts as leaders for `balance_leaders`. If it is empty, the rank is a hash of the
+  /// group and the host.
+  LeaderRank rank = {};
+  /// The options for detecting and repairing damage, in all groups.
   HealthOptions health = {};
 
-  /// Errors: invalid_option, naming the field, the value and the bound.
+  /// Checks the options, and changes none.
+  ///
+  /// Errors:
+  /// - invalid_option: The message names the field, its value and the bound.
   [[nodiscard]] Result<void> validate() const;
 };
 
 /// How a replica of a group starts.
 struct GroupOptions {
-  /// Begin with Host::node_options(). For a new group set `bootstrap`, alike on all of its hosts.
-  /// For a replica that is added to a group, set `join`, and set `self.id` to the ID that
-  /// Node::async_add_learner() gave. A stored replica needs neither. A witness needs
-  /// `self.is_witness` at every start.
+  /// The options of the replica's Node. Begin with Host::node_options(). For a new group set
+  /// `bootstrap`, alike on all of its hosts. For a replica that is added to a group, set `join`,
+  /// and set `self.id` to the ID that Node::async_add_learner() gave. A stored replica needs
+  /// neither. A witness needs `self.is_witness` at every start.
   NodeOptions node;
   /// The data of a new group. Every founder needs the same data: their member IDs include its
   /// digest, so founders with other data do not form a group. Seed::founding is not used.
   SeedFactory seed = {};
-  /// To found a group again on hosts that have erased it, give all founders a number that was not
-  /// used for the group before. Their member IDs include it. A replica that joins with
-  /// `bootstrap` set needs the same number, because it replays the log from these founders.
+  /// Distinguishes groups that are founded with the same ID. To found a group again on hosts that
+  /// have erased it, give all founders a number that was not used for the group before. Their
+  /// member IDs include it. A replica that joins with `bootstrap` set needs the same number,
+  /// because it replays the log from these founders.
   std::uint64_t generation = 0;
   /// Makes a stored replica the only member of its group, for when most members are gone for good.
   /// Everything in its log is then committed. The group ignores its old replicas from then on, but
@@ -89,42 +102,60 @@ struct GroupOptions {
 /// How a replica begins on a host that owns its replicas. With the defaults, a stored one starts
 /// again.
 struct ReplicaOptions {
-  std::vector<Member> founders = {};  ///< the hosts of a new group, as for founding_membership()
-  SeedFactory seed = {};              ///< as in GroupOptions
-  std::uint64_t generation = 0;       ///< as in GroupOptions
-  bool force_new_group = false;       ///< as in GroupOptions; a running replica is stopped first
+  /// The hosts of a new group, as founding_membership() takes them.
+  std::vector<Member> founders = {};
+  /// The data that a new group starts from; see GroupOptions::seed.
+  SeedFactory seed = {};
+  /// Distinguishes groups that are founded with the same ID; see GroupOptions::generation.
+  std::uint64_t generation = 0;
+  /// Makes the stored replica the only member of its group; see GroupOptions::force_new_group. The
+  /// host first stops a running replica.
+  bool force_new_group = false;
   /// The `id` and `is_witness` of a member that was added. It is needed only under a leader of
   /// raftkit 0.3.0, which tells no host of its new member.
   std::optional<Member> added = {};
-  std::uint32_t level = 0;  ///< as in GroupOptions
+  /// The Membership::level at which a new group begins; see GroupOptions::level.
+  std::uint32_t level = 0;
 };
 
 /// A stored replica that has stopped with an error, or could not start.
 struct FailedReplica {
+  /// The group of the replica.
   GroupId group;
-  /// The first entry that it has not applied; 0 if it could not start. If apply() has thrown, the
-  /// error names the entries of that call.
+  /// The first entry that the replica has not applied; 0 if it could not start. If apply() has
+  /// thrown, the error names the entries of that call.
   Index index;
+  /// The error with which the replica has stopped, or failed to start.
   Error error;
 };
 
 /// The state of a host as a whole. It is at most one heartbeat interval old.
 struct HostStatus {
+  /// The ID of the host.
   NodeId id;
-  std::size_t groups = 0;      ///< that are running
-  std::size_t leaders = 0;     ///< groups that this host leads
-  std::size_t leaderless = 0;  ///< groups whose leader is not known here
-  std::size_t awake = 0;       ///< groups that get ticks; the others cost no CPU time
-  std::size_t waiting = 0;     ///< groups that wait for their turn to wake
-  std::size_t held_bytes = 0;  ///< see HostOptions::max_held_bytes
+  /// The number of groups that are running.
+  std::size_t groups = 0;
+  /// The number of groups that this host leads.
+  std::size_t leaders = 0;
+  /// The number of groups whose leader this host does not know.
+  std::size_t leaderless = 0;
+  /// The number of groups that are awake. Sleeping groups use no CPU time.
+  std::size_t awake = 0;
+  /// The number of groups that wait to wake (HostOptions::max_waking).
+  std::size_t waiting = 0;
+  /// The memory that the proposals and entries of all groups take (HostOptions::max_held_bytes).
+  std::size_t held_bytes = 0;
+  /// The disk space that the shared log uses, without spare segments.
   std::uint64_t log_bytes = 0;
-  bool log_full = false;  ///< the log's disk is full, and all groups refuse proposals
+  /// Whether the log's disk is full, so that all groups refuse proposals.
+  bool log_full = false;
   /// The groups that keep the log above HostOptions::max_log_bytes, because they are not started,
   /// cannot take snapshots or have stalled. Ascending.
   std::vector<GroupId> holding_log = {};
-  std::optional<Error> failure = {};  ///< why the host stopped by itself, with all its groups
-  /// Ascending by group. A replica stays listed until it is started again or erased. One that its
-  /// group has removed is not listed.
+  /// The error with which the host and all its groups have stopped by themselves, if they have.
+  std::optional<Error> failure = {};
+  /// The replicas that have failed, in ascending order of groups. A replica stays listed until it
+  /// is started again or erased. One that its group has removed is not listed.
   std::vector<FailedReplica> failed = {};
 };
 

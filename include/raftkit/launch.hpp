@@ -1,5 +1,4 @@
-// From options to a running member: everything between a command line and a Node, with the parts
-// that raftkit brings.
+// Starts a member from etcd's options, with raftkit's own storage and transport.
 #pragma once
 
 #include <cstddef>
@@ -29,16 +28,21 @@ namespace raftkit {
 /// node().async_stop(). The lock on the data directory lasts as long as this.
 class Instance {
  public:
+  /// Returns the running node.
   [[nodiscard]] Node& node() { return *node_; }
+  /// Returns the running node.
   [[nodiscard]] const Node& node() const { return *node_; }
+  /// Returns the state machine, or witness_state_machine() on a witness.
   [[nodiscard]] StateMachine& state_machine() {
     return state_machine_ != nullptr ? *state_machine_ : witness_state_machine();
   }
+  /// Returns the path of the data directory.
   [[nodiscard]] const std::string& data_directory() const { return data_directory_; }
-  /// MemberOptions::backup_file.
+  /// Returns the path that --backup-file gave, or an empty string.
   [[nodiscard]] const std::string& backup_file() const { return backup_file_; }
-  /// As StateMachineHome::disk.
+  /// Returns the file system that the member uses, which is also StateMachineHome::disk.
   [[nodiscard]] storage::Disk& disk() { return *disk_; }
+  /// Returns the sink of the member's log lines.
   [[nodiscard]] const std::shared_ptr<LogSink>& log_sink() const { return log_sink_; }
 
  private:
@@ -62,21 +66,33 @@ class Instance {
 /// wal/, in LevelDB log/, or own-log/. With --wal-dir the log lies there, beside a copy of the
 /// identity. A witness has no state/.
 ///
-/// Errors, each with a sentence that names the option or the file and the remedy: invalid_option ·
-/// address_unavailable · already_locked · io_error · out_of_space · corrupt_data (damaged or
-/// missing parts) · store_mismatch (this member had another data directory before) · not_supported
-/// · invalid_argument (no state machine, or an invalid seed) · cluster_mismatch (the other initial
-/// members started from different data) · whatever making the state machine, or the seed, gave.
+/// Errors, whose messages name the option or the file, and the remedy:
+/// - invalid_option: An option is invalid, or contradicts the data directory.
+/// - invalid_argument: LaunchOptions::state_machine is not set, or the seed is invalid.
+/// - address_unavailable: The member cannot listen on a peer URL.
+/// - already_locked: Another process uses the data directory.
+/// - io_error: The operating system has refused a file operation.
+/// - out_of_space: The disk is full.
+/// - corrupt_data: Parts of the data directory are damaged or missing.
+/// - peer_unreachable: This member joins a cluster, and none of its members answers.
+/// - store_mismatch: This member had another data directory before.
+/// - cluster_mismatch: The other initial members started from different data.
+/// - not_supported: This build cannot use the log or the stored data.
+/// - Those of LaunchOptions::state_machine, of LaunchOptions::seed and of Node::create().
 [[nodiscard]] Result<std::unique_ptr<Instance>> launch(boost::asio::any_io_executor executor,
                                                        LaunchOptions options);
 
 /// Prepares the data directory of an initial member as its first launch() would, with
-/// LaunchOptions::seed, but opens no port and contacts no other member. Errors: as launch() ·
-/// already_exists: the directory belongs to a member already.
+/// LaunchOptions::seed, but opens no port and contacts no other member.
+///
+/// Errors:
+/// - already_exists: The directory belongs to a member already.
+/// - Those of launch().
 [[nodiscard]] Result<void> initialise(LaunchOptions options);
 
-/// What to add to a message about an address that this host does not have: if --initial-cluster has
-/// one member here, and it is not --name, the options are those of another host. Otherwise empty.
+/// Returns a hint to append to an error about an address that this machine does not have. If
+/// --initial-cluster has one member on this machine, and that is not --name, the hint says that the
+/// options belong to another machine. Otherwise it is empty.
 [[nodiscard]] std::string note_on_host(const config::MemberOptions& options);
 
 }  // namespace raftkit

@@ -24,7 +24,9 @@ namespace raftkit {
 /// Thread-safe.
 class HostInstance {
  public:
+  /// Returns the running host.
   [[nodiscard]] Host& host() { return *host_; }
+  /// Returns the running host.
   [[nodiscard]] const Host& host() const { return *host_; }
 
   /// Returns this host's ID, name, data directory and peer URLs. A leader on another host passes
@@ -45,8 +47,9 @@ class HostInstance {
   /// Host::async_erase_group() removes the directory, so destroy the state machine before that.
   [[nodiscard]] StateMachineHome home(GroupId group) const;
 
+  /// Returns the path of the data directory.
   [[nodiscard]] const std::string& data_directory() const { return member_.data_dir; }
-  /// As StateMachineHome::disk.
+  /// Returns the file system that the host uses, which is also StateMachineHome::disk.
   [[nodiscard]] storage::Disk& disk() const { return *disk_; }
 
  private:
@@ -63,26 +66,32 @@ class HostInstance {
 
 /// Starts a host. One that owns its replicas then starts the stored ones in the background. Blocks
 /// while it reads the log. What the data directory holds decides who the host is:
-///
-/// * Nothing, with --initial-cluster-state new: a founding host. It gets the IDs that launch()
+/// - Nothing, with --initial-cluster-state new: a founding host. It gets the IDs that launch()
 ///   would give a member.
-/// * Nothing, with --initial-cluster-state existing or --initial-join: a host that is added. It
-///   asks a running host for the cluster's ID, and draws an ID of its own. The other hosts need
-///   not be told of it first.
-/// * A host's data: that host. The --initial options are ignored, except that
+/// - Nothing, with --initial-cluster-state existing or --initial-join: a host that is added. It
+///   asks a running host for the cluster's ID, and draws an ID of its own. The other hosts need not
+///   be told of it first.
+/// - A host's data: that host. The --initial options are ignored, except that
 ///   --initial-advertise-peer-urls is announced to the other hosts.
-/// * The data of launch(): that member, whose data become group 0. launch() refuses the directory
+/// - The data of launch(): that member, whose data become group 0. launch() refuses the directory
 ///   from then on.
 ///
 /// Layout: DATA-DIR/member/{advertised, identity, lock, wal/} and, for the groups that need them,
 /// groups/ID/{snapshots/, state/}. With --wal-dir the log lies there, beside a copy of the
 /// identity.
 ///
-/// Errors, each with a sentence that names the option or the file and the remedy: invalid_option,
-/// also for the options or the directory of a witness · address_unavailable · already_locked ·
-/// peer_unreachable (no running host answers) · io_error · out_of_space · corrupt_data ·
-/// not_supported (the member's log is not a write-ahead log) · invalid_argument (`segment_bytes` is
-/// too small).
+/// Errors, whose messages name the option or the file, and the remedy:
+/// - invalid_option: An option is invalid, or the options or the directory are those of a witness.
+/// - invalid_argument: HostLaunchOptions::segment_bytes is too small.
+/// - address_unavailable: The host cannot listen on a peer URL.
+/// - already_locked: Another process uses the data directory.
+/// - peer_unreachable: This host is being added, and no running host answers.
+/// - io_error: The operating system has refused a file operation.
+/// - out_of_space: The disk is full.
+/// - corrupt_data: Parts of the data directory are damaged or missing.
+/// - not_supported: The member's log is not a write-ahead log, or HostLaunchOptions::log does not
+///   make a SharedLog.
+/// - Those of Host::create().
 [[nodiscard]] Result<std::unique_ptr<HostInstance>> launch_host(
     boost::asio::any_io_executor executor, HostLaunchOptions options);
 

@@ -37,74 +37,109 @@ using StateMachineFactory =
 using LogFactory = std::function<Result<std::unique_ptr<LogStorage>>(storage::Disk& disk,
                                                                      const std::string& directory)>;
 
+/// The options with which launch() or Service::start() starts a member.
 struct LaunchOptions {
-  config::MemberOptions member;       ///< completed and validated by launch()
-  StateMachineFactory state_machine;  ///< must be set, except for a witness
+  /// The member's name, directory, addresses and other command-line options. launch() completes and
+  /// validates them.
+  config::MemberOptions member;
+  /// Makes or opens the state machine. It is required, except for a witness.
+  StateMachineFactory state_machine;
 
-  /// What all members shall know about this one, e.g. where clients reach it
+  /// The attributes that this member publishes to all members, such as its client URLs
   /// (kClientUrlsAttribute).
   std::map<std::string, std::string> attributes;
-  /// What GET /version on the peer port answers; empty: as TcpTransportOptions.
+  /// The answer to GET /version on the peer port. If it is empty, the default of
+  /// TcpTransportOptions::version_json applies.
   std::string version_json;
+  /// The size of the largest command (NodeOptions::max_command_bytes). launch() sizes the transport
+  /// for it.
   std::size_t max_command_bytes = NodeOptions{}.max_command_bytes;
-  /// The last word on everything else, e.g. `[](NodeOptions& node) { node.retained_bytes = 0; }`;
-  /// but not on who the member is: changing that is an error.
+  /// Changes the NodeOptions that launch() has derived, before the node starts. An example is
+  /// `[](NodeOptions& node) { node.retained_bytes = 0; }`. Changing the member's identity is an
+  /// error.
   std::function<void(NodeOptions&)> tune;
 
+  /// Receives the member's log lines. The default discards them.
   std::shared_ptr<LogSink> log_sink = null_log_sink();
+  /// Receives the member's metrics. It may be null.
   std::shared_ptr<MetricsSink> metrics;
-  storage::Disk* disk = nullptr;      ///< null: the operating system's
-  RequestAnswer answer = {};          ///< as NodeOptions::answer
-  LogFactory log = {};                ///< in place of --log-storage, for members that begin with it
-  std::uint32_t program_version = 0;  ///< as in TcpTransportOptions
-  AdmitProgram admit_program = {};    ///< as in TcpTransportOptions
-  std::string admin_tool = {};        ///< as in TcpTransportOptions
-  SeedFactory seed = {};              ///< the data of a new cluster; empty: it starts without any
-  std::shared_ptr<Tunnel> tunnel = nullptr;  ///< as in TcpTransportOptions
+  /// The file system to use. If it is null, the member uses that of the operating system.
+  storage::Disk* disk = nullptr;
+  /// Answers the requests of Node::async_request(); see NodeOptions::answer.
+  RequestAnswer answer = {};
+  /// Opens a log of the application's own, in place of --log-storage. It applies to members that
+  /// had it at their first start.
+  LogFactory log = {};
+  /// The application's version number, which each handshake tells the peer.
+  std::uint32_t program_version = 0;
+  /// Decides by a peer's version whether it may connect. If it is empty, all versions may.
+  AdmitProgram admit_program = {};
+  /// The name of the tool whose commands error messages suggest; see
+  /// TcpTransportOptions::admin_tool.
+  std::string admin_tool = {};
+  /// The data that a new cluster starts from. If it is empty, the cluster starts without data.
+  SeedFactory seed = {};
+  /// Supplies the connections to peers, in place of the peer port. It may be null.
+  std::shared_ptr<Tunnel> tunnel = nullptr;
 };
 
 /// The arguments of launch_host().
 struct HostLaunchOptions {
-  /// launch_host() completes and validates them. It refuses the options that concern a single
-  /// group: --force-new-cluster, --initial-backup, --backup-file and --log-storage leveldb.
+  /// The host's name, directory, addresses and other command-line options. launch_host() completes
+  /// and validates them. It refuses the options that concern a single group: --force-new-cluster,
+  /// --initial-backup, --backup-file and --log-storage leveldb.
   config::MemberOptions member;
-  /// Changes the other settings, e.g. `[](HostOptions& host) { host.apply_threads = 4; }`. It must
-  /// not change `cluster`, `self.id` or `self.store`.
+  /// Changes the HostOptions that launch_host() has derived. An example is `[](HostOptions& host) {
+  /// host.apply_threads = 4; }`. It must not change `cluster`, `self.id` or `self.store`.
   std::function<void(HostOptions&)> tune = {};
 
+  /// Receives the log lines of the host and its groups. The default discards them.
   std::shared_ptr<LogSink> log_sink = null_log_sink();
+  /// Receives the metrics, summed over all groups. It may be null.
   std::shared_ptr<MetricsSink> metrics = nullptr;
-  storage::Disk* disk = nullptr;  ///< null: the operating system's
-  /// As in WalLogOptions. Keep it well below HostOptions::max_log_bytes, because the host frees
-  /// whole segments.
+  /// The file system to use. If it is null, the host uses that of the operating system.
+  storage::Disk* disk = nullptr;
+  /// The size of a segment file of the write-ahead log. Keep it well below
+  /// HostOptions::max_log_bytes, because the host frees whole segments.
   std::uint64_t segment_bytes = storage::WalLogOptions{}.segment_bytes;
-  /// The default for all groups. The transport is sized for it, and a group's limit is lowered to
-  /// what it carries.
+  /// The default of NodeOptions::max_command_bytes for all groups. The transport is sized for it,
+  /// and a group's limit is lowered to what it carries.
   std::size_t max_command_bytes = NodeOptions{}.max_command_bytes;
 
-  std::map<std::string, std::string> attributes = {};  ///< as in LaunchOptions
-  std::string version_json = {};                       ///< as in LaunchOptions
-  std::uint32_t program_version = 0;                   ///< as in TcpTransportOptions
-  AdmitProgram admit_program = {};                     ///< as in TcpTransportOptions
-  std::string admin_tool = {};                         ///< as in TcpTransportOptions
+  /// The attributes that this host's replicas publish to their groups, such as client URLs
+  /// (kClientUrlsAttribute).
+  std::map<std::string, std::string> attributes = {};
+  /// The answer to GET /version on the peer port. If it is empty, the default of
+  /// TcpTransportOptions::version_json applies.
+  std::string version_json = {};
+  /// The application's version number, which each handshake tells the peer.
+  std::uint32_t program_version = 0;
+  /// Decides by a peer's version whether it may connect. If it is empty, all versions may.
+  AdmitProgram admit_program = {};
+  /// The name of the tool whose commands error messages suggest; see
+  /// TcpTransportOptions::admin_tool.
+  std::string admin_tool = {};
 
-  /// With this factory the host owns its replicas; see HostParts::state_machine. The home's
-  /// directory exists only if the state machine creates it.
+  /// Makes or opens the state machine of a group. With this factory the host owns its replicas; see
+  /// HostParts::state_machine. The home's directory exists only if the state machine creates it.
   std::function<Result<std::unique_ptr<StateMachine>>(GroupId, const StateMachineHome&)>
       state_machine = {};
-  /// As in HostParts. The options begin with the settings of --pre-vote, --snapshot-count and the
-  /// like.
+  /// Changes the options of an owned replica at each start; see HostParts::tune_group. The options
+  /// begin with the settings of --pre-vote, --snapshot-count and the like.
   std::function<void(GroupId, NodeOptions&)> tune_group = {};
 
-  // Parts of the application's own. HostParts says which interfaces they need.
-  std::shared_ptr<Tunnel> tunnel = nullptr;  ///< as in TcpTransportOptions
-  LogFactory log = {};  ///< it must be set at the first start and all later ones, or never
-  /// Opens the stores for `directory`. Their erase() must also remove the files of the group's
-  /// state machine.
+  /// Supplies the connections to peers, in place of the peer port. It may be null.
+  std::shared_ptr<Tunnel> tunnel = nullptr;
+  /// Opens a log of the application's own, which must also implement SharedLog. Set it at the first
+  /// start and all later ones, or never.
+  LogFactory log = {};
+  /// Opens snapshot stores of the application's own in `directory`. Their erase() must also remove
+  /// the files of the group's state machine.
   std::function<Result<std::unique_ptr<GroupStores>>(storage::Disk& disk,
                                                      const std::string& directory)>
       stores = {};
-  /// A TransportFactory. The options of the peer port, TLS included, do not apply to its transport.
+  /// A TransportFactory for a transport of the application's own, which must also implement
+  /// GroupTransport. The options of the peer port, TLS included, do not apply to its transport.
   std::function<std::unique_ptr<Transport>(const detail::AnyExecutor&)> transport = {};
   /// The cluster that a new host joins, with --initial-cluster-state existing. It then asks no
   /// other host for the ID, which it could not do through `transport`.
@@ -115,9 +150,12 @@ struct HostLaunchOptions {
 /// useless, so list this status in RestartPreventExitStatus= of a systemd unit.
 inline constexpr int kRemovedExitStatus = 3;
 
+/// The result of start_program(): either a log or an exit status.
 struct ProgramStart {
-  std::shared_ptr<LogSink> log;         ///< writes to --log-outputs
-  std::optional<int> exit_status = {};  ///< if set, exit with this status; `log` is null
+  /// The sink that writes to --log-outputs.
+  std::shared_ptr<LogSink> log;
+  /// If this is set, the program must exit with this status, and `log` is null.
+  std::optional<int> exit_status = {};
 };
 
 /// Parses the command line, the environment and the configuration file into the variables that
@@ -132,8 +170,9 @@ struct ProgramStart {
                                          int argc,
                                          const char* const* argv);
 
-/// Does the same for a program that has only etcd's options, and sets `member` and `log_sink` of
-/// `options`. Returns a status if the program must exit, as after --help or an error.
+/// Parses the options and opens the log of a program that has only etcd's options, and sets
+/// `member` and `log_sink` of `options`. Returns a status if the program must exit, as after --help
+/// or an error.
 [[nodiscard]] std::optional<int> start_program(LaunchOptions& options,
                                                int argc,
                                                const char* const* argv);

@@ -1,4 +1,4 @@
-// Where raftkit's own log lines go.
+// The interface that receives raftkit's log lines.
 #pragma once
 
 #include <cstdint>
@@ -36,7 +36,7 @@ class LogSink {
   [[nodiscard]] virtual bool enabled(LogLevel level) const = 0;
   virtual void write(const LogRecord& record) = 0;
 
-  /// Convenience: write if enabled. If the sink throws, the line is lost.
+  /// Writes a line if its level is enabled. If the sink throws, the line is lost.
   void log(LogLevel level,
            std::string_view event,
            std::string_view text,

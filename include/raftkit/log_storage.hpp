@@ -1,4 +1,4 @@
-// Where the log lives.
+// The interface of the storage for the Raft log.
 #pragma once
 
 #include <cstddef>
@@ -73,8 +73,10 @@ class LogStorage {
   /// Verifies about `bytes` more of the stored log, and returns whether any is left. After that, or
   /// an error, the next call begins again. It counts as a write.
   ///
-  /// Errors: corrupt_data (what, where): the log has stored its hard states and snapshot records
-  /// again, and is intact once the entries so far are compacted · io_error.
+  /// Errors:
+  /// - corrupt_data: The message says what is damaged, and where. The log has stored its hard
+  ///   states and snapshot records again, and is intact once the entries so far are compacted.
+  /// - io_error: The log cannot be read.
   [[nodiscard]] virtual Result<bool> scrub(std::size_t /*bytes*/) { return false; }
 };
 

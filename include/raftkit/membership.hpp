@@ -1,4 +1,4 @@
-// Who belongs to the cluster, and who of them decides.
+// The members of a group, and which of them vote.
 #pragma once
 
 #include <cstddef>
@@ -24,8 +24,10 @@ inline constexpr std::string_view kMaxLevelAttribute = "raftkit_max_level";
 /// The options of a member that the others depend on. raftkit fills them in when the member
 /// publishes itself. They are 0 for a release before 0.5.0.
 struct MemberSettings {
-  std::uint64_t max_payload_bytes = 0;  ///< the largest command that it can receive; 0: any
-  /// For so long after a heartbeat it supports no other leader. 0 without NodeOptions::lease_reads.
+  /// The size of the largest command that the member can receive, or 0 if there is no limit.
+  std::uint64_t max_payload_bytes = 0;
+  /// How long after a heartbeat the member supports no other leader. It is 0 without
+  /// NodeOptions::lease_reads.
   std::uint64_t promise_milliseconds = 0;
 
   friend bool operator==(const MemberSettings&, const MemberSettings&) = default;
@@ -35,21 +37,28 @@ struct MemberSettings {
 /// has published itself through the log, which it does at each start.
 struct Member {
   NodeId id;
+  /// The member's human-readable name.
   std::string name = {};
-  std::vector<std::string> peer_urls = {};  ///< where the other members reach it; ascending
-  StoreId store = {};                       ///< its data directory; 0 while unknown
-  std::map<std::string, std::string> attributes = {};  ///< the embedder's
+  /// The URLs at which the other members reach this one, in ascending order.
+  std::vector<std::string> peer_urls = {};
+  /// The ID of the member's data directory, or 0 while it is unknown.
+  StoreId store = {};
+  /// The attributes that the member has published, such as kClientUrlsAttribute.
+  std::map<std::string, std::string> attributes = {};
   /// The ID of the Host on which the member runs; 0 if that is the member's own ID. It is set when
   /// the member is added, and never changes.
   NodeId host = {};
-  /// A witness votes, but stores no commands, has no state machine and never leads. It is set in a
-  /// founding membership or by MemberOperation::make_witness, and is never cleared.
+  /// Whether the member is a witness. A witness votes, but stores no commands, has no state machine
+  /// and never leads. It is set in a founding membership or by MemberOperation::make_witness, and
+  /// is never cleared.
   bool is_witness = false;
+  /// The member's options that the others depend on.
   MemberSettings settings = {};
 
+  /// Returns the ID of the member's host, which is `id` if `host` is 0.
   [[nodiscard]] NodeId host_id() const { return host == NodeId{0} ? id : host; }
 
-  /// Does not compare `settings`, which the snapshots of older releases lack.
+  /// Compares all fields except `settings`, which the snapshots of older releases lack.
   friend bool operator==(const Member& left, const Member& right) {
     return left.id == right.id && left.name == right.name && left.peer_urls == right.peer_urls &&
            left.store == right.store && left.attributes == right.attributes &&
@@ -69,10 +78,11 @@ struct Membership {
       learners_next;            ///< outgoing voters that become learners when the joint phase ends
   bool auto_leave = false;      ///< the leader ends the joint phase by itself
   std::vector<Member> members;  ///< descriptions of all of the above, ascending by id
-  /// The members with which the group began, and a digest of their IDs and roles. Node::create()
-  /// and Host set both, so that founders with different lists refuse each other. They are empty in
-  /// groups from before 0.4.0, and with launch(), whose cluster ID serves that purpose.
+  /// The members with which the group began. Node::create() and Host set them. The list is empty in
+  /// groups from before 0.4.0, and with launch(), whose cluster ID covers the founders.
   std::vector<NodeId> founders = {};
+  /// A digest of the IDs and roles of `founders`, by which founders with different lists refuse
+  /// each other. It is 0 if `founders` is empty.
   std::uint64_t founding_digest = 0;
   /// The newest version of the application's commands that the group may use; see CommandVersions.
   /// It rises at the entry after which all data members, learners included, allow a higher one. It
@@ -86,8 +96,9 @@ struct Membership {
   /// In either half.
   [[nodiscard]] bool is_voter(NodeId node) const;
   [[nodiscard]] bool is_learner(NodeId node) const;
-  /// A witness is also a voter.
+  /// Returns whether `node` is a witness. A witness is also a voter.
   [[nodiscard]] bool is_witness(NodeId node) const;
+  /// Returns whether any member is a witness.
   [[nodiscard]] bool has_witness() const;
   /// Voter or learner.
   [[nodiscard]] bool contains(NodeId node) const;
@@ -105,7 +116,7 @@ struct Membership {
   }
 };
 
-/// What an encoded Membership may have at most: every snapshot carries one. A change, or what a
+/// The size limit of an encoded Membership, which every snapshot carries. A change, or what a
 /// member publishes about itself, is refused if it would make it larger.
 inline constexpr std::size_t kMaxMembershipBytes = std::size_t{1} << 20;
 

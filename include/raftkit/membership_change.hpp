@@ -15,7 +15,8 @@ enum class MemberOperation : std::uint8_t {
   make_voter = 0,    ///< adds a voter, or promotes a learner
   make_learner = 1,  ///< adds a learner, or demotes a voter
   remove = 2,
-  update = 3,  ///< replaces the peer URLs; changes no quorum
+  /// Replaces the member's peer URLs, which changes no quorum.
+  update = 3,
   /// Adds a witness, or converts a member that has neither published itself nor acknowledged
   /// entries. The witnesses must stay fewer than a majority of the voters. Versions before 0.3.0
   /// stop at this operation.
@@ -24,8 +25,8 @@ enum class MemberOperation : std::uint8_t {
 
 struct MemberStep {
   MemberOperation operation = MemberOperation::make_voter;
-  /// Whom it is about. Of the rest only `peer_urls` count, for newcomers and updates, and `host`,
-  /// for newcomers; what else there is to know a member publishes by itself.
+  /// The member that the step concerns. Besides `id`, a new member uses `peer_urls` and `host`, and
+  /// an update uses `peer_urls`. The member publishes its other fields itself.
   Member member = {};
   /// Refused if it is no member then. For promotions and demotions: without it one that comes after
   /// a removal brings the member back, as a newcomer that perhaps nobody knows the address of.

@@ -1,4 +1,4 @@
-// What nodes say to each other. One struct per message, so that no field means two things.
+// The messages that nodes exchange, with one struct for each kind.
 #pragma once
 
 #include <cstdint>
@@ -82,7 +82,8 @@ struct AppendResponse {
 struct HeartbeatRequest {
   Index commit;                  ///< never beyond what this follower is known to hold
   std::uint64_t read_round = 0;  ///< 0: no read waits
-  bool to_witness = false;       ///< the leader treats the receiver as a witness
+  /// Whether the leader treats the receiver as a witness.
+  bool to_witness = false;
   friend bool operator==(const HeartbeatRequest&, const HeartbeatRequest&) = default;
 };
 
@@ -97,7 +98,9 @@ struct HeartbeatResponse {
 /// "Install this state": the content travels beside the message, on its own connection.
 struct SnapshotRequest {
   SnapshotMeta snapshot;
-  std::uint64_t state_bytes = 0;  ///< SnapshotSource::state_bytes(); a transport may drop it
+  /// The estimated disk space of the state, from SnapshotSource::state_bytes(). A transport may
+  /// drop it.
+  std::uint64_t state_bytes = 0;
   friend bool operator==(const SnapshotRequest&, const SnapshotRequest&) = default;
 };
 
@@ -138,7 +141,7 @@ struct ProposeResponse {
 /// Asks the leader up to which index a linearizable read must wait. Not bound to a term.
 struct ReadIndexRequest {
   ReadId read;
-  /// The reader's own when it asked, which may spare the leader a round of heartbeats. A transport
+  /// The reader's term when it asked, which may spare the leader a round of heartbeats. A transport
   /// may leave it out.
   Term reader_term{};
   friend bool operator==(const ReadIndexRequest&, const ReadIndexRequest&) = default;
@@ -181,9 +184,11 @@ struct Envelope {
   NodeId to;
   Term term;  ///< the sender's, unless the message says otherwise
   Message message;
-  /// Between two Hosts, `from` and `to` name the hosts, and these name the members if their IDs are
-  /// different (Member::host). Otherwise 0. Only a GroupTransport has to carry them.
+  /// The ID of the sending member if it differs from that of its Host, which `from` then holds.
+  /// Otherwise it is 0. Only a GroupTransport has to carry it.
   NodeId from_member;
+  /// The ID of the receiving member if it differs from that of its Host, which `to` then holds.
+  /// Otherwise it is 0. Only a GroupTransport has to carry it.
   NodeId to_member;
   /// What the sender tells the receiver about its options, its history and its health. It is mostly
   /// empty, and otherwise has some hundred bytes. If a transport drops it, the members cannot check

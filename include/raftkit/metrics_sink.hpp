@@ -1,4 +1,4 @@
-// Where raftkit's numbers go.
+// The interface that receives raftkit's metrics, and the lists of those metrics.
 #pragma once
 
 #include <array>
@@ -24,9 +24,12 @@ enum class CounterMetric : std::uint8_t {
   messages_received,
   snapshots_sent,
   snapshots_received,
-  damage_found,  ///< in a state, a snapshot or the log
-  repairs,       ///< that have ended well
-  comparisons,   ///< of digests
+  /// The times that a state, a snapshot or the log has failed a check.
+  damage_found,
+  /// The completed repairs of a state, a snapshot or the log.
+  repairs,
+  /// The completed comparisons of the replicas' digests.
+  comparisons,
 };
 
 /// Values that go up and down.
@@ -37,23 +40,36 @@ enum class GaugeMetric : std::uint8_t {
   commit_index,
   applied_index,
   proposals_pending,  ///< of any kind, waiting here for their result
-  relies_on_witness,  ///< 0 or 1; see NodeStatus
-  repairing,          ///< 0 or 1; see ReplicaHealth
-  suspended,          ///< 0 or 1
-  disputed,           ///< 0 or 1; see DigestComparison
+  /// It is 1 while this leader commits with a witness (NodeStatus::relies_on_witness), else 0.
+  relies_on_witness,
+  /// It is 1 while the replica fetches another member's state, else 0.
+  repairing,
+  /// It is 1 while the replica is suspended and waits for Node::repair(), else 0.
+  suspended,
+  /// It is 1 while the replicas differ and no majority shows which are right, else 0.
+  disputed,
 };
 
 /// Values of a Host as a whole; HostStatus describes them. A single Node reports none.
 enum class HostGaugeMetric : std::uint8_t {
+  /// The number of groups that are running.
   groups,
+  /// The number of groups that this host leads.
   leaders,
+  /// The number of groups whose leader this host does not know.
   leaderless,
+  /// The number of groups that are awake.
   awake,
+  /// The number of groups that wait to wake.
   waiting,
+  /// The memory that the proposals and entries of all groups take.
   held_bytes,
+  /// The disk space that the shared log uses, without spare segments.
   log_bytes,
-  holding_log,  ///< the number of such groups
-  failed,       ///< the number of such replicas
+  /// The number of groups that keep the log above HostOptions::max_log_bytes.
+  holding_log,
+  /// The number of stored replicas that have stopped with an error, or could not start.
+  failed,
 };
 
 /// Durations in seconds.
@@ -65,14 +81,23 @@ enum class HistogramMetric : std::uint8_t {
 
 /// Values that only grow, one of each for every peer.
 enum class PeerCounterMetric : std::uint8_t {
-  sent_bytes,        ///< of frames and snapshots; a snapshot counts when its connection ends
-  received_bytes,    ///< likewise
-  send_failures,     ///< messages that were dropped, and snapshots that were not delivered
-  receive_failures,  ///< connections that timed out or carried damage, and snapshots that failed
-  disconnections,    ///< times that the peer ceased to be active
+  /// The bytes of frames and snapshots sent. A snapshot counts when its connection ends.
+  sent_bytes,
+  /// The bytes of frames and snapshots received. A snapshot counts when its connection ends.
+  received_bytes,
+  /// The messages that were dropped, and the snapshots that were not delivered.
+  send_failures,
+  /// The incoming connections that timed out or carried damage, and the snapshots that failed.
+  receive_failures,
+  /// The times that the peer has ceased to be active.
+  disconnections,
+  /// The snapshots that were delivered to the peer.
   snapshots_sent,
+  /// The snapshots for the peer whose transfer has failed.
   snapshot_send_failures,
+  /// The snapshots that were received from the peer.
   snapshots_received,
+  /// The snapshots from the peer whose transfer has failed.
   snapshot_receive_failures,
 };
 
@@ -82,9 +107,11 @@ class PeerMetricsSink {
  public:
   virtual ~PeerMetricsSink() = default;
 
+  /// Adds `amount` to one of the peer's counters.
   virtual void add(PeerCounterMetric counter, std::uint64_t amount) = 0;
   /// Whether messages can go both to and from the peer. False until it is first called.
   virtual void set_active(bool is_active) = 0;
+  /// Records one round-trip time to the peer.
   virtual void observe_round_trip(double seconds) = 0;
 };
 
@@ -98,19 +125,19 @@ class MetricsSink {
   virtual void set(GaugeMetric gauge, std::uint64_t value) = 0;
   virtual void observe(HistogramMetric histogram, double seconds) = 0;
 
-  /// Node `self` has a new peer. Null: it is not measured. A sink that wraps another one must
-  /// forward this call.
+  /// Returns the sink for a new peer of the node `self`, or null to leave that peer unmeasured. A
+  /// sink that wraps another one must forward this call.
   [[nodiscard]] virtual std::unique_ptr<PeerMetricsSink> open_peer(NodeId /*self*/,
                                                                    NodeId /*peer*/) {
     return nullptr;
   }
 
-  /// Called by a Host when the value has changed. A sink that wraps another one must forward this
-  /// call.
+  /// Sets a gauge of a Host, which calls this when the value has changed. A sink that wraps another
+  /// one must forward this call.
   virtual void set_host_gauge(HostGaugeMetric /*gauge*/, std::uint64_t /*value*/) {}
 };
 
-// All that there are.
+/// All values of CounterMetric.
 inline constexpr std::array kCounterMetrics = {
     CounterMetric::leader_changes,
     CounterMetric::proposals_failed,
@@ -128,6 +155,7 @@ inline constexpr std::array kCounterMetrics = {
     CounterMetric::repairs,
     CounterMetric::comparisons,
 };
+/// All values of GaugeMetric.
 inline constexpr std::array kGaugeMetrics = {
     GaugeMetric::has_leader,
     GaugeMetric::is_leader,
@@ -140,6 +168,7 @@ inline constexpr std::array kGaugeMetrics = {
     GaugeMetric::suspended,
     GaugeMetric::disputed,
 };
+/// All values of HostGaugeMetric.
 inline constexpr std::array kHostGaugeMetrics = {
     HostGaugeMetric::groups,
     HostGaugeMetric::leaders,
@@ -151,16 +180,20 @@ inline constexpr std::array kHostGaugeMetrics = {
     HostGaugeMetric::holding_log,
     HostGaugeMetric::failed,
 };
+/// All values of HistogramMetric.
 inline constexpr std::array kHistogramMetrics = {
     HistogramMetric::log_write,
     HistogramMetric::apply,
     HistogramMetric::snapshot_save,
 };
 
-/// "leader_changes", and so on: the names above.
+/// Returns the name of the enumerator, such as "leader_changes".
 [[nodiscard]] std::string_view to_string(CounterMetric counter);
+/// Returns the name of the enumerator, such as "has_leader".
 [[nodiscard]] std::string_view to_string(GaugeMetric gauge);
+/// Returns the name of the enumerator, such as "groups".
 [[nodiscard]] std::string_view to_string(HostGaugeMetric gauge);
+/// Returns the name of the enumerator, such as "log_write".
 [[nodiscard]] std::string_view to_string(HistogramMetric histogram);
 
 }  // namespace raftkit

@@ -1,4 +1,4 @@
-// One member of a Raft group, running: the front door for embedders who use Asio.
+// A running member of a Raft group, for programs that use Asio.
 #pragma once
 
 #include <chrono>
@@ -80,10 +80,20 @@ class Node {
   /// Reads the log, brings it together with the state machine, starts listening and takes part.
   /// Blocks while it reads. Raftkit's own work runs in a strand on `executor`, besides worker
   /// threads for the disk and the state machine; handlers without an executor of their own run on
-  /// `executor`, outside that strand. Errors: invalid_option · not_found (empty log and no
-  /// bootstrap) · corrupt_data · io_error · out_of_space · storage_failed · address_unavailable,
-  /// each with a sentence for the operator · invalid_argument (a part is missing) ·
-  /// state_machine_failed · overloaded (the system has no thread left).
+  /// `executor`, outside that strand.
+  ///
+  /// Errors:
+  /// - invalid_option: NodeOptions::validate() refuses an option.
+  /// - invalid_argument: A required part is missing.
+  /// - not_found: The log is empty, and neither NodeOptions::bootstrap nor NodeOptions::join is
+  ///   set.
+  /// - corrupt_data: The stored data are damaged.
+  /// - io_error: The operating system has refused a file operation.
+  /// - out_of_space: The disk is full.
+  /// - storage_failed: A write or a sync has failed.
+  /// - address_unavailable: The transport cannot listen on its address.
+  /// - state_machine_failed: The state machine has failed or thrown.
+  /// - overloaded: The system cannot start another thread.
   static Result<std::unique_ptr<Node>> create(boost::asio::any_io_executor executor,
                                               const NodeOptions& options,
                                               NodeParts parts);
@@ -92,12 +102,27 @@ class Node {
   Node& operator=(const Node&) = delete;
   ~Node();
 
-  /// Replicates `command`; completes with void(error_code, ProposeResult) when this node has
-  /// applied it. While no leader is known it waits. On a follower it travels to the leader and the
-  /// answer comes from this node's own state machine. Errors: proposal_dropped, no_leader,
-  /// overloaded, command_too_large, invalid_argument (empty), level_too_low, damaged, stopped,
-  /// out_of_space (NodeStatus::log_full): it was not appended and never will be, safe to retry ·
-  /// commit_unknown: it may yet commit. Limits: 1 byte to NodeOptions::max_command_bytes.
+  /// Replicates `command`, and completes with void(error_code, ProposeResult) when this node has
+  /// applied it. A follower forwards the command to the leader, and takes the result from its own
+  /// state machine. While no leader is known, the call waits.
+  ///
+  /// After commit_unknown the command may still commit, so retry only if applying it twice is
+  /// harmless. After any other error it is never applied.
+  ///
+  /// Errors:
+  /// - commit_unknown: The command was appended or forwarded, and this node has not learned its
+  ///   result.
+  /// - proposal_dropped: No leader took the command in time, or another entry has replaced it.
+  /// - no_leader: No leader was known when NodeOptions::request_timeout ran out.
+  /// - overloaded: NodeOptions::max_pending_bytes or HostOptions::max_held_bytes leaves no room.
+  /// - command_too_large: The command exceeds NodeOptions::max_command_bytes, or what another
+  ///   member can receive.
+  /// - invalid_argument: The command is empty, or CommandVersions::of has thrown.
+  /// - level_too_low: The command's version is above Membership::level.
+  /// - out_of_space: This node's disk is full (NodeStatus::log_full).
+  /// - damaged: This replica is not sound (NodeStatus::health).
+  /// - is_witness: This node is a witness.
+  /// - stopped: The node is stopping or has stopped.
   template <class CompletionToken>
   auto async_propose(Bytes command, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, ProposeResult)>(
@@ -110,11 +135,15 @@ class Node {
         std::move(command));
   }
 
-  /// Like async_propose(), but this node appends `command` as the leader of `term`, or not at all.
-  /// Use it for a command that the leader derived from what it knew in that term. The command is
-  /// never forwarded. Once it is appended, a later leader may still commit it, ahead of all entries
-  /// of later terms. Errors: those of async_propose() · not_leader: this node is not the leader of
-  /// `term`, or lost the leadership while the command was queued; it was not appended.
+  /// Replicates `command` as async_propose() does, but this node appends it as the leader of
+  /// `term`, or not at all. Use it for a command that the leader derived from what it knew in that
+  /// term. The command is never forwarded. Once it is appended, a later leader may still commit it,
+  /// ahead of all entries of later terms.
+  ///
+  /// Errors:
+  /// - not_leader: This node is not the leader of `term`, or lost the leadership while the command
+  ///   was queued. The command was not appended.
+  /// - Those of async_propose().
   template <class CompletionToken>
   auto async_propose_in_term(Term term, Bytes command, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, ProposeResult)>(
@@ -130,7 +159,14 @@ class Node {
 
   /// Completes with void(error_code, Index) once the state machine reflects everything that was
   /// committed anywhere when this was called: what is read from it afterwards is linearizable.
-  /// Errors: no_leader, timed_out, overloaded, damaged, stopped.
+  ///
+  /// Errors:
+  /// - no_leader: No leader was known when NodeOptions::request_timeout ran out.
+  /// - timed_out: No quorum confirmed the read in time, or this node did not catch up in time.
+  /// - overloaded: NodeOptions::max_pending_reads reads are waiting.
+  /// - damaged: This replica is not sound (NodeStatus::health).
+  /// - is_witness: This node is a witness.
+  /// - stopped: The node is stopping or has stopped.
   template <class CompletionToken>
   auto async_read_index(CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, Index)>(
@@ -141,13 +177,18 @@ class Node {
         token);
   }
 
-  /// Calls `read` when the state machine reflects everything that was committed anywhere when this
-  /// was called, and completes with void(error_code, T), where T is what `read` returned; it must
-  /// have a default, which an error comes with. `read` runs on the thread that applies commands,
-  /// between two batches: it needs no lock to look at the state machine, and keeps the next
-  /// commands waiting. Errors: those of async_read_index() · state_machine_failed, also if `read`
-  /// throws. The wait for that thread has the same limits as the wait for the index, and ends with
-  /// overloaded or timed_out.
+  /// Makes a linearizable read. Calls `read` when the state machine reflects everything that was
+  /// committed anywhere when this was called, and completes with void(error_code, T), where T is
+  /// what `read` returned. T must be default-constructible, because an error comes with T(). `read`
+  /// runs on the thread that applies commands, between two batches: it needs no lock to look at the
+  /// state machine, and keeps the next commands waiting.
+  ///
+  /// Errors:
+  /// - state_machine_failed: The state machine has failed, or `read` has thrown.
+  /// - damaged: `read` has thrown StateDamaged, which starts a repair.
+  /// - overloaded: NodeOptions::max_pending_reads reads wait for the thread that applies commands.
+  /// - timed_out: That thread did not begin the read within NodeOptions::request_timeout.
+  /// - Those of async_read_index().
   template <class Read, class CompletionToken>
   auto async_read(Read read, CompletionToken&& token) {
     return initiate_read(
@@ -156,21 +197,34 @@ class Node {
         std::forward<CompletionToken>(token));
   }
 
-  /// Like async_read(), but asks no other member, so it also works without a quorum and may see old
-  /// data. `read` takes a `const ReadPosition&`, which says how old they are. After
-  /// async_wait_applied() it sees at least that index. Errors: not_caught_up (this member is
-  /// joining and has no state yet) · is_witness · overloaded · timed_out · state_machine_failed ·
-  /// stopped.
+  /// Reads the state as async_read() does, but asks no other member, so it also works without a
+  /// quorum and may see old data. `read` takes a `const ReadPosition&`, which says how old they
+  /// are. After async_wait_applied() it sees at least that index.
+  ///
+  /// Errors:
+  /// - not_caught_up: This member is joining and has no state yet.
+  /// - overloaded: NodeOptions::max_pending_reads reads are waiting.
+  /// - timed_out: The read did not begin within NodeOptions::request_timeout.
+  /// - state_machine_failed: The state machine has failed, or `read` has thrown.
+  /// - damaged: This replica is not sound, or `read` has thrown StateDamaged.
+  /// - is_witness: This node is a witness.
+  /// - stopped: The node is stopping or has stopped.
   template <class Read, class CompletionToken>
   auto async_read_local(Read read, CompletionToken&& token) {
     return initiate_read(Consistency::local, std::move(read), std::forward<CompletionToken>(token));
   }
 
-  /// Waits until this node's state machine has applied `index`, and completes with
-  /// void(error_code, Index): the applied index, which may be greater. It contacts no other member.
-  /// `timeout` is rounded up to heartbeat intervals; with 0 the call does not wait. Errors:
-  /// timed_out · overloaded (NodeOptions::max_pending_reads) · invalid_argument (a negative
-  /// timeout) · stopped.
+  /// Waits until this node's state machine has applied `index`, and completes with void(error_code,
+  /// Index): the applied index, which may be greater. It contacts no other member. `timeout` is
+  /// rounded up to heartbeat intervals; with 0 the call does not wait.
+  ///
+  /// Errors:
+  /// - timed_out: The node has not applied `index` within `timeout`.
+  /// - overloaded: NodeOptions::max_pending_reads such calls are waiting.
+  /// - invalid_argument: `timeout` is negative.
+  /// - damaged: This replica is not sound (NodeStatus::health).
+  /// - is_witness: This node is a witness.
+  /// - stopped: The node is stopping or has stopped.
   template <class CompletionToken>
   auto async_wait_applied(Index index, std::chrono::milliseconds timeout, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, Index)>(
@@ -182,17 +236,24 @@ class Node {
         token);
   }
 
-  /// Calls StateMachine::capture() between two batches, and completes with
-  /// void(error_code, std::unique_ptr<SnapshotSource>). The source holds at least what this node
-  /// had applied at the time of the call, and its meta() names the exact entry and membership. The
-  /// call needs no leader and no quorum, so the state may be stale: call async_read_index() first
-  /// if it must include every acknowledged command.
+  /// Calls StateMachine::capture() between two batches, and completes with void(error_code,
+  /// std::unique_ptr<SnapshotSource>). The source holds at least what this node had applied at the
+  /// time of the call, and its meta() names the exact entry and membership. The call needs no
+  /// leader and no quorum, so the state may be stale: call async_read_index() first if it must
+  /// include every acknowledged command.
   ///
   /// Read the source on a thread that may block, while the node goes on. The source may outlive the
   /// Node, but not the state machine. Neither an error of this call nor one of the source stops the
-  /// node. Errors: the code that capture() returned, such as not_supported · state_machine_failed
-  /// (capture() threw, or the state machine had failed) · not_caught_up (this member is joining
-  /// and has no state yet) · overloaded (16 calls wait for the state machine) · stopped.
+  /// node.
+  ///
+  /// Errors:
+  /// - state_machine_failed: StateMachine::capture() has thrown, or the state machine had failed.
+  /// - not_caught_up: This member is joining and has no state yet.
+  /// - overloaded: 16 such calls wait for the state machine.
+  /// - damaged: This replica is not sound (NodeStatus::health).
+  /// - is_witness: This node is a witness.
+  /// - stopped: The node is stopping or has stopped.
+  /// - Those of StateMachine::capture(), such as not_supported.
   template <class CompletionToken>
   auto async_capture(CompletionToken&& token) {
     using Signature = void(error_code, std::unique_ptr<SnapshotSource>);
@@ -204,7 +265,8 @@ class Node {
         token);
   }
 
-  /// Does what raftkit::async_backup() does, and completes with void(Result<BackupInfo>).
+  /// Writes the applied state to the backup file `path`, and completes with
+  /// void(Result<BackupInfo>). The rules and errors are those of raftkit::async_backup().
   /// Destroying the node cancels the backup. It needs raftkit::assembly.
   template <class CompletionToken>
   auto async_backup(std::string path, BackupOptions options, CompletionToken&& token) {
@@ -222,11 +284,19 @@ class Node {
   /// Takes a snapshot of at least what this node has applied, or syncs a state machine on disk, and
   /// compacts the log up to NodeOptions::retained_entries and retained_bytes before it. Completes
   /// with void(error_code, Index): the index of the snapshot, which is durable. If the newest
-  /// snapshot, this node's own or the leader's, is recent enough, then that is the result. The
-  /// call needs no leader and has no timeout. Errors: not_supported (by capture() or async_sync())
-  /// · out_of_space, io_error (of the snapshot store; the node goes on) · state_machine_failed (the
-  /// node stops, as for any snapshot of its own) · not_caught_up (this member is joining and has no
-  /// state yet) · overloaded (1,000 calls wait) · stopped.
+  /// snapshot, this node's own or the leader's, is recent enough, then that is the result. The call
+  /// needs no leader and has no timeout.
+  ///
+  /// Errors:
+  /// - not_supported: The state machine does not implement StateMachine::capture() or
+  ///   StateMachine::async_sync().
+  /// - out_of_space: The snapshot store has no room. The node goes on.
+  /// - io_error: The snapshot store cannot write. The node goes on.
+  /// - state_machine_failed: The state machine has failed or thrown. The node stops.
+  /// - not_caught_up: This member is joining and has no state yet.
+  /// - overloaded: 1,000 such calls are waiting.
+  /// - damaged: This replica is not sound (NodeStatus::health).
+  /// - stopped: The node is stopping or has stopped.
   template <class CompletionToken>
   auto async_snapshot(CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, Index)>(
@@ -239,8 +309,12 @@ class Node {
 
   /// Has all data members compute StateMachine::capture_digest() at one index, and completes with
   /// void(error_code, DigestComparison). It waits for the others twice as long as this node has
-  /// needed, plus NodeOptions::request_timeout. Errors: those of async_propose() · not_supported
-  /// (the state machine has no digest).
+  /// needed, plus NodeOptions::request_timeout.
+  ///
+  /// Errors:
+  /// - not_supported: StateMachine::digest_version() is 0.
+  /// - overloaded: Too many such calls are waiting.
+  /// - Those of async_propose().
   template <class CompletionToken>
   auto async_compare(CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, DigestComparison)>(
@@ -251,8 +325,9 @@ class Node {
         token);
   }
 
-  /// Does what StateDamaged does, for damage that the application has met outside the node's calls.
-  /// Threads: any.
+  /// Starts a repair of this replica, for damage that the application has found outside the node's
+  /// calls. Inside those calls, throw StateDamaged instead. `what` describes the damage, and
+  /// `meanwhile` says whether the replica serves until the new state arrives. Threads: any.
   void report_damage(std::string what, UntilRepaired meanwhile = UntilRepaired::stop_serving);
   /// Ends a repair with UntilRepaired::keep_serving, because the application has mended its state
   /// itself. It has no effect on any other repair. Threads: any.
@@ -275,9 +350,15 @@ class Node {
   void hold_level(std::optional<std::uint32_t> level);
 
   /// Hands leadership to `target`, or to the voter whose log is furthest; completes with
-  /// void(error_code) when the new leader is known here. Errors: not_leader · peer_not_found (no
-  /// voter) · is_witness (the target is one) · transfer_aborted (nobody can take over, somebody
-  /// else did, or one election timeout passed) · stopped.
+  /// void(error_code) when the new leader is known here.
+  ///
+  /// Errors:
+  /// - not_leader: This node is not the leader.
+  /// - peer_not_found: `target` is not a voter.
+  /// - is_witness: `target` or this node is a witness.
+  /// - transfer_aborted: The target cannot take over, another member did, or one election timeout
+  ///   has passed.
+  /// - stopped: The node is stopping or has stopped.
   template <class CompletionToken>
   auto async_transfer_leadership(std::optional<NodeId> target, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(
@@ -291,8 +372,15 @@ class Node {
   }
 
   /// Asks the leader to hand over to this node; completes with void(error_code) when it leads. On a
-  /// Host, turn HostOptions::balance_leaders off, or the leadership moves on. Errors: no_leader ·
-  /// peer_not_found (this node is no voter) · is_witness · transfer_aborted · stopped.
+  /// Host, turn HostOptions::balance_leaders off, or the leadership moves on.
+  ///
+  /// Errors:
+  /// - no_leader: This node knows no leader.
+  /// - peer_not_found: This node is not a voter.
+  /// - is_witness: This node is a witness.
+  /// - transfer_aborted: This node cannot lead now, another member took over, or one election
+  ///   timeout has passed.
+  /// - stopped: The node is stopping or has stopped.
   template <class CompletionToken>
   auto async_request_leadership(CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(
@@ -312,12 +400,21 @@ class Node {
   /// change is applied here and survives a power cut, with a membership that holds it, and perhaps
   /// later ones. A change of several members is carried out through a joint phase, which the leader
   /// ends by itself, after this has completed. A leader that loses its vote hands leadership over.
-  /// Unlike async_promote(), this does not check that a new voter has caught up. Errors: those of
-  /// async_propose() · invalid_argument: it cannot be carried out, e.g. it leaves no voter, or the
-  /// transport cannot use a new peer URL · already_exists: another member has that peer URL
-  /// · proposal_dropped also if another change was under way: wait for that, and try again ·
-  /// command_too_large also if the descriptions of all members would exceed kMaxMembershipBytes.
-  /// Limits: a context of at most NodeOptions::max_command_bytes.
+  /// Unlike async_promote(), this does not check that a new voter has caught up.
+  ///
+  /// Errors:
+  /// - invalid_argument: The change is impossible, as when it leaves no voter, or the transport
+  ///   cannot use a new peer URL.
+  /// - already_exists: Another member has that peer URL.
+  /// - proposal_dropped: Another change was under way, or the leader has refused a change that this
+  ///   follower forwarded.
+  /// - not_caught_up: The change would remove the last sound copy of the state, or leave no quorum
+  ///   of voters that have not failed.
+  /// - command_too_large: The context exceeds NodeOptions::max_command_bytes, or the membership
+  ///   would exceed kMaxMembershipBytes.
+  /// - Those of async_propose().
+  /// - For a new witness or a new member on a Host, those of async_add_witness() or
+  ///   async_add_learner().
   template <class CompletionToken>
   auto async_change_membership(MembershipChange change, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, MembershipPtr)>(
@@ -330,12 +427,17 @@ class Node {
         std::move(change));
   }
 
-  // The same for one member, in words. Errors: those of async_change_membership(). A node catches
-  // up with the leader before it reports peer_not_found, so that error needs a quorum.
-
-  /// Adds a member that will be reached at `peer_urls`, with commas between several. It gets the
-  /// log and decides nothing until it is promoted. Completes with void(error_code, NodeId): who it
-  /// is. Then start it, with NodeOptions::join or by launch() with ClusterState::existing.
+  /// Adds a learner, which receives the log but does not vote until it is promoted. `peer_urls`
+  /// holds its addresses, separated by commas. The call completes with void(error_code, NodeId),
+  /// which gives the new member's ID. Then start that member, with NodeOptions::join or by launch()
+  /// with config::ClusterState::existing.
+  ///
+  /// Errors:
+  /// - invalid_argument: `peer_urls` is empty, the transport cannot use a URL, or this is not group
+  ///   0. Other groups need the overload that takes a host.
+  /// - already_exists: Another member has one of the URLs.
+  /// - commit_unknown: The learner may still be added. Look for its URL in NodeStatus::membership.
+  /// - Those of async_change_membership().
   template <class CompletionToken>
   auto async_add_learner(std::string peer_urls, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, NodeId)>(
@@ -348,10 +450,15 @@ class Node {
         std::move(peer_urls));
   }
 
-  /// The same in a group on a Host: adds a member that will run on the host with `host.id`, at
-  /// `host.peer_urls`. Then start it there, with Host::async_start_group(). Errors, too:
-  /// already_exists (that host has a member of the group) · not_supported (this node, or another
-  /// member, does not run on a Host).
+  /// Adds a learner that will run on the host with `host.id`, at `host.peer_urls`. The call
+  /// completes with void(error_code, NodeId), which gives the new member's ID. A host that owns its
+  /// replicas starts the member by itself. On any other host, call Host::async_start_group().
+  ///
+  /// Errors:
+  /// - invalid_argument: `host.id` is 0, or `host.peer_urls` is empty.
+  /// - already_exists: That host has a member of the group.
+  /// - not_supported: This node, or another member, does not run on a Host.
+  /// - Those of async_change_membership().
   template <class CompletionToken>
   auto async_add_learner(const Member& host, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, NodeId)>(
@@ -366,10 +473,13 @@ class Node {
 
   /// Adds a witness that will be reached at `peer_urls`, with commas between several. It counts as
   /// a voter at once. Completes with void(error_code, NodeId). Then start it as for
-  /// async_add_learner(), with Member::is_witness set in NodeOptions::self. Errors, too:
-  /// invalid_argument (the witnesses would be a majority) · for a group's first witness:
-  /// peer_unreachable (a member is not connected) and not_supported (a member runs a version before
-  /// 0.3.0).
+  /// async_add_learner(), with Member::is_witness set in NodeOptions::self.
+  ///
+  /// Errors:
+  /// - invalid_argument: The witnesses would be a majority.
+  /// - peer_unreachable: This is the group's first witness, and a member is not connected.
+  /// - not_supported: This is the group's first witness, and a member runs a release before 0.3.0.
+  /// - Those of async_add_learner().
   template <class CompletionToken>
   auto async_add_witness(std::string peer_urls, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, NodeId)>(
@@ -382,7 +492,13 @@ class Node {
         std::move(peer_urls));
   }
 
-  /// The same in a group on a Host, with the arguments and errors of async_add_learner().
+  /// Adds a witness that will run on the host with `host.id`, at `host.peer_urls`. It counts as a
+  /// voter at once. The call completes with void(error_code, NodeId), which gives the new member's
+  /// ID.
+  ///
+  /// Errors:
+  /// - Those of the async_add_witness() that takes URLs.
+  /// - Those of the async_add_learner() that takes a host.
   template <class CompletionToken>
   auto async_add_witness(const Member& host, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, NodeId)>(
@@ -397,7 +513,14 @@ class Node {
 
   /// Makes a voter of a learner once it has caught up; completes with void(error_code). Waits up to
   /// NodeOptions::request_timeout for a learner that is connected to this node, and two election
-  /// timeouts for one that is not. Errors, too: peer_not_found · not_caught_up.
+  /// timeouts for one that is not.
+  ///
+  /// Errors:
+  /// - peer_not_found: `learner` is not a member. The node first catches up with the leader, so
+  ///   this answer needs a quorum.
+  /// - not_caught_up: The learner lags or does not answer.
+  /// - The problem that the learner reports, such as out_of_space (FollowerProgress::problem).
+  /// - Those of async_change_membership().
   template <class CompletionToken>
   auto async_promote(NodeId learner, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(
@@ -410,7 +533,12 @@ class Node {
         token);
   }
 
-  /// Removes a member; completes with void(error_code). Errors, too: peer_not_found.
+  /// Removes a member; completes with void(error_code).
+  ///
+  /// Errors:
+  /// - peer_not_found: `member` is not a member. The node first catches up with the leader, so this
+  ///   answer needs a quorum.
+  /// - Those of async_change_membership().
   template <class CompletionToken>
   auto async_remove(NodeId member, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(
@@ -434,13 +562,21 @@ class Node {
   /// those of a new replica that has never run. NodeOptions::promote_learners must be the same on
   /// all members.
   ///
-  /// Errors: peer_not_found (neither host has a replica, or the move was called off) ·
-  /// already_exists (both have a voter; with promote_learners, that of `from` is removed instead) ·
-  /// already_exists (the replica on `to` belongs to an unfinished move from another host) ·
-  /// invalid_argument (`from` has a learner) · not_supported (a member runs on no Host) · the
-  /// error with which the new replica has failed · after NodeOptions::request_timeout without
-  /// progress: not_caught_up (the new replica does not run), peer_unreachable (the group cannot
-  /// spare the witness now), and those of async_change_membership().
+  /// Errors:
+  /// - peer_not_found: Neither host has a replica, or the move was called off.
+  /// - already_exists: Both hosts have a voter. With NodeOptions::promote_learners, the call
+  ///   removes that of `from` instead.
+  /// - already_exists: The replica on `to` belongs to an unfinished move from another host.
+  /// - invalid_argument: `from` has a learner, `to.id` is 0 or equals `from`, or `to` has no usable
+  ///   URL.
+  /// - not_supported: A member does not run on a Host.
+  /// - overloaded: Too many moves are waiting.
+  /// - The error with which the new replica has failed.
+  ///
+  /// Errors after NodeOptions::request_timeout without progress:
+  /// - not_caught_up: The new replica does not run.
+  /// - peer_unreachable: The group cannot spare the witness now.
+  /// - Those of async_change_membership().
   template <class CompletionToken>
   auto async_move_replica(NodeId from, const Member& to, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(
@@ -453,15 +589,23 @@ class Node {
         to);
   }
 
-  /// Asks node `to` something that is not in the log: what its NodeOptions::answer says. Completes
-  /// with void(error_code, Bytes). `to` may be this node. It reaches the other node at most once;
-  /// on an error that one may have done what was asked or not. Errors: peer_not_found (no member) ·
-  /// peer_unreachable, also as soon as the connection breaks · timed_out (after an election timeout
-  /// and at most a heartbeat interval) · overloaded (max_pending_requests, or too many bytes) ·
-  /// message_too_large (max_request_bytes) · not_supported (the other node answers nothing, its
-  /// version does not know requests, or the transport does not carry them: RequestTransport) ·
-  /// stopped · the code that the other node gave to `reply`, if it is an Errc; others arrive as
-  /// io_error.
+  /// Sends a request that is not replicated to the member `to`, which may be this node. The call
+  /// completes with void(error_code, Bytes), which gives the reply of that member's
+  /// NodeOptions::answer. The request arrives at most once. After an error, including timed_out and
+  /// stopped, the other member may have carried it out.
+  ///
+  /// Errors:
+  /// - peer_not_found: `to` is not a member.
+  /// - peer_unreachable: There is no connection, or it broke before the reply came.
+  /// - timed_out: No reply came within an election timeout plus at most one heartbeat interval.
+  /// - overloaded: NodeOptions::max_pending_requests requests, or too many bytes, are waiting.
+  /// - message_too_large: The request or the reply exceeds NodeOptions::max_request_bytes, or what
+  ///   its receiver accepts.
+  /// - not_supported: The other member has no NodeOptions::answer, its release does not know
+  ///   requests, or the transport is not a RequestTransport.
+  /// - stopped: The node is stopping or has stopped.
+  /// - The code that the other member passed to `reply`. One that is not an Errc arrives as
+  ///   io_error.
   template <class CompletionToken>
   auto async_request(NodeId to, Bytes request, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, Bytes)>(

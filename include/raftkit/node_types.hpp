@@ -24,13 +24,14 @@ namespace runtime {
 class Observer;
 }
 
-/// Answers a request that is not in the log. `from` may be this node itself. `reply` is called at
-/// most once, on any thread, as late as it likes: the caller waits for one election timeout. After
-/// the node's end it does nothing. An exception answers with state_machine_failed.
+/// A callback that answers the requests of Node::async_request(). `from` may be this node itself.
+/// Call `reply` at most once, on any thread and at any time. The sender waits for one election
+/// timeout. After the node has stopped, `reply` does nothing. An exception answers with
+/// state_machine_failed.
 using RequestAnswer =
     std::function<void(NodeId from, Bytes request, std::function<void(Result<Bytes>)> reply)>;
 
-/// How damage is looked for and repaired.
+/// The options for detecting and repairing damage.
 struct HealthOptions {
   /// The pause between two rounds of checks. A round reads the log, the snapshots and the states on
   /// disk, and compares the digests of the groups that have changed. 0: no periodic checks.
@@ -42,29 +43,38 @@ struct HealthOptions {
   std::uint32_t max_repairs = 3;
 };
 
-/// How a node is tuned. validate() names what is wrong; nothing is repaired silently.
+/// The options of a Node.
 struct NodeOptions {
+  /// The ID of the cluster. Nodes with different cluster IDs refuse each other.
   ClusterId cluster;
-  /// Who this is. `id` and `store` are required; name and attributes are published to all members
-  /// at each start, peer_urls are what the others were told at bootstrap. The descriptions of all
-  /// members together must fit into kMaxMembershipBytes: a member that adds too much fails.
+  /// The description of this member. `id` and `store` are required. The node publishes `name` and
+  /// `attributes` to all members at each start. `peer_urls` are the addresses at which the others
+  /// reach it. The descriptions of all members together must fit into kMaxMembershipBytes: a member
+  /// that adds too much fails.
   ///
   /// With `is_witness` this node is a witness, and must be one at every start. It does not use
   /// NodeParts::state_machine, and answers proposals, reads, captures, transfers and membership
   /// changes with Errc::is_witness. If it was added as a learner, it asks the leader to make it a
   /// witness.
   Member self;
-  /// Who belongs to a new cluster. Written when the log is empty; later starts ignore it. Null: the
-  /// log must have been written before, unless this member joins.
+  /// The members of a new cluster. The node writes them to an empty log, and ignores them at later
+  /// starts. It may be null if the log exists already, or with `join`.
   MembershipPtr bootstrap;
-  /// This member is added to a cluster that runs. `bootstrap` is null then, and the leader sends a
-  /// snapshot; or it says with whom that cluster began, as the others were told, and this node is
-  /// not among them: then the leader may send the whole log instead.
+  /// Whether this member joins a running cluster. If `bootstrap` is null, the leader sends a
+  /// snapshot. Alternatively, `bootstrap` holds the members with which that cluster began, which
+  /// must not include this one. The leader may then send the whole log instead.
   bool join = false;
 
+  /// The time between two heartbeats of a leader. It must be positive.
   std::chrono::milliseconds heartbeat_interval{100};
-  std::chrono::milliseconds election_timeout{1000};  ///< in [5 * heartbeat_interval, 50 s]
+  /// A follower that hears no leader campaigns after a random time between this and twice this. It
+  /// must be at least 5 times `heartbeat_interval`, and at most 50 s.
+  std::chrono::milliseconds election_timeout{1000};
+  /// Whether a node asks if it could win an election before it raises its term. This keeps a member
+  /// that returns after a partition from deposing a working leader.
   bool pre_vote = true;
+  /// Whether a leader steps down when no quorum has answered it for an election timeout. A follower
+  /// that hears its leader then also ignores requests for votes.
   bool check_quorum = true;
   /// Voters with a higher priority win elections against others whose log is no newer. On a Host it
   /// needs HostOptions::balance_leaders turned off, or the leadership moves on by
@@ -77,59 +87,88 @@ struct NodeOptions {
   /// every voter allows, so one voter without this option turns leases off. Without a leader the
   /// group waits for a whole election timeout. Needs check_quorum.
   bool lease_reads = false;
-  std::uint32_t clock_drift_percent = 10;  ///< at most 90
+  /// How much faster one member's clock may run than another's, in percent and at most 90. The
+  /// leases of `lease_reads` are shorter by this share.
+  std::uint32_t clock_drift_percent = 10;
   /// A leader makes voters of learners that have caught up, also of those that were voters before.
   /// Turn it off on all members to keep learners.
   bool promote_learners = true;
 
-  std::size_t max_command_bytes = 1'572'864;  ///< larger ones are refused; at most 512 MiB
-  /// How long a request may wait for its answer. 0: 5 s plus twice the election timeout.
+  /// The size of the largest command that this node proposes, at most 512 MiB. A larger one fails
+  /// with command_too_large.
+  std::size_t max_command_bytes = 1'572'864;
+  /// How long a proposal or a read may wait for its answer. 0: 5 s plus twice the election timeout.
   std::chrono::milliseconds request_timeout{0};
 
-  std::uint64_t snapshot_count = 100'000;  ///< entries applied between snapshots
-  /// Or their size, whichever comes first. A state machine in memory reads as much of the log at
-  /// each start, and the node holds it in memory until then.
+  /// The node takes a snapshot when it has applied this many entries since the last one, unless
+  /// `snapshot_bytes` is reached first.
+  std::uint64_t snapshot_count = 100'000;
+  /// The node takes a snapshot when it has applied this many bytes of entries since the last one,
+  /// unless `snapshot_count` is reached first. With a state machine in memory, the node reads up to
+  /// this much of the log at each start, and holds it in memory until it is applied.
   std::uint64_t snapshot_bytes = std::uint64_t{128} << 20;
-  std::uint64_t retained_entries = 5'000;  ///< kept behind a snapshot for slow followers
-  std::uint64_t retained_bytes = std::uint64_t{64} << 20;  ///< or this much, whichever is more
+  /// The node keeps this many entries behind a snapshot, so that slow followers can catch up from
+  /// the log. `retained_bytes` can raise the number, and `max_retained_bytes` can lower it.
+  std::uint64_t retained_entries = 5'000;
+  /// The node keeps this many bytes of log behind a snapshot, so that slow followers can catch up
+  /// from the log. It keeps more if `retained_entries` asks for more, and less if its disk is full.
+  std::uint64_t retained_bytes = std::uint64_t{64} << 20;
 
-  /// This limit and the next three are the core's: see RaftOptions. At most 512 MiB. The transport
-  /// must carry messages of this size and of max_command_bytes: launch() sees to it.
+  /// The most bytes of entries that a leader sends in one message, at most 512 MiB. A larger entry
+  /// travels alone. The transport must carry messages of this size and of `max_command_bytes`,
+  /// which launch() arranges.
   std::size_t max_append_bytes = RaftOptions{}.max_append_bytes;
+  /// The most messages with entries that a leader sends to one follower without an acknowledgement.
   std::size_t max_inflight_messages = RaftOptions{}.max_inflight_messages;
+  /// The most bytes of entries that a leader sends to one follower without an acknowledgement. The
+  /// last message may exceed the limit.
   std::size_t max_inflight_bytes = RaftOptions{}.max_inflight_bytes;
-  std::size_t max_uncommitted_bytes = RaftOptions{}.max_uncommitted_bytes;  ///< then proposals wait
+  /// The most bytes of entries that a leader has appended but not yet applied. At the limit,
+  /// further proposals wait in the queue that `max_pending_bytes` bounds. A follower takes no
+  /// entries while its committed but unapplied ones exceed the limit.
+  std::size_t max_uncommitted_bytes = RaftOptions{}.max_uncommitted_bytes;
   /// Memory for proposals that wait for their answer: each takes some 400 bytes beside the command.
+  /// At the limit, proposals fail with `overloaded`.
   std::size_t max_pending_bytes = std::size_t{256} << 20;
-  std::size_t max_pending_reads = 100'000;  ///< and as many calls of Node::async_wait_applied()
-  std::size_t log_window_bytes = RaftOptions{}.log_window_bytes;  ///< recent entries kept in memory
+  /// The most reads that may wait at once. Further ones fail with `overloaded`. The same limit
+  /// applies separately to Node::async_wait_applied().
+  std::size_t max_pending_reads = 100'000;
+  /// The memory for caching entries that are already durable and applied. The leader reads older
+  /// entries from disk when a follower needs them.
+  std::size_t log_window_bytes = RaftOptions{}.log_window_bytes;
 
-  std::optional<std::uint64_t> seed;  ///< of election jitter, nothing else; drawn if absent
+  /// The seed of the random part of election timeouts. Without a value, the node draws one.
+  std::optional<std::uint64_t> seed;
 
-  /// Answers what Node::async_request() asks here; empty: not_supported. Called on the executor
-  /// that the node was given, outside its strand, one call at a time and in the order of arrival;
-  /// not any more when async_stop() has completed. If other threads run that executor already, the
-  /// first call may come before Node::create() or launch() has returned.
+  /// Answers the requests that Node::async_request() sends to this node. If it is empty, they fail
+  /// with not_supported. It runs on the executor that the node was given, outside its strand, one
+  /// call at a time and in the order of arrival, until async_stop() has completed. If other threads
+  /// run that executor already, the first call may come before Node::create() or launch() has
+  /// returned.
   RequestAnswer answer = {};
-  /// Of one such request, and of one reply; at most 512 MiB, and what the transport carries.
+  /// The size limit of a request of Node::async_request(), and of its reply. It is at most 512 MiB,
+  /// and the transport's limit applies too.
   std::size_t max_request_bytes = 1'572'864;
-  std::size_t max_pending_requests = 10'000;  ///< of this node, that wait for one other
+  /// The most calls of Node::async_request() that may wait for one member. Further ones fail with
+  /// `overloaded`.
+  std::size_t max_pending_requests = 10'000;
 
-  /// After the start a node that is the only voter leads at once. Others leave out all but two
-  /// heartbeat intervals of the least time that they wait for a leader, once more than one of the
-  /// other members is connected; but not without pre_vote, where a node that comes back would
-  /// disturb. With lease_reads all members wait: it is what the leases rest on.
+  /// Whether the node campaigns sooner after its start. A sole voter then leads at once. With
+  /// `pre_vote`, any other voter skips all but two heartbeat intervals of its minimum wait, once at
+  /// least two other members are connected. The option has no effect with `lease_reads`, because
+  /// leases depend on that wait. A Host ignores it.
   bool shorten_first_wait = false;
 
-  /// StateMachine::apply takes microseconds and never blocks: the node calls it on its own strand
-  /// whenever the apply worker is idle, which saves each commit two changes of thread. Calls still
-  /// come one at a time. One that takes long delays heartbeats, and may cost the leadership; a node
-  /// that catches up gets up to 16 MiB of commands in one call.
+  /// Whether the node calls StateMachine::apply() on its own strand whenever the apply worker is
+  /// idle. That saves two thread switches per commit. Set it only if apply() takes microseconds and
+  /// never blocks. Calls still come one at a time. One that takes long delays heartbeats, and may
+  /// cost the leadership; a node that catches up gets up to 16 MiB of commands in one call.
   bool apply_on_strand = false;
 
-  /// While commits follow each other within this time, the workers for disk and state machine look
-  /// for their next job instead of sleeping: waking them is a good part of a commit on a fast disk.
-  /// Each then takes a whole processor; without commits, none. 500 us is a good value; at most 1 s.
+  /// How long the threads for the disk and the state machine poll for their next job before they
+  /// sleep, at most 1 s. Polling lowers the commit latency on a fast disk. Each thread uses a whole
+  /// CPU while commits follow each other within this time, and none without commits. 500 us is a
+  /// good value.
   std::chrono::microseconds worker_spin{0};
 
   /// A log write or a state machine that makes no progress for this long is stalled: a leader then
@@ -137,64 +176,79 @@ struct NodeOptions {
   /// waits up to five times as long. 0: twice the election timeout, and at least 1 s.
   std::chrono::milliseconds stall_timeout{0};
 
-  /// Large entries are retained only up to this size, or retained_bytes if that is more, even if
-  /// they are fewer than retained_entries. The log therefore holds about snapshot_bytes plus this
-  /// much. For a follower that receives a snapshot, the leader keeps up to 20 times as much while
-  /// it has the disk space. For a voter that is absent, it keeps the log while that is smaller than
-  /// the state and than half of the free disk space, if both exceed a retained_bytes above 0. A
-  /// state machine on disk must tell its size for that, as SnapshotSource::state_bytes() of an
-  /// unprepared source.
+  /// The size limit of the log that `retained_entries` keeps behind a snapshot. If `retained_bytes`
+  /// is larger, that is the limit. The log therefore holds about snapshot_bytes plus this much. For
+  /// a follower that receives a snapshot, the leader keeps up to 20 times as much while it has the
+  /// disk space. For a voter that is absent, it keeps the log while that is smaller than the state
+  /// and than half of the free disk space, if both exceed a retained_bytes above 0. A state machine
+  /// on disk must tell its size for that, as SnapshotSource::state_bytes() of an unprepared source.
   std::uint64_t max_retained_bytes = std::uint64_t{128} << 20;
 
   /// This member keeps Membership::level from rising above this, so that the program can still be
   /// rolled back to the release of that version. It does not lower a level that is higher already.
   std::optional<std::uint32_t> held_level = {};
-  HealthOptions health = {};  ///< on a Host, HostOptions::health counts instead
+  /// The options for detecting and repairing damage. On a Host, HostOptions::health applies
+  /// instead.
+  HealthOptions health = {};
 
-  /// Errors: invalid_option, naming the field, the value and the bound.
+  /// Checks the options, and changes none.
+  ///
+  /// Errors:
+  /// - invalid_option: The message names the field, its value and the bound.
   [[nodiscard]] Result<void> validate() const;
 };
 
-/// When a limit ends a call, the error says what has become of it:
-///
-/// * commit_unknown: a write or a change has begun, and may still take effect.
-/// * proposal_dropped or timed_out after the timeout, and asio::error::operation_aborted after a
-///   cancellation: it has had no effect and never will.
+/// The timeout and the cancellation of one call. When a limit ends a call, the error says what has
+/// become of it:
+/// - commit_unknown: A write or a change has begun, and may still take effect.
+/// - proposal_dropped: The timeout has ended a proposal, which is never applied.
+/// - timed_out: The timeout has ended a read or a comparison.
+/// - asio::error::operation_aborted: The call was cancelled, and has no effect.
 ///
 /// From Boost 1.77 on, a handler's cancellation slot works like `stop`, and
 /// `cancellation_type::total` ends only calls that have had no effect. A function that async_read()
 /// is running is not interrupted. Neither are backups, nor the calls that start, stop or erase
 /// something.
 struct CallLimits {
-  /// It counts from the start of the call. It does not extend NodeOptions::request_timeout.
+  /// The longest time that the call may take, counted from its start. It does not extend
+  /// NodeOptions::request_timeout.
   std::optional<std::chrono::steady_clock::duration> timeout = {};
-  std::stop_token stop = {};  ///< any thread may request the stop
+  /// A token that cancels the call. Any thread may request the stop.
+  std::stop_token stop = {};
 };
 
-/// A proposal's success.
+/// The result of a command that was applied.
 struct ProposeResult {
-  Index index;   ///< its place in the log
-  Bytes result;  ///< what StateMachine::apply answered
+  /// The index of the command in the log.
+  Index index;
+  /// The answer that StateMachine::apply() gave for the command.
+  Bytes result;
 };
 
 /// The state that Node::async_read_local() sees.
 struct ReadPosition {
+  /// The index of the last entry that the state includes.
   Index applied;
-  /// How many more entries this node has heard to be committed. Empty: it knows no leader, so the
-  /// state may be arbitrarily old. A node notices the loss of its leader within two election
-  /// timeouts.
+  /// How many entries after `applied` this node has heard to be committed. Empty: it knows no
+  /// leader, so the state may be arbitrarily old. A node notices the loss of its leader within two
+  /// election timeouts.
   std::optional<std::uint64_t> lag;
 };
 
 /// What the leader knows about the log of one other member, a voter or a learner.
 struct FollowerProgress {
+  /// The ID of the member.
   NodeId node;
-  Index match;  ///< the member has stored the leader's log durably up to here; 0: not known yet
+  /// The index up to which the member has durably stored the leader's log, or 0 if that is not
+  /// known yet.
+  Index match;
+  /// Whether the leader probes the member's log, streams entries to it, or sends it a snapshot.
   ProgressState state = ProgressState::probe;
-  bool connected = false;  ///< the leader has a connection to the member
-  /// What the member has last reported as applied; 0 if it runs a release before 0.5.0.
+  /// Whether the leader has a connection to the member.
+  bool connected = false;
+  /// The index that the member has last reported as applied; 0 if it runs a release before 0.5.0.
   Index applied = {};
-  /// Why the member does not work, as it has last reported:
+  /// Why the member does not work, as it has last reported. The codes are:
   /// - damaged: Its state is not sound.
   /// - out_of_space: Its disk is full.
   /// - timed_out: Its log or its state machine is stalled.
@@ -203,37 +257,52 @@ struct FollowerProgress {
   error_code problem = {};
 };
 
+/// The state of a node at one moment, as Node::status() returns it.
 struct NodeStatus {
+  /// The ID of this member.
   NodeId id;
+  /// The ID of the cluster.
   ClusterId cluster;
+  /// The node's current role in Raft.
   Role role = Role::follower;
+  /// The node's current term.
   Term term;
+  /// The ID of the leader, if this node knows one.
   std::optional<NodeId> leader;
-  Index first;  ///< of the log on disk
-  Index last;   ///< of the log
+  /// The index of the first entry in the log on disk.
+  Index first;
+  /// The index of the last entry in the log.
+  Index last;
+  /// The index up to which this node knows its log to be committed.
   Index commit;
-  Index applied;  ///< by the state machine
+  /// The index of the last entry that the state machine has applied.
+  Index applied;
+  /// The members of the group, as this node knows them.
   MembershipPtr membership;
   /// There is no room on the log's device: this node takes no proposals until there is.
   bool log_full = false;
-  bool published =
-      false;  ///< a leader exists, and what this member publishes about itself is applied
-  std::optional<Error> failure;  ///< why the node stopped by itself
+  /// Whether the description that this member publishes at each start has been applied, and the
+  /// replica is sound. It does not say that there is a leader now.
+  bool published = false;
+  /// The error with which the node has stopped by itself, if it has.
+  std::optional<Error> failure;
   /// The log or the state machine makes no progress (NodeOptions::stall_timeout).
   bool stalled = false;
   /// On the leader, all other members, ascending by ID; empty on other nodes. Subscribers are not
   /// called when only this changes.
   SmallVector<FollowerProgress, 6> followers = {};
-  GroupId group = {};  ///< 0 unless the node runs on a Host
+  /// The ID of the group, which is 0 unless the node runs on a Host.
+  GroupId group = {};
   /// On the leader: the data members that keep up are no quorum, so it commits with a witness's
   /// acknowledgement. With two sites, new writes are then stored in one site only. It stays true
   /// until a quorum of data members has caught up.
   bool relies_on_witness = false;
   /// The highest commit index that a leader has told this node, or its own if that is higher.
   Index leader_commit = {};
-  /// Unless this is `sound`, `published` is false, and `applied` includes skipped commands.
+  /// Whether the replica is sound, suspended or being repaired. Unless this is `sound`, `published`
+  /// is false, and `applied` includes skipped commands.
   ReplicaHealth health = ReplicaHealth::sound;
-  /// The latest that this node has seen since its start, or null.
+  /// The latest comparison of digests that this node has seen since its start, or null.
   std::shared_ptr<const DigestComparison> comparison = {};
   /// The leader, which may be this node, cannot commit, because too few of the voters that it
   /// reaches can write. The others try to replace it. Subscribers are not called when only this
@@ -241,13 +310,16 @@ struct NodeStatus {
   bool leader_blocked = false;
 };
 
-/// A subscription ends with this object. Thread-safe to destroy; a call that has begun may still be
-/// running on its executor.
+/// A subscription to changes of status, which ends when this object is destroyed. Any thread may
+/// destroy it, but a call of the observer may then still be running. Use end() to wait for that.
 class [[nodiscard]] Subscription {
  public:
+  /// Makes an empty subscription.
   Subscription() = default;
+  /// Makes a subscription that owns `token`. Its end() releases the token and does not wait.
   explicit Subscription(std::shared_ptr<void> token) : token_(std::move(token)) {}
 
+  /// Makes the subscription of an observer. Only raftkit calls this constructor.
   explicit Subscription(std::shared_ptr<runtime::Observer> observer)
       : observer_(observer.get()), token_(std::move(observer)) {}
 

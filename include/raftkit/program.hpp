@@ -57,9 +57,10 @@ class HostInstance;
                                    Instance& member,
                                    std::size_t threads = 1);
 
-/// The same for the result of launch_host(). Returns 0 after a signal, or 1 if the host as a whole
-/// has failed. A group that fails or is removed does not end the call: see HostStatus::failed.
-/// SIGUSR2 repairs the suspended replicas that the host owns.
+/// Runs `io` on `threads` threads, including this one, until SIGINT or SIGTERM arrives or the host
+/// fails. Then stops the host and `io`. Returns 0 after a signal, or 1 if the host as a whole has
+/// failed. A group that fails or is removed does not end the call: see HostStatus::failed. SIGUSR2
+/// repairs the suspended replicas that the host owns.
 [[nodiscard]] int run_until_signal(boost::asio::io_context& io,
                                    HostInstance& host,
                                    std::size_t threads = 1);

@@ -28,22 +28,31 @@ namespace raftkit {
 /// name becomes `_`, and a name with a wrong beginning gets an `x` in front. If a metric of another
 /// type has the name already, `_2` is appended.
 struct MetricName {
+  /// The name of the metric.
   std::string name;
+  /// The description in the metric's HELP line.
   std::string help;
+  /// The values of the series' labels, by label name.
   std::map<std::string, std::string> labels = {};
 };
 
 /// The name of a metric that has one series for each peer. IDs in labels are hexadecimal.
 struct PeerMetricName {
+  /// The name, the description and the labels that all peers share.
   MetricName name;
-  std::string peer_label;       ///< the label that holds the peer's ID
-  std::string self_label = {};  ///< the label that holds this node's ID; empty for none
+  /// The name of the label that holds the peer's ID.
+  std::string peer_label;
+  /// The name of the label that holds this node's ID. If it is empty, there is no such label.
+  std::string self_label = {};
 };
 
 /// The names of raftkit's per-peer metrics. A metric without a name is not exported.
 struct PeerMetricNames {
+  /// The names of the per-peer counters.
   std::map<PeerCounterMetric, PeerMetricName> counters = {};
+  /// The name of the gauge that says whether messages can go both to and from a peer.
   std::optional<PeerMetricName> active = {};
+  /// The name of the histogram of round-trip times.
   std::optional<PeerMetricName> round_trip = {};
 };
 
@@ -54,13 +63,21 @@ struct PeerMetricNames {
 
 /// The names of raftkit's metrics. A metric without a name is not exported.
 struct RaftMetricNames {
+  /// The names of the counters.
   std::map<CounterMetric, MetricName> counters = {};
-  std::map<CounterMetric, MetricName> counters_as_gauges = {};  ///< etcd exports some as gauges
+  /// The names of the counters that are exported as gauges, as etcd does with some.
+  std::map<CounterMetric, MetricName> counters_as_gauges = {};
+  /// The names of the gauges.
   std::map<GaugeMetric, MetricName> gauges = {};
+  /// The names of the histograms.
   std::map<HistogramMetric, MetricName> histograms = {};
-  std::map<HistogramMetric, std::vector<double>> bounds = {};  ///< overrides the default buckets
+  /// The upper bounds of each histogram's buckets, in seconds. The default doubles from 0.1 ms to
+  /// 13 s.
+  std::map<HistogramMetric, std::vector<double>> bounds = {};
+  /// The names of the per-peer metrics.
   PeerMetricNames peers = {};
-  std::map<HostGaugeMetric, MetricName> host_gauges = {};  ///< exported only once a Host reports
+  /// The names of a Host's gauges, which are exported only once a host reports one.
+  std::map<HostGaugeMetric, MetricName> host_gauges = {};
 };
 
 /// Returns names for all metrics: PREFIX_raft_leader_changes_total, PREFIX_raft_log_write_seconds,
@@ -79,25 +96,35 @@ class Metrics {
 
   /// Creates a sink for the `metrics` of LaunchOptions, NodeParts, HostLaunchOptions or HostParts.
   [[nodiscard]] std::shared_ptr<MetricsSink> make_sink(const RaftMetricNames& names);
+  /// Creates a sink that exports all of raftkit's metrics, with the names that raft_metric_names()
+  /// gives for `prefix`.
   [[nodiscard]] std::shared_ptr<MetricsSink> make_sink(const std::string& prefix) {
     return make_sink(raft_metric_names(prefix));
   }
 
+  /// Returns the counter with this name and these labels, and creates it if necessary.
   [[nodiscard]] prometheus::Counter& counter(const MetricName& name);
+  /// Returns the gauge with this name and these labels, and creates it if necessary.
   [[nodiscard]] prometheus::Gauge& gauge(const MetricName& name);
-  /// `bounds` are the upper bounds of the buckets, without the last bucket's (+Inf).
+  /// Returns the histogram with this name and these labels, and creates it if necessary. `bounds`
+  /// are the upper bounds of the buckets, without the last bucket's (+Inf).
   [[nodiscard]] prometheus::Histogram& histogram(const MetricName& name,
                                                  const std::vector<double>& bounds);
 
-  /// These series are exported only while a pointer to them exists. Do not also request the same
-  /// series through counter(), gauge() or histogram().
+  /// Returns a counter that is exported only while a pointer to it exists. Do not also request the
+  /// same series through counter().
   [[nodiscard]] std::shared_ptr<prometheus::Counter> temporary_counter(const MetricName& name);
+  /// Returns a gauge that is exported only while a pointer to it exists. Do not also request the
+  /// same series through gauge().
   [[nodiscard]] std::shared_ptr<prometheus::Gauge> temporary_gauge(const MetricName& name);
+  /// Returns a histogram that is exported only while a pointer to it exists. Do not also request
+  /// the same series through histogram().
   [[nodiscard]] std::shared_ptr<prometheus::Histogram> temporary_histogram(
       const MetricName& name, const std::vector<double>& bounds);
 
-  /// Exports a value that is maintained elsewhere. If the callback is empty, nothing is exported.
+  /// Exports the result of `total` as a counter. If the callback is empty, nothing is exported.
   void counter(const MetricName& name, Read total);
+  /// Exports the result of `value` as a gauge. If the callback is empty, nothing is exported.
   void gauge(const MetricName& name, Read value);
 
   /// Returns all metrics in the Prometheus text format.

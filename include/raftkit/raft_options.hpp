@@ -1,4 +1,4 @@
-// How a core is tuned and what it wakes up with.
+// The options and the initial state of a RawNode.
 #pragma once
 
 #include <cstddef>
@@ -47,7 +47,9 @@ struct RaftOptions {
   std::uint32_t election_timeout_ticks = 10;
   std::uint32_t heartbeat_interval_ticks = 1;
 
-  bool pre_vote = true;  ///< ask before campaigning, so that a returning node does not disturb
+  /// Whether a node asks if it could win an election before it raises its term. This keeps a member
+  /// that returns after a partition from deposing a working leader.
+  bool pre_vote = true;
   bool check_quorum =
       true;  ///< a leader that hears from no majority steps down; followers are loyal
   bool forward_proposals = true;  ///< a follower passes proposals on to its leader
@@ -77,16 +79,15 @@ struct RaftOptions {
   std::size_t max_inflight_messages = 512;              ///< unanswered appends per follower
   std::size_t max_inflight_bytes = std::size_t{64}
                                    << 20;  ///< same, by size; the last one may overshoot
-  /// Entries appended by this leader and not yet applied; beyond it proposals are refused with
-  /// `overloaded`, unless nothing is outstanding. A follower whose committed but unapplied entries
-  /// exceed it answers heartbeats but takes no appends.
+  /// The most bytes of entries that a leader has appended but not yet applied. Beyond it, proposals
+  /// are refused with `overloaded`, unless nothing is outstanding. A follower whose committed but
+  /// unapplied entries exceed it answers heartbeats but takes no appends.
   std::size_t max_uncommitted_bytes = std::size_t{256} << 20;
   /// Recent entries kept in memory although they are durable and applied; slower followers are
   /// served from the log on disk.
   std::size_t log_window_bytes = std::size_t{16} << 20;
-  /// What an entry takes in memory beyond what it counts for in a message (Entry::size_bytes):
-  /// added where the bytes of what is held are limited, i.e. by max_apply_bytes,
-  /// max_uncommitted_bytes and log_window_bytes.
+  /// The memory that an entry takes beyond Entry::size_bytes(). The node adds it for each entry
+  /// when it checks `max_apply_bytes`, `max_uncommitted_bytes` and `log_window_bytes`.
   std::size_t entry_memory_bytes = 0;
   /// With step_down_on_removal: a leader takes no proposals after the entry that removes or demotes
   /// it, and tells a remaining voter to take over as it steps down. raftkit::Node turns this on.

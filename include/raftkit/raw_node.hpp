@@ -34,8 +34,11 @@ struct ProposeOutcome {
 /// with `invariant_violated`. Owner: one thread at a time.
 class RawNode {
  public:
-  /// Errors: invalid_option, also if `is_witness` does not fit the log; corrupt_data if `initial`
-  /// contradicts itself (e.g. applied beyond the log).
+  /// Makes a node from its options and its stored state.
+  ///
+  /// Errors:
+  /// - invalid_option: An option is invalid, or RaftOptions::is_witness does not fit the log.
+  /// - corrupt_data: `initial` contradicts itself, as when `applied` lies beyond the log.
   static Result<RawNode> create(const RaftOptions& options, InitialState initial);
 
   RawNode(RawNode&&) noexcept;
@@ -46,23 +49,36 @@ class RawNode {
   void tick();
 
   /// Takes in a message: from a peer, or one that a batch addressed to this node itself
-  /// (`send_after`). Errors: peer_not_found (the sender is no member, and only members may say
-  /// that: ignored) · those of propose() for a ProposeRequest · no_leader for a ReadIndexRequest ·
-  /// not_supported for ProposeResponse, which is not the core's · malformed (it contradicts itself:
-  /// ignored) · history_mismatch (the sender has committed entries that this leader lacks, or is a
-  /// second leader of this term: ignored) · and three after which this node must stop, which only
-  /// members can cause: corrupt_data (the leader knows entries to be durable here that are not),
-  /// is_witness (the leader treats this data member as a witness) and invariant_violated (two
-  /// leaders in one term).
+  /// (`send_after`).
+  ///
+  /// Errors after which the node goes on:
+  /// - peer_not_found: Only members may send this message, and the sender is not one. It is
+  ///   ignored.
+  /// - no_leader: The message is a ReadIndexRequest, and no leader is known.
+  /// - not_supported: The message is a ProposeResponse, which the caller must handle itself.
+  /// - malformed: The message contradicts itself, and is ignored.
+  /// - history_mismatch: The sender has committed entries that this leader lacks, or is a second
+  ///   leader of this term. The message is ignored.
+  /// - For a ProposeRequest, those of propose().
+  ///
+  /// Errors after which the node must stop, and which only members can cause:
+  /// - corrupt_data: The leader knows entries to be durable here that are not.
+  /// - is_witness: The leader treats this data member as a witness.
+  /// - invariant_violated: There are two leaders in one term.
   Result<void> step(Envelope&& envelope);
 
   /// Appends on a leader, passes on to the leader on a follower (with `tag`, which the leader's
-  /// answer returns). Errors: no_leader · not_leader (forwarding is off) · overloaded (uncommitted
-  /// entries at their limit) · proposal_dropped (a leadership transfer runs, or this leader is
-  /// leaving or has left); only on the leader: invalid_argument (no proposal at all, or a change of
-  /// the membership that can never be carried out) · malformed (one that cannot be decoded) ·
-  /// command_too_large (the membership would exceed kMaxMembershipBytes) · not_supported (an entry
-  /// of an unknown type). In all cases nothing was appended.
+  /// answer returns).
+  ///
+  /// Errors, after which nothing was appended:
+  /// - no_leader: No leader is known.
+  /// - not_leader: This node is a follower, and RaftOptions::forward_proposals is off.
+  /// - overloaded: RaftOptions::max_uncommitted_bytes is reached.
+  /// - proposal_dropped: A leadership transfer is running, or this leader is leaving or has left.
+  /// - invalid_argument, on a leader: There is no proposal, or a membership change is impossible.
+  /// - malformed, on a leader: A membership change cannot be decoded.
+  /// - command_too_large, on a leader: The membership would exceed kMaxMembershipBytes.
+  /// - not_supported, on a leader: An entry has an unknown type.
   Result<ProposeOutcome> propose(SmallVector<Proposal, 1> proposals, ForwardTag tag = {});
 
   /// The same for a change of the membership. One that cannot start from here becomes an empty
@@ -99,15 +115,16 @@ class RawNode {
   /// A follower forgets whom it follows, so that it may support a new candidate at once. Does
   /// nothing if there are leases.
   void forget_leader();
-  /// As forget_leader(), even with leases. The leader must have given its lease up for this term.
+  /// Forgets the leader as forget_leader() does, even with leases. The leader must have given its
+  /// lease up for this term.
   void release_leader();
   /// Replaces RaftOptions::priority.
   void set_priority(std::uint32_t priority);
 
   /// The last messages to `peer` may be lost.
   void report_unreachable(NodeId peer);
-  /// As report_unreachable(), because the connection broke. A leader with a witness does not wait
-  /// for `peer` until it hears from it again.
+  /// Reports that the connection to `peer` has broken, which implies report_unreachable(). A leader
+  /// with a witness does not wait for `peer` until it hears from it again.
   void report_disconnected(NodeId peer);
   /// Tells a leader whether `peer` could take over. If it could not, a leader that is being removed
   /// does not hand over to it. The report lasts for the leader's term.

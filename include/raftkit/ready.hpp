@@ -1,5 +1,6 @@
-// What the core wants done. The order of the fields is the order of execution; see also the rule at
-// Ready::send_now.
+// The writes, sends and other work that a RawNode asks its caller to carry out. Carry out the
+// fields of a Ready in their order, and keep the rule of Ready::send_now. `events` and
+// `confirmed_round` only inform, and may be read first.
 #pragma once
 
 #include <optional>
@@ -92,16 +93,17 @@ struct Ready {
   /// When changed, else null; open links before send_now. By itself it makes no Ready: whoever gave
   /// membership_applied() knows it already.
   MembershipPtr membership;
-  /// May leave before the writes below are durable, but for this rule: a message whose term is not
-  /// durable on this node yet is withheld until it is, i.e. until a batch with a
+  /// The messages that may leave before `persist` is durable. There is one exception: a message
+  /// whose term is not durable on this node yet is withheld until it is, i.e. until a batch with a
   /// HardState::term of at least that is. (At the start, that of InitialState is durable.) Only a
   /// VoteRequest of kind pre_vote may leave all the same. What is withheld for a peer whose
   /// connection breaks is dropped. An embedder whose writes are durable on return keeps the rule by
   /// carrying out `persist` before `send_now`.
   ///
-  /// Without it: node 1 asks for votes in term 5 and crashes before that term is durable. It comes
-  /// back in term 4 with a shorter log, and campaigns in term 5 once more. The votes that answer
-  /// the first request elect it, although it has lost what they were given for. [thesis §3.8]
+  /// Without that rule, the following can happen: node 1 asks for votes in term 5 and crashes
+  /// before that term is durable. It comes back in term 4 with a shorter log, and campaigns in term
+  /// 5 once more. The votes that answer the first request elect it, although it has lost what they
+  /// were given for. [thesis §3.8]
   std::vector<Envelope> send_now;
   std::optional<PersistBatch> persist;  ///< answered by persisted(id)
   std::optional<SnapshotMeta>

@@ -20,7 +20,8 @@ class RequestHandler {
   RequestHandler& operator=(RequestHandler&&) = delete;
   virtual ~RequestHandler() = default;
 
-  /// `from` has been checked against the connection's handshake.
+  /// Delivers a request, whose reply must carry the same `id`. `from` has been checked against the
+  /// connection's handshake.
   virtual void on_request(NodeId from, std::uint64_t id, Bytes request) = 0;
 
   /// Delivers the other node's reply, or its error code without the message.

@@ -28,6 +28,8 @@ class [[nodiscard]] Result {
   /// A result whose value converts, e.g. std::unique_ptr<Derived>.
   template <class U>
   requires std::is_convertible_v<U&&, T> &&(!std::is_constructible_v<T, Result<U>&&>)
+      /// Converts a result whose value converts to T, such as a `std::unique_ptr` to a derived
+      /// class.
       Result(Result<U>&& other)  // NOLINT(google-explicit-constructor): as the values themselves
       : state_(other ? State(std::in_place_index<0>, *std::move(other))
                      : State(std::in_place_index<1>, std::move(other).error())) {}
@@ -78,9 +80,11 @@ class [[nodiscard]] Result<void> {
 #endif
   }
 
+  /// Returns the error of a result that has failed.
   [[nodiscard]] const Error& error() const& {
     return error_;
   }
+  /// Moves the error out of a result that has failed.
   [[nodiscard]] Error&& error() && {
     return std::move(error_);
   }

@@ -64,6 +64,7 @@ class RocksDbStateMachine : public StateMachine {
   RocksDbStateMachine(RocksDbStateMachine&&) = delete;
   RocksDbStateMachine& operator=(const RocksDbStateMachine&) = delete;
   RocksDbStateMachine& operator=(RocksDbStateMachine&&) = delete;
+  /// Releases the database.
   ~RocksDbStateMachine() override;
 
   /// Returns the database, on any thread. Keep the result for one read: it stays open even if a
@@ -74,17 +75,29 @@ class RocksDbStateMachine : public StateMachine {
   /// checksum, a missing file or an unreadable sector, and std::runtime_error for any other error.
   static bool check(const rocksdb::Status& status);
 
+  /// Calls apply_command() for the commands, and stores their writes together with the applied
+  /// index.
   void apply(std::span<const Command> commands, EntryId last, std::span<Bytes> results) override;
+  /// Returns StateMachineKind::on_disk.
   [[nodiscard]] StateMachineKind kind() const override { return StateMachineKind::on_disk; }
+  /// Returns the applied index that the database holds, or the error with which opening it failed.
   [[nodiscard]] Result<Index> applied_index() override;
+  /// Flushes the database, and calls `done` with the index that is then durable.
   void async_sync(std::function<void(Result<Index>)> done) override;
+  /// Returns a source that reads a RocksDB checkpoint of the current state.
   [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override;
+  /// Returns a sink that replaces the database with a received checkpoint.
   [[nodiscard]] Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& meta) override;
+  /// Returns true, because a snapshot is a directory of files.
   [[nodiscard]] bool has_file_snapshots() const override { return true; }
+  /// Returns RocksDbOptions::versions, adapted with in_sessions() if sessions are on.
   [[nodiscard]] CommandVersions command_versions() const override;
+  /// Returns 1, so that the replicas are compared.
   [[nodiscard]] std::uint32_t digest_version() const override { return 1; }
+  /// Returns a source that hashes the keys and values of the current state.
   [[nodiscard]] Result<std::unique_ptr<DigestSource>> capture_digest(
       const SnapshotMeta& meta) override;
+  /// Returns the clock of the sessions, or null without RocksDbOptions::sessions.
   [[nodiscard]] std::shared_ptr<ClusterClock> clock_of_sessions() const override;
 
  protected:

@@ -106,7 +106,7 @@ class Replica {
     return call(std::move(done), &Replica::start_remove, limits, member);
   }
 
-  /// Makes any other change as Node::async_change_membership() does, and gives a
+  /// Changes the membership as Node::async_change_membership() does, and gives a
   /// Result<MembershipPtr>.
   template <class Done = detail::Wait>
   [[nodiscard]] auto change_membership(const MembershipChange& change,
@@ -139,8 +139,9 @@ class Replica {
   /// Returns what the replica knows now, without waiting.
   [[nodiscard]] Result<NodeStatus> status() const;
 
-  /// Returns the Node for all further calls, or null unless the replica is running. Using it needs
-  /// node.hpp. Keep the result for one request, because the Service's destructor waits for it.
+  /// Returns the Node for the calls that Replica does not offer, or null unless the replica is
+  /// running. Using it needs node.hpp. Keep the result for one request, because the Service's
+  /// destructor waits for it.
   [[nodiscard]] std::shared_ptr<Node> node() const;
 
  private:
@@ -229,7 +230,7 @@ class Service : public Replica {
   /// launch_host() does.
   [[nodiscard]] static Result<Service> start(HostLaunchOptions host, ServiceOptions options = {});
 
-  /// `other` may only be destroyed afterwards.
+  /// Takes over a running service. `other` may only be destroyed afterwards.
   Service(Service&& other) noexcept = default;
   Service(const Service&) = delete;
   Service& operator=(const Service&) = delete;
@@ -243,7 +244,8 @@ class Service : public Replica {
   /// other call of this class handles signals. Call it at most once.
   [[nodiscard]] int run_until_signal();
 
-  /// Does what Node::hold_level() or Host::hold_level() does.
+  /// Keeps Membership::level from rising above `level`, or ends that hold, as Node::hold_level() or
+  /// Host::hold_level() does.
   void hold_level(std::optional<std::uint32_t> level);
 
   /// Returns the calls on a host's replica of `group`, which need not exist yet.
@@ -270,13 +272,15 @@ class Service : public Replica {
     });
   }
 
-  /// Returns HostInstance::founding_hosts(). The list is empty on a member.
+  /// Returns the hosts with which the cluster began, from HostInstance::founding_hosts(). The list
+  /// is empty on a member.
   [[nodiscard]] std::vector<Member> founding_hosts() const;
-  /// Returns Host::stored_groups(), or group 0 on a member.
+  /// Returns the groups that have data here, as Host::stored_groups() does. A member has only group
+  /// 0.
   [[nodiscard]] std::vector<GroupId> stored_groups() const;
-  /// Returns Host::replicas(), or the one status of a member.
+  /// Returns the status of each stored replica, as Host::replicas() does. A member has one.
   [[nodiscard]] std::vector<NodeStatus> replicas() const;
-  /// Returns Host::status(). On a member the error is not_supported.
+  /// Returns the status of the host as a whole. On a member the error is not_supported.
   [[nodiscard]] Result<HostStatus> host_status() const;
 
  private:

@@ -53,12 +53,15 @@ class Session {
   /// expires.
   ~Session() = default;
 
-  /// Opens one; completes with void(error_code, Session). `clock` is that of the node's
-  /// SessionStateMachine, and `node` must live until the operation has begun. Errors:
-  /// invalid_option · invalid_argument: no clock · malformed: the node's state machine is no
-  /// SessionStateMachine · those of Node::async_propose(), after the last attempt. If it took more
-  /// than one, there may be sessions that nobody uses, until they expire: after commit_unknown, and
-  /// also after success.
+  /// Opens a session, and completes with void(error_code, Session). `clock` is that of the node's
+  /// state machine, and `node` must live until the operation has begun. If the call took several
+  /// attempts or ended with commit_unknown, unused sessions may remain until they expire.
+  ///
+  /// Errors:
+  /// - invalid_option: SessionClientOptions::validate() refuses `options`.
+  /// - invalid_argument: `clock` is null.
+  /// - malformed: The node's state machine has no sessions.
+  /// - Those of Node::async_propose(), after the last attempt.
   template <class CompletionToken>
   static auto async_open(Node& node,
                          std::shared_ptr<ClusterClock> clock,
@@ -81,10 +84,24 @@ class Session {
 
   /// Proposes the request of a client in another process, which keeps its own session and repeats
   /// the request itself. Completes with void(error_code, ProposeResult); after OpenSession, the
-  /// index is the session's ID. `clock` and `node` are as for async_open(). Errors: those of
-  /// async_propose() and of encode_session_request(). They speak of this copy of the request alone.
-  /// If an earlier copy ended with commit_unknown, then the command may have been applied whatever
-  /// error follows, session_expired included.
+  /// index is the session's ID. `clock` and `node` are as for async_open().
+  ///
+  /// The call makes one attempt, and its error describes only that attempt. If an earlier attempt
+  /// ended with commit_unknown, or the client got no answer to it, the command may have been
+  /// applied whatever error follows.
+  ///
+  /// CallLimits work as for Node::async_propose(). They withdraw a request that is still queued on
+  /// this node, and otherwise end the call with commit_unknown.
+  ///
+  /// Errors:
+  /// - session_expired: The session is over, and this attempt was not applied. An earlier attempt
+  ///   may have been, so repeating the command in a new session can apply it twice.
+  /// - commit_unknown: This attempt may be applied, or the session has already dropped the answer
+  ///   for its sequence number.
+  /// - overloaded: The session is at a limit of its SessionOptions.
+  /// - invalid_argument: `clock` is null.
+  /// - malformed: The request has impossible numbers, or the node's state machine has no sessions.
+  /// - Those of Node::async_propose() and of encode_session_request().
   template <class CompletionToken>
   static auto async_forward(Node& node,
                             std::shared_ptr<ClusterClock> clock,
@@ -107,14 +124,20 @@ class Session {
   /// Has `command` applied once; completes with void(error_code, ProposeResult) when this node has
   /// applied it, with the index where it was applied and what the wrapped state machine answered.
   /// Commands that are under way at the same time may be applied in any order.
-  /// Errors: overloaded: it was not applied and never will be. At once when
-  /// SessionOptions::max_unanswered numbers from the oldest command on that is not answered are in
-  /// use; when the time is up if the node's queue stayed full, or SessionOptions::max_answer_bytes
-  /// are kept for others · malformed: the node's state machine is no SessionStateMachine, or not
-  /// any more, and what it did is not known · session_expired, level_too_low, command_too_large,
-  /// invalid_argument, stopped, no_leader, proposal_dropped, out_of_space: it was not applied and
-  /// never will be · commit_unknown: it may have been applied, or be applied yet, once: the time
-  /// was up, or node or session ended meanwhile.
+  ///
+  /// After any error but commit_unknown and malformed, the command is never applied.
+  ///
+  /// Errors:
+  /// - commit_unknown: The command may have been applied, or may still be applied, at most once.
+  ///   The time ran out, or the node or the session ended meanwhile.
+  /// - malformed: The node's state machine has no sessions, and what it did with the command is
+  ///   unknown.
+  /// - session_expired: The session has expired or was closed.
+  /// - overloaded, at once: SessionOptions::max_unanswered sequence numbers are in use, counted
+  ///   from the oldest unanswered command.
+  /// - overloaded, after the last attempt: The node's queue stayed full, or other answers take up
+  ///   SessionOptions::max_answer_bytes.
+  /// - Those of Node::async_propose(), after the last attempt.
   template <class CompletionToken>
   auto async_propose(Bytes command, CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code, ProposeResult)>(

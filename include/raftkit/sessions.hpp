@@ -92,9 +92,11 @@ using SessionRequest =
 [[nodiscard]] Result<Bytes> encode_session_request(const SessionRequest& request,
                                                    std::uint64_t cluster_time);
 
-// The same from parts, for a coroutine: what braces hold within a co_await g++ 12 frees twice.
-
+/// Encodes a PlainCommand from its fields, as encode_session_request() does. Use it inside a
+/// `co_await` expression, where g++ 12 frees the contents of a braced initializer twice.
 [[nodiscard]] Result<Bytes> encode_plain_command(Bytes command, std::uint64_t cluster_time);
+/// Encodes a SessionCommand from its fields, as encode_session_request() does. Use it inside a
+/// `co_await` expression, where g++ 12 frees the contents of a braced initializer twice.
 [[nodiscard]] Result<Bytes> encode_session_command(SessionId session,
                                                    std::uint64_t sequence,
                                                    std::uint64_t first_unanswered,
@@ -211,10 +213,13 @@ class SessionStateMachine final : public StateMachine {
   /// short, fails a checksum, contradicts itself, or belongs to another snapshot · not_supported:
   /// written by a later release.
   [[nodiscard]] Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& meta) override;
+  /// Returns the command versions of the wrapped state machine, adapted with in_sessions().
   [[nodiscard]] CommandVersions command_versions() const override {
     return in_sessions(machine_->command_versions());
   }
+  /// Returns the digest version of the wrapped state machine.
   [[nodiscard]] std::uint32_t digest_version() const override { return machine_->digest_version(); }
+  /// Captures the digest of the wrapped state machine. It does not cover the sessions.
   [[nodiscard]] Result<std::unique_ptr<DigestSource>> capture_digest(
       const SnapshotMeta& meta) override {
     return machine_->capture_digest(meta);
@@ -223,6 +228,7 @@ class SessionStateMachine final : public StateMachine {
   [[nodiscard]] StateMachine& machine() { return *machine_; }
   [[nodiscard]] const StateMachine& machine() const { return *machine_; }
   [[nodiscard]] const std::shared_ptr<ClusterClock>& clock() const { return clock_; }
+  /// Returns the clock of the sessions.
   [[nodiscard]] std::shared_ptr<ClusterClock> clock_of_sessions() const override { return clock_; }
 
  private:
@@ -240,14 +246,19 @@ class SessionStateMachine final : public StateMachine {
 /// A cluster clock on this process' steady clock.
 [[nodiscard]] std::shared_ptr<ClusterClock> make_cluster_clock();
 
+/// The options of a Session.
 struct SessionClientOptions {
+  /// The timeout and the limits with which the session is opened.
   SessionOptions session = {};
   /// How long an operation goes on proposing; from 0 to 30 days. The last attempt is waited for:
   /// see NodeOptions::request_timeout. A command that has its place in the log is not repeated in
   /// the same term, however slowly it reaches the other members.
   std::chrono::milliseconds retry_for{30'000};
 
-  /// Errors: invalid_option, naming the field, the value and the bound.
+  /// Checks the options, and changes none.
+  ///
+  /// Errors:
+  /// - invalid_option: The message names the field, its value and the bound.
   [[nodiscard]] Result<void> validate() const;
 };
 

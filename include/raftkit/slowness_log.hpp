@@ -12,10 +12,11 @@
 
 namespace raftkit {
 
-/// Logs at most one line per second, so that logging does not make a slow operation slower. Owner:
-/// one thread at a time.
+/// A logger that warns of slow operations. Logs at most one line per second, so that logging does
+/// not make a slow operation slower. Owner: one thread at a time.
 class SlownessLog {
  public:
+  /// Makes a logger that writes to `log` about operations that take longer than `limit`.
   SlownessLog(std::shared_ptr<LogSink> log, std::chrono::nanoseconds limit)
       : log_(std::move(log)), limit_(limit) {}
 

@@ -33,10 +33,12 @@ class SnapshotSource {
   /// waits only TcpTransportOptions::snapshot_idle_timeout (10 s) for each 256 KiB.
   [[nodiscard]] virtual Result<std::size_t> read(std::span<std::byte> buffer) = 0;
 
-  /// A source that needs long for its first byte returns false here, and does that work in
-  /// prepare(). raftkit's transports then call prepare() on the reading thread before they connect,
-  /// so that no timeout applies to it. read() reports its errors, and must also work without it.
+  /// Returns whether the content can be read without a long preparation. A source that needs long
+  /// for its first byte returns false here, and does that work in prepare(). raftkit's transports
+  /// then call prepare() on the reading thread before they connect, so that no timeout applies to
+  /// it. read() reports its errors, and must also work without it.
   [[nodiscard]] virtual bool is_prepared() const { return true; }
+  /// Does the slow work before the first read(), for a source whose is_prepared() is false.
   virtual void prepare() {}
 
   /// An estimate of the disk space that the state takes, or 0 if it is unknown. With it, a follower

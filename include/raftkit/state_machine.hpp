@@ -1,4 +1,4 @@
-// What the embedder brings: the thing that is replicated.
+// The interface of the state machine, which the application implements and raftkit replicates.
 #pragma once
 
 #include <cstdint>
@@ -25,8 +25,8 @@ class Disk;
 struct Command {
   EntryId id;
   Bytes payload;
-  /// Milliseconds, the same on all members, and never less than in an earlier command: for
-  /// time-outs and leases. Only with sessions (ClusterClock says what it means); otherwise 0.
+  /// The cluster's time in milliseconds, for timeouts and leases; see ClusterClock. It is the same
+  /// on all members, and never less than in an earlier command. Without sessions it is 0.
   std::uint64_t cluster_time = 0;
   /// The group's Membership::level at this entry. apply() must do what the program of that version
   /// does, because other members may run it.
@@ -111,16 +111,17 @@ class StateMachine {
   [[nodiscard]] virtual Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& meta);
 
   /// on_disk: return true if capture() and restore() use storage::FileSnapshots
-  /// (file_snapshot.hpp). launch() then stores a received snapshot once instead of twice. It is
-  /// called like kind().
+  /// (file_snapshot.hpp). launch() then stores a received snapshot once instead of twice. The
+  /// thread that creates the node calls it.
   [[nodiscard]] virtual bool has_file_snapshots() const { return false; }
 
-  /// It is called like kind(). The node stops with not_supported if the group's level is above
+  /// Returns the versions of the commands that this state machine can apply. The thread that
+  /// creates the node calls it. The node stops with not_supported if the group's level is above
   /// CommandVersions::newest.
   [[nodiscard]] virtual CommandVersions command_versions() const { return {}; }
 
   /// Return 1 to have the replicas compared, and the next number whenever a release changes
-  /// capture_digest(). Only equal versions are compared. It is called like kind().
+  /// capture_digest(). Only equal versions are compared. The thread that creates the node calls it.
   [[nodiscard]] virtual std::uint32_t digest_version() const { return 0; }
 
   /// Captures the state for a digest, by the rules of capture(). Equal states must give equal
@@ -136,12 +137,13 @@ class StateMachine {
 
 /// Where a state machine may keep its data.
 struct StateMachineHome {
-  /// For a state machine on disk; to be created if it does not exist.
+  /// The directory for the files of a state machine on disk, which must create it if it does not
+  /// exist.
   std::string directory;
   /// This is the member's first start. Otherwise missing data are damage, and must be refused.
   bool is_first_start = false;
-  /// LaunchOptions::disk, or, with --unsafe-no-fsync, one in front of it. Outlives the state
-  /// machine.
+  /// The file system to use, which outlives the state machine. It is LaunchOptions::disk, or with
+  /// --unsafe-no-fsync a wrapper that skips syncs.
   storage::Disk* disk = nullptr;
   /// Only the simulator sets this clock for sessions, in testing::SimMember::home().
   std::shared_ptr<ClusterClock> simulated_clock = nullptr;

@@ -1,4 +1,4 @@
-// What a replica looks like from outside.
+// The status of a RawNode: its role, its log and the progress of its followers.
 #pragma once
 
 #include <cstdint>
@@ -31,7 +31,9 @@ struct ProgressStatus {
   Index pending_snapshot;  ///< 0: none
   std::size_t inflight_messages = 0;
   bool inflight_full = false;
-  bool fetching = false;  ///< the leader is reading this member's next entries from disk
+  /// Whether the leader is reading this member's next entries from disk.
+  bool fetching = false;
+  /// Whether the member is a witness.
   bool witness = false;
 };
 
@@ -49,7 +51,9 @@ struct RaftStatus {
   MembershipPtr membership;
   std::optional<NodeId> transfer_target;  ///< on a leader that hands over
   std::vector<ProgressStatus> progress;   ///< on leaders; ascending by node
-  bool relies_on_witness = false;         ///< as in NodeStatus
+  /// Whether this leader needs a witness's acknowledgement to commit; see
+  /// NodeStatus::relies_on_witness.
+  bool relies_on_witness = false;
   /// This node is a witness, but no leader treats it as one yet. It answers no leader until then.
   bool awaits_conversion = false;
 };

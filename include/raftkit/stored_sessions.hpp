@@ -45,12 +45,16 @@ using SessionRecords = std::map<std::string, std::optional<std::string>>;
 /// machine's.
 class StoredSessions {
  public:
-  /// `clock` serves the callers that propose on this member. It may be null if there are none.
+  /// Makes an empty table of sessions. `clock` serves the callers that propose on this member. It
+  /// may be null if there are none.
   explicit StoredSessions(std::shared_ptr<ClusterClock> clock);
+  /// Takes over the sessions of another object.
   StoredSessions(StoredSessions&&) noexcept;
+  /// Replaces the sessions with those of another object.
   StoredSessions& operator=(StoredSessions&&) noexcept;
   StoredSessions(const StoredSessions&) = delete;
   StoredSessions& operator=(const StoredSessions&) = delete;
+  /// Frees the sessions in memory, and leaves the stored records alone.
   ~StoredSessions();
 
   /// A callback that returns the next record in ascending key order, or nullopt after the last one.
@@ -62,8 +66,8 @@ class StoredSessions {
   /// - not_supported: a newer version wrote the records.
   [[nodiscard]] Result<void> load(Index applied, const Next& next);
 
-  /// The same for the rows of a query, in ascending key order. `row[0]` is a key, and `row[1]` its
-  /// value.
+  /// Replaces the sessions in memory with the rows of a query, in ascending key order. `row[0]` is
+  /// a key, and `row[1]` its value. The errors are those of the overload that takes a callback.
   template <std::ranges::forward_range Rows>
   [[nodiscard]] Result<void> load(Index applied, const Rows& rows) {
     auto next = std::ranges::begin(rows);

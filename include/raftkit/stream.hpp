@@ -33,7 +33,10 @@ class Channel;
 /// connections. Owner: the thread or strand of its connections.
 class Tls {
  public:
-  /// Errors: invalid_option, whose message names the file or value and says why it cannot be used.
+  /// Reads the files that `options` names, and makes a TLS context.
+  ///
+  /// Errors:
+  /// - invalid_option: The message names the file or value, and says why it cannot be used.
   [[nodiscard]] static Result<std::shared_ptr<Tls>> open(const TlsOptions& options,
                                                          std::shared_ptr<LogSink> log);
 
@@ -44,10 +47,12 @@ class Tls {
   Tls(Tls&&) = delete;
   Tls& operator=(Tls&&) = delete;
 
-  /// accepted() wraps an incoming connection. opened() wraps an outgoing connection to `host`, a
-  /// name or an IP address. Neither is encrypted until async_handshake() has succeeded.
+  /// Wraps an incoming connection for a Stream. It is not encrypted until Stream::async_handshake()
+  /// has succeeded.
   [[nodiscard]] virtual std::shared_ptr<tls::Channel> accepted(
       boost::asio::ip::tcp::socket socket) = 0;
+  /// Wraps an outgoing connection to `host`, a name or an IP address, for a Stream. It is not
+  /// encrypted until Stream::async_handshake() has succeeded.
   [[nodiscard]] virtual std::shared_ptr<tls::Channel> opened(boost::asio::ip::tcp::socket socket,
                                                              const std::string& host) = 0;
 
@@ -55,6 +60,7 @@ class Tls {
   /// there are no new connections. `executor` must be the owner's. It has outstanding work until
   /// stop_checks() is called or this object is destroyed.
   virtual void start_checks(const boost::asio::any_io_executor& /*executor*/) {}
+  /// Ends the periodic checks that start_checks() began.
   virtual void stop_checks() {}
 };
 
@@ -62,40 +68,55 @@ class Tls {
 /// outlive its pending operations. Owner: the thread or strand of its executor.
 class Stream {
  public:
+  /// The type of the underlying TCP socket.
   using Socket = boost::asio::ip::tcp::socket;
+  /// The type of the stream's executor, as Asio requires it.
   // NOLINTNEXTLINE(readability-identifier-naming): Asio's name
   using executor_type = boost::asio::any_io_executor;
+  /// The type that lowest_layer() returns, as Asio requires it.
   // NOLINTNEXTLINE(readability-identifier-naming): Asio's name
   using lowest_layer_type = Socket;
 
+  /// Makes a stream without TLS.
   Stream(Socket socket) : socket_(std::move(socket)) {}  // NOLINT(google-explicit-constructor)
+  /// Makes a TLS stream from the result of Tls::accepted() or Tls::opened().
   explicit Stream(std::shared_ptr<tls::Channel> channel);
 
+  /// Returns the executor of the socket.
   [[nodiscard]] executor_type get_executor() { return lowest_layer().get_executor(); }
+  /// Returns the underlying TCP socket.
   [[nodiscard]] Socket& lowest_layer();
+  /// Returns the underlying TCP socket.
   [[nodiscard]] const Socket& lowest_layer() const;
+  /// Returns whether the stream uses TLS.
   [[nodiscard]] bool is_encrypted() const { return channel_ != nullptr; }
-  /// Returns null if the stream does not use TLS.
+  /// Returns the TLS connection, or null if the stream does not use TLS.
   [[nodiscard]] const std::shared_ptr<tls::Channel>& channel() const { return channel_; }
 
   /// Makes ALPN choose h2 for a client that offers both h2 and http/1.1. By default such a client
   /// gets http/1.1. Call it before the handshake of an accepted connection.
   void prefer_http2();
-  /// Performs the TLS handshake, which must be the first operation on a TLS stream. Errors:
+  /// Performs the TLS handshake, which must be the first operation on a TLS stream. Do not call it
+  /// on a stream without TLS.
+  ///
+  /// Errors:
   /// - peer_unreachable: the connection was closed.
   /// - malformed: the other side does not speak TLS, or one side rejected the other. The message
   ///   says why.
   void async_handshake(std::function<void(Result<void>)> done);
   /// Returns the protocol that ALPN negotiated: "h2", "http/1.1" or an empty string.
   [[nodiscard]] std::string_view protocol() const;
-  /// has_certificate() returns whether the other side presented a certificate. is_certified_for()
-  /// also requires that the certificate is valid for `host` or names no host at all.
+  /// Returns whether the other side has presented a certificate.
   [[nodiscard]] bool has_certificate() const;
+  /// Returns whether the other side has presented a certificate that is valid for `host`, or that
+  /// names no host at all.
   [[nodiscard]] bool is_certified_for(const std::string& host) const;
   /// Returns the common name (CN) of the other side's certificate in UTF-8, or an empty string. The
   /// name proves nothing unless the TlsOptions make this side verify certificates.
   [[nodiscard]] std::string certificate_name() const;
 
+  /// Reads some bytes into `buffers`, and completes with void(error_code, std::size_t), which gives
+  /// their number.
   template <class Buffers, class Token>
   auto async_read_some(const Buffers& buffers, Token&& token) {
     return boost::asio::async_initiate<Token, Signature>(
@@ -107,6 +128,8 @@ class Stream {
         token,
         buffers);
   }
+  /// Writes some bytes of `buffers`, and completes with void(error_code, std::size_t), which gives
+  /// their number.
   template <class Buffers, class Token>
   auto async_write_some(const Buffers& buffers, Token&& token) {
     return boost::asio::async_initiate<Token, Signature>(
@@ -127,12 +150,15 @@ class Stream {
   /// Calls `done` when the stream is readable or closed. The caller must not read until then, or
   /// until it calls unwatch(). After unwatch(), `done` is not called.
   void watch(std::function<void()> done);
+  /// Cancels watch(). On a stream without TLS, it also cancels the socket's other pending
+  /// operations.
   void unwatch();
   /// After watch() has completed, returns whether the other side has closed the connection.
   [[nodiscard]] bool has_ended() const;
 
   /// Shuts down the sending direction. The stream can still be read.
   void end();
+  /// Closes the socket at once, without a TLS shutdown.
   void close();
 
  private:

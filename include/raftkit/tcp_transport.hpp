@@ -31,8 +31,8 @@ using NameLookup = std::function<Result<std::vector<std::string>>(const std::str
 
 /// How a TCP transport is tuned. Only `listen_urls` has no useful default.
 struct TcpTransportOptions {
-  /// http://host:port each, or https; the host is an IP address of this machine or localhost. Port
-  /// 0 takes any free one: see tcp_listen_urls().
+  /// The URLs to listen on, each with the scheme http or https, a host and a port. The host is an
+  /// IP address of this machine, or localhost. Port 0 takes any free port; see tcp_listen_urls().
   std::vector<std::string> listen_urls;
 
   /// What GET /version answers.
@@ -40,11 +40,12 @@ struct TcpTransportOptions {
   /// Which attribute of a Member GET /members shows as clientURLs; several URLs with commas.
   std::string client_urls_attribute{kClientUrlsAttribute};
 
-  /// One message, counted as its entries count for limits. A node closes a connection over
-  /// which a larger one comes, so members tell each other their limits. At most 1 GiB.
+  /// The size limit of one message, whose entries count with Entry::size_bytes(). A node closes a
+  /// connection over which a larger one comes, so members tell each other their limits. At most 1
+  /// GiB.
   std::size_t max_message_bytes = std::size_t{64} << 20;
-  /// Entries and proposals that wait to be sent to one peer; as much again of requests beside the
-  /// log, and of replies to them.
+  /// The most bytes of entries and proposals that may wait to be sent to one peer. The requests of
+  /// Node::async_request() and their replies may take as much again.
   std::size_t max_queue_bytes = std::size_t{64} << 20;
   /// Votes, heartbeats, acknowledgements that wait to be sent to one peer.
   std::size_t max_control_queue_bytes = std::size_t{1} << 20;
@@ -53,7 +54,7 @@ struct TcpTransportOptions {
 
   /// Until a peer is connected; and again until it has answered the handshake.
   std::chrono::milliseconds dial_timeout{2000};
-  /// Until a caller has sent its request, or at least more of it.
+  /// How long the peer port waits for an incoming connection to send its request, or more of it.
   std::chrono::milliseconds request_timeout{10000};
   /// A connection over which nothing has come, or nothing has gone although something should, is
   /// closed. The other side sends something at least twice in this time.
@@ -80,10 +81,10 @@ struct TcpTransportOptions {
   /// Of jitter and connection nonces; empty: from the operating system.
   std::optional<std::uint64_t> seed;
 
-  /// Where the addresses of peers that are known by name come from; empty: the operating system.
+  /// Resolves the host names of peers. If it is empty, the operating system does.
   NameLookup look_up = {};
 
-  /// For https URLs, of this node and of others.
+  /// The TLS settings for the https URLs of this node and of its peers.
   TlsOptions tls = {};
   /// A caller that shows a certificate must show one for the host of a peer URL of the member that
   /// it says it is, if the certificate names any host.
@@ -140,8 +141,11 @@ struct RemoteCluster {
 
 /// Asks the peer ports at `peer_urls` in this order for GET /members until one answers; how a node
 /// that joins learns IDs, and one that was wiped learns that it had been there. Blocks for at most
-/// `timeout` per URL. Errors: peer_unreachable, with what became of each URL · invalid_option:
-/// `tls`.
+/// `timeout` per URL.
+///
+/// Errors:
+/// - peer_unreachable: No URL has answered. The message gives the reason for each.
+/// - invalid_option: `tls` cannot be used.
 [[nodiscard]] Result<RemoteCluster> fetch_members(
     std::span<const std::string> peer_urls,
     std::chrono::milliseconds timeout,

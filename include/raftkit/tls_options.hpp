@@ -12,12 +12,21 @@
 
 namespace raftkit {
 
-enum class TlsVersion : std::uint8_t { tls_1_2, tls_1_3 };
+/// A version of the TLS protocol.
+enum class TlsVersion : std::uint8_t {
+  tls_1_2,  ///< TLS 1.2.
+  tls_1_3   ///< TLS 1.3.
+};
 
+/// The certificate to which an expiry date belongs.
 enum class CertificateRole : std::uint8_t {
-  server,  ///< the certificate in TlsOptions::cert_file
-  client,  ///< the certificate in TlsOptions::client_cert_file
-  ca,      ///< the first to expire among the CA certificates that these two depend on
+  /// The certificate in TlsOptions::cert_file.
+  server,
+  /// The certificate in TlsOptions::client_cert_file.
+  client,
+  /// The first to expire among the CA certificates that the server and client certificates depend
+  /// on.
+  ca,
 };
 
 /// Receives the expiry dates of the certificates in use, each time they have been read; see
@@ -31,6 +40,7 @@ class ExpirySink {
   ExpirySink(ExpirySink&&) = delete;
   ExpirySink& operator=(ExpirySink&&) = delete;
 
+  /// Reports that the certificate of `role` expires at `not_after`.
   virtual void set_expiry(CertificateRole role, std::chrono::sys_seconds not_after) = 0;
 };
 
@@ -40,9 +50,11 @@ class ExpirySink {
 struct TlsOptions {
   /// The certificate, followed by its intermediate CA certificates.
   std::string cert_file;
+  /// The private key of the certificate in `cert_file`.
   std::string key_file;
-  /// The certificate and key for outgoing connections. If empty, cert_file and key_file are used.
+  /// The certificate for outgoing connections. If it is empty, they use `cert_file` and `key_file`.
   std::string client_cert_file;
+  /// The private key of the certificate in `client_cert_file`.
   std::string client_key_file;
 
   /// The trusted CA bundle. If empty, the system's CAs are trusted. If it is set, a listening port
@@ -52,23 +64,27 @@ struct TlsOptions {
   bool client_cert_auth = false;
   /// Certificate revocation lists (CRLs). The certificates that they list are refused.
   std::string crl_file;
-  /// If not empty, the other side's certificate must have one of these common names,
+  /// If this is not empty, the other side's certificate must have one of these common names (CNs).
+  /// A match in `allowed_hostnames` is accepted instead.
   std::vector<std::string> allowed_cns;
-  /// or be valid for one of these hosts.
+  /// If this is not empty, the other side's certificate must be valid for one of these hosts. A
+  /// match in `allowed_cns` is accepted instead.
   std::vector<std::string> allowed_hostnames;
   /// Skips the verification of server certificates, as self-signed certificates require.
   bool trusts_any_server = false;
 
-  /// The ALPN protocol that outgoing connections offer, e.g. "h2". If empty, they offer none.
+  /// The ALPN protocol that outgoing connections offer, such as "h2". If empty, they offer none.
   std::string protocol;
 
   /// Cipher suites by their IANA names. If empty, the suites with forward secrecy and authenticated
   /// encryption are used.
   std::vector<std::string> cipher_suites;
+  /// The oldest TLS version that a connection may use.
   TlsVersion min_version = TlsVersion::tls_1_2;
+  /// The newest TLS version that a connection may use.
   TlsVersion max_version = TlsVersion::tls_1_3;
 
-  /// May be null.
+  /// Receives the expiry dates of the certificates. It may be null.
   std::shared_ptr<ExpirySink> expiry_sink;
 
   friend bool operator==(const TlsOptions&, const TlsOptions&) = default;

@@ -1,4 +1,4 @@
-// How messages get from node to node.
+// The interface of the transport, which carries messages and snapshots between nodes.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +33,8 @@ struct Introduction {
   /// Only of a caller: how far its knowledge of the members goes, and where it is reached.
   Index knows_up_to = {};
   std::vector<std::string> peer_urls = {};
-  bool is_host = false;  ///< the connection carries groups; see GroupTransport
+  /// Whether the connection carries groups; see GroupTransport.
+  bool is_host = false;
   /// The node runs a version before 0.3.0, which does not know witnesses.
   bool predates_witnesses = false;
   /// The caller's Membership::founding_digest if it counts the callee among its founders; else 0.
@@ -93,10 +94,15 @@ class TransportHandler {
 
   virtual void on_peer(PeerReport report) = 0;
 
-  /// A node introduces itself: one that calls us, or the one that answers our call. Called before
-  /// any message of that peer. Errors: store_mismatch, peer_not_found, protocol_mismatch; they
-  /// refuse the connection, which is reported as rejected where it was refused and where the call
-  /// came from. What a caller says of itself is not verified.
+  /// Decides whether to accept a node that connects to this one, or that answers this one's
+  /// connection. The transport calls it before any message of that peer, and has not verified what
+  /// the peer says of itself. An error refuses the connection, which both sides report as rejected.
+  ///
+  /// Errors:
+  /// - store_mismatch: The member is known with another data directory.
+  /// - peer_not_found: The node is not a member.
+  /// - protocol_mismatch: The node's release is too old for this group.
+  /// - cluster_mismatch: The two nodes were founded with different members or roles.
   [[nodiscard]] virtual Result<void> admit(const Introduction& peer) = 0;
 
   /// How far our own knowledge of the members goes: Introduction::knows_up_to of our calls. May be
@@ -184,13 +190,17 @@ class Transport {
 
 /// The program at the other end of a connection, as its handshake describes it.
 struct PeerProgram {
+  /// The ID of the peer.
   NodeId node;
-  std::uint32_t version = 0;  ///< its TcpTransportOptions::program_version; 0: it tells none
-  std::uint32_t protocol_version = 0;  ///< of raftkit's peer protocol: 1 in raftkit 0.1.0
+  /// The peer's TcpTransportOptions::program_version, or 0 if it sends none.
+  std::uint32_t version = 0;
+  /// The version of raftkit's peer protocol, which is 1 in raftkit 0.1.0.
+  std::uint32_t protocol_version = 0;
 };
 
-/// Returns an error to refuse the peer; both sides log its message. It is called on the transport's
-/// executor for each handshake and each message, so it must be quick, and may change its answer.
+/// A callback that decides whether a peer's program may connect. Returns an error to refuse the
+/// peer; both sides log its message. It is called on the transport's executor for each handshake
+/// and each message, so it must be quick, and may change its answer.
 using AdmitProgram = std::function<Result<void>(const PeerProgram& peer)>;
 
 }  // namespace raftkit

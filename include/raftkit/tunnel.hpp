@@ -18,9 +18,11 @@ namespace raftkit {
 /// Thread-safe; no call may block or throw.
 class Tunnel {
  public:
+  /// A callback that hands an incoming connection to raftkit.
   using AcceptHandler = std::function<void(int socket)>;
-  /// `socket` is ignored after an error. asio::error::connection_refused says that the peer's
-  /// process is gone, which makes its followers hold an election at once.
+  /// A callback that hands an outgoing connection, or the error of dial(), to raftkit. `socket` is
+  /// ignored after an error. asio::error::connection_refused says that the peer's process is gone,
+  /// which makes its followers hold an election at once.
   using DialHandler = std::function<void(error_code failed, int socket)>;
 
   Tunnel() = default;

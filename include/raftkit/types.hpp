@@ -104,7 +104,8 @@ struct EntryId {
 [[nodiscard]] std::string to_string(Term term);
 [[nodiscard]] std::string to_string(Index index);
 [[nodiscard]] std::string to_string(NodeId node);
-/// The way back, from hexadecimal digits of either case. Nothing if it is no such number, or 0.
+/// Parses a node ID from hexadecimal digits of either case. Returns nullopt for 0, and for any text
+/// that is not such a number.
 [[nodiscard]] std::optional<NodeId> parse_node_id(std::string_view text);
 [[nodiscard]] std::string to_string(ClusterId cluster);
 /// "term/index".

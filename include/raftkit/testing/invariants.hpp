@@ -38,6 +38,7 @@ class Invariants {
   void read_index(ReadId read);
   void persisted(PersistId id);
   void compact(Index index);
+  /// Records that the node is about to be told that the membership change at `entry` is applied.
   void membership_applied(Index entry = {}) {
     may_change_members_ = true;
     in_effect_ = std::max(in_effect_, entry);

@@ -33,13 +33,18 @@ struct SimScenario {
   std::optional<std::uint64_t> least_term = std::nullopt;
   /// As in SimulationOptions.
   std::optional<std::uint64_t> operations_per_second = std::nullopt;
-  /// The line `restore` sets it. apply_to() turns the option on, but never off.
+  /// The value of SimulationOptions::back_up_and_restore, which the line `restore` sets. apply_to()
+  /// turns the option on, but never off.
   bool back_up_and_restore = false;
-  /// As in SimulationOptions. The lines are `groups 4`, `witness`, `damage`, `owned` and `unequal`.
+  /// The value of SimulationOptions::groups, which a line such as `groups 4` sets.
   std::size_t groups = 0;
+  /// The value of SimulationOptions::witness, which the line `witness` sets.
   bool witness = false;
+  /// The value of SimulationOptions::damage, which the line `damage` sets.
   bool damage = false;
+  /// The value of SimulationOptions::owned, which the line `owned` sets.
   bool owned = false;
+  /// The value of SimulationOptions::unequal, which the line `unequal` sets.
   bool unequal = false;
 
   /// Puts it into `options`, whose other fields stay.

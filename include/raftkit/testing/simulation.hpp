@@ -75,35 +75,61 @@ enum class SimFault : std::uint8_t {
   block_group,      ///< all state machines of a group (even `b`), or one, do not return
   join_while_away,  ///< a member comes back to a leader that it has never heard of
   stale_log,  ///< a leader that is cut off appends many entries, and returns as its successor dies
-  // These need SimulationOptions::groups.
-  upgrade,       ///< a single Node restarts as a host
-  end_group,     ///< a replica is destroyed; with odd `b`, the notices of that are lost
-  stop_group,    ///< a replica stops in good order, and its host goes on
-  lose_notices,  ///< a host's next notices are lost
-  failed_apply,  ///< a built-in state machine throws
-  bad_batch,     ///< a replica writes entries that do not continue its log
-  // These need SimulationOptions::witness.
-  lose_site,       ///< site `a` loses power, is killed or is cut off, as `b` says
-  lose_last_site,  ///< a data site is lost, and then the other one restarts
-  cut_sites,       ///< the data sites reach the witness, but not each other
-  slow_site,       ///< the disks of a data site hang, and are slow while it catches up
-  change_alone,    ///< a data site is lost, and the other one changes the members
-  bad_request,     ///< a change that the rules of witnesses forbid, or a write to a witness
-  // These need SimulationOptions::previous_release.
-  switch_release,  ///< a machine is upgraded, or rolled back while the level is held
-  end_hold,        ///< the level may rise, and every machine that restarts is upgraded
-  // These need SimulationOptions::damage.
-  spoil_state,  ///< a state fails its checksums
-  lose_state,   ///< a state on disk, or the snapshot of one in memory, is deleted
-  diverge,      ///< a state changes unnoticed, which only a digest shows
-  // These need SimulationOptions::owned.
-  move,  ///< a voter moves to another host, or the group gains one; some moves are called off
-  late_notice,  ///< earlier invitations, inquiries and dismissals arrive again
-  // This needs SimulationOptions::unequal.
-  failed_restore,  ///< restore() of the built-in state machines throws on one machine
-                   // This needs SimulationOptions::damage.
-  spoil_log,  ///< a machine is killed, and a sector of its log is damaged or becomes unreadable
+  /// A single Node restarts as a host. It needs SimulationOptions::groups.
+  upgrade,
+  /// A replica is destroyed; with odd `b`, the notices of that are lost. It needs
+  /// SimulationOptions::groups.
+  end_group,
+  /// A replica stops in good order, and its host goes on. It needs SimulationOptions::groups.
+  stop_group,
+  /// A host's next notices are lost. It needs SimulationOptions::groups.
+  lose_notices,
+  /// A built-in state machine throws. It needs SimulationOptions::groups.
+  failed_apply,
+  /// A replica writes entries that do not continue its log. It needs SimulationOptions::groups.
+  bad_batch,
+  /// Site `a` loses power, is killed or is cut off, as `b` says. It needs
+  /// SimulationOptions::witness.
+  lose_site,
+  /// A data site is lost, and then the other one restarts. It needs SimulationOptions::witness.
+  lose_last_site,
+  /// The data sites reach the witness, but not each other. It needs SimulationOptions::witness.
+  cut_sites,
+  /// The disks of a data site hang, and are slow while it catches up. It needs
+  /// SimulationOptions::witness.
+  slow_site,
+  /// A data site is lost, and the other one changes the members. It needs
+  /// SimulationOptions::witness.
+  change_alone,
+  /// A change that the rules of witnesses forbid, or a write to a witness. It needs
+  /// SimulationOptions::witness.
+  bad_request,
+  /// A machine is upgraded, or rolled back while the level is held. It needs
+  /// SimulationOptions::previous_release.
+  switch_release,
+  /// The level may rise, and every machine that restarts is upgraded. It needs
+  /// SimulationOptions::previous_release.
+  end_hold,
+  /// A state fails its checksums. It needs SimulationOptions::damage.
+  spoil_state,
+  /// A state on disk, or the snapshot of one in memory, is deleted. It needs
+  /// SimulationOptions::damage.
+  lose_state,
+  /// A state changes unnoticed, which only a digest shows. It needs SimulationOptions::damage.
+  diverge,
+  /// A voter moves to another host, or the group gains one; some moves are called off. It needs
+  /// SimulationOptions::owned.
+  move,
+  /// Earlier invitations, inquiries and dismissals arrive again. It needs SimulationOptions::owned.
+  late_notice,
+  /// restore() of the built-in state machines throws on one machine. It needs
+  /// SimulationOptions::unequal.
+  failed_restore,
+  /// A machine is killed, and a sector of its log is damaged or becomes unreadable. It needs
+  /// SimulationOptions::damage.
+  spoil_log,
 };
+/// The number of values of SimFault.
 inline constexpr std::size_t kSimFaults = 68;
 
 [[nodiscard]] std::string_view to_string(SimFault fault);
@@ -115,11 +141,13 @@ struct SimFaultStep {
   std::uint32_t a = 0;
   std::uint32_t b = 0;
   std::chrono::milliseconds lasts{0};
-  std::uint32_t group = 0;  ///< whose leader, replica or members are meant
+  /// The group whose leader, replica or members the fault affects.
+  std::uint32_t group = 0;
 };
 using SimFaultPlan = std::vector<SimFaultStep>;  ///< ascending by time
 
-/// "at 1200 ms: split(3, 5) for 800 ms", followed by " in group 2" unless the group is 0.
+/// Prints a step in the form "at 1200 ms: split(3, 5) for 800 ms", followed by " in group 2" unless
+/// the group is 0.
 std::ostream& operator<<(std::ostream& out, const SimFaultStep& step);
 
 /// Whether the plan of this seed cuts paths one after the other, and does nothing else. Every
@@ -132,6 +160,7 @@ std::ostream& operator<<(std::ostream& out, const SimFaultStep& step);
 
 /// What a simulated member gives to its state machine at each start.
 struct SimMember {
+  /// The ID of the member.
   NodeId id;
   /// The member's own disk, which outlives the state machine. Every crash and stop of the member
   /// is a power cut: writes and names that were not synced may be lost, in part and in any order.
@@ -141,7 +170,8 @@ struct SimMember {
   bool is_new = false;    ///< This is the member's first start, and the directory is empty.
   /// The clock to pass to SessionStateMachine or StoredSessions. It runs in simulated time.
   std::shared_ptr<ClusterClock> clock = {};
-  GroupId group = {};  ///< Members of different groups may have the same ID.
+  /// The member's group. Members of different groups may have the same ID.
+  GroupId group = {};
 
   /// Returns the argument for a state machine that is made as launch() makes it.
   [[nodiscard]] StateMachineHome home() const { return {directory, is_new, &disk, clock}; }
@@ -149,26 +179,34 @@ struct SimMember {
 
 /// What a simulated client has learned about one of its commands.
 struct SimAnswer {
+  /// What has become of a command.
   enum class Outcome : std::uint8_t {
+    /// The command was applied.
     applied,
     refused,  ///< The command was not applied and never will be.
     unknown,  ///< The command may have been applied, or may be applied later.
   };
+  /// The number of the client within its group.
   std::size_t client = 0;
   std::uint64_t number = 0;  ///< The argument of SimulationOptions::command.
+  /// Whether the command was applied, was refused, or has an unknown outcome.
   Outcome outcome = Outcome::applied;
-  Index index = {};    ///< Where the command was applied; 0 for the other outcomes.
-  Bytes result = {};   ///< The state machine's result, without the envelope of a session.
-  GroupId group = {};  ///< Each group has its own clients, and its own indexes.
+  Index index = {};   ///< Where the command was applied; 0 for the other outcomes.
+  Bytes result = {};  ///< The state machine's result, without the envelope of a session.
+  /// The client's group. Each group has its own clients, and its own indexes.
+  GroupId group = {};
 };
 
 /// A linearizable read that a simulated client has completed.
 struct SimRead {
+  /// The number of the client within its group.
   std::size_t client = 0;
   std::uint64_t number = 0;  ///< The argument of SimulationOptions::read.
   /// The member's applied index. The result must include exactly the commands up to this index.
   Index index = {};
+  /// What SimulationOptions::read has returned.
   Bytes result = {};
+  /// The client's group.
   GroupId group = {};
 };
 
@@ -178,14 +216,16 @@ using SimComplaint = std::optional<std::string>;
 struct SimulationOptions {
   /// Of everything that the other options leave open: timings, tuning of the nodes, the workload.
   std::uint64_t seed = 0;
-  std::size_t nodes = 3;  ///< machines at the beginning, 1 to 9; without `groups`, all vote
+  /// The number of machines at the beginning, from 1 to 9. Without `groups`, all of them vote.
+  std::size_t nodes = 3;
   /// Of the faults. After it everything heals, or with odd seeds everything but a few voters that
   /// stay dead, mute or deaf, and the cluster must come to itself again. The run ends when each
   /// client has had 50 answers per minute of it on average, or fails after two more minutes.
   std::chrono::milliseconds duration{60'000};
-  /// None: make_fault_plan(*this).
+  /// The faults of the run. Without a value, make_fault_plan() draws them for these options.
   std::optional<SimFaultPlan> faults = std::nullopt;
-  std::size_t clients = 4;  ///< of each group
+  /// The number of clients of each group.
+  std::size_t clients = 4;
 
   /// Makes a node's state machine, at every start of the node. None: lists of numbers, whose every
   /// answer and state is checked against what was committed. Of others it is checked that all nodes
@@ -255,9 +295,10 @@ struct SimulationOptions {
   /// cluster applied after that index are lost. The numbers of commands and reads are not reused.
   std::function<void(Index)> on_restore = {};
 
-  /// From 1 to 16: each machine is a Host, and the seed spreads so many groups over them. The first
-  /// groups are the busiest. Group 0 is the one that is backed up and restored. The history and the
-  /// page show the group that failed, or else group 0. With 0, each machine is a single Node.
+  /// The number of groups. With 1 to 16, each machine is a Host, and the seed spreads so many
+  /// groups over them. The first groups are the busiest. Group 0 is the one that is backed up and
+  /// restored. The history and the page show the group that failed, or else group 0. With 0, each
+  /// machine is a single Node.
   std::size_t groups = 0;
   /// One machine runs only witnesses, and the others stand in two sites. `nodes` must be odd and at
   /// least 3. The simulator makes no state machine for a witness.
