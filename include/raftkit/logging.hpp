@@ -21,8 +21,7 @@ struct LoggingOptions {
   /// refused, because systemd passes standard error to its journal.
   std::vector<std::string> outputs = {"default"};
   /// The format of the lines. It is one of:
-  /// - "capnslog": `2026-11-23 01:02:03.123456 I
-  /// - event: text key=value`, in local time.
+  /// - "capnslog": `2026-11-23 01:02:03.123456 I | event: text key=value`, in local time.
   /// - "zap": `{"level":"info","ts":"2026-11-23T01:02:03.123Z","msg":"text","event":"event",...}`,
   ///   in UTC.
   /// - "console": The format of capnslog, with any `outputs`.
