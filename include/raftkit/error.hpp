@@ -1,4 +1,4 @@
-// What can go wrong, named by what the caller may conclude from it.
+// raftkit's error codes, and the class that pairs a code with a message.
 #pragma once
 
 #include <string>
@@ -13,28 +13,47 @@ using boost::system::error_code;
 
 /// Every error raftkit reports. A code exists only where some caller would act differently on it.
 /// Values are stable: never reuse one.
+///
+/// Whether a failed call may have done its work depends on the call as well as on the code.
+/// docs/retries.md has the table.
 enum class Errc {
   // What became of a request.
-  not_leader = 1,         ///< this node is not the leader, and the request needs it; try the leader
-  no_leader = 2,          ///< nobody is known to lead; nothing was done, retry later
-  proposal_dropped = 3,   ///< the proposal was not appended and never will be; safe to retry
-  commit_unknown = 4,     ///< the proposal may or may not commit; retry only if that is harmless
-  command_too_large = 5,  ///< over the node's limit; nothing was sent
-  overloaded = 6,         ///< a queue is at its limit; nothing was done, retry later
-  timed_out = 7,          ///< no answer in time; nothing was changed by this request
-  transfer_aborted = 8,   ///< the target does not lead; somebody else may
-  stopped = 9,            ///< the node is stopping or has stopped; nothing was done
-  peer_not_found = 10,    ///< no such member, or a message from somebody who is none
-  invalid_argument = 11,  ///< the caller's mistake; the message names the value
-  not_supported = 12,     ///< this implementation of an interface does not offer it
-  session_expired = 13,   ///< the client's session is over; nothing was done, open a new one
-  not_caught_up = 14,     ///< the learner lags or does not answer; nothing was done, retry later
+  /// The call needs the leader, and this node is not the leader.
+  not_leader = 1,
+  /// This node knows no leader.
+  no_leader = 2,
+  /// The proposal was not committed and never will be.
+  proposal_dropped = 3,
+  /// The call may have taken effect, or may still do so. Repeat it only if that is harmless.
+  commit_unknown = 4,
+  /// The command exceeds the size limit of this node or of another member.
+  command_too_large = 5,
+  /// A queue or another bounded resource is at its limit.
+  overloaded = 6,
+  /// No answer came in time. After Node::async_request(), the peer may have done what was asked.
+  timed_out = 7,
+  /// This node has not seen the target of a transfer take over the leadership.
+  transfer_aborted = 8,
+  /// The node is stopping or has stopped.
+  stopped = 9,
+  /// The group has no such member.
+  peer_not_found = 10,
+  /// An argument of the call is invalid.
+  invalid_argument = 11,
+  /// An implementation of an interface, or a member's release, lacks the feature.
+  not_supported = 12,
+  /// The client's session has ended, so this copy of its command was not applied. If the client has
+  /// sent the command before, through Session::async_forward(), that copy may have been applied.
+  session_expired = 13,
+  /// A member that the call needs lags behind, has no state yet, or does not answer.
+  not_caught_up = 14,
   /// The member is a witness, which has no state and never leads: use a data member. As the failure
   /// of a node: it was started as a data member, but the group knows it as a witness.
   is_witness = 15,
-  /// The command is newer than the group's level allows (CommandVersions); nothing was done.
+  /// The command is newer than the group's level allows. See CommandVersions.
   level_too_low = 16,
-  /// This replica's state is not sound (NodeStatus::health); nothing was done, use another member.
+  /// This replica's state is damaged or differs from the others (NodeStatus::health). Use another
+  /// member.
   damaged = 17,
 
   // Why a node cannot start or go on.

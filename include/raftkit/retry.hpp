@@ -10,14 +10,17 @@ namespace raftkit {
 
 /// Whether it is harmless to carry out an operation twice. That is true of a read, and of a command
 /// that is proposed again with the same session and sequence number.
-enum class Idempotent : std::uint8_t { no, yes };
+enum class Idempotent : std::uint8_t {
+  no,   ///< The operation must not be carried out twice.
+  yes,  ///< The operation may be carried out twice.
+};
 
 /// Returns true if repeating the operation that failed with `code` is safe, and may succeed later
 /// or on another member. Returns false for success, and for codes that are not raftkit's.
 ///
 /// Node::async_request() may have been carried out whatever its error is, so retry only requests
 /// that are idempotent. Session::async_propose() takes a new sequence number for each call, so it
-/// is not idempotent. Threads: any.
+/// is not idempotent. docs/retries.md lists all calls and errors. Threads: any.
 [[nodiscard]] inline bool may_retry(error_code code, Idempotent idempotent = Idempotent::no) {
   if (code.category() != error_category()) return false;
   switch (static_cast<Errc>(code.value())) {

@@ -51,6 +51,8 @@ unit_program(host FOLDERS host hub witness
   LIBRARIES raftkit_test_support raftkit::hub raftkit::runtime raftkit::transport raftkit::storage)
 unit_program(runtime FOLDERS backup file_snapshots guards launch_host launch_witness assembly node_state runtime
   LIBRARIES raftkit_test_support raftkit::raftkit raftkit::inspect raftkit::wire)
+unit_program(retries FOLDERS retries LIBRARIES raftkit_test_support raftkit::runtime raftkit::transport raftkit::storage)
+target_compile_definitions(unit_retries PRIVATE SOURCE_DIRECTORY="${PROJECT_SOURCE_DIR}")
 unit_program(testing FOLDERS inspect testing EXCEPT ~[simulation]~[scenario]
   LIBRARIES raftkit_test_support raftkit::inspect raftkit::storage raftkit::transport)
 raftkit_test(unit/simulator COMMAND $<TARGET_FILE:unit_testing> [simulation],[scenario])
