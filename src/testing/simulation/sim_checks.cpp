@@ -429,18 +429,18 @@ void SimChecks::check_result(NodeId node, const Command& command, const Bytes& r
   const auto& [first_node, first_result] = known->second;
   if (first_result != result) {
     require(false,
-            "determinism: ",
-            first_node,
-            " answers the command at ",
-            command.id,
-            " with ",
+            "determinism: the command ",
+            quote(command.payload),
+            " at index ",
+            index,
+            " gives ",
             quote(first_result),
-            ", and ",
-            node,
-            " with ",
+            " on node ",
+            first_node,
+            ", but ",
             quote(result),
-            "; the command is ",
-            quote(command.payload));
+            " on node ",
+            node);
   }
   if (!is_first) return;
   if (keeps_commands_) commands_.push_back(command);
