@@ -76,13 +76,14 @@ Result<const LogKind*> find_existing_log(storage::Disk& disk,
                      (was_in_use ? ": move away the one that this member never used"
                                  : ", but no " + identity + ". " + kReplace));
   }
-  log.log(was_in_use ? LogLevel::info : LogLevel::warn,
-          "log_storage_kept",
-          was_in_use
-              ? "this member already has a log of another type, so --log-storage is ignored"
-              : "an earlier start created a log of another type, so --log-storage is ignored; "
-                "remove that log to choose again",
-          {{"log", place.path(*other)}});
+  log.log(
+      was_in_use ? LogLevel::info : LogLevel::warn,
+      "log_storage_kept",
+      was_in_use
+          ? "this member already has a log of another type, so --log-storage is ignored"
+          : "an earlier start created a log of another type, so --log-storage is ignored; "
+            "remove that log to choose again, but only if this member has never joined a cluster",
+      {{"log", place.path(*other)}});
   return &*other;
 }
 
