@@ -14,7 +14,7 @@ from harness.members import wait_until
 from harness.steps import http_status
 
 PAGE = "docs/monitoring.md"
-FILES_WITH_METRICS = [PAGE, "examples/kvstore/deploy/alerts.yml", "examples/kvstore/deploy/grafana.json"]
+FILES_WITH_METRICS = [PAGE, "docs/troubleshooting.md", "examples/kvstore/deploy/alerts.yml", "examples/kvstore/deploy/grafana.json"]
 # The log events of a conversion of etcd's directory only look like metrics. That of a storm exists only while one lasts, which
 # tests/unit/kvstore_rpc/scans_test.cpp checks.
 METRIC = re.compile(r"\b(?!etcd_directory_|etcd_files_kept|kvstore_read_storm_keys_per_second)(?:etcd|grpc_server|kvstore|os|process)_[a-z0-9_]+")

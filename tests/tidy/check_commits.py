@@ -11,7 +11,7 @@ import sys
 
 FIRST_RELEASE = "249cfec"
 PAGE = "docs/storage-format.md"
-ROW = re.compile(r"^\| (.+) \| \d+ \| [\d.]+ \| (\w+) \|$", re.MULTILINE)
+ROW = re.compile(r"^\| (.+) \| [\d, ]+ \| [\d.]+ \| (\w+) \|$", re.MULTILINE)
 
 
 def is_in_history(root: pathlib.Path, commit: str) -> bool:
