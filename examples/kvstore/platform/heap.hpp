@@ -1,14 +1,15 @@
 // Functions that decide when free heap memory returns to the operating system.
 #pragma once
 
-#include "platform/memory_budget.hpp"
-
 namespace kvstore::platform {
 
 /// Best effort. The call can take milliseconds, so the network thread should not make it.
 void trim_heap();
 
-/// Sets how much freed memory the allocator keeps for reuse. Call it before any thread is started.
-void tune_heap(const MemoryBudget& memory);
+/// Keeps the allocator from holding much freed memory. Call it before any thread is started.
+void keep_heap_small();
+
+/// Lets the allocator keep some freed memory for reuse. Call it before any thread is started.
+void keep_heap_for_reuse();
 
 }  // namespace kvstore::platform

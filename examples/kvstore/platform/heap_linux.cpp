@@ -10,17 +10,21 @@ void trim_heap() {
 #endif
 }
 
-void tune_heap([[maybe_unused]] const MemoryBudget& memory) {
+void keep_heap_small() {
+#ifdef __GLIBC__
+  // Otherwise each reader thread keeps its largest response in an arena of its own.
+  ::mallopt(M_MMAP_THRESHOLD, 128 << 10);  // NOLINT(concurrency-mt-unsafe): called at the start
+  ::mallopt(M_ARENA_MAX, 2);               // NOLINT(concurrency-mt-unsafe): as above
+#endif
+}
+
+void keep_heap_for_reuse() {
 #ifdef __GLIBC__
   // By default glibc returns the pieces of each large response at once, and the next response then
   // pays a page fault for every page.
-  const auto kept = static_cast<int>(memory.bytes(Share::kFreeHeap, std::size_t{16} << 20));
-  // NOLINTBEGIN(concurrency-mt-unsafe): called at the start
-  ::mallopt(M_TRIM_THRESHOLD, kept);
-  ::mallopt(M_MMAP_THRESHOLD, memory.limit_bytes ? kept / 6 : kept);
-  // Otherwise each reader thread keeps its largest response in an arena of its own.
-  if (memory.limit_bytes) ::mallopt(M_ARENA_MAX, 2);
-    // NOLINTEND(concurrency-mt-unsafe)
+  constexpr int kept_bytes = 16 << 20;
+  ::mallopt(M_TRIM_THRESHOLD, kept_bytes);  // NOLINT(concurrency-mt-unsafe): called at the start
+  ::mallopt(M_MMAP_THRESHOLD, kept_bytes);  // NOLINT(concurrency-mt-unsafe): as above
 #endif
 }
 

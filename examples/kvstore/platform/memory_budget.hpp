@@ -31,7 +31,6 @@ struct Share {
   static constexpr std::size_t kBlockCache = 3;
   static constexpr std::size_t kTableIndexes = 4;
   static constexpr std::size_t kKeyCache = 1;
-  static constexpr std::size_t kFreeHeap = 1;  ///< in each of the allocator's two arenas
   /// The log since the store's last sync. A start loads it before any client is served.
   static constexpr std::size_t kEntriesAtStart = 32;
 };

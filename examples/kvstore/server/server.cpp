@@ -53,12 +53,15 @@ std::shared_ptr<Quota> make_quota(const ServerOptions& options) {
       static_cast<std::uint64_t>(bytes == 0 ? kDefaultQuotaBytes : bytes));
 }
 
-platform::MemoryBudget find_budget(const ServerOptions& options, raftkit::LogSink& log) {
-  if (options.memory_limit_bytes < 0) return {};
+platform::MemoryBudget set_up_memory(const ServerOptions& options, raftkit::LogSink& log) {
   const auto limit = options.memory_limit_bytes == 0
                          ? platform::memory_limit_bytes()
                          : static_cast<std::uint64_t>(options.memory_limit_bytes);
-  if (!limit) return {};
+  if (options.memory_limit_bytes < 0 || !limit) {
+    platform::keep_heap_for_reuse();
+    return {};
+  }
+  platform::keep_heap_small();
   constexpr std::uint64_t least = platform::MemoryBudget::kSmallestLimit;
   if (*limit < least) {
     log.log(LogLevel::warn,
@@ -72,12 +75,6 @@ platform::MemoryBudget find_budget(const ServerOptions& options, raftkit::LogSin
             {{"bytes", std::to_string(*limit)}});
   }
   return {std::max(*limit, least / 2)};
-}
-
-platform::MemoryBudget set_up_memory(const ServerOptions& options, raftkit::LogSink& log) {
-  const platform::MemoryBudget memory = find_budget(options, log);
-  platform::tune_heap(memory);
-  return memory;
 }
 
 raftkit::Error with_salvage(const raftkit::Error& error) {
