@@ -229,9 +229,11 @@ def different_damage_on_each_member_is_salvaged(cluster: Cluster) -> None:
         Member(cluster, number).must("maintenance/defragment")
     for number in range(3):
         cluster.terminate(number)
+    member = start(cluster)  # If it found the damage at its start, it could be in quarantine before the transaction comes.
+    for number in range(3):
         flip_bit(cluster, number, "*.val", LARGE[b"key%d" % number][100:132])
     compare = [{"key": b"key%d" % number, "target": "VALUE", "value": LARGE[b"key%d" % number]} for number in range(3)]
-    start(cluster).post("kv/txn", compare=compare, success=[{"request_put": {"key": b"equal", "value": b"yes"}}])
+    member.post("kv/txn", compare=compare, success=[{"request_put": {"key": b"equal", "value": b"yes"}}])
     words = ["save", f"{cluster.directory}/salvaged.db", f"--data-dir={cluster.data(0)}", "--salvage"]
     peers = f"--peer-dirs={cluster.data(1)},{cluster.data(2)}"
     cluster.terminate(0)
