@@ -168,7 +168,7 @@ class Host {
   /// Errors:
   /// - not_found: The group is not stored here.
   /// - already_exists: The group runs, or is being started or erased.
-  /// - out_of_space: The log has no room to record the erasure.
+  /// - out_of_space: The log lacks the disk space to record the erasure.
   /// - io_error: The replica is erased, but some of its files are left. Call again.
   /// - storage_failed: A write to the log has failed.
   /// - stopped: The host is stopping or has stopped.

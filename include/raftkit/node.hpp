@@ -114,7 +114,7 @@ class Node {
   ///   result.
   /// - proposal_dropped: No leader took the command in time, or another entry has replaced it.
   /// - no_leader: No leader was known when NodeOptions::request_timeout ran out.
-  /// - overloaded: NodeOptions::max_pending_bytes or HostOptions::max_held_bytes leaves no room.
+  /// - overloaded: NodeOptions::max_pending_bytes or HostOptions::max_held_bytes is reached.
   /// - command_too_large: The command exceeds NodeOptions::max_command_bytes, or what another
   ///   member can receive.
   /// - invalid_argument: The command is empty, or CommandVersions::of has thrown.
@@ -290,7 +290,7 @@ class Node {
   /// Errors:
   /// - not_supported: The state machine does not implement StateMachine::capture() or
   ///   StateMachine::async_sync().
-  /// - out_of_space: The snapshot store has no room. The node goes on.
+  /// - out_of_space: The snapshot store lacks disk space. The node goes on.
   /// - io_error: The snapshot store cannot write. The node goes on.
   /// - state_machine_failed: The state machine has failed or thrown. The node stops.
   /// - not_caught_up: This member is joining and has no state yet.

@@ -108,7 +108,7 @@ class SharedLog {
   /// whose compaction was skipped because it was invalid.
   ///
   /// Errors:
-  /// - out_of_space: The disk has no room to record the compactions.
+  /// - out_of_space: The log lacks the disk space to record the compactions.
   /// - storage_failed: A write or a sync has failed, so what is durable is unknown.
   [[nodiscard]] virtual Result<std::vector<GroupId>> compact_groups(
       std::span<const LogCompaction> compactions) = 0;
@@ -119,7 +119,7 @@ class SharedLog {
   /// would.
   ///
   /// Errors:
-  /// - out_of_space: The disk has no room to record the erasure.
+  /// - out_of_space: The log lacks the disk space to record the erasure.
   /// - storage_failed: A write or a sync has failed, so what is durable is unknown.
   [[nodiscard]] virtual Result<void> erase(std::span<const ReplicaId> replicas) = 0;
 
