@@ -146,6 +146,7 @@ void Raft::tick() {
       self->leader.reset();
       role_changed("no message from the leader within the election timeout");
     }
+    if (timer_.elapsed % timer_.randomized_timeout == 0) ask_witnesses_for_commit();
   } else if (const auto* self = std::get_if<PreCandidate>(&state_)) {
     if (membership_->has_witness()) repeat_pre_votes(*self);
   }

@@ -210,6 +210,8 @@ class Raft {
   /// Returns the last entry that the member may get.
   [[nodiscard]] Index last_for(const Progress& progress) const;
   void repeat_pre_votes(const PreCandidate& self);
+  void ask_for_pre_vote(NodeId voter);
+  void ask_witnesses_for_commit();
   void break_tie(NodeId rival, const VoteRequest& request);
   [[nodiscard]] bool awaits_conversion() const;
   [[nodiscard]] bool fits_role(const Message& message);

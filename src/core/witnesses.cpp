@@ -1,5 +1,5 @@
 // What leaders, candidates and followers do in a group with a witness. docs/protocol.md states the
-// rules W1 to W11.
+// rules W1 to W12.
 #include <algorithm>
 
 #include "core/raft.hpp"
@@ -84,10 +84,14 @@ void Raft::repeat_pre_votes(const PreCandidate& self) {
   for (const NodeId node : membership_->all()) {
     if (node == options_.id || !membership_->is_voter(node) || self.tally.has_answered(node))
       continue;
-    send(node,
-         Term{ballot_.term.value + 1},
-         VoteRequest{VoteKind::pre_vote, log_.last_id(), options_.priority});
+    ask_for_pre_vote(node);
   }
+}
+
+void Raft::ask_for_pre_vote(NodeId voter) {
+  send(voter,
+       Term{ballot_.term.value + 1},
+       VoteRequest{VoteKind::pre_vote, log_.last_id(), options_.priority});
 }
 
 void Raft::break_tie(NodeId rival, const VoteRequest& request) {
@@ -95,6 +99,18 @@ void Raft::break_tie(NodeId rival, const VoteRequest& request) {
   const EntryId last = log_.last_id();
   if (last < request.last || (last == request.last && rival < options_.id)) return;
   timer_.elapsed = std::max(timer_.elapsed, timer_.randomized_timeout - ticks_for_the_result);
+}
+
+// --- learners (W12)
+
+/// A witness may be the only survivor that knows of this learner's promotion. Its answer to a
+/// pre-vote request carries its commit index, and binds it to nothing.
+void Raft::ask_witnesses_for_commit() {
+  if (options_.is_witness || !membership_->is_learner(options_.id) || log_.commit() == log_.last())
+    return;
+  for (const NodeId node : membership_->all()) {
+    if (membership_->is_witness(node)) ask_for_pre_vote(node);
+  }
 }
 
 // --- followers (W3)

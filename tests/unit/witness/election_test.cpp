@@ -182,6 +182,43 @@ TEST_CASE("After a split vote, the newer log counts for more than the lower ID",
   CHECK(cores.messages<VoteRequest>(3, 5).size() == 1);
 }
 
+TEST_CASE("A learner hears from the witness that its promotion is committed", "[witness][W12]") {
+  const bool pre_vote = GENERATE(true, false);
+  Cores cores({2, 1}, [pre_vote](RaftOptions& options) { options.pre_vote = pre_vote; });
+  cores.start(4, Cores::As::data_member);
+  REQUIRE_FALSE(cores.change(MemberOperation::make_learner, 4));
+  cores.tick(2);
+  cores.disconnect({2});
+  cores.hang({3});
+  REQUIRE_FALSE(cores.change(MemberOperation::make_voter, 4));
+  const Index promotion = cores.status(1).last;
+  cores.lose({4});
+  cores.mend({3});
+  cores.tick(2);
+  REQUIRE(cores.status(3).commit == promotion);
+  REQUIRE(cores.status(4).last == promotion);
+  REQUIRE(cores.status(4).commit < promotion);
+
+  cores.lose({1});
+  cores.mend({2, 4});
+
+  // Without pre-vote, member 2 keeps raising the term until member 4 happens to be faster.
+  const int patience = (pre_vote ? 3 : 50) * kTimeout;
+  CHECK(cores.within(patience, [&] { return cores.status(2).commit > promotion; }));
+  CHECK(cores.leader() == 4);
+}
+
+TEST_CASE("A learner whose whole log is committed does not ask the witness", "[witness][W12]") {
+  Cores cores({2, 1});
+  cores.start(4, Cores::As::data_member);
+  REQUIRE_FALSE(cores.change(MemberOperation::make_learner, 4));
+  cores.tick(2);
+
+  cores.tick_only(4, 5 * kTimeout);
+
+  CHECK(cores.messages<VoteRequest>(4, 0).empty());
+}
+
 TEST_CASE("A witness with the highest priority does not hold up an election", "[witness][W1]") {
   Cores cores({2, 1}, [](RaftOptions& options) { options.priority = options.is_witness ? 9 : 0; });
   cores.lose({1});
