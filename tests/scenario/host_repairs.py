@@ -84,7 +84,10 @@ def trial(cluster: Cluster, cell: Cell, seed: int) -> str:
             wait_until("the log is repaired", lambda: "log_repaired:" in cluster.log(0))
         elif place in ("snapshot", "groups directory", "group's directory"):
             wait_until("a new snapshot is saved", lambda: "snapshot_damaged" in cluster.log(0) and (place == "snapshot" or path.exists()))
-        expect_equal("the running host serves", hosts.heals(), True)
+        if not hosts.heals():
+            # A check that misses the current segment needs a new one at once.
+            expect_equal("the damage that has stopped the running host", place, "log directory")
+            expect(cluster.log(0), "host_failed", "member/wal")
         cluster.kill(0)
     process = cluster.start_member(0)
     wait_until("the host starts or exits", lambda: process.poll() is not None or cluster.log(0).count("listening_for_peers") == 2)

@@ -115,8 +115,9 @@ def freeze_with_snapshot(cluster: Cluster, victim: Member, pattern: str) -> path
     directory = pathlib.Path(cluster.data(victim.number), "member/snapshots")
     for _ in range(5):
         cluster.terminate(victim.number)
-        for number in range(80):  # more than the log retains
-            other.soon("kv/put", key=b"ballast/%d" % number, value=os.urandom(1 << 20))
+        for number in range(100):  # more than the log retains for a small state
+            other.soon("kv/put", key=b"ballast/%d" % (number % 16), value=os.urandom(1 << 20))
+            other.compact()
         process = cluster.start_member(victim.number)
         deadline = time.monotonic() + 10
         while time.monotonic() < deadline:
