@@ -114,7 +114,10 @@ void Group::rebuild_state(const SnapshotMeta& snapshot, EntryId last) {
 void Group::observe(const Event& event) {
   if (tracer_ != nullptr) tracer_->on_event(event);
   const auto* vote = std::get_if<event::VoteCast>(&event);
-  if (is_witness_ && vote != nullptr && vote->pre_vote && vote->reason == core::kCandidateIsBehind)
+  // A learner only asks for the commit index. (W12)
+  if (is_witness_ && vote != nullptr && vote->pre_vote &&
+      vote->reason == core::kCandidateIsBehind &&
+      !driver().membership()->is_learner(vote->candidate))
     return log_.write_refused_candidate(vote->candidate);
   log_.write_event(event);
 }

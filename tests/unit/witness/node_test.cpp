@@ -106,6 +106,41 @@ TEST_CASE("A node does not start on the log of the other role", "[witness][node]
   CHECK_FALSE(nodes.start(nodes.options(id)));
 }
 
+TEST_CASE("A witness warns of a voter that is behind, but not of a learner",
+          "[witness][node][W12]") {
+  Nodes nodes({2, 1});
+  const auto added = nodes.ask<NodeId>([&](const auto& done) {
+    nodes.node(1).async_add_learner("http://learner.invalid:2380", done);
+  });
+  const NodeId learner = added.value();
+  NodeOptions options = nodes.options(learner.value);
+  options.self.is_witness = false;
+  REQUIRE_FALSE(nodes.start(options));
+  REQUIRE(nodes.world.until([&] { return nodes.node(learner.value).status().published; }));
+
+  // The learner's log ends with an uncommitted entry, and the witness then gets further ones.
+  nodes.commit("before");
+  nodes.stop(2);
+  nodes.world.network().isolate(NodeId{3});
+  const Index last = nodes.node(1).status().last;
+  nodes.node(1).async_propose(Bytes::copy_of("a"), Reply<ProposeResult>());
+  REQUIRE(nodes.world.until([&] { return nodes.node(learner.value).status().last > last; }));
+  nodes.stop(learner.value);
+  nodes.world.network().rejoin(NodeId{3});
+  nodes.commit("b");
+  REQUIRE(nodes.catches_up(3));
+  nodes.stop(1);
+
+  const Lines& lines = *nodes.site(3).lines;
+  REQUIRE_FALSE(nodes.start(options));
+  CHECK(nodes.world.until(
+      [&] { return lines.contain("vote_refused: the candidate's log is behind"); }));
+  CHECK_FALSE(lines.has("candidate_behind"));
+
+  REQUIRE_FALSE(nodes.start(nodes.options(2)));
+  CHECK(nodes.world.until([&] { return lines.has("candidate_behind"); }));
+}
+
 TEST_CASE("Subscribers, the gauge and the log show when the leader relies on the witness",
           "[witness][node]") {
   Nodes nodes({2, 1});
