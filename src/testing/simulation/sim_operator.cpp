@@ -7,6 +7,18 @@
 
 namespace raftkit::testing {
 
+namespace {
+
+/// A witness may stay a learner if another one was added first (W2). So does one that was converted
+/// and removed, if a late copy of the order then adds its ID again.
+bool stays_unconverted(const SimReplica& replica, const Membership& members) {
+  if (!replica.is_witness() || members.is_witness(replica.id())) return false;
+  return members.has_witness() ||
+         (replica.is_up() && replica.driver().membership()->is_witness(replica.id()));
+}
+
+}  // namespace
+
 void SimOperator::start() {
   world_.clock.after(milliseconds(200), [this] { start(); });
   for (const auto& [id, host] : world_.hosts)
@@ -104,10 +116,8 @@ void SimOperator::look_after(SimGroup& group) {
   for (const Member& member : members.members) {
     if (world_.hosts.at(member.host_id())->faults.is_lost)
       replace(by, *group.replicas.at(member.id));
-    // Another witness was added first, so this one may never be converted. (W2)
-    const bool is_spare = group.replicas.at(member.id)->is_witness() && !member.is_witness &&
-                          members.has_witness() && world_.is_calm_for(seconds(10));
-    if (is_spare)
+    if (stays_unconverted(*group.replicas.at(member.id), members) &&
+        world_.is_calm_for(seconds(10)))
       return by.change_membership({.steps = {{MemberOperation::remove, {.id = member.id}}}});
   }
   if (lacks_witness(group) && !moves_.contains(group.id) && group.settled_leader() != nullptr &&
