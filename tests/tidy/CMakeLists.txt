@@ -11,7 +11,9 @@ if(NOT RAFTKIT_SANITIZE)  # sanitizers bring symbols of their own
   raftkit_test(tidy/symbols COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_symbols.sh $<TARGET_FILE:raftkit_base>
                                      $<TARGET_FILE:raftkit_core> $<TARGET_FILE:raftkit_driver>
                                      $<TARGET_FILE:raftkit_hub> $<TARGET_FILE:raftkit_sessions>)
-  raftkit_test(tidy/type_info COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_type_info.sh $<TARGET_FILE:kvstore>)
+  if(RAFTKIT_BUILD_EXAMPLES)
+    raftkit_test(tidy/type_info COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_type_info.sh $<TARGET_FILE:kvstore>)
+  endif()
 endif()
 foreach(rule IN ITEMS citations commits links log_events mutants mutexes platform python)
   raftkit_test(tidy/${rule}
