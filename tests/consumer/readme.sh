@@ -25,11 +25,12 @@ for n in 1 2 3; do
     --initial-cluster "m1=$(url 1),m2=$(url 2),m3=$(url 3)" >"m$n.out" 2>"m$n.log" &
   members+=($!)
 done
-# The member prints its answer before it begins to handle SIGTERM, whose bit is 0x4000.
+# The member prints its answer before it begins to handle SIGTERM, whose bit is 0x4000. The shell that starts it handles
+# SIGTERM too, so the bit counts only after the answer.
 is_waiting() { (("0x$(awk '/^SigCgt/ { print $2 }' "/proc/$1/status")" & 0x4000)); }
-for member in "${members[@]}"; do
+for n in 1 2 3; do
   for _ in {1..600}; do
-    if is_waiting "$member"; then break; fi
+    if [ -s "m$n.out" ] && is_waiting "${members[n - 1]}"; then break; fi
     sleep 0.1
   done
 done
