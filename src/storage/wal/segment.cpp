@@ -264,8 +264,8 @@ Result<void> Segment::read_more(std::uint64_t offset, std::size_t size, std::str
 Result<std::size_t> Segment::read_around_damage(std::uint64_t offset,
                                                 std::span<std::byte> buffer) const {
   for (std::size_t at = 0; at < buffer.size();) {
-    const auto page =
-        buffer.subspan(at, std::min(buffer.size() - at, kPageBytes - (offset + at) % kPageBytes));
+    const auto page = buffer.subspan(
+        at, std::min<std::uint64_t>(buffer.size() - at, kPageBytes - (offset + at) % kPageBytes));
     const auto read = file_->read_at(offset + at, page);
     if (!read && read.error() != Errc::corrupt_data) return read.error();
     if (!read) {
