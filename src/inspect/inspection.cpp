@@ -331,7 +331,8 @@ class Inspection {
       return;
     }
     if (places.wal.empty() && places.leveldb.empty())
-      damaged(places.member + ": the log, wal/ or log/, is missing");
+      damaged(places.member +
+              ": the log, wal/ or log/, is missing; if it is elsewhere, pass --wal-dir");
     if (places.snapshots.empty()) damaged(places.member + "/snapshots is missing");
     if (!report_.log || !report_.damages.empty()) return;
     const LoadedLog* log = log_of_member();
