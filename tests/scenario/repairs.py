@@ -22,7 +22,7 @@ import time
 from harness.api_client import expect_equal
 from harness.bad_days import VALUE_FILES_LEVEL, Member, ctl, exit_status, flip_bit, members_of, start
 from harness.cases import Failed, expect
-from harness.damage import BLOCK, FAST_ELECTIONS, KINDS, STATES, Cell, damage, put_back, run_table, shuffled_cells, used_part
+from harness.damage import BLOCK, FAST_ELECTIONS, KINDS, STATES, Cell, damage, delete_directory, put_back, run_table, shuffled_cells, used_part
 from harness.members import Cluster, environment, etcdctl, wait_until
 
 FLAGS = ["--corrupt-check-time=300ms", *FAST_ELECTIONS]
@@ -93,13 +93,13 @@ def strike(cluster: Cluster, victim: Member, cell: Cell, draw: random.Random) ->
     is_salvageable = put_back(path, older, size) if kind == "older" else damage(cluster, victim.number, path, kind, draw)
     # Some files are read only at a start.
     if state == "running":
-        seen = victim.metric("kvstore_comparisons_total")
         if place == "log":
+            seen = victim.metric("kvstore_comparisons_total")
             # Damage at the very end may be overwritten.
             wait_until("the log is checked", lambda: "log_damaged" in cluster.log(victim.number) or victim.metric("kvstore_comparisons_total") > seen + 5)
         if not heals(cluster, victim, "log_repaired:" if "log_damaged" in cluster.log(victim.number) else ""):
             # As after a crash, it is started again.
-            expect_equal("a running member has exited after damage to", place in DIRECTORIES, True)
+            expect_equal("the damage that has stopped the running member", place, "log directory")
         cluster.kill(victim.number)
     cluster.start_member(victim.number)
     if heals(cluster, victim):
@@ -200,6 +200,16 @@ def repeated_damage_names_the_disk(cluster: Cluster) -> None:
     expect(cluster.log(0), "the disk that holds these data", "member/state")
 
 
+def a_write_meets_the_missing_store(cluster: Cluster) -> None:
+    """The first large value needs a new file. No check finds the damage before."""
+    member = start(cluster)
+    member.soon("kv/put", key=b"small", value=b"1")
+    delete_directory(pathlib.Path(cluster.data(0), "member/state"))
+    Member(cluster, 1).soon("kv/put", key=b"large", value=value_of(0, 0))
+    expect_equal("the member heals", heals(cluster, member, "repaired:"), True)
+    expect_equal("the values", member.values(), {b"small": b"1", b"large": value_of(0, 0)})
+
+
 def clients_do_not_notice_repairs(cluster: Cluster) -> None:
     """Each member is repaired in turn, slowly, while clients that know all endpoints watch, write and read."""
     start(cluster, *FLAGS, "--snapshot-bytes-per-second=500000").soon("kv/put", key=b"ballast", value=os.urandom(1 << 20))
@@ -297,7 +307,8 @@ def repair_resumes_after_a_restart(cluster: Cluster) -> None:
 
 
 CASES = [users_and_leases_survive_a_repair, repeated_damage_names_the_disk, clients_do_not_notice_repairs, last_data_member_keeps_serving,
-         quarantine_ends_when_the_leader_fails_too, initial_check_does_not_prevent_a_repair, repair_resumes_after_a_restart]
+         quarantine_ends_when_the_leader_fails_too, initial_check_does_not_prevent_a_repair, repair_resumes_after_a_restart,
+         a_write_meets_the_missing_store]
 # The cells of snapshots are slow, so a short run leaves them out.
 CELLS = [*shuffled_cells(FILES, DIRECTORIES), *itertools.product(SNAPSHOTS, KINDS[:-1], STATES)]
 

@@ -72,7 +72,10 @@ Result<std::shared_ptr<Database>> Database::open(raftkit::storage::Disk& disk,
   // Whatever LevelDB gets may reach the disk at once, so the values that it refers to go first.
   const auto sync_values = [&log = *database->values_] {
     const auto synced = log.sync();
-    return synced ? leveldb::Status::OK() : leveldb::Status::IOError(synced.error().message());
+    if (synced) return leveldb::Status::OK();
+    // A missing directory is damage, which the member can repair.
+    return synced.error() == Errc::not_found ? leveldb::Status::Corruption(synced.error().message())
+                                             : leveldb::Status::IOError(synced.error().message());
   };
   database->db_ = std::make_unique<StagedDb>(std::move(verified), options.stages, sync_values);
   return database;
@@ -124,7 +127,8 @@ void Database::merge_tables(std::string_view begin, std::string_view end) {
   db_->CompactRange(&first, &last);
 }
 
-Result<void> Database::verify_table_ends() {
+Result<void> Database::verify_files() {
+  if (!env_->FileExists(directory_ + "/CURRENT")) return corruption("the file CURRENT is missing");
   for (const std::string& name : table_names(*db_)) {
     leveldb::RandomAccessFile* opened = nullptr;
     const leveldb::Status status = env_->NewRandomAccessFile(directory_ + "/" + name, &opened);

@@ -73,9 +73,9 @@ class Database {
   /// such a view shows, so the Compactor merges later.
   [[nodiscard]] std::shared_ptr<const void> postpone_merges() const { return postponements_; }
   [[nodiscard]] bool are_merges_postponed() const { return postponements_.use_count() > 1; }
-  /// Verifies the ends of all tables, which LevelDB reads only once. Errors: corrupt_data ·
-  /// io_error.
-  [[nodiscard]] raftkit::Result<void> verify_table_ends();
+  /// Verifies what LevelDB reads only once: that the database exists, and the ends of all tables.
+  /// Errors: corrupt_data · io_error.
+  [[nodiscard]] raftkit::Result<void> verify_files();
 
   /// Bytes in tables and of what waits to be written into some, roughly.
   [[nodiscard]] std::uint64_t used_bytes();

@@ -39,8 +39,8 @@ class LevelDbShared {
   template <class Change>
   [[nodiscard]] leveldb::Status change(const Change& change) {
     if (const auto failure = latch_.first())
-      return leveldb::Status::IOError("writes are refused after an earlier failure: " +
-                                      failure->message());
+      return to_status(
+          {failure->code(), "writes are refused after an earlier failure: " + failure->message()});
     const Result<void> done = change();
     return done ? leveldb::Status::OK() : to_status(latch_.fail(done.error()));
   }

@@ -35,10 +35,15 @@ def put_back(path: pathlib.Path, older: bytes, size: int) -> None:
         file.truncate(0), file.write(older), file.truncate(size)
 
 
+def delete_directory(path: pathlib.Path) -> None:
+    """rmtree() alone fails if a running member adds or removes a file meanwhile."""
+    shutil.rmtree(path.rename(path.with_name("deleted")))
+
+
 def damage(cluster: Cluster, number: int, path: pathlib.Path, kind: str, draw: random.Random) -> bool:
     """Returns whether the file is a segment that keeps a summary after the damage, so that it must be salvaged."""
     if path.is_dir():
-        shutil.rmtree(path)
+        delete_directory(path)
         return False
     with open(path, "r+b") as file:
         content = used_part(path)

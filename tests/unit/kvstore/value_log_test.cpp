@@ -10,7 +10,9 @@
 #include <vector>
 
 #include <catch2/catch.hpp>
+#include <leveldb/write_batch.h>
 
+#include "mvcc/database.hpp"
 #include "mvcc/values/victims.hpp"
 #include "testing/disk/memory_disk.hpp"
 
@@ -49,6 +51,37 @@ TEST_CASE("Buffered and unbuffered values are read back in any order of sizes", 
   for (const auto& [ref, value] : written)
     CHECK(read_back(*log->files(), ref) == value);
   CHECK(log->seal().value() == ValueLog::Sizes{{1, 100'030}, {2, 300'000}, {3, 5}});
+}
+
+TEST_CASE("A directory that disappears under a database counts as damage", "[values]") {
+  MemoryDisk disk;
+  const auto database = mvcc::Database::open(disk, "d", {}).value();
+  const auto write = [&database] {
+    leveldb::WriteBatch batch;
+    batch.Put("key", "value");
+    return database->write(batch, mvcc::Database::Durability::synced);
+  };
+
+  SECTION("before a file is created") {
+    REQUIRE(disk.remove_tree("d"));
+    CHECK(database->values().append("value", kFresh).error() == Errc::corrupt_data);
+  }
+  SECTION("before the name of the file is durable") {
+    REQUIRE(database->values().append("value", kFresh));
+    REQUIRE(disk.remove_tree("d"));
+    CHECK(write().error() == Errc::corrupt_data);
+  }
+  SECTION("before LevelDB changes its log, whose failure only the next write learns") {
+    REQUIRE(disk.remove_tree("d"));
+    database->merge_tables("a", "z");
+    CHECK(write().error() == Errc::corrupt_data);
+  }
+  SECTION("before a check, while all records are in memory") {
+    REQUIRE(database->verify_files());
+    REQUIRE(disk.remove_tree("d"));
+    CHECK(database->verify_files().error() == Errc::corrupt_data);
+  }
+  CHECK(database->damage().is_known());
 }
 
 TEST_CASE("A synced value survives a power cut, and its file is not appended to again",

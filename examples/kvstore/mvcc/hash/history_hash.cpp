@@ -50,7 +50,7 @@ Result<bool> HistoryHash::step(std::size_t bytes) {
   if (!records_->status().ok()) return view_->database().error(records_->status(), last_key_);
   if (records_->Valid()) return true;
   if (!has_all_values_) return has_all_values_.error();
-  if (auto verified = view_->database().verify_table_ends(); !verified) return verified.error();
+  if (auto verified = view_->database().verify_files(); !verified) return verified.error();
   view_->database().damage().forget(earlier_reports_);
   return false;
 }

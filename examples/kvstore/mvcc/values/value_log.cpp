@@ -53,6 +53,8 @@ ValueLog::ValueLog(Disk& disk, const std::string& directory, const ValueOptions&
 Result<ValueRef> ValueLog::append(std::string_view value, Age age) {
   if (!outcome_) return outcome_.error();
   auto ref = append(value, tails_.at(static_cast<std::size_t>(age)));
+  if (!ref && ref.error() == raftkit::Errc::not_found)
+    ref = files()->damage->report(ref.error().message(), {});
   if (!ref) outcome_ = ref.error();
   return ref;
 }

@@ -62,12 +62,13 @@ class ValueLog {
   ~ValueLog() { delete_retired(); }
 
   /// The value can be read after flush(), and is durable after the next sync() that follows.
-  /// Errors: io_error · out_of_space; then every later append() and flush() fails, too.
+  /// Errors: io_error · out_of_space · corrupt_data: the directory is missing. After an error,
+  /// every later append() and flush() fails, too.
   [[nodiscard]] raftkit::Result<ValueRef> append(std::string_view value, Age age);
   /// Writes what append() has buffered. Errors: as append().
   [[nodiscard]] raftkit::Result<void> flush();
   /// Makes all flushed values and the names of their files durable. Errors: io_error ·
-  /// out_of_space. Threads: any, one call at a time.
+  /// out_of_space · not_found: the directory is missing. Threads: any, one call at a time.
   [[nodiscard]] raftkit::Result<void> sync();
 
   /// Seals all files and returns their sizes. Errors: as append().
