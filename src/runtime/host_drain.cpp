@@ -16,10 +16,15 @@ namespace {
 class Drain : public std::enable_shared_from_this<Drain> {
  public:
   Drain(std::shared_ptr<Engine> engine,
+        const ReplicaOwner* owner,
         NodeId from,
         std::vector<Member> to,
         detail::Completion<Result<void>> done)
-      : engine_(std::move(engine)), from_(from), to_(std::move(to)), done_(std::move(done)) {}
+      : engine_(std::move(engine)),
+        owner_(owner),
+        from_(from),
+        to_(std::move(to)),
+        done_(std::move(done)) {}
   Drain(const Drain&) = delete;
   Drain(Drain&&) = delete;
   Drain& operator=(const Drain&) = delete;
@@ -116,6 +121,7 @@ class Drain : public std::enable_shared_from_this<Drain> {
   /// A replica that moves itself away may stop before it has seen the end of that move.
   [[nodiscard]] bool has_left(GroupId id) const {
     if (from_ != engine_->options().hub.self || engine_->is_finished()) return false;
+    if (owner_ != nullptr && owner_->is_removed(id)) return true;
     const auto group = engine_->find(id);
     if (group == nullptr) return !engine_->hub().catalog().member_of(id);
     const driver::Driver& own = group->replica().driver();
@@ -125,6 +131,7 @@ class Drain : public std::enable_shared_from_this<Drain> {
   }
 
   const std::shared_ptr<Engine> engine_;
+  const ReplicaOwner* const owner_;  // may be null; valid until the engine has finished
   const NodeId from_;
   std::vector<Member> to_;  // the next one first
   detail::Completion<Result<void>> done_;
@@ -139,7 +146,9 @@ void GroupManager::drain(NodeId from,
                          std::vector<Member> to,
                          detail::Completion<Result<void>> done) {
   in_strand([this, from, to = std::move(to), done = std::move(done)]() mutable {
-    std::make_shared<Drain>(engine_, from, std::move(to), std::move(done))->start(stored_groups());
+    std::make_shared<Drain>(
+        engine_, owner_ ? &*owner_ : nullptr, from, std::move(to), std::move(done))
+        ->start(stored_groups());
   });
 }
 

@@ -1,5 +1,6 @@
 #include "runtime/replica_owner.hpp"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -18,6 +19,15 @@ Errc ReplicaOwner::failure_of(const ReplicaId& replica) const {
   const auto found = not_created_.find(replica.group);
   const bool is_its = found != not_created_.end() && found->second.first == replica.member;
   return is_its ? found->second.second : Errc{};
+}
+
+bool ReplicaOwner::is_removed(GroupId group) const {
+  const auto slot = slots_.find(group);
+  const auto stored = engine_.hub().catalog().member_of(group);
+  if (slot == slots_.end() || !stored) return false;
+  return std::ranges::any_of(slot->second.orders, [&](const Order& order) {
+    return !order.start && order.only_if_stored == stored;
+  });
 }
 
 // --- orders

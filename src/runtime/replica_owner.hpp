@@ -44,6 +44,8 @@ class ReplicaOwner {
   void on_placement(const hub::Notice& notice);
   /// Returns why a replica that the group has added could not be created, or 0.
   [[nodiscard]] Errc failure_of(const ReplicaId& replica) const;
+  /// Returns whether the group has removed the stored replica, which now waits to be erased.
+  [[nodiscard]] bool is_removed(GroupId group) const;
   /// Refuses all orders that have not begun, now and later.
   void stop();
   /// Destroys the state machines, after Engine::close().

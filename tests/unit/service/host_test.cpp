@@ -112,6 +112,25 @@ TEST_CASE("One call drains a host") {
   }
 }
 
+TEST_CASE("A drain counts a removed replica as gone before the host has erased it") {
+  Services services(1);
+  Service& source = services.start(0, services.host(0));
+  const Service& target = services.start(1, services.host(1));
+  const NodeId from = must(source.host_status()).id;
+  const Member to{.id = must(target.host_status()).id, .peer_urls = {services.places.url(1)}};
+  found(source, 1);
+  stop_replica(source, 1);
+  CHECK(error_of(source.drain(from, {to})) == Errc::stopped);  // It has not been removed.
+  found(source, 1);
+  const auto delays_erasure = source.replica(GroupId{1}).node();
+  must(source.drain(from, {to}));
+  wait_until([&] { return source.replica(GroupId{1}).node() == nullptr; });
+
+  must(source.drain(from, {to}));
+
+  CHECK(source.stored_groups().size() == 1);
+}
+
 TEST_CASE("A host that is drained a second time does not take its old successor for the new one") {
   Services services(1);
   std::vector<Member> hosts;
