@@ -63,22 +63,22 @@ TEST_CASE("A directory that disappears under a database counts as damage", "[val
   };
 
   SECTION("before a file is created") {
-    REQUIRE(disk.remove_tree("d"));
+    disk.remove_tree("d").value();
     CHECK(database->values().append("value", kFresh).error() == Errc::corrupt_data);
   }
   SECTION("before the name of the file is durable") {
     REQUIRE(database->values().append("value", kFresh));
-    REQUIRE(disk.remove_tree("d"));
+    disk.remove_tree("d").value();
     CHECK(write().error() == Errc::corrupt_data);
   }
   SECTION("before LevelDB changes its log, whose failure only the next write learns") {
-    REQUIRE(disk.remove_tree("d"));
+    disk.remove_tree("d").value();
     database->merge_tables("a", "z");
     CHECK(write().error() == Errc::corrupt_data);
   }
   SECTION("before a check, while all records are in memory") {
-    REQUIRE(database->verify_files());
-    REQUIRE(disk.remove_tree("d"));
+    database->verify_files().value();
+    disk.remove_tree("d").value();
     CHECK(database->verify_files().error() == Errc::corrupt_data);
   }
   CHECK(database->damage().is_known());
