@@ -49,9 +49,10 @@ enum class Part : std::uint8_t {
   mark = 6,
   any_kind = 7,
   look_alikes = 8,  ///< headers of frames, all of which end at the same place
-  nested = 9        ///< a mark that holds a frame
+  nested = 9,       ///< a mark that holds a frame
+  summary = 10      ///< a mark that holds a checkpoint
 };
-constexpr std::uint8_t kParts = 10;
+constexpr std::uint8_t kParts = 11;
 
 /// Writes the segments that an input asks for.
 class Writer {
@@ -152,6 +153,7 @@ class Writer {
         return wal::FrameKind::seal;
       case Part::mark:
       case Part::nested:
+      case Part::summary:
         return wal::FrameKind::mark;
       case Part::any_kind:
         return static_cast<wal::FrameKind>(input_.number());
@@ -172,7 +174,8 @@ class Writer {
       const std::uint64_t count = 1 + input_.below(4);
       for (std::uint64_t at = 0; at < count; ++at)
         add_change(payload);
-    } else if (part == Part::checkpoint) {
+    } else if (part == Part::checkpoint || part == Part::summary) {
+      if (part == Part::summary) payload = wal::kSummaryMagic;
       for (const auto& [group, log] : logs_) {
         wal::encode_checkpoint({group, log}, payload);
         if (members_.contains(group)) wal::encode_begun({group, members_.at(group)}, payload);
@@ -469,7 +472,7 @@ void check(MemoryDisk& disk, Input& input) {
   require_same(contents_of(*log, groups), contents);
 }
 
-/// Everything that is wrong is left out.
+/// Builds an input in which nothing is wrong, unless a call asks for it.
 class Example {
  public:
   explicit Example(std::uint64_t pieces = 0) : padding_(pieces) { begin_segment(); }
@@ -477,6 +480,12 @@ class Example {
   Example& frame(Part part, const Recipe& payload = {}) {
     recipe_.byte(static_cast<std::uint8_t>(part)).rest(std::string(payload));
     recipe_.right().right().right();
+    return *this;
+  }
+  /// The frame names a wrong offset, so it does not verify.
+  Example& damaged_frame(Part part, const Recipe& payload) {
+    recipe_.byte(static_cast<std::uint8_t>(part)).rest(std::string(payload));
+    recipe_.right().other(0).right();
     return *this;
   }
   /// Behind the log's end.
@@ -576,6 +585,24 @@ std::vector<std::string> examples() {
                       .frame(Part::changes, entries({"one"}))
                       .look_alikes(10, 300)
                       .frame(Part::nested, Recipe().right().other(0).text("inner"))
+                      .done());
+  // A salvage repairs these: one by its summary, and one by the vote and the entry after the gap.
+  found.push_back(Example()
+                      .frame(Part::checkpoint)
+                      .frame(Part::changes, replica(1, 0))
+                      .damaged_frame(Part::changes, entries({"one", "two"}))
+                      .frame(Part::summary)
+                      .frame(Part::changes, replica(1, 1))
+                      .frame(Part::changes, replica(2, 0))
+                      .next_segment()
+                      .done());
+  found.push_back(Example()
+                      .frame(Part::checkpoint)
+                      .frame(Part::changes, entries({"one"}))
+                      .frame(Part::changes, compaction)
+                      .damaged_frame(Part::changes, entries({"two"}))
+                      .frame(Part::changes, entries({"three"}))
+                      .frame(Part::changes, vote)
                       .done());
   return found;
 }

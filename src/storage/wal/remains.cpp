@@ -18,7 +18,8 @@ Result<std::optional<SegmentHeader>> read_header(const ReadableFile& file) {
   std::string bytes(kHeaderBytes, '\0');
   const auto read = file.read_at(0, std::as_writable_bytes(std::span(bytes)));
   if (!read && read.error() != Errc::corrupt_data) return read.error();
-  if (!read || !is_intact_header(bytes)) return std::optional<SegmentHeader>();
+  if (!read || *read < kHeaderBytes || !is_intact_header(bytes))
+    return std::optional<SegmentHeader>();
   const auto header = decode_header(bytes);
   if (!header) return header.error();
   return std::optional(*header);
@@ -36,12 +37,16 @@ Result<Remains> Remains::open(Disk& disk, const std::string& directory) {
   for (const std::string& name : *names) {
     const auto sequence = sequence_of(name);
     if (!sequence) continue;
+    if (*sequence < kFirstSequence || *sequence > kLastSequence)
+      return Error(
+          Errc::corrupt_data,
+          "the number of " + name + " is out of range; move that file out of the directory");
     auto file = disk.open_readable(prefix + name);
     if (!file) return std::move(file).error();
     const auto read = read_header(**file);
     if (!read) return read.error();
     const std::optional<SegmentHeader>& header = *read;
-    if (*sequence > kLastSequence || (header && log && header->segment.log != log->log))
+    if (header && log && header->segment.log != log->log)
       return Error(Errc::corrupt_data, name + " belongs to another log");
     if (header && (!log || log->version < header->segment.version)) log = header->segment;
     if (header && header->segment.sequence == *sequence && header->file_bytes == (*file)->size()) {

@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "storage/wal/checkpoint_reader.hpp"
 #include "storage/wal/outline.hpp"
 #include "storage/wal/writer.hpp"
 
@@ -27,7 +28,11 @@ class LogCopy {
       return frame.header.kind == FrameKind::batches ? copy_records(frame.payload, place)
                                                      : Result<void>();
     };
-    auto done = write(checkpoint_of(written_, outline_.erased));
+    Frames checkpoint = checkpoint_of(written_, outline_.erased);
+    // A segment that recovery refuses must not replace the log.
+    if (const auto read = read_checkpoint(checkpoint.bytes().substr(kFrameBytes)); !read)
+      return read.error();
+    auto done = write(std::move(checkpoint));
     if (done) done = remains.walk({[] {}, copy});
     for (const auto& [id, group] : outline_.groups) {
       if (done) done = mark_lost(id, group.log.last);
@@ -115,12 +120,14 @@ Result<void> set_aside(Disk& disk, const std::string& directory, const Remains& 
   const auto names = disk.list(directory);
   if (!names) return names.error();
   for (const std::string& name : *names) {
+    if (!name.ends_with(suffix)) continue;
+    if (auto removed = disk.remove_file(prefix + name); !removed) return removed;
+  }
+  for (const std::string& name : *names) {
+    const auto sequence = sequence_of(name);
+    if (!sequence || !remains.damaged().contains(*sequence)) continue;
     const std::string path = prefix + name;
-    Result<void> done;
-    if (name.ends_with(suffix)) done = disk.remove_file(path);
-    if (remains.damaged().contains(sequence_of(name).value_or(0)))
-      done = disk.rename(path, path + suffix);
-    if (!done) return done;
+    if (auto renamed = disk.rename(path, path + suffix); !renamed) return renamed;
   }
   return disk.sync_directory(directory);
 }
@@ -137,6 +144,7 @@ Result<void> salvage(Disk& disk, const std::string& directory) {
   // Recovery takes the segments before a skipped number for leftovers.
   SegmentId id = remains->newest();
   id.sequence += 2;
+  if (id.sequence > kLastSequence) return Error(Errc::corrupt_data, "no segment number is left");
   const std::string path = unfinished_path_of(directory, id);
   auto file = disk.open_writable(path, Disk::Open::truncate);
   if (!file) return std::move(file).error();

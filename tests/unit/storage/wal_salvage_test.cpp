@@ -69,9 +69,10 @@ class Script : public WalLog {
   Script& summary(FrameKind kind = FrameKind::mark) {
     return frame(kind, wal::checkpoint_of(groups_, erased_, kind).bytes().substr(wal::kFrameBytes));
   }
-  Script& roll() {
+  Script& roll() { return roll(segment_.id().sequence + 1); }
+  Script& roll(std::uint64_t sequence) {
     frame(FrameKind::seal);
-    segment_ = CraftedSegment(segment_.id().sequence + 1);
+    segment_ = CraftedSegment(sequence);
     return summary(FrameKind::checkpoint);
   }
   /// Entry 3 is lost, and nothing else.
@@ -220,6 +221,14 @@ TEST_CASE("A salvage does without a segment, a seal or a header", "[wal]") {
   CHECK(Script().with_loss().frame(FrameKind::seal).prepare(2).outcome() == "1/1 @0 1 1 1?");
   CHECK(Script().prepare(2).overwrite(1, "damage").outcome() == "1/1 @0 1 1");
   CHECK(Script().relabel(1, {{1, 2}, 5}).outcome() == "1/1 @0 1 1");
+  CHECK(Script().roll(wal::kLastSequence - 2).outcome() == "1/1 @0 1 1");
+}
+
+TEST_CASE("A salvage sets aside a segment that is shorter than a header", "[wal]") {
+  Script log;
+  log.with_loss().prepare(2);
+  log.memory().set_content(Script::path(2), wal::encode_header({{{1, 2}, 2}, 100}).substr(0, 100));
+  CHECK(log.outcome() == "1/1 @0 1 1 1?");
 }
 
 TEST_CASE("A salvage needs the end of the log", "[wal]") {
@@ -247,7 +256,10 @@ TEST_CASE("A salvage refuses what damage does not explain", "[wal]") {
     CHECK_THAT(log.outcome(), Catch::Contains(reason));
   };
   refuses(Script().with_loss().prepare(2).relabel(2, {{3, 4}, 2}), "another log");
-  refuses(Script().with_loss().prepare(wal::kLastSequence + 1), "another log");
+  refuses(Script().with_loss().prepare(wal::kLastSequence + 1), "out of range");
+  refuses(Script().with_loss().prepare(0), "out of range");
+  refuses(Script().roll(wal::kLastSequence - 1), "no segment number is left");
+  refuses(Script().with_loss().begin(1).erase(1).begin(1), "lists as erased");
   refuses(Script().with_loss().prepare(2).relabel(2, {{1, 2}, 2, 99}), "99");
   refuses(Script().overwrite(1, "damage"), "no segment has an intact header");
   refuses(Script().with_loss().frame(FrameKind{9}), "unknown type");
@@ -270,6 +282,16 @@ TEST_CASE("A salvaged log can be salvaged again, and keeps the last damaged file
 
   CHECK(log.outcome() == "1/1 @0 1? 1? 1?");
   CHECK_FALSE(log.memory().exists(Script::path(1) + ".damaged"));
+}
+
+TEST_CASE("A salvage keeps the damaged file if a copy already has its new name", "[wal]") {
+  Script log;
+  const std::string damaged = log.with_loss().files().at(Script::path(1));
+  const std::string copy = Script::path(1) + ".damaged";
+  REQUIRE(log.memory().open_writable(copy, storage::Disk::Open::truncate));
+
+  CHECK(log.outcome() == "1/1 @0 1 1 1?");
+  CHECK((log.files()[copy] == damaged));
 }
 
 TEST_CASE("A salvage survives a full disk, an error and a power cut at every step", "[wal]") {
