@@ -218,6 +218,31 @@ def replace_dead_host(cluster, options):
     cluster.admit(dead)
 
 
+def remove_host_during_move(cluster, keys):
+    """Host 0 leaves while a replica moves from host 1 to host 3. Host 1 must then keep its replica, and host 3 gets that of host 0."""
+    leaving, source, _, target = (cluster.id_of(host) for host in HOSTS)
+
+    def hosts_of(group):
+        return cluster.operator.insist(cluster.urls, f"where {keys[group]}")[2:]
+
+    group = next(group for group in keys if target not in hosts_of(group))
+    cluster.kill(3)
+
+    def is_ordered(_):
+        cluster.operator.ask(cluster.url(1), f"move {group} {source} {target}")
+        return target in hosts_of(group)
+
+    cluster.wait_until("the placement has the move", is_ordered)
+    time.sleep(1)  # The group's leader adds the learner, which no request shows.
+    cluster.operator.insist(cluster.urls, f"remove {leaving}")
+    cluster.wait_until("the balancer moves the replicas of the leaving host", lambda hosts: all(each["moves"] > 1 for each in hosts))
+    # The restart ends the call that has begun the move.
+    cluster.cut_power(HOSTS[:3])
+    for host in HOSTS:
+        cluster.start(host)
+    await_removal(cluster, leaving)
+
+
 def check_rest(cluster):
     def has_settled(hosts):
         return (demo.is_balanced(hosts) and demo.is_at_rest(hosts) and all(each["running"] == each["stored"] for each in hosts)
@@ -262,7 +287,7 @@ def run(cluster, options):
     check_rest(cluster)
     load.read_all()
     check_history(options, load)
-    await_removal(cluster, cluster.id_of(0))
+    remove_host_during_move(cluster, load.keys)
     cluster.wait_until("the removed host is empty", lambda hosts: hosts[0]["stored"] == 0 and demo.is_balanced(hosts[1:]))
 
 
