@@ -20,7 +20,7 @@ enum class EntryType : std::uint8_t {
   hollow = 3,
   /// What a log returns in place of an entry that was damaged on disk: its term and index. A `Node`
   /// that starts with such entries gets them from other members before it takes part. They are
-  /// never sent.
+  /// never sent, and only a read with LogRange::accepts_lost returns them.
   lost = 4,
 };
 

@@ -28,6 +28,9 @@ struct LogRange {
   Index first;
   Index last;
   std::size_t max_bytes = 0;  ///< by Entry::size_bytes; the first entry always fits
+  /// Whether the caller handles entries of the type EntryType::lost, as a `Node` does. Any other
+  /// caller gets corrupt_data in place of such an entry.
+  bool accepts_lost = false;
 };
 
 /// A durable log. Implement it to bring your own; `raftkit::testing` has a conformance suite for

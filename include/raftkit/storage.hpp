@@ -63,8 +63,8 @@ struct WalLogOptions {
   /// too.
   std::string state_directory = {};
   /// When the log is opened, damaged or missing parts are no error if later records prove the term,
-  /// the vote and the last entry of each group. A damaged entry that no snapshot covers then has
-  /// the type EntryType::lost.
+  /// the vote and the last entry of each group. Reading a damaged entry that no snapshot covers
+  /// then fails with corrupt_data, unless LogRange::accepts_lost is set.
   bool drop_damaged_segments = false;
 };
 

@@ -366,7 +366,11 @@ Result<void> for_each_entry(LogStorage& log,
                             Index last,
                             const std::function<Result<void>(Entry)>& visit) {
   while (first <= last) {
-    auto entries = log.read({group, first, last, kReadBytes});
+    auto entries = log.read({.group = group,
+                             .first = first,
+                             .last = last,
+                             .max_bytes = kReadBytes,
+                             .accepts_lost = true});
     if (!entries) return std::move(entries).error();
     if (entries->empty() || entries->front().id.index != first) {
       return does_not_fit("the log has no entry " + to_string(first),

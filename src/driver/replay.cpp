@@ -17,7 +17,11 @@ Result<void> replay(LogStorage& log,
   constexpr std::size_t batch_bytes = std::size_t{4} << 20;
   while (state.last.index < last) {
     auto entries = base::no_throw(Errc::storage_failed, [&] {
-      return log.read({group, state.last.index + 1, last, batch_bytes});
+      return log.read({.group = group,
+                       .first = state.last.index + 1,
+                       .last = last,
+                       .max_bytes = batch_bytes,
+                       .accepts_lost = true});
     });
     if (!entries && entries.error() == Errc::compacted)
       return Error(Errc::not_found, entries.error().message());

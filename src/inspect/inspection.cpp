@@ -288,7 +288,11 @@ class Inspection {
       Range range{std::max(group.log.base.index + 1, options_.entries->first),
                   std::min(group.log.last, options_.entries->last)};
       while (!range.is_empty()) {
-        const auto entries = log.read({group.group, range.first, range.last, kWindowBytes});
+        const auto entries = log.read({.group = group.group,
+                                       .first = range.first,
+                                       .last = range.last,
+                                       .max_bytes = kWindowBytes,
+                                       .accepts_lost = true});
         if (!entries) return note(entries.error());
         for (const Entry& entry : *entries)
           group.entries.push_back(report_of(entry));

@@ -11,7 +11,11 @@ namespace raftkit::runtime {
 void Group::read_entries(const FetchRequest& request) {
   engine_->in_background([this, request] {
     auto entries = base::no_throw(Errc::storage_failed, [&] {
-      return engine_->log().read({id_, request.first, request.last, request.max_bytes});
+      return engine_->log().read({.group = id_,
+                                  .first = request.first,
+                                  .last = request.last,
+                                  .max_bytes = request.max_bytes,
+                                  .accepts_lost = true});
     });
     in_strand([this, id = request.id, entries = std::move(entries)]() mutable {
       if (!entries && entries.error() == Errc::corrupt_data &&

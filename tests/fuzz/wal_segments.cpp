@@ -295,7 +295,11 @@ Contents contents_of(LogStorage& log, const std::vector<GroupId>& groups) {
     Held held{**loaded, {}};
     Index next = held.log.base.index + 1;
     while (held.entries.size() < held.log.last - held.log.base.index) {
-      auto read = log.read({group, next, held.log.last, std::size_t{1} << 20});
+      auto read = log.read({.group = group,
+                            .first = next,
+                            .last = held.log.last,
+                            .max_bytes = std::size_t{1} << 20,
+                            .accepts_lost = true});
       require(read.has_value(), "cannot be read: ", read ? "" : read.error().message());
       require(!read->empty(), "nothing was read");
       for (Entry& entry : *read) {

@@ -154,7 +154,11 @@ Result<void> replay_log(KvStateMachine& machine, Disk& overlay, const SaveOption
                         {"known_commit_index", to_string(held.hard_state.commit)},
                         {"last_index", to_string(held.last)}});
     }
-    auto entries = (*log)->read({{}, next, held.last, kReplayBatchBytes});
+    auto entries = (*log)->read({.group = {},
+                                 .first = next,
+                                 .last = held.last,
+                                 .max_bytes = kReplayBatchBytes,
+                                 .accepts_lost = true});
     if (!entries) return entries.error();
     // A salvage keeps the writes before a lost entry.
     entries->erase(std::ranges::find(*entries, raftkit::EntryType::lost, &raftkit::Entry::type),

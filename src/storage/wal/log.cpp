@@ -88,6 +88,13 @@ class WalLog final : public LogStorage, public SharedLog {
       if (!read) return std::move(read).error();
       for (Entry& entry : *read) {
         if (!budget.takes(entry)) return entries;
+        if (entry.type == EntryType::lost && !range.accepts_lost) {
+          if (!entries.empty()) return entries;
+          return Error(
+              Errc::corrupt_data,
+              "entry " + to_string(entry.id.index) + " of group " + to_hex(range.group.value) +
+                  " was damaged on disk: get it from another member, or replace this member");
+        }
         entries.push_back(std::move(entry));
       }
       if (entries.empty() || entries.back().id.index != piece.where.last) break;
@@ -270,7 +277,11 @@ class WalLog final : public LogStorage, public SharedLog {
     std::uint64_t bytes = 0;
     while (batch.append.size() < log.last - log.base.index) {
       const Index next = *batch.truncate_from + batch.append.size();
-      auto entries = read({group, next, log.last, wal::kMostBatchBytes - bytes});
+      auto entries = read({.group = group,
+                           .first = next,
+                           .last = log.last,
+                           .max_bytes = wal::kMostBatchBytes - bytes,
+                           .accepts_lost = true});
       if (!entries) return std::move(entries).error();
       for (Entry& entry : *entries) {
         bytes += entry.size_bytes();

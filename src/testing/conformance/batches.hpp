@@ -74,7 +74,11 @@ class Batch {
                                                      std::uint64_t last,
                                                      std::size_t max_bytes = std::size_t{1} << 30,
                                                      GroupId group = {}) {
-  return log.read({group, Index{first}, Index{last}, max_bytes});
+  return log.read({.group = group,
+                   .first = Index{first},
+                   .last = Index{last},
+                   .max_bytes = max_bytes,
+                   .accepts_lost = true});
 }
 
 /// All of [first, last] that there is, in as many calls as the log wants.

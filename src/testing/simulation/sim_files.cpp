@@ -99,7 +99,11 @@ Result<SimFiles::Content> SimFiles::read_all(GroupId group) {
   content.log = *std::move(loaded);
   const LoadedLog held = content.log.value_or(LoadedLog{});
   for (Index next = held.base.index + 1; next <= held.last;) {
-    const auto part = log_->read({group, next, held.last, kCapacity});
+    const auto part = log_->read({.group = group,
+                                  .first = next,
+                                  .last = held.last,
+                                  .max_bytes = kCapacity,
+                                  .accepts_lost = true});
     if (!part) return part.error();
     content.entries.insert(content.entries.end(), part->begin(), part->end());
     next = part->back().id.index + 1;

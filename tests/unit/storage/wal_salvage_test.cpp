@@ -159,6 +159,14 @@ class Script : public WalLog {
   bool is_next_lost_ = false;
 };
 
+TEST_CASE("A reader that does not ask for lost entries cannot pass one", "[wal]") {
+  Script log;
+  REQUIRE(log.with_loss().append(1, 4).outcome() == "1/1 @0 1 1 1? 1");
+
+  CHECK((*log).read({{}, Index{1}, Index{4}, 1024}).value().size() == 2);
+  CHECK((*log).read({{}, Index{3}, Index{4}, 1024}).error() == Errc::corrupt_data);
+}
+
 TEST_CASE("A damaged log opens if later records prove its vote and its entries' IDs", "[wal]") {
   CHECK(Script().with_loss().outcome() == "1/1 @0 1 1 1?");
   CHECK(Script().with_loss().vote().append(3, 4).compact(1).outcome() == "3/2 @1 1 1? 3");
