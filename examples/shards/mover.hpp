@@ -25,7 +25,7 @@ class Mover {
       if (members_by_host(*node) != placement_.of(group).members) {
         report(group, node);
       } else if (!moving_.contains(group)) {
-        move(group, node, group_zero);
+        move(group, *node, group_zero);
       }
     }
   }
@@ -37,10 +37,8 @@ class Mover {
     return [&busy, group](const auto&... /*outcome*/) { busy.erase(group); };
   }
 
-  void move(GroupId group,
-            const std::shared_ptr<raftkit::Node>& node,
-            const raftkit::Node& group_zero) {
-    const raftkit::MembershipPtr members = node->status().membership;
+  void move(GroupId group, raftkit::Node& node, const raftkit::Node& group_zero) {
+    const raftkit::MembershipPtr members = node.status().membership;
     std::set<NodeId> missing = placement_.of(group).wanted;
     raftkit::Member from;
     for (const raftkit::Member& member : members->members) {
@@ -49,20 +47,11 @@ class Mover {
     }
     // It is left from a move that was called off.
     if (from.id != NodeId{} && (missing.empty() || members->is_learner(from.id)))
-      return node->async_remove(from.id, until_done(moving_, group));
-    const auto to = missing.empty() ? std::nullopt : describe(group_zero, *missing.begin());
-    if (!to) return;
-    node->async_move_replica(from.host_id(),
-                             {.id = to->host_id(), .peer_urls = to->peer_urls},
-                             [node, target = to->host_id(), done = until_done(moving_, group)](
-                                 raftkit::error_code failed) {
-                               if (failed != raftkit::Errc::already_exists) return done();
-                               // The target's learner was to replace a replica that the placement
-                               // now wants to keep.
-                               const NodeId learner = members_by_host(*node)[target];
-                               if (!node->status().membership->is_learner(learner)) return done();
-                               node->async_remove(learner, done);
-                             });
+      return node.async_remove(from.id, until_done(moving_, group));
+    if (const auto to = missing.empty() ? std::nullopt : describe(group_zero, *missing.begin()))
+      node.async_move_replica(from.host_id(),
+                              {.id = to->host_id(), .peer_urls = to->peer_urls},
+                              until_done(moving_, group));
   }
 
   /// Writes the group's members into its record. The read index makes them at least as new as those

@@ -562,11 +562,14 @@ class Node {
   /// those of a new replica that has never run. NodeOptions::promote_learners must be the same on
   /// all members.
   ///
+  /// If `to` has the learner of a move from another host, the call waits while that learner catches
+  /// up. If it is still a learner two election timeouts later, the call calls that move off.
+  ///
   /// Errors:
   /// - peer_not_found: Neither host has a replica, or the move was called off.
   /// - already_exists: Both hosts have a voter. With NodeOptions::promote_learners, the call
   ///   removes that of `from` instead.
-  /// - already_exists: The replica on `to` belongs to an unfinished move from another host.
+  /// - already_exists: A move from another host has taken `to`.
   /// - invalid_argument: `from` has a learner, `to.id` is 0 or equals `from`, or `to` has no usable
   ///   URL.
   /// - not_supported: A member does not run on a Host.

@@ -96,7 +96,7 @@ void ReplicaMoves::take_step(Move& move) {
     return finish(move, Errc::invalid_argument);
   if (target == nullptr) return add_newcomer(move, source);
   // Both moves would count the one newcomer as their own, and each would remove its source.
-  if (succeeds_another(*members, target->id, move.from)) return finish(move, Errc::already_exists);
+  if (succeeds_another(*members, target->id, move.from)) return displace(move, *target, source);
   move.has_seen_newcomer = true;
   if (source != nullptr && (source->is_witness || target->is_witness))
     return finish(move, Errc::already_exists);
@@ -152,6 +152,30 @@ void ReplicaMoves::add_newcomer(Move& move, const Member* source) {
     change.context = Bytes::copy_of(kSwapContext);  // It may be promoted meanwhile.
   }
   place(move, std::move(change));
+}
+
+/// Nothing says whether the other move still has a caller. So its learner gets the time to catch
+/// up and to be promoted. Otherwise two callers that repeat their calls would remove each other's
+/// learners for ever.
+void ReplicaMoves::displace(Move& move, const Member& rival, const Member* source) {
+  const bool needs_learner = source != nullptr ? !source->is_witness : move.from == NodeId{0};
+  if (!needs_learner || move.has_placed || move.has_seen_newcomer ||
+      !driver_.membership()->is_learner(rival.id))
+    return finish(move, Errc::already_exists);
+  std::erase_if(rivals_,
+                [this](const Rival& each) { return !driver_.membership()->is_learner(each.id); });
+  auto waited = std::ranges::find(rivals_, rival.id, &Rival::id);
+  if (waited == rivals_.end())
+    waited = rivals_.insert(waited, {rival.id, driver_.applied_index(), driver_.now()});
+
+  driver_.ask_for_progress(rival.id);
+  const ReportExchange::Known* known = driver_.reports().find(rival.id);
+  if (known != nullptr && !known->health.works_up_to(waited->goal))
+    waited->last_progress = std::max(waited->last_progress, known->progressed_at);
+  const std::uint64_t patience = std::uint64_t{2} * driver_.options().raft.election_timeout_ticks;
+  if (driver_.now() < waited->last_progress + patience) return end_step(move, {});
+  driver_.membership_requests().request_change(
+      {.steps = {removal_of(rival)}, .context = Bytes::copy_of(kSwapContext)}, after_change(move));
 }
 
 void ReplicaMoves::place(Move& move, MembershipChange change) {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <list>
+#include <vector>
 
 #include "raftkit/detail/call.hpp"
 #include "raftkit/membership_change.hpp"
@@ -51,9 +52,17 @@ class ReplicaMoves {
     bool has_placed = false;  // It has added the newcomer or set its address, and does so no more.
   };
 
+  /// The learner of another move, which is in the way. It outlasts calls with a short timeout.
+  struct Rival {
+    NodeId id;
+    Index goal;                       // It has caught up when it has applied this.
+    std::uint64_t last_progress = 0;  // in ticks
+  };
+
   void begin_step(Move& move);
   void take_step(Move& move);
   void add_newcomer(Move& move, const Member* source);
+  void displace(Move& move, const Member& rival, const Member* source);
   void promote(Move& move, NodeId learner, const Member* source);
   void place(Move& move, MembershipChange change);
   [[nodiscard]] ProposeHandler after_change(Move& move);
@@ -63,6 +72,7 @@ class ReplicaMoves {
 
   Driver& driver_;
   std::list<Move> moves_;
+  std::vector<Rival> rivals_;
 };
 
 }  // namespace raftkit::driver

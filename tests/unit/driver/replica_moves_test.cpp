@@ -243,13 +243,48 @@ TEST_CASE("A move to another host calls off the unfinished one from the same hos
   CHECK((group.member_on(9) != 0 && group.member_on(7) != 0));
 }
 
-TEST_CASE("A move does not take the newcomer of a move from another host", "[driver][moves]") {
+TEST_CASE("A move replaces the idle learner of a move from another host", "[driver][moves]") {
   Group group;
   const auto [first, from] =
       GENERATE(table<std::uint64_t, std::uint64_t>({{3, 0}, {3, 2}, {0, 2}}));
-  group.move({.from = first, .to = 9});
+  const auto earlier = group.move({.from = first, .to = 9});
+  const std::uint64_t learner = group.member_on(9);
 
-  CHECK(group.outcome(group.move({.from = from, .to = 9})) == Errc::already_exists);
+  const auto later = group.move({.by = 2, .from = from, .to = 9});
+
+  CHECK(group.outcome(later) == Errc::not_caught_up);
+  CHECK(group.member_on(9) != learner);
+  CHECK(group.member_on(9) != 0);
+  CHECK(group.outcome(earlier).failed());
+  CHECK(group.voters() == Ids{1, 2, 3});
+}
+
+TEST_CASE("A move waits for another move whose learner is catching up", "[driver][moves]") {
+  Group group;
+  group.move({.from = 3, .to = 9});
+  const NodeId learner{group.member_on(9)};
+  const auto later = group.move({.from = 2, .to = 9});
+
+  driver::MemberReport report;
+  report.health.awaits_snapshot = true;
+  for (report.stamp = 1; report.stamp < kPatienceTicks; ++report.stamp) {
+    Envelope news{{}, learner, NodeId{1}, Term{0}, HeartbeatResponse{}};
+    news.report = encode(report);
+    group.node(1).receive(news);
+    group.tick_all();
+  }
+  CHECK(later->count == 0);
+  REQUIRE(group.member_on(9) == learner.value);
+
+  group.alter(MemberOperation::make_voter, learner.value);
+  CHECK(group.outcome(later) == Errc::already_exists);
+}
+
+TEST_CASE("A move without a source leaves another move's learner alone", "[driver][moves]") {
+  Group group;
+  group.move({.from = 3, .to = 9});
+
+  CHECK(group.outcome(group.move({.from = 7, .to = 9})) == Errc::already_exists);
 }
 
 TEST_CASE("A move removes no learner that has been promoted meanwhile", "[driver][moves]") {
