@@ -34,7 +34,8 @@ struct HostOptions {
 
   /// The threads that run the state machines, from 1 to 256. A state machine that blocks holds one
   /// of them. Snapshots are restored on all but one. Unless this is 1, up to 16 spare threads stand
-  /// in for those that are held for an election timeout.
+  /// in for those that are held for an election timeout. With 1, the host also opens, saves and
+  /// destroys one state machine at a time.
   std::size_t apply_threads = 2;
   /// How long worker threads poll for their next job before they sleep; see
   /// NodeOptions::worker_spin.

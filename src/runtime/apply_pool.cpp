@@ -51,9 +51,10 @@ void ApplyPool::add_thread() {
 }
 
 void ApplyPool::tick(std::uint32_t overdue_ticks) {
+  if (width_ == 1) return;
   const std::lock_guard lock(mutex_);
   for (Lane* const lane : running_) {
-    if (width_ == 1 || lane->is_overdue_ || ++lane->ticks_ < overdue_ticks) continue;
+    if (lane->is_overdue_ || ++lane->ticks_ < overdue_ticks) continue;
     if (overdue_ == kMostSpareThreads) break;
     lane->is_overdue_ = true;
     ++overdue_;

@@ -88,8 +88,8 @@ class ApplyPool {
   /// Calls `done` when the lane's earlier write() jobs have ended, or drops it like one of them.
   void after_writes(Lane& lane, std::function<void()> done);
   /// Runs a job that belongs to no lane, such as the opening of a state machine, on a writer's
-  /// thread. Such jobs may run at the same time, and get a further thread at each tick while they
-  /// are slow.
+  /// thread. Unless the pool has one thread, such jobs may run at the same time, and get a further
+  /// thread at each tick while they are slow.
   void write(std::function<void()> job) { add_write({nullptr, std::move(job)}); }
 
   /// Drops the lane's jobs, and waits for those that are running. Not from one of those.

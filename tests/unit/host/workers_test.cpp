@@ -147,6 +147,24 @@ TEST_CASE_METHOD(Pool,
   CHECK(order.empty());
 }
 
+TEST_CASE("A pool of one thread opens one state machine at a time", "[host][pool]") {
+  Barrier barrier;
+  barrier.shut();
+  std::promise<void> second;
+  const auto has_run = second.get_future();
+  ApplyPool pool(1, {});
+  pool.write([&] { barrier.pass(); });
+  barrier.await_waiting(1);
+
+  pool.write([&] { second.set_value(); });
+  pool.tick(1);
+
+  CHECK(has_run.wait_for(std::chrono::milliseconds(200)) == std::future_status::timeout);
+  barrier.open();
+  has_run.wait();
+  pool.stop();
+}
+
 TEST_CASE_METHOD(Pool, "An idle lane runs a job on the caller's thread", "[host][pool]") {
   std::thread::id thread;
 

@@ -40,7 +40,6 @@ TEST_CASE("While one group's code blocks, another group starts, saves a snapshot
   std::atomic<bool> has_returned = false;
   Services services(1);
   HostLaunchOptions options = services.host(0);
-  options.tune = [threads = GENERATE(1U, 2U)](HostOptions& host) { host.apply_threads = threads; };
   options.state_machine = [&](GroupId group, const auto&) {
     return std::make_unique<Announcing>([&, group](std::string_view function) {
       if (group != GroupId{1} || function != blocking) return;
