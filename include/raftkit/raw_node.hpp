@@ -58,7 +58,8 @@ class RawNode {
   /// - not_supported: The message is a ProposeResponse, which the caller must handle itself.
   /// - malformed: The message contradicts itself, and is ignored.
   /// - history_mismatch: The sender has committed entries that this leader lacks, or is a second
-  ///   leader of this term. The message is ignored.
+  ///   leader of this term. The message is ignored. This needs RaftOptions::mark_seed, without
+  ///   which the first case is `malformed`.
   /// - For a ProposeRequest, those of propose().
   ///
   /// Errors after which the node must stop, and which only members can cause:

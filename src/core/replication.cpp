@@ -83,7 +83,7 @@ Result<void> Raft::on_append_response(Leader& self,
                                       Progress& progress,
                                       const AppendResponse& response) {
   if (response.index > log_.last()) {
-    return Error(Errc::history_mismatch,
+    return Error(options_.mark_seed != 0 ? Errc::history_mismatch : Errc::malformed,
                  "it has committed index " + to_string(response.index) +
                      ", but this leader's log ends at " + to_string(log_.last()));
   }

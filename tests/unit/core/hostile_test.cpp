@@ -274,7 +274,7 @@ TEST_CASE("Nobody can acknowledge what is not in the leader's log", "[core][host
   const auto taken = bench.receive(2, 2, AppendResponse{Index{3}, std::nullopt});
 
   REQUIRE_FALSE(taken);
-  CHECK(taken.error() == Errc::history_mismatch);
+  CHECK(taken.error() == Errc::malformed);
   CHECK(bench.progress(2).match == Index{0});
 }
 

@@ -81,6 +81,14 @@ TEST_CASE("A leader's mark enters the membership when it is applied", "[core][li
   CHECK_FALSE(core::has_settled_mark({lineage, Index{1}, Index{2}}, Term{3}));
 }
 
+TEST_CASE("A leader with marks takes an answer beyond its log for another history",
+          "[core][lineage]") {
+  CoreBench bench = marking_bench();
+  bench.lead();
+
+  CHECK(bench.receive(2, 2, AppendResponse{Index{9}, {}}).error() == Errc::history_mismatch);
+}
+
 TEST_CASE("A follower does not listen to a second leader of its term", "[core][lineage]") {
   CoreBench bench = marking_bench();
   REQUIRE(bench.receive(2, 5, HeartbeatRequest{}));
