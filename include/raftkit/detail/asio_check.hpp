@@ -8,6 +8,7 @@
 
 namespace raftkit::detail {
 
+// A macro counts only if it has an effect on Linux, with this release of Boost.
 inline constexpr unsigned long long kAsioMacros =
     0
 #if defined(BOOST_ASIO_ENABLE_HANDLER_TRACKING) || defined(BOOST_ASIO_CUSTOM_HANDLER_TRACKING)
@@ -18,12 +19,10 @@ inline constexpr unsigned long long kAsioMacros =
 #endif
 #ifdef BOOST_ASIO_DISABLE_EPOLL
     + 4
-#endif
-#ifdef BOOST_ASIO_DISABLE_KQUEUE
-    + 8
-#endif
-#ifdef BOOST_ASIO_HAS_IO_URING
+// Beside epoll, io_uring only adds files.
+#if defined(BOOST_ASIO_HAS_IO_URING) && BOOST_VERSION >= 107800
     + 16
+#endif
 #endif
 #ifdef BOOST_ASIO_USE_TS_EXECUTOR_AS_DEFAULT
     + 32
@@ -37,15 +36,12 @@ inline constexpr unsigned long long kAsioMacros =
 #ifdef BOOST_ASIO_DISABLE_THREAD_KEYWORD_EXTENSION
     + 256
 #endif
-#ifdef BOOST_ASIO_DISABLE_STD_ALIGNED_ALLOC
+#if defined(BOOST_ASIO_DISABLE_STD_ALIGNED_ALLOC) && BOOST_VERSION >= 107700
     + 512
-#endif
-#ifdef BOOST_ASIO_STRAND_IMPLEMENTATIONS
-    + 1'000'000ULL * BOOST_ASIO_STRAND_IMPLEMENTATIONS
 #endif
 // Asio defines this one itself, as 2.
 #if defined(BOOST_ASIO_RECYCLING_ALLOCATOR_CACHE_SIZE) && \
-    BOOST_ASIO_RECYCLING_ALLOCATOR_CACHE_SIZE != 2
+    BOOST_ASIO_RECYCLING_ALLOCATOR_CACHE_SIZE != 2 && BOOST_VERSION >= 107700
     + 1'024ULL * BOOST_ASIO_RECYCLING_ALLOCATOR_CACHE_SIZE
 #endif
     ;

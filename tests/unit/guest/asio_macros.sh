@@ -10,7 +10,7 @@ trap 'rm -f "$program"' EXIT
 link() {
   echo 'int main() {}' | "${compiler[@]}" "-DBOOST_ASIO_$1" -include raftkit/detail/asio_check.hpp -x c++ - -x none "$library" -o "$program" 2>&1
 }
-link NO_DEPRECATED
+for macro in NO_DEPRECATED HAS_IO_URING DISABLE_KQUEUE STRAND_IMPLEMENTATIONS=7; do link "$macro"; done
 for macro in ENABLE_HANDLER_TRACKING DISABLE_THREADS DISABLE_EPOLL USE_TS_EXECUTOR_AS_DEFAULT; do
   (! link "$macro") | grep build_raftkit_with_this_boost_release_and_these_asio_macros
 done
