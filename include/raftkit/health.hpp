@@ -27,7 +27,7 @@ enum class ReplicaHealth : std::uint8_t {
   repairing,
 };
 
-/// What a replica does between Node::report_damage() and the arrival of another member's state.
+/// What a replica does between Node::repair_damage() and the arrival of another member's state.
 enum class UntilRepaired : std::uint8_t {
   /// The replica applies no commands, and answers its callers with Errc::damaged.
   stop_serving,

@@ -1,5 +1,6 @@
 #include "raftkit/node.hpp"
 
+#include <cstdarg>
 #include <limits>
 #include <sstream>
 
@@ -222,7 +223,24 @@ void Node::compare(detail::Completion<error_code, DigestComparison> done) {
       [done = std::move(done)](Driver& own) mutable { own.comparisons().ask(std::move(done)); });
 }
 
-void Node::report_damage(std::string what, UntilRepaired meanwhile) {
+#ifndef __clang__
+// Only a call through a pointer gets here.
+void Node::report_damage(std::string what, ...) {
+  repair_damage(std::move(what), UntilRepaired::stop_serving);
+}
+#endif
+
+void Node::forward_damage(std::string* what, int further_arguments, ...) {
+  std::va_list further;
+  va_start(further, further_arguments);
+  // The ABI passes the enum as an int.
+  const auto meanwhile = further_arguments > 0 ? static_cast<UntilRepaired>(va_arg(further, int))
+                                               : UntilRepaired::stop_serving;
+  va_end(further);
+  repair_damage(std::move(*what), meanwhile);
+}
+
+void Node::repair_damage(std::string what, UntilRepaired meanwhile) {
   impl_->report_damage({Errc::damaged, std::move(what)}, meanwhile);
 }
 

@@ -52,7 +52,7 @@ class Replica {
   virtual void shrink_log() {}
   /// Node::async_compare; the status shows the result.
   virtual void compare() {}
-  /// Node::report_damage. The store verifies all that it reads, so it may keep serving.
+  /// Node::repair_damage. The store verifies all that it reads, so it may keep serving.
   virtual void report_damage(const std::string& /*what*/) {}
   /// Node::report_intact.
   virtual void report_intact() {}
@@ -90,7 +90,7 @@ class NodeReplica final : public Replica {
     node_.async_compare([](raftkit::error_code, const raftkit::DigestComparison&) {});
   }
   void report_damage(const std::string& what) override {
-    node_.report_damage(what, raftkit::UntilRepaired::keep_serving);
+    node_.repair_damage(what, raftkit::UntilRepaired::keep_serving);
   }
   void report_intact() override { node_.report_intact(); }
   [[nodiscard]] std::uint64_t slow_read_count() const override { return *slow_reads_; }

@@ -236,7 +236,7 @@ TEST_CASE("Without a majority all replicas serve on, and nothing is repaired una
 
   CHECK(group.compare(0, 3).is_disputed());
   CHECK((group.read(0) == 29 && group.read(1) == 72 && group.read(2) == 85));
-  group.node(0).report_damage("a wrong checksum");
+  std::bind_front(&Node::report_damage, &group.node(0))("a wrong checksum");
   REQUIRE(group.becomes(0, ReplicaHealth::suspended));
 
   group.node(0).repair();
@@ -358,7 +358,7 @@ TEST_CASE("A replica that may keep serving does so until another state has arriv
   group.stop(1);
   REQUIRE(group.commits(0, "the second command"));
 
-  group.node(0).report_damage("a wrong checksum", UntilRepaired::keep_serving);
+  group.node(0).repair_damage("a wrong checksum", UntilRepaired::keep_serving);
   REQUIRE(group.logs(0, "repair_waits"));
   CHECK(group.commits(0, "the third command"));
   CHECK(group.node(0).async_snapshot(use_future).get() > Index{0});
