@@ -55,6 +55,7 @@ Driver::Driver(const DriverOptions& options,
                recovered.initial.hard_state.term > kBootstrap.term),
       history_checks_(*this, node_, ports, recovered.snapshot.last.index),
       publication_(*this, options_.self, recovered.store, proposals_, ports),
+      lacks_lineage_(recovered.lacks_lineage),
       repairs_(
           *this, recovered, {ports, metrics, outgoing_, snapshot_sends_, handover_, comparisons_}) {
   writes_.note_changes(recovered.initial.entries, recovered.initial.hard_state.commit);
@@ -69,6 +70,7 @@ void Driver::start() {
   life_.start();
   announce(dispatched_.membership);
   if (retention_.files().is_restoring()) ports_.own().restore(dispatched_);
+  if (lacks_lineage_) ports_.own().observe_health({HealthReport::Kind::lineage_missing, {}});
   repairs_.start();
   flush();
 }

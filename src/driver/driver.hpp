@@ -85,6 +85,7 @@ struct Recovered {
   NodeId origin = {};                      ///< as Publication::origin()
   /// If set, the fields above describe only the committed log before the first lost entry.
   std::optional<LostEntries> lost = {};
+  bool lacks_lineage = false;  ///< a store has dropped it, or an older release wrote the snapshot
 };
 
 using TransferHandler = base::UniqueFunction<void(error_code)>;
@@ -365,6 +366,7 @@ class Driver {
   AppliedWaits applied_waits_{options_.max_pending_reads};
   bool is_short_of_memory_ = false;
   bool is_log_full_ = false;
+  bool lacks_lineage_;
   bool is_new_ = seen_.term <= Term{1};
 
   Comparisons comparisons_{*this, proposals_};

@@ -38,6 +38,8 @@ struct HealthReport {
     disputed,
     peer_failed,
     peer_differs,
+    peer_unchecked,
+    lineage_missing,
     other_founders,
     rare_heartbeats,
     entry_too_large,

@@ -54,6 +54,13 @@ void note_publication(Recovered& recovered, NodeId member) {
   }
 }
 
+/// A leader's mark precedes every publication, which registers the member's store.
+bool lacks_lineage(const SnapshotMeta& snapshot) {
+  const auto is_published = [](const Member& each) { return each.store != StoreId{0}; };
+  return snapshot.last != kBootstrap && snapshot.membership->lineage.empty() &&
+         std::ranges::any_of(snapshot.membership->members, is_published);
+}
+
 Result<void> check_no_loss(const Recovered& recovered, const RecoverOptions& options) {
   const NodeId vote = recovered.initial.hard_state.voted_for.value_or(NodeId{});
   if (vote < kFirstVerdict || recovered.initial.membership->contains(vote)) return {};
@@ -260,6 +267,7 @@ Result<Recovered> recover_whole(LogStorage& log,
   Recovered recovered;
   recovered.snapshot = start->restore ? *start->restore : found.snapshot;
   recovered.restore = start->restore;
+  recovered.lacks_lineage = lacks_lineage(found.snapshot) || lacks_lineage(recovered.snapshot);
   InitialState& initial = recovered.initial;
   initial.hard_state = found.hard_state;
   initial.base = found.base;

@@ -81,6 +81,7 @@ void ReportExchange::on_connection(NodeId id) {
   if (peer == peers_.end()) return;
   wish_for(*peer, Wish::confirmation);
   peer->round_trip_microseconds = kUnmeasured;
+  peer->silent_ticks = 0;
   if (!peer->known || !driver_.is_connected(id)) return;
   // It may have been rolled back to a release that sends no reports.
   peer->forget_at = driver_.now() + driver_.options().raft.election_timeout_ticks;
@@ -98,8 +99,10 @@ void ReportExchange::tick() {
       health.applied != told_.applied || health.awaits_snapshot != told_.awaits_snapshot;
   told_ = health;
   if (driver_.leads()) tick_leader();
+  awaits_first_report_ = false;
   for (Peer& peer : peers_) {
     if (has_news && peer.id == leader) peer.is_update_due = true;
+    if (!peer.known) note_silence(peer);
     if (peer.forget_at == 0 || driver_.now() < peer.forget_at) continue;
     peer.forget_at = 0;
     if (peer.wish != Wish::confirmation || !driver_.is_connected(peer.id)) continue;
@@ -107,9 +110,25 @@ void ReportExchange::tick() {
   }
 }
 
+void ReportExchange::note_silence(Peer& peer) {
+  if (is_unchecked(peer)) {
+    peer.is_update_due = driver_.now() % driver_.options().raft.election_timeout_ticks == 0;
+    return;
+  }
+  awaits_first_report_ = true;
+  if (std::exchange(peer.is_heard_without_report, false)) ++peer.silent_ticks;
+  if (is_unchecked(peer))
+    ports_.own().observe_health({HealthReport::Kind::peer_unchecked, {}, peer.id});
+}
+
+bool ReportExchange::is_unchecked(const Peer& peer) const {
+  return !peer.known && peer.silent_ticks > driver_.options().raft.election_timeout_ticks;
+}
+
 /// If it does send reports, its next message has one, and is judged anew.
 void ReportExchange::forget(Peer& peer) {
   peer.known.reset();
+  peer.silent_ticks = 0;
   peer.is_estranged = false;
   review_settings();
 }
@@ -199,6 +218,7 @@ void ReportExchange::attach(std::span<Envelope> envelopes) {
   for (Envelope& envelope : envelopes) {
     Peer& peer = peer_of(envelope.to);
     if (peer.wish == Wish::none && peer.owed_echo == 0 && !peer.is_update_due) continue;
+    if (is_unchecked(peer) && !std::exchange(peer.is_update_due, false)) continue;
     const MessageClass carrier = message_class(envelope.message);
     if (carrier == MessageClass::control || peer.wish == Wish::confirmation)
       envelope.report = compose(peer, carrier);
@@ -235,6 +255,7 @@ bool ReportExchange::judge(const Envelope& envelope) {
   constexpr std::uint64_t longest_overtaking = std::uint64_t{1} << 32U;  // in microseconds
   Peer& peer = peer_of(envelope.from);
   if (envelope.report.empty()) {
+    peer.is_heard_without_report = true;
     const bool is_older_release = peer.newest_stamp == 0;
     if (peer.is_estranged && is_older_release && peer.disproved_in != driver_.term()) forget(peer);
     return !peer.is_estranged;

@@ -39,9 +39,9 @@ class ReportExchange {
   void attach(std::span<Envelope> envelopes);
   /// Sends a message that is not the core's at once, with a report if one is due.
   void send(NodeId to, Term term, Message message);
-  /// Takes the report off `envelope`. Returns false if the message must be ignored.
+  /// Checks the report of `envelope`. Returns false if the message must be ignored.
   [[nodiscard]] bool admit(const Envelope& envelope) {
-    return (envelope.report.empty() && !has_estranged_) || judge(envelope);
+    return (envelope.report.empty() && !has_estranged_ && !awaits_first_report_) || judge(envelope);
   }
   /// Ignores `peer` for the rest of the term (H4).
   void on_proof_of_loss(NodeId peer, const std::string& proof);
@@ -95,12 +95,14 @@ class ReportExchange {
     std::uint64_t owed_echo = 0;
     std::uint64_t forget_at = 0;  // in ticks, unless it reports on its new connection; 0: never
     std::uint32_t round_trip_microseconds = kUnmeasured;
-    SnapshotNews snapshot = {};  // what this leader has told it
+    std::uint32_t silent_ticks = 0;  // in which it has sent messages, while it has not reported
+    SnapshotNews snapshot = {};      // what this leader has told it
     std::optional<Term> disproved_in = {};
     Wish wish = Wish::confirmation;
     Condition told = Condition::works;  // in the last report for it
     bool is_update_due = false;
     bool is_estranged = false;
+    bool is_heard_without_report = false;  // since the last tick
   };
 
   [[nodiscard]] Peer& peer_of(NodeId id);
@@ -112,6 +114,9 @@ class ReportExchange {
   /// Ignores the peer until a report shows that the two agree.
   void estrange(NodeId id, const std::string& why);
   void forget(Peer& peer);
+  void note_silence(Peer& peer);
+  /// Returns whether the peer's release or transport drops reports.
+  [[nodiscard]] bool is_unchecked(const Peer& peer) const;
   void follow_heartbeats(const MemberReport& report, NodeId leader);
   void take_echo(Peer& peer, const Envelope& envelope, std::uint64_t echo);
   void remember(Peer& peer, const MemberReport& report);
@@ -135,6 +140,7 @@ class ReportExchange {
   std::optional<Term> blocked_in_;  // the term of the latest leader that said so, if it still does
   bool is_replaceable_ = false;
   bool has_estranged_ = false;
+  bool awaits_first_report_ = true;  // of any peer
 };
 
 }  // namespace raftkit::driver

@@ -159,6 +159,10 @@ class Engine final : private hub::HostPorts,
   [[nodiscard]] ApplyPool& apply_pool() { return apply_pool_; }
   /// Any group may write over it, which spares it an allocation in each turn.
   [[nodiscard]] RaftStatus& scratch_status() { return scratch_status_; }
+  /// Returns true once for each `kind`, for a warning that holds for all groups alike.
+  [[nodiscard]] bool is_first_warning(driver::HealthReport::Kind kind) {
+    return logged_once_.insert(kind).second;
+  }
   [[nodiscard]] Scrubber& scrubber() { return scrubber_; }
   [[nodiscard]] std::uint64_t now() const override;
   [[nodiscard]] EngineListener* listener() const { return listener_; }
@@ -259,6 +263,7 @@ class Engine final : private hub::HostPorts,
   /// While only threads are waited for, nothing else would keep the executor running.
   std::optional<boost::asio::executor_work_guard<boost::asio::any_io_executor>> ending_;
 
+  std::set<driver::HealthReport::Kind> logged_once_;
   RaftStatus scratch_status_;
   std::set<GroupId> asking_;
   /// Each snapshot that is being received holds a copy, so its use count limits them.

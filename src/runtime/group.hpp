@@ -166,7 +166,7 @@ class Group final : private hub::ReplicaPorts,
   [[nodiscard]] bool is_receiving_state() const override { return transfers_.is_receiving_state(); }
   void observe(const Event& event) override;
   void observe_stall(const driver::StallReport& report) override;
-  void observe_health(const driver::HealthReport& report) override { log_.write_health(report); }
+  void observe_health(const driver::HealthReport& report) override;
   void status_changed() override;
   void flushed() override;
   void failed(const Error& error) override;

@@ -227,6 +227,18 @@ void GroupLog::write_about_peer(const driver::HealthReport& report) {
       LogLevel::error,
       "peer_differs",
       "this member ignores a peer that has another history; keep the data directories of both");
+  say(Kind::peer_unchecked,
+      LogLevel::warn,
+      "peer_not_checked",
+      "this member and a peer do not check each other's history, options and health, because the "
+      "peer runs a release before 0.5.0, or because the transport drops Envelope::report");
+  if (report.kind == Kind::lineage_missing) {
+    log(LogLevel::warn,
+        "history_not_checked",
+        "the members do not check each other's history before the stored snapshot, because a "
+        "release before 0.5.0 wrote it, or because the log, the snapshot store or the transport "
+        "drops Membership::lineage");
+  }
   say(Kind::other_founders,
       LogLevel::warn,
       "bootstrap_ignored",

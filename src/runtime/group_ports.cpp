@@ -126,6 +126,13 @@ void Group::observe(const Event& event) {
   log_.write_event(event);
 }
 
+void Group::observe_health(const driver::HealthReport& report) {
+  using Kind = driver::HealthReport::Kind;
+  const bool is_general =
+      report.kind == Kind::peer_unchecked || report.kind == Kind::lineage_missing;
+  if (!is_general || engine_->is_first_warning(report.kind)) log_.write_health(report);
+}
+
 void Group::observe_stall(const driver::StallReport& report) {
   if (tracer_ != nullptr) tracer_->on_stall(report);
   log_.write_stall(report, engine_->options().heartbeat_interval);

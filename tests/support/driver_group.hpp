@@ -138,8 +138,8 @@ class DriverGroup {
   void hold(std::uint64_t id, Port port) { members_.at(id)->held.insert(port); }
   void resume(std::uint64_t id, Port port) { members_.at(id)->held.erase(port); }
 
-  /// The network drops the messages for which this holds.
-  std::function<bool(const Envelope&)> is_lost = [](const Envelope&) { return false; };
+  /// The network drops the messages for which this holds. It may also change them.
+  std::function<bool(Envelope&)> is_lost = [](const Envelope&) { return false; };
 
   /// Lets everything happen that is not held, until nothing does any more.
   void settle();

@@ -366,6 +366,25 @@ void on_store(LogStorageBench& bench) {
   run(store);
 }
 
+/// A log for an older release drops these fields, and still works.
+void lineage_and_settings(LogStorageBench& bench) {
+  Store store(bench);
+  Membership members;
+  members.voters = {NodeId{1}};
+  members.members = {{.id = NodeId{1}, .settings = {1024, 1000}}};
+  members.lineage = Bytes::copy_of("marks");
+  PersistBatch batch = Batch().install(1, 5).vote(1, 1, 5);
+  batch.snapshot->membership = std::make_shared<const Membership>(members);
+  RAFTKIT_EXPECT(write(store.log(), batch));
+
+  const MembershipPtr kept = store.reload().snapshot.membership;
+  if (kept->lineage != members.lineage || kept->members.empty() ||
+      kept->members[0].settings != members.members[0].settings)
+    bench.count(
+        "the log drops Membership::lineage or Member::settings, so its members check less of each "
+        "other");
+}
+
 }  // namespace
 
 CaseDefinitions<LogStorageBench> log_storage_contract_cases() {
@@ -400,6 +419,7 @@ CaseDefinitions<LogStorageBench> log_storage_contract_cases() {
       {"reading goes on while the log is appended to, truncated and compacted",
        on_store<read_meanwhile>},
       {"for witnesses, a log keeps hollow entries", on_store<hollow_entries>},
+      {"a log takes a membership with a lineage and settings", lineage_and_settings},
   };
 }
 

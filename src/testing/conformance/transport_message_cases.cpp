@@ -57,6 +57,20 @@ void every_kind_arrives_unaltered(Bench& bench) {
   expect_same_order(*nodes[1], sent);
 }
 
+/// A transport for an older release drops the report, and still works.
+void a_report(Bench& bench) {
+  const auto nodes = bench.connected(2);
+  Envelope sent = heartbeat(*nodes[0], *nodes[1], 1);
+  sent.report = content(100);
+  nodes[0]->send({sent});
+  nodes[1]->await_messages(1);
+  const Bytes arrived = nodes[1]->messages().front().report;
+  if (arrived.empty())
+    throw CaseSkipped(
+        "the transport drops Envelope::report, so its members do not check each other");
+  expect(arrived == sent.report, "Envelope::report arrives changed");
+}
+
 void messages_for_a_witness(Bench& bench) {
   const auto nodes = bench.connected(2);
   AppendRequest hollow{{Term{3}, Index{8}}, Index{5}, {}};
@@ -231,6 +245,7 @@ CaseDefinitions<Bench> message_cases() {
       {"messages to a dead peer are dropped", a_dead_peer_costs_nothing},
       {"a peer that takes nothing costs its queue and no more", a_stuck_peer_costs_its_queue},
       {"for witnesses, hollow entries and to_witness arrive unaltered", messages_for_a_witness},
+      {"a message with a report arrives", a_report},
   };
 }
 

@@ -66,6 +66,20 @@ TEST_CASE("A bootstrapped member wakes up at index 1 of term 1 with the initial 
   CHECK(RawNode::create({.id = NodeId{1}}, recovered->initial));
 }
 
+TEST_CASE("Recovery notices a log that has dropped the lineage", "[driver]") {
+  World world;
+  const bool is_published = GENERATE(false, true);  // The members of a seed are not.
+  const bool is_kept = GENERATE(false, true);
+  Membership members = *voters(1);
+  members.members = {{.id = NodeId{1}, .store = StoreId{is_published ? 7U : 0U}}};
+  if (is_kept) members.lineage = core::extend_lineage({}, {{Term{2}, Index{2}}, 1});
+  world.write(
+      driver::first_batch({}, {{Term{2}, Index{5}}, std::make_shared<const Membership>(members)}));
+
+  CHECK(world.recover(StateMachineKind::on_disk, Index{5}).value().lacks_lineage ==
+        (is_published && !is_kept));
+}
+
 TEST_CASE("A published promise binds until a committed entry replaces it", "[driver]") {
   World world;
   Member self{NodeId{1}};

@@ -62,6 +62,41 @@ bool is_for(const DriverOptions& options, std::uint64_t id) {
 
 // --- reports
 
+TEST_CASE("Members whose transport drops reports say so, and send few", "[driver][reports]") {
+  DriverGroup group({.voters = 2});
+  int reports = 0;
+  group.is_lost = [&](Envelope& each) {
+    if (!std::exchange(each.report, {}).empty()) ++reports;
+    return false;
+  };
+  group.elect(1);
+  group.tick_all(2 * kElectionTimeout);
+
+  reports = 0;
+  for (int tick = 0; tick < kElectionTimeout; ++tick) {
+    group.propose(1, "x");
+    group.tick_all();
+  }
+  CHECK(reports == 2);
+  CHECK(group.ports(1).health == std::vector{Kind::peer_unchecked});
+  CHECK(group.ports(2).health == std::vector{Kind::peer_unchecked});
+
+  group.is_lost = [](const Envelope&) { return false; };
+  group.tick_all(kElectionTimeout + 1);
+  CHECK(group.node(1).reports().find(NodeId{2}) != nullptr);
+  CHECK(group.node(2).reports().find(NodeId{1}) != nullptr);
+}
+
+TEST_CASE("A peer that is down is not taken for one without reports", "[driver][reports]") {
+  DriverGroup group({});
+  group.hold(3, Port::network);
+  group.elect(1);
+
+  group.tick(1, 3 * kElectionTimeout);
+
+  CHECK(group.ports(1).health.empty());
+}
+
 TEST_CASE("A report is decoded as it was encoded, and its text stays text", "[driver][reports]") {
   driver::MemberReport report;
   report.stamp = 9;
