@@ -3,8 +3,14 @@ file(STRINGS include/raftkit/version.hpp raftkit_version_lines REGEX "^#define R
 string(REGEX MATCHALL "[0-9]+" raftkit_version_parts "${raftkit_version_lines}")
 list(JOIN raftkit_version_parts . raftkit_version_text)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS include/raftkit/version.hpp)
+set(raftkit_parent_version "${CMAKE_PROJECT_VERSION}")
 project(raftkit VERSION ${raftkit_version_text} LANGUAGES CXX
         DESCRIPTION "Raft consensus for C++20 with etcd's configuration semantics")
+if(NOT PROJECT_IS_TOP_LEVEL AND NOT raftkit_parent_version)  # project() has lent raftkit's version to the parent.
+  foreach(part IN ITEMS "" _MAJOR _MINOR _PATCH _TWEAK)
+    unset(CMAKE_PROJECT_VERSION${part} CACHE)
+  endforeach()
+endif()
 
 option(RAFTKIT_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(RAFTKIT_BUILD_EXAMPLES "Build examples/" ${PROJECT_IS_TOP_LEVEL})
@@ -12,6 +18,7 @@ option(RAFTKIT_INSTALL "Install and package raftkit" ${PROJECT_IS_TOP_LEVEL})
 option(RAFTKIT_BUILD_BENCHMARKS "Offer the target benchmarks: tests/bench" ${PROJECT_IS_TOP_LEVEL})
 if(NOT PROJECT_IS_TOP_LEVEL)
   option(RAFTKIT_CORE_ONLY "Offer raftkit::core alone, which needs Boost's headers and nothing else" OFF)
+  option(RAFTKIT_SHARED_LIBS "Build raftkit as shared libraries, whatever BUILD_SHARED_LIBS says" OFF)
 endif()
 # Each new compiler brings false warnings, which must not stop somebody who only wants to run or package raftkit.
 option(RAFTKIT_WARNINGS_AS_ERRORS "Treat warnings as errors" ${RAFTKIT_BUILD_TESTS})
@@ -20,18 +27,19 @@ option(RAFTKIT_POSIX "Use only the portable system calls, also on Linux" OFF)
 option(RAFTKIT_FUZZ "Build tests/fuzz for libFuzzer, and all else with its instrumentation; clang" OFF)
 set(RAFTKIT_SANITIZE "" CACHE STRING "Value for -fsanitize=, e.g. address,undefined or thread")
 
-# The program of a parent project would not start without shared libraries that nobody installs.
 set(raftkit_library_type STATIC)
-if(BUILD_SHARED_LIBS AND (PROJECT_IS_TOP_LEVEL OR RAFTKIT_INSTALL))
+if(RAFTKIT_SHARED_LIBS OR (BUILD_SHARED_LIBS AND PROJECT_IS_TOP_LEVEL))
   set(raftkit_library_type SHARED)
+  set(CMAKE_CXX_VISIBILITY_PRESET default)  # raftkit does not mark what it exports.
+  add_compile_options(-fvisibility=default)
 endif()
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
-set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 if(PROJECT_IS_TOP_LEVEL)
+  set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
   set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 endif()
 

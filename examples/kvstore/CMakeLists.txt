@@ -43,7 +43,7 @@ kvstore_layer(mvcc
           mvcc/hash/agreement.cpp mvcc/hash/hasher.cpp mvcc/hash/history_hash.cpp
           mvcc/value_collector.cpp mvcc/values/damage.cpp
           mvcc/values/value_files.cpp mvcc/values/value_log.cpp mvcc/values/victims.cpp
-  LIBRARIES kvstore_auth kvstore_platform raftkit::raftkit leveldb::leveldb)
+  LIBRARIES kvstore_auth kvstore_platform raftkit::raftkit RaftkitDependency::leveldb)
 kvstore_layer(state_machine
   SOURCES state_machine/applier.cpp state_machine/auth_commands.cpp state_machine/changes.cpp state_machine/compare.cpp
           state_machine/features.cpp state_machine/kv_state_machine.cpp state_machine/lease_commands.cpp

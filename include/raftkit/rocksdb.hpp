@@ -8,12 +8,24 @@
 #include <memory>
 #include <rocksdb/db.h>
 #include <rocksdb/utilities/write_batch_with_index.h>
+#include <rocksdb/version.h>
 #include <string>
 #include <vector>
 
 #include "raftkit/state_machine.hpp"
 
 namespace raftkit {
+
+namespace detail {
+
+// RocksDB's classes change with each release, so the linker must refuse another one than raftkit's.
+template <int Major, int Minor>
+bool build_raftkit_with_this_rocksdb_release() noexcept;
+
+static const bool kIsRocksDbChecked =
+    build_raftkit_with_this_rocksdb_release<ROCKSDB_MAJOR, ROCKSDB_MINOR>();
+
+}  // namespace detail
 
 /// The options of a RocksDbStateMachine.
 struct RocksDbOptions {

@@ -1,15 +1,18 @@
 # How raftkit finds the libraries that it uses. The build includes this file, and so does the installed package.
+cmake_policy(VERSION 3.19...3.25)
 
 # raftkit_find(<library>)
 # Looks for Threads, Boost, protobuf, OpenSSL, leveldb, spdlog, yaml-cpp, prometheus-cpp or RocksDB, and never fails. A target
-# that a parent project has made comes first. It sets raftkit_has_<library>, and raftkit_version_of_<library> for Boost and
-# protobuf, which is empty if the parent project builds that library and does not say which release it is.
+# that the project has made comes first. It sets raftkit_has_<library>, and raftkit_version_of_<library> if that is known.
 macro(raftkit_find library)
-  cmake_language(CALL raftkit_find_${library})
-  if(TARGET ${raftkit_target_of_${library}})
-    set(raftkit_has_${library} TRUE)
-  else()
+  if(COMMAND raftkit_find_${library})
+    cmake_language(CALL raftkit_find_${library})
     set(raftkit_has_${library} FALSE)
+    if(TARGET ${raftkit_target_of_${library}})
+      set(raftkit_has_${library} TRUE)
+    endif()
+  else()
+    raftkit_find_optional(${library})
   endif()
 endmacro()
 
@@ -89,31 +92,6 @@ macro(raftkit_find_OpenSSL)
   endif()
 endmacro()
 
-set(raftkit_target_of_leveldb leveldb::leveldb)
-set(raftkit_debian_package_of_leveldb libleveldb-dev)
-macro(raftkit_find_leveldb)
-  raftkit_name_target(leveldb::leveldb leveldb)  # LevelDB's own build has no alias
-  if(NOT TARGET leveldb::leveldb)
-    find_package(leveldb CONFIG QUIET)
-  endif()
-  # The target of the shared library names Snappy, which only the library itself needs. Its development files may be absent.
-  if(TARGET leveldb::leveldb)
-    get_target_property(raftkit_leveldb_type leveldb::leveldb TYPE)
-    get_target_property(raftkit_leveldb_is_imported leveldb::leveldb IMPORTED)
-    if(raftkit_leveldb_type STREQUAL "SHARED_LIBRARY" AND raftkit_leveldb_is_imported)
-      set_target_properties(leveldb::leveldb PROPERTIES INTERFACE_LINK_LIBRARIES Threads::Threads)
-    endif()
-  endif()
-endmacro()
-
-set(raftkit_target_of_spdlog spdlog::spdlog)
-set(raftkit_debian_package_of_spdlog libspdlog-dev)
-macro(raftkit_find_spdlog)
-  if(NOT TARGET spdlog::spdlog)
-    find_package(spdlog CONFIG QUIET)
-  endif()
-endmacro()
-
 # raftkit_name_target(<name> <target>...): <name> stands for the first of the targets that exists.
 function(raftkit_name_target name)
   foreach(target IN LISTS ARGN)
@@ -124,41 +102,86 @@ function(raftkit_name_target name)
   endforeach()
 endfunction()
 
-set(raftkit_target_of_yaml-cpp RaftkitDependency::yaml-cpp)
-set(raftkit_debian_package_of_yaml-cpp libyaml-cpp-dev)
-macro(raftkit_find_yaml-cpp)
-  if(NOT TARGET yaml-cpp::yaml-cpp AND NOT TARGET yaml-cpp)
-    find_package(yaml-cpp CONFIG QUIET)
-  endif()
-  raftkit_name_target(RaftkitDependency::yaml-cpp yaml-cpp::yaml-cpp yaml-cpp)  # the second one before 0.8
-endmacro()
-
-set(raftkit_target_of_prometheus-cpp RaftkitDependency::prometheus-cpp)
+# The components link each optional library as RaftkitDependency::<library>, which stands for one of the library's own targets.
+foreach(raftkit_library IN ITEMS leveldb spdlog yaml-cpp prometheus-cpp RocksDB)
+  set(raftkit_target_of_${raftkit_library} RaftkitDependency::${raftkit_library})
+  string(TOLOWER lib${raftkit_library}-dev raftkit_debian_package_of_${raftkit_library})
+endforeach()
 set(raftkit_debian_package_of_prometheus-cpp prometheus-cpp-dev pkg-config)
-macro(raftkit_find_prometheus-cpp)
-  if(NOT TARGET prometheus-cpp::core)
-    find_package(prometheus-cpp CONFIG QUIET)
+
+# raftkit_declare(<library>): makes RaftkitDependency::<library>, which stands for nothing yet.
+function(raftkit_declare library)
+  if(NOT TARGET RaftkitDependency::${library})
+    add_library(RaftkitDependency::${library} INTERFACE IMPORTED GLOBAL)
   endif()
-  # Debian's package also asks for CivetWeb and curl, which raftkit does not use.
-  if(NOT TARGET prometheus-cpp::core AND NOT CMAKE_DISABLE_FIND_PACKAGE_prometheus-cpp)
-    find_package(PkgConfig QUIET)
-    if(PKG_CONFIG_FOUND)
-      pkg_check_modules(PROMETHEUS QUIET IMPORTED_TARGET prometheus-cpp-core)
+endfunction()
+
+# raftkit_bind(<library>): points RaftkitDependency::<library> at the target that this directory sees, and sets
+# raftkit_has_<library> to whether there is one.
+function(raftkit_bind library)
+  set(of_leveldb leveldb::leveldb leveldb)
+  set(of_spdlog spdlog::spdlog)
+  set(of_yaml-cpp yaml-cpp::yaml-cpp yaml-cpp)
+  set(of_prometheus-cpp prometheus-cpp::core PkgConfig::RAFTKIT_PROMETHEUS)
+  set(of_RocksDB rocksdb-shared rocksdb RocksDB::rocksdb-shared RocksDB::rocksdb)
+  set(raftkit_has_${library} FALSE PARENT_SCOPE)
+  foreach(target IN LISTS of_${library})
+    if(NOT TARGET ${target})
+      continue()
+    endif()
+    get_target_property(type ${target} TYPE)
+    if(type MATCHES "_LIBRARY$")
+      raftkit_drop_absent_snappy(${target})
+      raftkit_declare(${library})
+      set_property(TARGET RaftkitDependency::${library} PROPERTY INTERFACE_LINK_LIBRARIES)
+      target_link_libraries(RaftkitDependency::${library} INTERFACE ${target})
+      set(raftkit_has_${library} TRUE PARENT_SCOPE)
+      return()
+    endif()
+  endforeach()
+endfunction()
+
+# Debian's shared LevelDB names Snappy, which only the library itself needs. Without libsnappy-dev nobody could link that target.
+function(raftkit_drop_absent_snappy target)
+  get_target_property(type ${target} TYPE)
+  get_target_property(is_imported ${target} IMPORTED)
+  get_target_property(libraries ${target} INTERFACE_LINK_LIBRARIES)
+  if(is_imported AND type STREQUAL "SHARED_LIBRARY" AND "snappy" IN_LIST libraries AND NOT TARGET snappy)
+    find_library(RAFTKIT_SNAPPY snappy)
+    if(NOT RAFTKIT_SNAPPY)
+      list(REMOVE_ITEM libraries snappy)
+      set_property(TARGET ${target} PROPERTY INTERFACE_LINK_LIBRARIES ${libraries})
     endif()
   endif()
-  raftkit_name_target(RaftkitDependency::prometheus-cpp prometheus-cpp::core PkgConfig::PROMETHEUS)
+endfunction()
+
+macro(raftkit_find_optional library)
+  raftkit_bind(${library})
+  if(NOT raftkit_has_${library})
+    find_package(${library} CONFIG QUIET)
+    # Debian's package also asks for CivetWeb and curl, which raftkit does not use.
+    if("${library}" STREQUAL "prometheus-cpp" AND NOT TARGET prometheus-cpp::core AND NOT CMAKE_DISABLE_FIND_PACKAGE_${library})
+      find_package(PkgConfig QUIET)
+      if(PKG_CONFIG_FOUND)
+        pkg_check_modules(RAFTKIT_PROMETHEUS QUIET IMPORTED_TARGET prometheus-cpp-core)
+      endif()
+    endif()
+    raftkit_bind(${library})
+  endif()
+  string(REGEX MATCH "^[0-9]+\\.[0-9]+" raftkit_version_of_${library} "${${library}_VERSION}")
 endmacro()
 
-set(raftkit_target_of_RocksDB RaftkitDependency::RocksDB)
-set(raftkit_debian_package_of_RocksDB librocksdb-dev)
-macro(raftkit_find_RocksDB)
-  set(raftkit_RocksDB_targets rocksdb-shared rocksdb RocksDB::rocksdb-shared RocksDB::rocksdb)
-  raftkit_name_target(RaftkitDependency::RocksDB ${raftkit_RocksDB_targets})
-  if(NOT TARGET RaftkitDependency::RocksDB)
-    find_package(RocksDB CONFIG QUIET)
-    raftkit_name_target(RaftkitDependency::RocksDB ${raftkit_RocksDB_targets})
+# raftkit_describe_mismatch(<variable> <library>): a sentence if the installed raftkit was built with another release, else empty.
+function(raftkit_describe_mismatch variable library)
+  get_property(built_with GLOBAL PROPERTY RAFTKIT_BUILT_WITH_${library})
+  set(here "${raftkit_version_of_${library}}")
+  set(${variable} "" PARENT_SCOPE)
+  if(built_with AND here AND NOT here STREQUAL built_with)
+    set(${variable} "This raftkit was built with ${library} ${built_with}, and does not work with the ${library} ${here} that \
+CMake found. Build raftkit with your ${library}, for example by FetchContent, or add ${library} ${built_with} to \
+CMAKE_PREFIX_PATH." PARENT_SCOPE)
   endif()
-endmacro()
+endfunction()
 
 # raftkit_leave_out(<component> <library>...): raftkit::<component> was not built, since these libraries were missing. A
 # program that links it gets an error from CMake that names them.

@@ -1,6 +1,8 @@
 # How every target of the project is made: warnings, sanitizers, compiler cache, and one function per kind
 # of target.
-include(GNUInstallDirs)
+if(RAFTKIT_INSTALL)
+  include(GNUInstallDirs)
+endif()
 
 find_program(RAFTKIT_CCACHE ccache)
 if(PROJECT_IS_TOP_LEVEL AND RAFTKIT_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
@@ -30,7 +32,7 @@ if(RAFTKIT_POSIX)
 endif()
 
 # The shared libraries and the programs find each other wherever the installation is moved.
-if(raftkit_library_type STREQUAL "SHARED" AND NOT DEFINED CMAKE_INSTALL_RPATH AND NOT APPLE)
+if(RAFTKIT_INSTALL AND raftkit_library_type STREQUAL "SHARED" AND NOT DEFINED CMAKE_INSTALL_RPATH AND NOT APPLE)
   file(RELATIVE_PATH bin_to_lib ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBDIR})
   set(CMAKE_INSTALL_RPATH $ORIGIN $ORIGIN/${bin_to_lib})
 endif()

@@ -1,4 +1,4 @@
 raftkit_layer(logging
   SOURCES file_writer.cpp format.cpp output.cpp settings.cpp spdlog_sink.cpp write_without_signal_posix.cpp
   PUBLIC raftkit::base
-  PRIVATE spdlog::spdlog Threads::Threads)
+  PRIVATE RaftkitDependency::spdlog Threads::Threads)

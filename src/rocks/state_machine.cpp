@@ -22,6 +22,14 @@ void throw_on_error(const Result<void>& result) {
 
 }  // namespace
 
+template <int Major, int Minor>
+bool detail::build_raftkit_with_this_rocksdb_release() noexcept {
+  return true;
+}
+
+template bool
+detail::build_raftkit_with_this_rocksdb_release<ROCKSDB_MAJOR, ROCKSDB_MINOR>() noexcept;
+
 struct RocksDbStateMachine::Impl {
   Impl(const StateMachineHome& home, RocksDbOptions given)
       : options(std::move(given)),

@@ -40,7 +40,7 @@ endfunction()
 unit_program(core FOLDERS base core LIBRARIES raftkit_test_support)
 unit_program(driver FOLDERS driver sessions LIBRARIES raftkit_test_support raftkit::sessions raftkit::storage raftkit::wire)
 unit_program(storage FOLDERS shared_log storage wire
-  LIBRARIES raftkit::storage raftkit::testing raftkit::wire leveldb::leveldb rapidcheck)
+  LIBRARIES raftkit::storage raftkit::testing raftkit::wire RaftkitDependency::leveldb rapidcheck)
 target_include_directories(unit_storage SYSTEM PRIVATE ${PROJECT_BINARY_DIR}/generated)
 unit_program(config FOLDERS config logging EXCEPT ~[vectors]
   LIBRARIES raftkit::config raftkit::logging rapidcheck RaftkitDependency::yaml-cpp)

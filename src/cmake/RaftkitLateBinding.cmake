@@ -1,0 +1,71 @@
+# Lets a project choose a library after it has found or added raftkit. CMake keeps the first answer to find_package, so a search by
+# raftkit would decide for the project. The build includes this file, and so does the installed package.
+cmake_policy(VERSION 3.19...3.25)
+
+# raftkit_bind_late(<directory> <library>...): at the end of the directory, and of the whole project, raftkit changes to the
+# project's own targets for these libraries. It leaves out a library that the project has chosen already.
+function(raftkit_bind_late directory)
+  foreach(library IN LISTS ARGN)
+    raftkit_declare(${library})
+    raftkit_bind(${library})
+    if(NOT raftkit_has_${library})
+      set_property(GLOBAL APPEND PROPERTY RAFTKIT_UNCHOSEN ${library})
+    endif()
+  endforeach()
+  foreach(place IN ITEMS "${directory}" "${CMAKE_SOURCE_DIR}")
+    cmake_language(DEFER DIRECTORY "${place}" CALL raftkit_follow_project)
+  endforeach()
+endfunction()
+
+# raftkit_note_links(<directory>): adds what the targets in and below the directory link to the property RAFTKIT_PROJECT_LINKS.
+function(raftkit_note_links directory)
+  get_property(built DIRECTORY "${directory}" PROPERTY BUILDSYSTEM_TARGETS)
+  get_property(imported DIRECTORY "${directory}" PROPERTY IMPORTED_TARGETS)
+  foreach(target IN LISTS built imported)
+    if(TARGET ${target})
+      get_property(own TARGET ${target} PROPERTY LINK_LIBRARIES)
+      get_property(passed_on TARGET ${target} PROPERTY INTERFACE_LINK_LIBRARIES)
+      set_property(GLOBAL APPEND PROPERTY RAFTKIT_PROJECT_LINKS "${own};${passed_on}")
+    endif()
+  endforeach()
+  get_property(subdirectories DIRECTORY "${directory}" PROPERTY SUBDIRECTORIES)
+  foreach(subdirectory IN LISTS subdirectories)
+    raftkit_note_links("${subdirectory}")
+  endforeach()
+endfunction()
+
+function(raftkit_follow_project)
+  get_property(unchosen GLOBAL PROPERTY RAFTKIT_UNCHOSEN)
+  if(NOT unchosen)
+    return()
+  endif()
+  list(REMOVE_DUPLICATES unchosen)
+  set_property(GLOBAL PROPERTY RAFTKIT_UNCHOSEN)
+  raftkit_note_links("${CMAKE_CURRENT_SOURCE_DIR}")
+  get_property(links GLOBAL PROPERTY RAFTKIT_PROJECT_LINKS)
+  set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON)  # A subdirectory may link RocksDB's own targets.
+  foreach(library IN LISTS unchosen)
+    raftkit_bind(${library})
+    if(NOT CMAKE_CURRENT_BINARY_DIR STREQUAL CMAKE_BINARY_DIR)
+      if(NOT raftkit_has_${library})
+        set_property(GLOBAL APPEND PROPERTY RAFTKIT_UNCHOSEN ${library})
+      endif()
+    elseif(library STREQUAL "RocksDB" AND links MATCHES "raftkit(::|_)rocksdb")
+      raftkit_find_linked_rocksdb()
+    elseif(NOT library STREQUAL "RocksDB" AND ${library}_DIR)  # The project has found it in another directory.
+      raftkit_find(${library})
+    endif()
+  endforeach()
+endfunction()
+
+# These are warnings, because a generator expression may leave the component unused. The linker refuses a program that uses it.
+function(raftkit_find_linked_rocksdb)
+  raftkit_find(RocksDB)
+  raftkit_describe_mismatch(mismatch RocksDB)
+  if(mismatch)
+    message(WARNING "${mismatch}")
+  elseif(NOT raftkit_has_RocksDB)
+    message(WARNING "raftkit::rocksdb needs RocksDB, which CMake did not find; on Debian run: apt install librocksdb-dev; "
+                    "elsewhere set CMAKE_PREFIX_PATH.")
+  endif()
+endfunction()
