@@ -25,7 +25,7 @@ take_turns(0 "cluster/(site_loss|bad_links.*|hanging_disk|new_member_with_late_c
 take_turns(0 "cluster/(shards_faults|upgrade_to_hosts)" src/hub examples/shards)
 take_turns(0 "cluster/grpc_.*" src/transport examples/grpc)
 
-take_turns(1 "package/consumer" ${packaging} tests/consumer docs/embedding.md)
+take_turns(1 "package/(consumer|parent)" ${packaging} tests/consumer docs/embedding.md)
 take_turns(1 "tidy/headers" include)
 take_turns(1 "property/(cores|plans|quiet_hour|simulation|simulated_(hosts|moves|witness|restores))" ${simulated} src/testing tests/property)
 take_turns(1 "cluster/(reconfigurations|late_member|runbooks|hosts)" src/assembly ${kv}/deploy docs)
