@@ -196,6 +196,7 @@ if(NOT RAFTKIT_SANITIZE)  # who uses the package would have to sanitize, too
   package_test(outside_sqlite consumer/released.sh sqlite {shared}/released/programs/sqlite)
   package_test(outside_ledger consumer/released.sh ledger {shared}/released/programs/ledger)
   package_test(outside_metastore consumer/released.sh metastore {shared}/released/programs/metastore)
+  package_test(outside_respkv consumer/released.sh respkv {shared}/released/programs/respkv)
   if(RAFTKIT_BUILD_EXAMPLES)
     package_test(debian packages/check.sh)
     raftkit_test(package/on_bare_debian TIMEOUT 3600 NEEDS ${installed}

@@ -8,7 +8,7 @@ add_library(raftkit_warnings INTERFACE)
 function(raftkit_uses_asio)
 endfunction()
 
-foreach(example IN ITEMS raw_node simulated counter jobs shards sqlite grpc)
+foreach(example IN ITEMS raw_node simulated counter jobs shards sqlite grpc rocksdb)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${example})
     add_subdirectory(${example})
   endif()
