@@ -30,7 +30,7 @@ while [ $# -gt 0 ]; do
   shift
 done
 
-ensure_packages "${build_packages[@]}" catch2 librapidcheck-dev python3 clang llvm
+ensure_packages "${build_packages[@]}" libprotobuf-dev protobuf-compiler catch2 librapidcheck-dev python3 clang llvm
 lock_build coverage
 configure_build coverage -DCMAKE_CXX_COMPILER="${CLANGXX:-clang++}"
 cmake --build --preset coverage || fail "building failed; see the messages above"

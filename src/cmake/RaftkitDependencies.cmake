@@ -67,21 +67,17 @@ macro(raftkit_find_Boost)
   string(REGEX MATCH "^[0-9]+\\.[0-9]+" raftkit_version_of_Boost "${Boost_VERSION_STRING}")
 endmacro()
 
-set(raftkit_target_of_protobuf RaftkitDependency::protobuf)
+# The library does not use it, but kvstore, the tests and programs for earlier releases do.
+set(raftkit_target_of_protobuf protobuf::libprotobuf)
 set(raftkit_debian_package_of_protobuf libprotobuf-dev protobuf-compiler)
 macro(raftkit_find_protobuf)
   # Since release 22 protobuf needs Abseil, which only its own package links. Debian does not ship that package.
-  raftkit_is_built_here(raftkit_has_own_protobuf protobuf::libprotobuf-lite protobuf::libprotobuf)
-  if(NOT raftkit_has_own_protobuf
-     AND NOT (Protobuf_VERSION AND (TARGET protobuf::libprotobuf-lite OR TARGET protobuf::libprotobuf)))
+  if(NOT TARGET protobuf::libprotobuf AND NOT TARGET protobuf::libprotobuf-lite)
     find_package(Protobuf CONFIG QUIET)
     if(NOT Protobuf_FOUND)
       find_package(Protobuf MODULE QUIET)
     endif()
   endif()
-  raftkit_name_target(RaftkitDependency::protobuf protobuf::libprotobuf-lite protobuf::libprotobuf)
-  # Release 21.12 also calls itself 3.21.12, and 35.1 calls itself 35.1.0 or 7.35.1.
-  string(REGEX REPLACE "^([0-9]\\.)?([0-9][0-9]+\\.[0-9]+).*" "\\2" raftkit_version_of_protobuf "${Protobuf_VERSION}")
 endmacro()
 
 set(raftkit_target_of_OpenSSL OpenSSL::SSL)
@@ -91,16 +87,6 @@ macro(raftkit_find_OpenSSL)
     find_package(OpenSSL 3 QUIET)  # by CMake's module: OpenSSL has had a package only since 3.3
   endif()
 endmacro()
-
-# raftkit_name_target(<name> <target>...): <name> stands for the first of the targets that exists.
-function(raftkit_name_target name)
-  foreach(target IN LISTS ARGN)
-    if(TARGET ${target} AND NOT TARGET ${name})
-      add_library(${name} INTERFACE IMPORTED)
-      set_target_properties(${name} PROPERTIES INTERFACE_LINK_LIBRARIES ${target})
-    endif()
-  endforeach()
-endfunction()
 
 # The components link each optional library as RaftkitDependency::<library>, which stands for one of the library's own targets.
 foreach(raftkit_library IN ITEMS leveldb spdlog yaml-cpp prometheus-cpp RocksDB)

@@ -17,11 +17,8 @@ etcd. It also provides the Raft protocol without I/O, and a cluster simulator
 for testing state machines. This package contains the headers, the static
 libraries, the CMake and pkg-config files, the manual, and raftkit-inspect,
 which verifies the data of a stopped member.")
-# The static libraries work only with the Boost and the protobuf that they were built with.
-string(REGEX MATCH "^(.*\\.)([0-9]+)$" ignored ${Protobuf_VERSION})
-math(EXPR next_patch "${CMAKE_MATCH_2} + 1")
-set(depends libboost-dev libboost${raftkit_version_of_Boost}-dev "libprotobuf-dev (>= ${Protobuf_VERSION})"
-            "libprotobuf-dev (<< ${CMAKE_MATCH_1}${next_patch}~)" libssl-dev)
+# The static libraries work only with the Boost that they were built with.
+set(depends libboost-dev libboost${raftkit_version_of_Boost}-dev libssl-dev)
 foreach(library IN ITEMS leveldb spdlog yaml-cpp prometheus-cpp)
   if(raftkit_has_${library})
     list(APPEND depends ${raftkit_debian_package_of_${library}})

@@ -7,6 +7,9 @@ endif()
 # raftkit_compile_as_for_protobuf(<target>): protobuf's macros and headers, without linking it. g++ refuses a precompiled
 # header that has seen other macros.
 function(raftkit_compile_as_for_protobuf target)
+  if(NOT raftkit_has_protobuf)
+    return()
+  endif()
   target_compile_definitions(${target} PRIVATE $<TARGET_PROPERTY:protobuf::libprotobuf,INTERFACE_COMPILE_DEFINITIONS>)
   target_include_directories(${target} SYSTEM PRIVATE $<TARGET_PROPERTY:protobuf::libprotobuf,INTERFACE_INCLUDE_DIRECTORIES>)
 endfunction()
@@ -21,7 +24,10 @@ function(raftkit_precompile name)
     algorithm array atomic charconv chrono condition_variable deque filesystem fstream functional future list map memory mutex
     optional random set span sstream string thread unordered_map utility variant vector
     boost/asio/io_context.hpp boost/asio/ip/tcp.hpp boost/asio/post.hpp boost/asio/steady_timer.hpp boost/asio/strand.hpp
-    boost/asio/write.hpp google/protobuf/message.h ${ARGN})
+    boost/asio/write.hpp ${ARGN})
+  if(raftkit_has_protobuf)
+    list(APPEND headers google/protobuf/message.h)
+  endif()
   list(TRANSFORM headers REPLACE ".+" "<\\0>")
   file(CONFIGURE OUTPUT ${name}.cpp CONTENT "")
   add_library(${name} OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/${name}.cpp)

@@ -84,7 +84,7 @@ endfunction()
 
 # raftkit_layer(<name> [COMPONENT <component>] SOURCES ... [PUBLIC targets...] [PRIVATE targets...])
 # A library raftkit_<name>, alias raftkit::<name>, installed as a part of the package. COMPONENT core:
-# usable without Asio, protobuf and LevelDB; all other layers are in the component "full".
+# usable without Asio and LevelDB; all other layers are in the component "full".
 function(raftkit_layer name)
   cmake_parse_arguments(ARG "" "COMPONENT" "SOURCES;PUBLIC;PRIVATE" ${ARGN})
   if(NOT ARG_COMPONENT)

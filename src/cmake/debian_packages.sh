@@ -2,16 +2,16 @@
 # ensure_packages, lock_build, configure_build. All of them say in one line why they fail.
 # shellcheck shell=bash disable=SC2034 # the lists are for those who source this
 
-# To build raftkit and its examples.
+# To build the library.
 build_packages=(
   g++ cmake ninja-build ccache pkg-config
-  libboost-dev libprotobuf-dev protobuf-compiler libleveldb-dev libspdlog-dev libyaml-cpp-dev libssl-dev
+  libboost-dev libleveldb-dev libspdlog-dev libyaml-cpp-dev libssl-dev
   prometheus-cpp-dev
 )
 # examples/kvstore, and etcd's client to talk to it.
-kvstore_packages=(libcrypt-dev libnghttp2-dev zlib1g-dev etcd-client)
+kvstore_packages=(libprotobuf-dev protobuf-compiler libcrypt-dev libnghttp2-dev zlib1g-dev etcd-client)
 # The quick lane of the tests. gRPC's own client judges kvstore's server.
-quick_test_packages=(catch2 librapidcheck-dev libgrpc++-dev protobuf-compiler-grpc libsqlite3-dev librocksdb-dev
+quick_test_packages=(catch2 librapidcheck-dev libprotobuf-dev libgrpc++-dev protobuf-compiler-grpc libsqlite3-dev librocksdb-dev
   python3 git patch curl)
 # All tests.
 test_packages=(

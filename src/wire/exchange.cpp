@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "base/protobuf_wire.hpp"
 #include "wire/codec_checks.hpp"
-#include "wire/raftkit.pb.h"
 
 namespace raftkit::wire {
 
@@ -33,34 +33,45 @@ std::size_t size_bytes(const Exchange& exchange) {
 void encode(const Exchange& exchange, EncodedMessage& encoded) {
   encoded.clear();
   encoded.group = exchange.group;
-  proto::Exchange head;
-  head.set_from(exchange.from.value);
-  head.set_to(exchange.to.value);
-  head.set_id(exchange.id);
+  base::ProtoWriter head(std::move(encoded.head));
+  head.fixed64(1, exchange.from.value);
+  head.fixed64(2, exchange.to.value);
+  head.fixed64(3, exchange.id);
   if (const auto* reply = std::get_if<Exchange::Reply>(&exchange.content)) {
-    head.set_is_reply(true);
-    if (!reply->outcome) head.set_error(number_of(reply->outcome.error()));
+    head.varint(4, 1);
+    if (!reply->outcome) head.varint(5, number_of(reply->outcome.error()));
   }
-  (void)head.AppendToString(&encoded.head);  // fails only beyond 2 GiB
+  encoded.head = head.take();
   const Bytes* body = body_of(exchange);
   if (body != nullptr && !body->empty()) encoded.payloads.push_back(*body);
   encoded.bytes = encoded.head.size() + (body == nullptr ? 0 : body->size());
 }
 
 Result<Exchange> decode_exchange(const ReceivedMessage& received) {
-  proto::Exchange head;
-  if (!head.ParseFromArray(received.head.data(), static_cast<int>(received.head.size())))
+  Exchange exchange;
+  exchange.group = received.group;
+  bool is_reply = false;
+  std::uint32_t error = 0;
+  base::ProtoReader head(
+      {reinterpret_cast<const char*>(received.head.data()), received.head.size()});
+  while (const auto field = head.next()) {
+    if (field == 1) exchange.from = NodeId{head.number()};
+    if (field == 2) exchange.to = NodeId{head.number()};
+    if (field == 3) exchange.id = head.number();
+    if (field == 4) is_reply = head.number() != 0;
+    if (field == 5) error = static_cast<std::uint32_t>(head.number());
+  }
+  if (head.failed())
     return Error(Errc::malformed, "the request head is not a valid protocol buffer");
-  if (head.from() == 0 || head.to() == 0)
+  if (exchange.from == NodeId{0} || exchange.to == NodeId{0})
     return Error(Errc::malformed, "the request has no sender or no receiver");
-  Exchange exchange{NodeId{head.from()}, NodeId{head.to()}, head.id(), {}, received.group};
-  if (head.error() != 0) {
-    exchange.content = Exchange::Reply{static_cast<Errc>(head.error())};
+  if (error != 0) {
+    exchange.content = Exchange::Reply{static_cast<Errc>(error)};
     return exchange;
   }
   Bytes body = received.owner != nullptr ? Bytes::aliasing(received.owner, received.payloads)
                                          : Bytes::copy_of(received.payloads);
-  if (head.is_reply())
+  if (is_reply)
     exchange.content = Exchange::Reply{std::move(body)};
   else
     exchange.content = Exchange::Request{std::move(body)};

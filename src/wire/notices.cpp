@@ -1,7 +1,9 @@
 #include "wire/notices.hpp"
 
+#include <utility>
+
+#include "base/protobuf_wire.hpp"
 #include "wire/codec_checks.hpp"
-#include "wire/raftkit.pb.h"
 
 namespace raftkit::wire {
 
@@ -13,24 +15,29 @@ void encode(const Notices& notices, EncodedMessage& encoded) {
   encoded.clear();
   encoded.message_class = MessageClass::control;
   encoded.group = {};
-  proto::Notices head;
-  head.set_from(notices.from.value);
-  head.set_to(notices.to.value);
-  (void)head.AppendToString(&encoded.head);  // fails only beyond 2 GiB
+  base::ProtoWriter head(std::move(encoded.head));
+  head.fixed64(1, notices.from.value);
+  head.fixed64(2, notices.to.value);
+  encoded.head = head.take();
   if (!notices.body.empty()) encoded.payloads.push_back(notices.body);
   encoded.bytes = encoded.head.size() + notices.body.size();
 }
 
 Result<Notices> decode_notices(const ReceivedMessage& received) {
-  proto::Notices head;
-  if (!head.ParseFromArray(received.head.data(), static_cast<int>(received.head.size())))
+  Notices notices;
+  base::ProtoReader head(
+      {reinterpret_cast<const char*>(received.head.data()), received.head.size()});
+  while (const auto field = head.next()) {
+    if (field == 1) notices.from = NodeId{head.number()};
+    if (field == 2) notices.to = NodeId{head.number()};
+  }
+  if (head.failed())
     return Error(Errc::malformed, "the head of the notices is not a valid protocol buffer");
-  if (head.from() == 0 || head.to() == 0)
+  if (notices.from == NodeId{0} || notices.to == NodeId{0})
     return Error(Errc::malformed, "the notices have no sender or no receiver");
-  return Notices{NodeId{head.from()},
-                 NodeId{head.to()},
-                 received.owner != nullptr ? Bytes::aliasing(received.owner, received.payloads)
-                                           : Bytes::copy_of(received.payloads)};
+  notices.body = received.owner != nullptr ? Bytes::aliasing(received.owner, received.payloads)
+                                           : Bytes::copy_of(received.payloads);
+  return notices;
 }
 
 }  // namespace raftkit::wire

@@ -1,5 +1,5 @@
-# Stands for a parent project that builds its libraries itself. Its targets have upstream's names, CMake finds no packages for
-# them, and protobuf has no lite library. Pass this file as CMAKE_PROJECT_example_INCLUDE.
+# Stands for a parent project that builds its libraries itself. Its targets have upstream's names, and CMake finds no packages
+# for them. Pass this file as CMAKE_PROJECT_example_INCLUDE.
 foreach(package IN ITEMS Boost Protobuf leveldb)
   set(CMAKE_DISABLE_FIND_PACKAGE_${package} ON)
 endforeach()
@@ -7,12 +7,6 @@ add_library(boost_headers INTERFACE)
 add_library(Boost::headers ALIAS boost_headers)
 add_library(leveldb INTERFACE)
 target_link_libraries(leveldb INTERFACE -lleveldb)
-add_library(libprotobuf INTERFACE)
-target_link_libraries(libprotobuf INTERFACE -lprotobuf)
-add_library(protobuf::libprotobuf ALIAS libprotobuf)
-find_program(PROTOC protoc REQUIRED)
-add_executable(protobuf::protoc IMPORTED)
-set_target_properties(protobuf::protoc PROPERTIES IMPORTED_LOCATION ${PROTOC})
 
 set(CMAKE_CXX_VISIBILITY_PRESET hidden)
 include(FetchContent)

@@ -82,10 +82,16 @@ refused() {
   fi
 }
 refused 'built with Boost 1\.[0-9]+, and does not work with the Boost 1\.999 ' -DLAYER=core -DBoost_DIR="$here/others"
-refused 'built with protobuf [0-9.]+, and does not work with the protobuf 999\.1 ' -DLAYER=wal -DProtobuf_DIR="$here/others"
 refused 'did not find leveldb; on Debian run: apt install libleveldb-dev' -DLAYER=storage -DABSENT=leveldb
 refused 'raftkit has no component stroage\. It has: base, core' -DLAYER=stroage
-configure other_protobuf "$here/layer" -DLAYER=core -DProtobuf_DIR="$here/others" # core does not use it
+configure other_protobuf "$here/layer" -DLAYER=wal -DProtobuf_DIR="$here/others"
+
+echo "--- protobuf"
+if grep libprotobuf "$scratch/full/build.ninja" || pkg-config --libs --static raftkit | grep protobuf; then exit 1; fi
+if command -v protoc >/dev/null; then
+  configure protobuf "$here/protobuf"
+  cmake --build "$scratch/protobuf"
+fi
 
 echo "--- pkg-config"
 # compile PROGRAM MODULE SOURCE: as a Makefile would.

@@ -46,11 +46,11 @@ try_conan() {
   ensure_tool conan
   export CONAN_HOME=$scratch/conan
   "$tool" profile detect
-  printf '%s\n' '[platform_requires]' boost/1.74.0 protobuf/3.21.12 openssl/3.0.0 spdlog/1.10.0 yaml-cpp/0.7.0 \
-    '[platform_tool_requires]' protobuf/3.21.12 '[conf]' "tools.build:jobs=$jobs" \
+  printf '%s\n' '[platform_requires]' boost/1.74.0 openssl/3.0.0 spdlog/1.10.0 yaml-cpp/0.7.0 \
+    '[platform_tool_requires]' cmake/3.25.0 '[conf]' "tools.build:jobs=$jobs" \
     'tools.cmake.cmaketoolchain:extra_variables={"CMAKE_CXX_FLAGS_RELEASE": {"value": "-O0", "cache": True, "type": "STRING"}}' \
     >>conan/profiles/default
-  "$tool" create "$root/src/cmake/conan" --no-remote -s compiler.cppstd=20
+  "$tool" create "$root/src/cmake/conan" --no-remote -s compiler.cppstd=20 -c "tools.cmake.cmake_layout:test_folder=$scratch/test"
   "$tool" install --requires='raftkit/[*]' --no-remote -s compiler.cppstd=20 -g CMakeToolchain -g CMakeDeps -of generated
   run_example -DCMAKE_TOOLCHAIN_FILE="$scratch/generated/conan_toolchain.cmake" -DCMAKE_BUILD_TYPE=Release
   (example/build/example --log-storage leveldb --listen-peer-urls "http://127.0.0.1:$port" 2>&1 || true) | grep 'built without LevelDB'
@@ -61,7 +61,7 @@ try_vcpkg() {
   VCPKG_ROOT=${VCPKG_ROOT:-$(realpath "${tool%/*}/../share/vcpkg")}
   export VCPKG_ROOT VCPKG_FORCE_SYSTEM_BINARIES=1 VCPKG_DISABLE_METRICS=1 VCPKG_BINARY_SOURCES=clear VCPKG_MAX_CONCURRENCY=$jobs
   local name version
-  for name in boost-asio boost-beast boost-crc boost-system openssl protobuf spdlog yaml-cpp; do
+  for name in boost-asio boost-beast boost-crc boost-system openssl spdlog yaml-cpp; do
     mkdir -p "system/$name"
     echo "{\"name\": \"$name\", \"version\": \"1\"}" >"system/$name/vcpkg.json"
     echo 'set(VCPKG_POLICY_EMPTY_PACKAGE enabled)' >"system/$name/portfile.cmake"
@@ -80,13 +80,12 @@ try_macos() {
   ensure_tool zig
   # Only the headers of the dependencies may be visible, and not glibc's beside them.
   mkdir -p include/openssl
-  ln -s /usr/include/{boost,google,leveldb,rocksdb,spdlog,fmt,yaml-cpp,prometheus} include
+  ln -s /usr/include/{boost,leveldb,rocksdb,spdlog,fmt,yaml-cpp,prometheus} include
   ln -s /usr/include/openssl/* /usr/include/*-linux-*/openssl/* include/openssl
   cmake -G Ninja -S "$root" -B build "${batches[@]}" -DRAFTKIT_BUILD_TESTS=OFF -DRAFTKIT_BUILD_EXAMPLES=OFF
-  cmake --build build --target generated/wire/raftkit.pb.h
   { find build/src -name 'batch_*.cpp' && echo "$root"/{src/storage/leveldb/leveldb_type_info,examples/rocksdb/main}.cpp; } |
     xargs -t -n 1 -P "$jobs" "$tool" c++ -target aarch64-macos -std=c++20 -w -O0 -g0 -fno-sanitize=all -c -o /dev/null \
-      -I"$root" -I"$root/include" -I"$root/src" -Iinclude -Ibuild/generated -Ibuild/src/testing/generated \
+      -I"$root" -I"$root/include" -I"$root/src" -Iinclude -Ibuild/src/testing/generated \
       -DSPDLOG_COMPILED_LIB -DSPDLOG_FMT_EXTERNAL -DRAFTKIT_VERSION='"0"' -DBOOST_ASIO_HAS_STD_INVOKE_RESULT -DBOOST_NO_CXX98_FUNCTION_BASE
 }
 

@@ -52,7 +52,7 @@ files_of "${library[0]}" | grep -v '/cmake/\|/api/' >"$scratch/found"
   find docs examples/*/ -type f ! -path 'examples/kvstore/*' -printf './usr/share/doc/libraftkit-dev/%p\n'
 } | LC_ALL=C sort | compare "files of the library"
 
-# A program that links the library needs what the library was built with: Boost and protobuf in just that release.
+# A program that links the library needs what the library was built with: Boost in just that release.
 dpkg-deb --field "${library[0]}" Depends | sed 's/, /\n/g' >"$scratch/depends"
 grep -oE '^[a-z0-9.+-]+-dev' "$scratch/depends" | sort --unique >"$scratch/found"
 {
@@ -60,17 +60,6 @@ grep -oE '^[a-z0-9.+-]+-dev' "$scratch/depends" | sort --unique >"$scratch/found
   (. "$root/src/cmake/debian_packages.sh" && printf '%s\n' "${build_packages[@]}") | grep -E -- '^(lib|prometheus).*-dev$'
   dpkg-query --search /usr/include/boost/version.hpp | cut -d: -f1
 } | sort | compare "packages that the library needs"
-accepts_protobuf() {
-  local relation bound
-  while read -r relation bound; do
-    dpkg --compare-versions "$1" "$relation" "$bound" || return 1
-  done < <(sed -n 's/^libprotobuf-dev (\(.*\))$/\1/p' "$scratch/depends")
-}
-protobuf=$(dpkg-query --show --showformat='${Version}' libprotobuf-dev)
-if ! accepts_protobuf "$protobuf+deb99u1" || accepts_protobuf 3.20.3-1 || accepts_protobuf 3.99.0-1; then
-  echo "the library does not depend on just protobuf $protobuf: $(grep protobuf "$scratch/depends")"
-  exit 1
-fi
 # One for each library that the programs load.
 dpkg-deb --field "${server[0]}" Depends | tr ',' '\n' | sed 's/^ *//; s/ .*//' | sort >"$scratch/named"
 mkdir "$scratch/files"

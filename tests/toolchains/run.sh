@@ -5,7 +5,7 @@
 # usage: tests/toolchains/run.sh [STEP...]     (default: all but readme, in this order)
 #   readme                the README's two commands on Debian 13
 #   debian-12, debian-13  the README's two commands, the other default tests, and the guide by FetchContent
-#   three-libraries       a program with Node, TCP and the write-ahead log, on a Debian 13 that has only their libraries
+#   two-libraries         a program with Node, TCP and the write-ahead log, on a Debian 13 that has only their libraries
 #   conda-forge           today's g++ and libraries: all is built; the unit tests, the package and the guide are run
 #   libc++                today's clang with libc++: library and kvstore are compiled, and the core is run
 #   musl                  the same against musl, with zig as the compiler
@@ -24,7 +24,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 root=$PWD
 home=${RAFTKIT_TOOLCHAINS:-${XDG_CACHE_HOME:-$HOME/.cache}/raftkit/toolchains}
-all_steps=(debian-12 debian-13 three-libraries conda-forge libc++ musl aarch64 together)
+all_steps=(debian-12 debian-13 two-libraries conda-forge libc++ musl aarch64 together)
 simulated_seeds=20
 
 # clone STEP: sets $checkout.
@@ -79,10 +79,10 @@ try_debian() { # STEP SUITE
   offer "$1" "$checkout/build/release/bin" "$libraries/ld-linux-x86-64.so.2" --library-path "$libraries"
 }
 
-try_three_libraries() {
-  bare_debian three-libraries trixie \
-    --include=g++,cmake,ninja-build,ccache,git,libboost-dev,libprotobuf-dev,protobuf-compiler,libssl-dev
-  inside tests/toolchains/three_libraries.sh
+try_two_libraries() {
+  bare_debian two-libraries trixie \
+    --include=g++,cmake,ninja-build,ccache,git,libboost-dev,libssl-dev
+  inside tests/toolchains/two_libraries.sh
 }
 
 try_conda_forge() {
@@ -144,7 +144,7 @@ try() {
     readme) try_readme "$1" trixie ;;
     debian-12) try_debian "$1" bookworm ;;
     debian-13) try_debian "$1" trixie ;;
-    three-libraries) try_three_libraries ;;
+    two-libraries) try_two_libraries ;;
     conda-forge) try_conda_forge ;;
     libc++) try_libcxx ;;
     musl) try_musl ;;

@@ -37,11 +37,21 @@ function(unit_program name)
   endforeach()
 endfunction()
 
+# protobuf's own code for raftkit.proto, against which the tests hold raftkit's codec.
+set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
+file(MAKE_DIRECTORY ${generated}/wire)
+add_custom_command(OUTPUT ${generated}/wire/raftkit.pb.cc ${generated}/wire/raftkit.pb.h VERBATIM
+  COMMAND protobuf::protoc --cpp_out ${generated}/wire -I ${PROJECT_SOURCE_DIR}/src/wire raftkit.proto
+  DEPENDS ${PROJECT_SOURCE_DIR}/src/wire/raftkit.proto)
+add_library(wire_proto STATIC ${generated}/wire/raftkit.pb.cc ${generated}/wire/raftkit.pb.h)
+target_compile_options(wire_proto PRIVATE -w)
+target_include_directories(wire_proto SYSTEM PUBLIC ${generated})
+target_link_libraries(wire_proto PUBLIC protobuf::libprotobuf)
+
 unit_program(core FOLDERS base core LIBRARIES raftkit_test_support)
 unit_program(driver FOLDERS driver sessions LIBRARIES raftkit_test_support raftkit::sessions raftkit::storage raftkit::wire)
 unit_program(storage FOLDERS shared_log storage wire
-  LIBRARIES raftkit::storage raftkit::testing raftkit::wire RaftkitDependency::leveldb rapidcheck)
-target_include_directories(unit_storage SYSTEM PRIVATE ${PROJECT_BINARY_DIR}/generated)
+  LIBRARIES raftkit::storage raftkit::testing raftkit::wire RaftkitDependency::leveldb rapidcheck wire_proto)
 unit_program(config FOLDERS config logging EXCEPT ~[vectors]
   LIBRARIES raftkit::config raftkit::logging rapidcheck RaftkitDependency::yaml-cpp)
 raftkit_test(unit/config_vectors COMMAND $<TARGET_FILE:unit_config> [vectors])

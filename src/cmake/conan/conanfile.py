@@ -3,9 +3,11 @@ import pathlib
 import re
 
 from conan import ConanFile
+from conan.errors import ConanInvalidConfiguration
 from conan.tools.build import check_min_cppstd
 from conan.tools.cmake import CMake, CMakeDeps, CMakeToolchain, cmake_layout
-from conan.tools.files import copy
+from conan.tools.files import collect_libs, copy
+from conan.tools.scm import Version
 
 # Each option's libraries, by the name of their CMake package.
 FEATURES: dict[str, dict[str, str]] = {
@@ -14,6 +16,8 @@ FEATURES: dict[str, dict[str, str]] = {
     "with_prometheus": {"prometheus-cpp": "prometheus-cpp/[>=1 <2]"},
     "with_rocksdb": {"RocksDB": "rocksdb/[>=7.8]"},
 }
+# In the order in which a linker needs them.
+LAYERS = "testing rocksdb assembly prometheus logging config runtime transport storage wal sessions tls wire hub driver core base".split()
 
 
 class Raftkit(ConanFile):
@@ -23,7 +27,11 @@ class Raftkit(ConanFile):
     package_type = "library"
     settings = "os", "arch", "compiler", "build_type"
     options = {option: [True, False] for option in ("shared", *FEATURES)}
-    default_options = {option: option == "with_service" for option in options}
+    default_options = {option: option == "with_service" for option in options} | {
+        "boost/*:header_only": True,
+        "prometheus-cpp/*:with_pull": False,
+        "prometheus-cpp/*:with_push": False,
+    }
 
     @property
     def _checkout(self) -> pathlib.Path:
@@ -38,16 +46,18 @@ class Raftkit(ConanFile):
             copy(self, pattern, str(self._checkout), self.export_sources_folder, excludes=("build", ".git"))
 
     def requirements(self) -> None:
-        wanted = ["boost/[>=1.74]", "protobuf/[>=3.21]", "openssl/[>=3 <4]"]
+        wanted = ["boost/[>=1.74]", "openssl/[>=3 <4]"]
         wanted += [each for option, libraries in FEATURES.items() if self.options.get_safe(option) for each in libraries.values()]
         for reference in wanted:  # raftkit's CMake package looks for each of them.
             self.requires(reference, transitive_headers=True, transitive_libs=True)
 
     def build_requirements(self) -> None:
-        self.tool_requires("protobuf/<host_version>")
+        self.tool_requires("cmake/[>=3.22]")
 
     def validate(self) -> None:
         check_min_cppstd(self, 20)
+        if self.settings.compiler == "gcc" and Version(self.settings.compiler.version) < 11:
+            raise ConanInvalidConfiguration(f"raftkit needs g++ 11 or newer, but the profile has {self.settings.compiler.version}")
 
     def layout(self) -> None:
         cmake_layout(self)
@@ -74,6 +84,9 @@ class Raftkit(ConanFile):
         copy(self, "LICENSE", self.source_folder, f"{self.package_folder}/licenses")
 
     def package_info(self) -> None:
-        # raftkit's own CMake package knows the components, and refuses another Boost or protobuf.
+        # raftkit's own CMake package knows the components, and refuses another Boost or RocksDB.
         self.cpp_info.set_property("cmake_find_mode", "none")
         self.cpp_info.builddirs = ["lib/cmake/raftkit"]
+        built = collect_libs(self)
+        self.cpp_info.libs = [f"raftkit_{layer}" for layer in LAYERS if f"raftkit_{layer}" in built]
+        self.cpp_info.system_libs = ["pthread"]

@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 project(consumer_node LANGUAGES CXX)
-foreach(package IN ITEMS leveldb spdlog yaml-cpp prometheus-cpp)
+foreach(package IN ITEMS Protobuf leveldb spdlog yaml-cpp prometheus-cpp)
   set(CMAKE_DISABLE_FIND_PACKAGE_${package} ON)
 endforeach()
 find_package(raftkit REQUIRED COMPONENTS runtime transport wal)

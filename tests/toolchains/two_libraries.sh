@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# For a system that has Boost, protobuf and OpenSSL and none of raftkit's other libraries: a program with Node, TCP and the
+# For a system that has Boost and OpenSSL and none of raftkit's other libraries: a program with Node, TCP and the
 # write-ahead log builds against an installation and by FetchContent, and what is missing is refused with its name.
-# usage: tests/toolchains/three_libraries.sh
+# usage: tests/toolchains/two_libraries.sh
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 export CMAKE_GENERATOR=Ninja CMAKE_PREFIX_PATH=$PWD/build/installed
@@ -32,10 +32,10 @@ cmake -S tests/consumer/node -B build/found
 cmake --build build/found
 counts build/found
 refused 'no component storage, because it was built without leveldb' -S tests/consumer/layer -DLAYER=storage
-refused 'raftkit::was_built_without_leveldb_and_spdlog_and_yaml-cpp_and_prometheus-cpp' -S tests/consumer/full
+refused 'raftkit::was_built_without_spdlog_and_yaml-cpp' -S tests/consumer/full
 
 cmake -S tests/consumer/node -B build/fetched "${batches[@]}" -DREPOSITORY="file://$PWD" -DCOMMIT="$(git rev-parse HEAD)" \
   -DCMAKE_PROJECT_TOP_LEVEL_INCLUDES="$PWD/tests/consumer/fetch.cmake"
 cmake --build build/fetched
 counts build/fetched
-echo "Boost, protobuf and OpenSSL are enough"
+echo "Boost and OpenSSL are enough"
