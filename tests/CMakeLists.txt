@@ -101,10 +101,12 @@ else()
 endif()
 
 # What test programs share.
-add_library(raftkit_test_support STATIC support/core_group.cpp support/driver_group.cpp)
-target_include_directories(raftkit_test_support PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/src)
-target_link_libraries(raftkit_test_support PUBLIC raftkit::driver raftkit::testing PRIVATE raftkit_warnings)
-raftkit_test_code(raftkit_test_support)
+add_library(raftkit_core_support STATIC support/core_group.cpp)
+target_include_directories(raftkit_core_support PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/src)
+target_link_libraries(raftkit_core_support PUBLIC raftkit_testing_checks PRIVATE raftkit_warnings)
+add_library(raftkit_test_support STATIC support/driver_group.cpp)
+target_link_libraries(raftkit_test_support PUBLIC raftkit::driver raftkit_core_support PRIVATE raftkit_warnings)
+raftkit_test_code(raftkit_core_support raftkit_test_support)
 
 if(RAFTKIT_BUILD_EXAMPLES)
   # gRPC's own client for kvstore: an independent judge of its server.

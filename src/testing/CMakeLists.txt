@@ -8,10 +8,7 @@ inline constexpr char kHistoryPage[] = R\"page(@page_content@)page\";
 " @ONLY)
 
 raftkit_layer(testing
-  SOURCES checks/checked_node.cpp checks/cluster_oracle.cpp checks/invariants.cpp checks/invariants_ready.cpp
-          checks/log_image.cpp
-          disk/disk_image.cpp disk/memory_disk.cpp
-          history/history.cpp history/history_check.cpp history/history_page.cpp history/linearizability.cpp
+  SOURCES history/history.cpp history/history_check.cpp history/history_page.cpp history/linearizability.cpp
           history/list_machine.cpp
           simulation/fault_plan.cpp simulation/scenario.cpp simulation/shrink.cpp simulation/sim_backup.cpp
           simulation/sim_checks.cpp simulation/sim_clients.cpp simulation/sim_cluster.cpp simulation/sim_faults.cpp
@@ -34,19 +31,37 @@ raftkit_private_names(history/history_page.cpp or_null)
 raftkit_private_names(simulation/scenario.cpp kMost)
 raftkit_private_names(simulation/sim_checks.cpp is_pre_vote)
 
+# testing_part(<name> SOURCES ... LIBRARIES ...): a part of raftkit::testing that needs only some layers. raftkit's own tests
+# link it as raftkit_testing_<name>, and so do not wait for the rest.
+function(testing_part name)
+  cmake_parse_arguments(ARG "" "" "SOURCES;LIBRARIES" ${ARGN})
+  add_library(raftkit_${name} OBJECT ${ARG_SOURCES})
+  target_include_directories(raftkit_${name} PRIVATE ${PROJECT_SOURCE_DIR}/src)
+  target_link_libraries(raftkit_${name} PRIVATE raftkit::base raftkit_warnings)
+  target_sources(raftkit_testing PRIVATE $<TARGET_OBJECTS:raftkit_${name}>)
+  if(RAFTKIT_BUILD_TESTS)
+    add_library(raftkit_testing_${name} STATIC $<TARGET_OBJECTS:raftkit_${name}>)
+    target_link_libraries(raftkit_testing_${name} PUBLIC ${ARG_LIBRARIES})
+  endif()
+endfunction()
+
+testing_part(checks
+  SOURCES checks/checked_node.cpp checks/cluster_oracle.cpp checks/invariants.cpp checks/invariants_ready.cpp checks/log_image.cpp
+  LIBRARIES raftkit::core)
+testing_part(disk SOURCES disk/disk_image.cpp disk/memory_disk.cpp LIBRARIES raftkit::storage)
+testing_part(store_suites
+  SOURCES conformance/log_storage_cases.cpp conformance/log_storage_conformance.cpp
+          conformance/log_storage_crash_cases.cpp conformance/log_storage_moment_cases.cpp
+          conformance/shared_log_cases.cpp conformance/shared_log_disk_cases.cpp conformance/shared_log_model.cpp
+          conformance/snapshot_store_cases.cpp conformance/snapshot_store_conformance.cpp
+          conformance/snapshot_store_crash_cases.cpp conformance/snapshot_store_damage_cases.cpp
+          conformance/snapshot_store_fault_cases.cpp
+  LIBRARIES raftkit_testing_disk)
+testing_part(transport_suite
+  SOURCES conformance/transport_bench.cpp conformance/transport_conformance.cpp conformance/transport_connection_cases.cpp
+          conformance/transport_group_cases.cpp conformance/transport_message_cases.cpp conformance/transport_snapshot_cases.cpp
+  LIBRARIES raftkit::transport)
 # The conformance suites are test cases: what has to be fast is what they call.
-add_library(raftkit_suites OBJECT
-  conformance/log_storage_cases.cpp conformance/log_storage_conformance.cpp
-  conformance/log_storage_crash_cases.cpp conformance/log_storage_moment_cases.cpp
-  conformance/shared_log_cases.cpp conformance/shared_log_disk_cases.cpp conformance/shared_log_model.cpp
-  conformance/snapshot_store_cases.cpp conformance/snapshot_store_conformance.cpp
-  conformance/snapshot_store_crash_cases.cpp conformance/snapshot_store_damage_cases.cpp
-  conformance/snapshot_store_fault_cases.cpp conformance/transport_bench.cpp
-  conformance/transport_conformance.cpp conformance/transport_connection_cases.cpp
-  conformance/transport_group_cases.cpp conformance/transport_message_cases.cpp conformance/transport_snapshot_cases.cpp)
-target_include_directories(raftkit_suites PRIVATE ${PROJECT_SOURCE_DIR}/src)
-target_link_libraries(raftkit_suites PRIVATE raftkit::storage raftkit::transport raftkit_warnings)
-target_compile_options(raftkit_suites PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og>)
+set_property(TARGET raftkit_store_suites raftkit_transport_suite APPEND PROPERTY COMPILE_OPTIONS $<$<CONFIG:RelWithDebInfo>:-Og>)
 raftkit_private_names(conformance/log_storage_crash_cases.cpp everything)
 raftkit_private_names(conformance/snapshot_store_fault_cases.cpp expect_recovered)
-target_sources(raftkit_testing PRIVATE $<TARGET_OBJECTS:raftkit_suites>)

@@ -2,7 +2,7 @@
 add_executable(raftkit-conformance change_suite.cpp group.cpp interaction_suite.cpp main.cpp quorum_suite.cpp render.cpp
                                    script.cpp)
 target_include_directories(raftkit-conformance PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
-target_link_libraries(raftkit-conformance PRIVATE raftkit::testing raftkit_warnings)
+target_link_libraries(raftkit-conformance PRIVATE raftkit_testing_checks raftkit_warnings)
 raftkit_test_code(raftkit-conformance)
 
 raftkit_test(conformance/own COMMAND $<TARGET_FILE:raftkit-conformance> ${CMAKE_CURRENT_SOURCE_DIR}/scenarios)

@@ -5,7 +5,7 @@ find_package(rapidcheck REQUIRED)
 add_executable(property_cores core_world.cpp cores_test.cpp hostile_test.cpp log_test.cpp
                               membership_test.cpp progress_test.cpp quorum_test.cpp sessions_test.cpp)
 target_include_directories(property_cores PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
-target_link_libraries(property_cores PRIVATE raftkit_test_main raftkit_test_support raftkit::sessions raftkit_warnings rapidcheck)
+target_link_libraries(property_cores PRIVATE raftkit_test_main raftkit_core_support raftkit::sessions raftkit_warnings rapidcheck)
 target_compile_options(property_cores PRIVATE ${RAFTKIT_BUSY_TEST_OPTIONS})
 raftkit_test(property/cores COMMAND $<TARGET_FILE:property_cores>)
 

@@ -48,30 +48,30 @@ target_compile_options(wire_proto PRIVATE -w)
 target_include_directories(wire_proto SYSTEM PUBLIC ${generated})
 target_link_libraries(wire_proto PUBLIC protobuf::libprotobuf)
 
-unit_program(core FOLDERS base core LIBRARIES raftkit_test_support)
-unit_program(driver FOLDERS driver sessions LIBRARIES raftkit_test_support raftkit::sessions raftkit::storage raftkit::wire)
+unit_program(core FOLDERS base core LIBRARIES raftkit_core_support)
+unit_program(driver FOLDERS driver sessions LIBRARIES raftkit_test_support raftkit::sessions raftkit::wal raftkit::wire)
 unit_program(storage FOLDERS shared_log storage wire
-  LIBRARIES raftkit::storage raftkit::testing raftkit::wire RaftkitDependency::leveldb rapidcheck wire_proto)
+  LIBRARIES raftkit::storage raftkit_testing_store_suites raftkit::wire RaftkitDependency::leveldb rapidcheck wire_proto)
 unit_program(config FOLDERS config logging EXCEPT ~[vectors]
   LIBRARIES raftkit::config raftkit::logging rapidcheck RaftkitDependency::yaml-cpp)
 raftkit_test(unit/config_vectors COMMAND $<TARGET_FILE:unit_config> [vectors])
 unit_program(transport FOLDERS tls transport
-  LIBRARIES raftkit::tls raftkit::transport raftkit::testing rapidcheck OpenSSL::SSL OpenSSL::Crypto)
+  LIBRARIES raftkit::tls raftkit::transport raftkit_testing_transport_suite rapidcheck OpenSSL::SSL OpenSSL::Crypto)
 unit_program(host FOLDERS host hub witness
   LIBRARIES raftkit_test_support raftkit::hub raftkit::runtime raftkit::transport raftkit::storage)
 unit_program(runtime FOLDERS backup file_snapshots guards launch_host launch_witness assembly node_state runtime
-  LIBRARIES raftkit_test_support raftkit::raftkit raftkit::inspect raftkit::wire)
+  LIBRARIES raftkit_test_support raftkit_testing_store_suites raftkit::raftkit raftkit::inspect raftkit::wire)
 unit_program(retries FOLDERS retries LIBRARIES raftkit_test_support raftkit::runtime raftkit::transport raftkit::storage)
 target_compile_definitions(unit_retries PRIVATE SOURCE_DIRECTORY="${PROJECT_SOURCE_DIR}")
 unit_program(testing FOLDERS inspect testing EXCEPT ~[simulation]~[scenario]
-  LIBRARIES raftkit_test_support raftkit::inspect raftkit::storage raftkit::transport)
+  LIBRARIES raftkit_test_support raftkit::testing raftkit::inspect raftkit::storage raftkit::transport)
 raftkit_test(unit/simulator COMMAND $<TARGET_FILE:unit_testing> [simulation],[scenario])
 
 add_library(guest_orders SHARED guest/library/orders.cpp)
 target_link_libraries(guest_orders PRIVATE raftkit::base)
 target_link_options(guest_orders PRIVATE LINKER:--exclude-libs,ALL)
 set_target_properties(guest_orders PROPERTIES CXX_VISIBILITY_PRESET hidden)
-unit_program(service FOLDERS guest service LIBRARIES raftkit::raftkit raftkit::testing guest_orders)
+unit_program(service FOLDERS guest service LIBRARIES raftkit::raftkit raftkit_testing_disk guest_orders)
 if(TARGET raftkit::rocksdb)
   raftkit_unit_test(rocksdb service SOURCES rocksdb/rocksdb_test.cpp)
   target_link_libraries(unit_service PRIVATE raftkit::rocksdb)
@@ -101,14 +101,14 @@ if(NOT RAFTKIT_BUILD_EXAMPLES)
   return()
 endif()
 unit_program(kvstore FOLDERS kvstore kvstore_auth kvstore_export kvstore_import kvstore_migration kvstore_lease kvstore_watch
-  EXCEPT ~[samples] LIBRARIES kvstore_server kvstore_bolt_reader kvstore_import raftkit::testing rapidcheck)
+  EXCEPT ~[samples] LIBRARIES kvstore_server kvstore_bolt_reader kvstore_import raftkit_testing_disk rapidcheck)
 raftkit_test(unit/kvstore_import_samples COMMAND $<TARGET_FILE:unit_kvstore> [samples])
 # The second case needs the store of the first, and a new process to measure its memory.
 raftkit_test(unit/million_leases TIMEOUT 1800
   COMMAND sh -c [[export TMPDIR=$PWD && "$0" '[fill]' && "$0" '[million]' && "$0" '[million_keys]' && rm -r kvstore-million-leases]]
           $<TARGET_FILE:unit_kvstore>)
 unit_program(kvstore_server FOLDERS kvstore_credentials kvstore_grpc kvstore_platform kvstore_rpc kvstore_server
-  LIBRARIES kvstore_server kvstore_client raftkit::testing OpenSSL::SSL OpenSSL::Crypto)
+  LIBRARIES kvstore_server kvstore_client raftkit_testing_disk OpenSSL::SSL OpenSSL::Crypto)
 target_compile_definitions(unit_kvstore_server PRIVATE KVSTORE_DIRECTORY="${PROJECT_SOURCE_DIR}/examples/kvstore")
 raftkit_uses_asio(unit_kvstore unit_kvstore_server)
 set_tests_properties(unit/kvstore PROPERTIES COST 900)
