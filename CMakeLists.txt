@@ -23,6 +23,7 @@ endif()
 # Each new compiler brings false warnings, which must not stop somebody who only wants to run or package raftkit.
 option(RAFTKIT_WARNINGS_AS_ERRORS "Treat warnings as errors" ${RAFTKIT_BUILD_TESTS})
 option(RAFTKIT_PRECOMPILE "Precompile the headers of other libraries; g++" OFF)
+option(RAFTKIT_EDITED_ALONE "Compile a source with uncommitted changes outside its batch" OFF)
 option(RAFTKIT_POSIX "Use only the portable system calls, also on Linux" OFF)
 option(RAFTKIT_FUZZ "Build tests/fuzz for libFuzzer, and all else with its instrumentation; clang" OFF)
 set(RAFTKIT_SANITIZE "" CACHE STRING "Value for -fsanitize=, e.g. address,undefined or thread")

@@ -1,5 +1,23 @@
-# Where CMAKE_UNITY_BUILD is on, the sources of a target are compiled in batches. CMake's own files for that hold whole paths,
+# Unless CMAKE_UNITY_BUILD is off, the sources of a target are compiled in batches. CMake's own files for that hold whole paths,
 # so that a clone in another place would find nothing in the compiler cache; these hold paths from the project's root.
+if(NOT DEFINED CMAKE_UNITY_BUILD)
+  set(CMAKE_UNITY_BUILD ON)
+endif()
+if(NOT DEFINED CMAKE_UNITY_BUILD_BATCH_SIZE)
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 40)
+endif()
+
+# A source that differs from its last commit leaves its batch, so that each further edit compiles only that file.
+set(raftkit_edited)
+if(RAFTKIT_EDITED_ALONE)
+  execute_process(COMMAND git --no-optional-locks status --porcelain --no-renames --untracked-files=all -- *.cpp
+                  WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} OUTPUT_VARIABLE raftkit_edited ERROR_QUIET)
+  string(REGEX MATCHALL "[^ \n]+\\.cpp" raftkit_edited "${raftkit_edited}")
+  list(LENGTH raftkit_edited raftkit_edited_count)
+  if(raftkit_edited_count GREATER 12)  # So many compile faster in their batches.
+    set(raftkit_edited)
+  endif()
+endif()
 
 # raftkit_private_names(<source> <name>...)
 # The source has these names in an anonymous namespace, and so has another one of its target. In a batch they get a suffix.
@@ -42,9 +60,14 @@ function(raftkit_batch target)
       math(EXPR batch "${count} / ${size}")
     endif()
     math(EXPR count "${count} + 1")
+    file(RELATIVE_PATH path ${PROJECT_SOURCE_DIR} ${source})
+    if(path IN_LIST raftkit_edited)
+      continue()
+    elseif(RAFTKIT_EDITED_ALONE AND path MATCHES "^(src|tests|examples)/")
+      set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${source})
+    endif()
     list(APPEND batches ${batch})
     set_source_files_properties(${source} TARGET_DIRECTORY ${target} PROPERTIES HEADER_FILE_ONLY ON)
-    file(RELATIVE_PATH path ${PROJECT_SOURCE_DIR} ${source})
     set(lines "#include \"${path}\"\n")
     get_property(names SOURCE ${source} TARGET_DIRECTORY ${target} PROPERTY RAFTKIT_PRIVATE_NAMES)
     cmake_path(GET source STEM stem)

@@ -14,7 +14,7 @@ export CMAKE_GENERATOR=Ninja
 try() {
   echo "--- ${*:2}"
   rm -rf build
-  cmake -S "$here/parent" -B build -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=40 "${@:2}"
+  cmake -S "$here/parent" -B build "${@:2}"
   cmake --build build
   build/program
   diff <(echo "$1") <(find build -name 'libraftkit_*.so' | wc -l)

@@ -119,9 +119,8 @@ git=(git -C "$scratch/repository" -c user.name=test -c user.email=test@localhost
 "${git[@]}" init --quiet --initial-branch=main
 "${git[@]}" add --all
 "${git[@]}" commit --quiet --message="what is tested"
-# In batches it takes a third of the time. The trial of the packages compiles each file alone.
-batches=(-DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=40)
-[ "$1" != --installed ] || batches=()
+batches=()
+[ "$1" != --installed ] || batches=(-DCMAKE_UNITY_BUILD=OFF) # The trial of the packages compiles each file alone.
 configure fetched "$here/core" "${batches[@]}" -DCMAKE_PROJECT_TOP_LEVEL_INCLUDES="$here/fetch.cmake" \
   -DREPOSITORY="file://$scratch/repository" -DCOMMIT=main -DRAFTKIT_CORE_ONLY=ON
 cmake --build "$scratch/fetched"

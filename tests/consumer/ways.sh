@@ -14,7 +14,6 @@ scratch=$(realpath "$2")
 root=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
 port=$3
 jobs=${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}
-batches=(-DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=40)
 cd "$scratch"
 ! command -v ccache >/dev/null || export CMAKE_CXX_COMPILER_LAUNCHER=ccache CCACHE_BASEDIR=$scratch CCACHE_NOHASHDIR=1
 
@@ -29,7 +28,7 @@ ensure_tool() {
 }
 
 try_shared() {
-  cmake -G Ninja -S "$root" -B build "${batches[@]}" -DBUILD_SHARED_LIBS=ON -DRAFTKIT_POSIX=ON -DRAFTKIT_DOXYGEN=OFF \
+  cmake -G Ninja -S "$root" -B build -DBUILD_SHARED_LIBS=ON -DRAFTKIT_POSIX=ON -DRAFTKIT_DOXYGEN=OFF \
     -DRAFTKIT_BUILD_EXAMPLES=OFF -DCMAKE_SHARED_LINKER_FLAGS=-Wl,--no-undefined
   cmake --build build --parallel "$jobs" --target src/all unit_storage unit_transport unit_config
   cmake --install build --prefix installed >install.log
@@ -40,7 +39,7 @@ try_shared() {
   ctest --test-dir build --output-on-failure --parallel 2 -R '^unit/(storage|wire|transport|tls|logging)$'
 }
 
-try_parent() { run_example "${batches[@]}" -DCMAKE_PROJECT_example_INCLUDE="$root/tests/consumer/own_targets.cmake"; }
+try_parent() { run_example -DCMAKE_PROJECT_example_INCLUDE="$root/tests/consumer/own_targets.cmake"; }
 
 try_conan() {
   ensure_tool conan
@@ -82,7 +81,7 @@ try_macos() {
   mkdir -p include/openssl
   ln -s /usr/include/{boost,leveldb,rocksdb,spdlog,fmt,yaml-cpp,prometheus} include
   ln -s /usr/include/openssl/* /usr/include/*-linux-*/openssl/* include/openssl
-  cmake -G Ninja -S "$root" -B build "${batches[@]}" -DRAFTKIT_BUILD_TESTS=OFF -DRAFTKIT_BUILD_EXAMPLES=OFF
+  cmake -G Ninja -S "$root" -B build -DRAFTKIT_BUILD_TESTS=OFF -DRAFTKIT_BUILD_EXAMPLES=OFF
   { find build/src -name 'batch_*.cpp' && echo "$root"/{src/storage/leveldb/leveldb_type_info,examples/rocksdb/main}.cpp; } |
     xargs -t -n 1 -P "$jobs" "$tool" c++ -target aarch64-macos -std=c++20 -w -O0 -g0 -fno-sanitize=all -c -o /dev/null \
       -I"$root" -I"$root/include" -I"$root/src" -Iinclude -Ibuild/src/testing/generated \

@@ -6,9 +6,5 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 mkdir -p build
 rm -rf build/fetch_guide
 export CMAKE_CXX_COMPILER_LAUNCHER=ccache CCACHE_BASEDIR=$PWD CMAKE_BUILD_PARALLEL_LEVEL=${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}
-# raftkit, but not the guide's own file, is compiled in batches, which takes a third of the time.
-export CMAKE_TOOLCHAIN_FILE=$PWD/build/toolchain.cmake
-printf 'set(CMAKE_UNITY_BUILD ON)\nset(CMAKE_UNITY_BUILD_BATCH_SIZE 40)\n' >build/batches.cmake
-echo "set(CMAKE_PROJECT_raftkit_INCLUDE \"$PWD/build/batches.cmake\")" >"$CMAKE_TOOLCHAIN_FILE"
 tests/consumer/guide.sh build/fetch_guide 24680 "file://$PWD" "$(git rev-parse HEAD)"
 echo "the guide works with fetched sources"

@@ -5,7 +5,6 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 export CMAKE_GENERATOR=Ninja CMAKE_PREFIX_PATH=$PWD/build/installed
-batches=(-DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=40)
 
 # refused WORDS CMAKE-ARGUMENT...
 refused() {
@@ -25,7 +24,7 @@ counts() {
 
 mkdir -p build
 refused 'apt install libleveldb-dev libspdlog-dev libyaml-cpp-dev prometheus-cpp-dev' -S .
-cmake -B build/library "${batches[@]}" -DRAFTKIT_BUILD_EXAMPLES=OFF -DRAFTKIT_BUILD_TESTS=OFF
+cmake -B build/library -DRAFTKIT_BUILD_EXAMPLES=OFF -DRAFTKIT_BUILD_TESTS=OFF
 cmake --build build/library
 cmake --install build/library --prefix build/installed >/dev/null
 cmake -S tests/consumer/node -B build/found
@@ -34,7 +33,7 @@ counts build/found
 refused 'no component storage, because it was built without leveldb' -S tests/consumer/layer -DLAYER=storage
 refused 'raftkit::was_built_without_spdlog_and_yaml-cpp' -S tests/consumer/full
 
-cmake -S tests/consumer/node -B build/fetched "${batches[@]}" -DREPOSITORY="file://$PWD" -DCOMMIT="$(git rev-parse HEAD)" \
+cmake -S tests/consumer/node -B build/fetched -DREPOSITORY="file://$PWD" -DCOMMIT="$(git rev-parse HEAD)" \
   -DCMAKE_PROJECT_TOP_LEVEL_INCLUDES="$PWD/tests/consumer/fetch.cmake"
 cmake --build build/fetched
 counts build/fetched

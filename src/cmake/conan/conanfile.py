@@ -66,8 +66,6 @@ class Raftkit(ConanFile):
         toolchain = CMakeToolchain(self)
         for name in ("BUILD_TESTS", "BUILD_EXAMPLES", "BUILD_BENCHMARKS", "DOXYGEN"):
             toolchain.cache_variables[f"RAFTKIT_{name}"] = False
-        toolchain.cache_variables["CMAKE_UNITY_BUILD"] = True
-        toolchain.cache_variables["CMAKE_UNITY_BUILD_BATCH_SIZE"] = 40
         for option, libraries in FEATURES.items():
             for package in libraries:
                 toolchain.cache_variables[f"CMAKE_DISABLE_FIND_PACKAGE_{package}"] = not self.options.get_safe(option)

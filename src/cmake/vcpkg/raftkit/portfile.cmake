@@ -9,7 +9,7 @@ vcpkg_check_features(OUT_FEATURE_OPTIONS features INVERTED_FEATURES
   rocksdb CMAKE_DISABLE_FIND_PACKAGE_RocksDB)
 vcpkg_cmake_configure(SOURCE_PATH "${SOURCE_PATH}"
   OPTIONS ${features} -DRAFTKIT_BUILD_TESTS=OFF -DRAFTKIT_BUILD_EXAMPLES=OFF -DRAFTKIT_BUILD_BENCHMARKS=OFF
-          -DRAFTKIT_DOXYGEN=OFF -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=40)
+          -DRAFTKIT_DOXYGEN=OFF)
 vcpkg_cmake_install()
 vcpkg_cmake_config_fixup(CONFIG_PATH lib/cmake/raftkit)
 vcpkg_fixup_pkgconfig()
