@@ -14,4 +14,5 @@ add_subdirectory(kvstore)
 
 raftkit_use_precompiled(raftkit_precompiled kvstore kvstore_proto kvstore_mvcc kvstore_state_machine
                         kvstore_lease kvstore_watch kvstore_grpc kvstore_server kvstore_auth kvstore_credentials
-                        kvstore_export kvstore_import kvstore_migration kvstore_platform)
+                        kvstore_export kvstore_import kvstore_platform)
+raftkit_use_precompiled(raftkit_precompiled_cold kvstore_upkeep kvstore_migration)

@@ -21,11 +21,17 @@ raftkit_optional_component(assembly assembly spdlog yaml-cpp)
 raftkit_optional_component(inspect inspect leveldb spdlog yaml-cpp)
 
 raftkit_precompile(raftkit_precompiled)
+raftkit_precompile(raftkit_precompiled_cold)
+foreach(name IN ITEMS _precompiled_cold _config _assembly _testing _checks _inspect -inspect)
+  if(TARGET raftkit${name})
+    raftkit_cold(raftkit${name})
+  endif()
+endforeach()
 # Not the layers that do without Asio: its static objects would get into them.
-foreach(target IN ITEMS raftkit_tls raftkit_runtime raftkit_transport raftkit_testing raftkit_assembly raftkit_inspect
-                        raftkit-inspect)
+raftkit_use_precompiled(raftkit_precompiled raftkit_tls raftkit_runtime raftkit_transport)
+foreach(target IN ITEMS raftkit_testing raftkit_assembly raftkit_inspect raftkit-inspect)
   if(TARGET ${target})
-    raftkit_use_precompiled(raftkit_precompiled ${target})
+    raftkit_use_precompiled(raftkit_precompiled_cold ${target})
   endif()
 endforeach()
 

@@ -81,24 +81,29 @@ kvstore_layer(server
           gateway/json_call.cpp gateway/json_error.cpp gateway/json_gateway.cpp gateway/json_stream.cpp gateway/paths.cpp
           metrics/auth_metrics.cpp metrics/call_metrics.cpp metrics/checks.cpp metrics/member_metrics.cpp metrics/metrics_page.cpp metrics/probes.cpp
           metrics/process_metrics.cpp metrics/raft_metrics.cpp metrics/slow_operation_log.cpp
-          maintenance/auto_compaction.cpp maintenance/compaction_plan.cpp maintenance/corruption_check.cpp
-          maintenance/feature_level.cpp maintenance/hash_exchange.cpp maintenance/hash_kv.cpp maintenance/hash_page.cpp
-          maintenance/maintenance_service.cpp maintenance/quarantine.cpp maintenance/snapshot_service.cpp
-          maintenance/disk_guard.cpp maintenance/disk_reserve.cpp maintenance/peer_version.cpp maintenance/snapshot_transfer.cpp
-          process/descriptors.cpp process/process_exit.cpp process/protobuf_log.cpp process/socket_file.cpp
-          process/descriptor_limited_disk.cpp process/private_directory.cpp
-          server/auth_options.cpp server/client_ports.cpp
-          server/connection_limiter.cpp server/client_listener.cpp server/client_options.cpp server/http.cpp server/http1_reply.cpp
-          server/http2_site.cpp server/http_routes.cpp server/monitoring.cpp server/options.cpp server/other_names.cpp
-          server/server.cpp server/server_main.cpp server/services.cpp server/unused_options.cpp
-          server/data_directory.cpp server/witness_server.cpp commands/snapshot_command.cpp
-          witness/probes.cpp witness/refusals.cpp
+          process/descriptor_limited_disk.cpp server/connection_limiter.cpp server/client_listener.cpp server/http.cpp
+          server/http1_reply.cpp server/http2_site.cpp server/http_routes.cpp
   LIBRARIES kvstore_credentials kvstore_encoding kvstore_export kvstore_lease kvstore_migration kvstore_watch kvstore_grpc)
-set_target_properties(kvstore_server PROPERTIES UNITY_BUILD_BATCH_SIZE 22)  # each takes about a minute
+# The part of kvstore_server that starts the member and maintains it.
+add_library(kvstore_upkeep OBJECT
+  maintenance/auto_compaction.cpp maintenance/compaction_plan.cpp maintenance/corruption_check.cpp maintenance/feature_level.cpp
+  maintenance/hash_exchange.cpp maintenance/hash_kv.cpp maintenance/hash_page.cpp maintenance/maintenance_service.cpp
+  maintenance/quarantine.cpp maintenance/snapshot_service.cpp maintenance/disk_guard.cpp maintenance/disk_reserve.cpp
+  maintenance/peer_version.cpp maintenance/snapshot_transfer.cpp process/descriptors.cpp process/process_exit.cpp
+  process/protobuf_log.cpp process/socket_file.cpp process/private_directory.cpp server/auth_options.cpp server/client_ports.cpp
+  server/client_options.cpp server/monitoring.cpp server/options.cpp server/other_names.cpp server/server.cpp
+  server/server_main.cpp server/services.cpp server/unused_options.cpp server/data_directory.cpp server/witness_server.cpp
+  commands/snapshot_command.cpp witness/probes.cpp witness/refusals.cpp)
+get_target_property(libraries kvstore_server LINK_LIBRARIES)
+target_link_libraries(kvstore_upkeep PRIVATE ${libraries})
+target_sources(kvstore_server PRIVATE $<TARGET_OBJECTS:kvstore_upkeep>)
+raftkit_uses_asio(kvstore_upkeep)
+raftkit_cold(kvstore_upkeep kvstore_migration kvstore_etcd_directory)
+set_target_properties(kvstore_server PROPERTIES UNITY_BUILD_BATCH_SIZE 34)
 if(TARGET absl::log_initialize)  # process/protobuf_log.cpp
   target_link_libraries(kvstore_server PRIVATE absl::log_entry absl::log_globals absl::log_initialize absl::log_sink_registry)
 endif()
-target_compile_definitions(kvstore_server PRIVATE RAFTKIT_VERSION="${PROJECT_VERSION}")
+set_property(TARGET kvstore_server kvstore_upkeep APPEND PROPERTY COMPILE_DEFINITIONS RAFTKIT_VERSION="${PROJECT_VERSION}")
 
 add_executable(kvstore main.cpp)
 target_link_libraries(kvstore PRIVATE kvstore_server raftkit_warnings)
