@@ -3,8 +3,9 @@
 # The patterns match whole test names. A test is long if a part lists it, and else takes turns if take_turns() lists it. Of the
 # others, the following are quick, and the rest are in the lane `ci`.
 set(RAFTKIT_LANE_quick
-  "unit/.*" "conformance/.*" "property/.*_brief"
-  "cluster/(quickstart|linearizable_brief|jobs_backup|shards_demo)" "tidy/(layers|functions|links|runner)")
+  "unit/(base|core|driver|sessions|shared_log|storage|wire|config|logging|tls|transport|host|hub|witness|guest|service|rocksdb)"
+  "conformance/.*" "property/(simulation|simulated_(hosts|witness|damage))_brief"
+  "cluster/quickstart" "tidy/(layers|functions|links)")
 
 # take_turns(<turn> <pattern> <subject>...)
 # .ci/run runs these slow tests when the seed picks their turn, and when their subject has changed. A subject is a file or a
