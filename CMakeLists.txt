@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.22...3.25)
 file(STRINGS include/raftkit/version.hpp raftkit_version_lines REGEX "^#define RAFTKIT_VERSION_[A-Z]+ [0-9]+$")
 string(REGEX MATCHALL "[0-9]+" raftkit_version_parts "${raftkit_version_lines}")
 list(JOIN raftkit_version_parts . raftkit_version_text)

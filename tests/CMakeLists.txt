@@ -6,7 +6,6 @@ endif()
 include(Releases.cmake)
 include(Lanes.cmake)
 
-find_package(Catch2 CONFIG REQUIRED)
 if(Catch2_VERSION VERSION_LESS 2.13)
   message(FATAL_ERROR "The tests need Catch2 2.13 or newer, but CMake found ${Catch2_VERSION}.")
 elseif(Catch2_VERSION VERSION_GREATER_EQUAL 3)
@@ -110,7 +109,6 @@ raftkit_test_code(raftkit_core_support raftkit_test_support)
 
 if(RAFTKIT_BUILD_EXAMPLES)
   # gRPC's own client for kvstore: an independent judge of its server.
-  find_package(gRPC CONFIG REQUIRED)  # pkg-config takes 15 s for Abseil's many modules
   find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
   set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
   set(protos ${PROJECT_SOURCE_DIR}/examples/kvstore)

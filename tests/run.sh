@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs what is missing (Debian 12 or 13, as root) and says what, builds what the chosen tests need, and runs them.
 #
-# usage: tests/run.sh                              the quick lane; as release -L quick, with fewer packages
+# usage: tests/run.sh                              the quick lane, as release -L quick
 #        tests/run.sh PRESET [CTEST-ARGUMENT...]   the chosen tests, or all but the long ones
 #   PRESET  release (shares its build with the quickstart), dev (compiles the library fastest), debug, asan or tsan
 # examples: tests/run.sh release -R unit/core
@@ -19,24 +19,29 @@ case "${1:-}" in
     exit 0
     ;;
 esac
-case ${1:-dev} in
-  dev) ensure_packages "${build_packages[@]}" "${kvstore_packages[@]}" "${quick_test_packages[@]}" ;;
-  release | debug | asan | tsan)
-    ensure_packages "${build_packages[@]}" "${kvstore_packages[@]}" "${test_packages[@]}"
-    ensure_etcd
-    ensure_clang_format
-    ;;
-  *) fail "unknown preset '$1'; one of: release, dev, debug, asan, tsan" ;;
-esac
 [ $# -gt 0 ] || set -- release -L quick
 preset=$1
 shift
+[[ $preset =~ ^(release|dev|debug|asan|tsan)$ ]] || fail "unknown preset '$preset'; one of: release, dev, debug, asan, tsan"
+try_packages "${build_packages[@]}" "${kvstore_packages[@]}" "${quick_test_packages[@]}"
+require_programs "${build_programs[@]}" python3 git patch setsid "etcdctl|curl"
 RAFTKIT_SEED=$(python3 tests/runner/selection.py seed)
 export RAFTKIT_SEED
 
 lock_build "$preset"
-configure_build "$preset" -DRAFTKIT_BUILD_TESTS=ON -DRAFTKIT_BUILD_EXAMPLES=ON \
-  ${RAFTKIT_SHARED_DIR+"-DRAFTKIT_SHARED_DIR=$RAFTKIT_SHARED_DIR"}
+configure() {
+  configure_build "$preset" -DRAFTKIT_BUILD_TESTS=ON -DRAFTKIT_BUILD_EXAMPLES=ON \
+    ${RAFTKIT_SHARED_DIR+"-DRAFTKIT_SHARED_DIR=$RAFTKIT_SHARED_DIR"}
+}
+configure
+# Unit tests and the quick lane need no further tools.
+places=$(python3 tests/runner/selection.py places "$preset" "$@")
+if [ "$preset" != dev ] && grep -qvE '^unit/| quick$' <<<"$places"; then
+  ensure_packages "${test_packages[@]}"
+  ensure_etcd
+  ensure_clang_format
+  configure # CMake looks for some of these tools.
+fi
 targets=$(python3 tests/runner/selection.py targets "$preset" "$@")
 [ $# -gt 0 ] || targets+=" all"
 echo "building (progress in brackets; the first time takes minutes)"

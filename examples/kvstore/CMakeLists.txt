@@ -1,9 +1,6 @@
 # The example server: raftkit with etcd's v3 API. Layers, each knowing only those before it:
 # kvstore_proto, kvstore_platform, kvstore_encoding, kvstore_auth, kvstore_credentials, kvstore_mvcc, kvstore_state_machine,
 # kvstore_lease, kvstore_watch, kvstore_grpc, kvstore_server (all other folders). README.md lists the folders.
-find_package(PkgConfig REQUIRED)
-pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
-find_package(ZLIB REQUIRED)
 
 # Generated code: without our warnings, "proto/rpc.pb.h" as if it stood beside its source.
 set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds kvstore, runs a cluster of three nodes on this machine, and shows that etcdctl can use it.
-# As root on Debian 12 or 13, it lists and installs the missing packages. Ctrl-C stops the nodes.
+# As root on Debian 12 or 13, it lists and installs the missing packages. Otherwise it names what is missing.
+# Without etcdctl, it demonstrates with curl. Ctrl-C stops the nodes.
 #
 # usage: examples/kvstore/quickstart.sh [OPTION]...
 #   --data DIR        directory for data and logs, which the next run reuses (default: ./kvstore-quickstart)
@@ -35,8 +36,8 @@ usage() { sed -n '2,/^# shellcheck/{/^# shellcheck/d;s/^# \{0,1\}//p}' "${BASH_S
 
 parse_arguments() {
   while [ $# -gt 0 ]; do
+    [[ $# -ge 2 || ! $1 =~ ^--(data|port|server)$ ]] || fail "$1 needs a value; see --help"
     case $1 in
-      --data | --port | --server) [ $# -ge 2 ] || fail "$1 needs a value; see --help" ;;&
       --data) data=$2 && shift 2 ;;
       --port) port=$2 && shift 2 ;;
       --server) server=$2 && shift 2 ;;
@@ -46,7 +47,7 @@ parse_arguments() {
     esac
   done
   [ -n "$data" ] || fail "--data needs the name of a directory"
-  data=$(realpath -m "$data")
+  [[ $data = /* ]] || data=$PWD/${data#./}
   if [ -n "$server" ]; then
     if [ ! -f "$server" ] || [ ! -x "$server" ]; then fail "--server: $server is not an executable file"; fi
     server=$(realpath "$server")
@@ -89,10 +90,12 @@ check_data_and_ports() {
 
 build_server() {
   if [ -n "$server" ]; then
-    ensure_packages etcd-client
+    has etcdctl || try_packages etcd-client
+    require_programs setsid "etcdctl|curl"
     return
   fi
-  ensure_packages "${build_packages[@]}" "${kvstore_packages[@]}"
+  try_packages "${build_packages[@]}" "${kvstore_packages[@]}"
+  require_programs "${build_programs[@]}" setsid "etcdctl|curl"
   cd "$root"
   lock_build release
   # Tests need more packages. A directory that builds them already keeps doing so.
@@ -183,13 +186,19 @@ on_signal() {
 # Nobody who fails leaves nodes behind.
 on_exit() { [ -z "${pids[*]// /}" ] || stop_nodes >&2; }
 
+fetch() { curl --silent --show-error --fail --noproxy '*' --max-time 10 "$@"; }
+
+is_healthy() {
+  if has etcdctl; then etcdctl --endpoints="$1" --command-timeout=1s endpoint health; else fetch "$1/health"; fi
+}
+
 start_cluster() {
   echo "starting three nodes, data in $data"
   local i
   for i in "${!names[@]}"; do start_node "$i"; done
   local deadline=$((SECONDS + ready_seconds))
   for i in "${!names[@]}"; do
-    until etcdctl --endpoints="${client_urls[i]}" --command-timeout=1s endpoint health >/dev/null 2>&1; do
+    until is_healthy "${client_urls[i]}" >/dev/null 2>&1; do
       if ! is_alive "$i"; then
         died "$i" >&2
         fail "${names[i]} did not start; see its log lines above"
@@ -212,9 +221,31 @@ show() {
   etcdctl "$@" || fail "etcdctl failed; see $data/*.log"
 }
 
+# post URL JSON: shows the request and its answer, which it leaves in `answer`.
+post() {
+  printf "\n$ curl %s -d '%s'\n" "$1" "$2"
+  answer=$(fetch "$1" -d "$2") || fail "curl failed; see $data/*.log"
+  echo "$answer"
+}
+
+# demonstrate_with_curl VALUE
+demonstrate_with_curl() {
+  local key value answer
+  key=$(printf greeting | base64)
+  value=$(printf %s "$1" | base64)
+  printf '\n%s\n' "etcdctl is not installed, so curl shows etcd's JSON API, in which keys and values are Base64."
+  post "${client_urls[0]}/v3/kv/put" "{\"key\": \"$key\", \"value\": \"$value\"}"
+  post "${client_urls[2]}/v3/kv/range" "{\"key\": \"$key\"}"
+  [[ $answer = *"$value"* ]] || fail "${names[2]} does not return the value that ${names[0]} acknowledged"
+}
+
 demonstrate() {
   local value
   value="written through ${names[0]} at $(date +%T)"
+  if ! has etcdctl; then
+    demonstrate_with_curl "$value"
+    return
+  fi
   show --endpoints="$endpoints" endpoint status -w table
   show --endpoints="${client_urls[0]}" put greeting "$value"
   show --endpoints="${client_urls[2]}" get greeting
@@ -226,7 +257,8 @@ leader() {
   local i
   for i in "${!names[@]}"; do
     # ENDPOINT, ID, VERSION, SIZE, IS LEADER, ...
-    if [[ $(etcdctl --endpoints="${client_urls[i]}" endpoint status 2>/dev/null) =~ ^([^,]*,\ ){4}true ]]; then
+    if [[ $(etcdctl --endpoints="${client_urls[i]}" endpoint status 2>/dev/null) =~ ^([^,]*,\ ){4}true ||
+      $(fetch "${client_urls[i]}/metrics" 2>/dev/null) = *$'\netcd_server_is_leader 1'* ]]; then
       echo "$i"
       return
     fi
@@ -237,12 +269,15 @@ leader() {
 explain() {
   local i
   i=$(leader)
+  printf '\n%s\n' "The cluster runs until Ctrl-C. In another terminal:"
+  if has etcdctl; then
+    echo "  export ETCDCTL_API=3 ETCDCTL_ENDPOINTS=$endpoints"
+    echo "  etcdctl put KEY VALUE    # also try get, del, txn, compaction, member list"
+    echo "  etcdctl endpoint health"
+  else
+    echo "  curl ${client_urls[1]}/health"
+  fi
   cat <<END
-
-The cluster runs until Ctrl-C. In another terminal:
-  export ETCDCTL_API=3 ETCDCTL_ENDPOINTS=$endpoints
-  etcdctl put KEY VALUE    # also try get, del, txn, compaction, member list
-  etcdctl endpoint health
   kill -9 ${pids[i]}            # ${names[i]} is the leader. The others keep serving, and it restarts after $restart_seconds s
 Logs: $data/etcd[012].log
 END

@@ -2,7 +2,7 @@
 cmake_policy(VERSION 3.19...3.25)
 
 # raftkit_find(<library>)
-# Looks for Threads, Boost, protobuf, OpenSSL, leveldb, spdlog, yaml-cpp, prometheus-cpp or RocksDB, and never fails. A target
+# Looks for Threads, Boost, OpenSSL, leveldb, spdlog, yaml-cpp, prometheus-cpp or RocksDB, and never fails. A target
 # that the project has made comes first. It sets raftkit_has_<library>, and raftkit_version_of_<library> if that is known.
 macro(raftkit_find library)
   if(COMMAND raftkit_find_${library})
@@ -68,8 +68,6 @@ macro(raftkit_find_Boost)
 endmacro()
 
 # The library does not use it, but kvstore, the tests and programs for earlier releases do.
-set(raftkit_target_of_protobuf protobuf::libprotobuf)
-set(raftkit_debian_package_of_protobuf libprotobuf-dev protobuf-compiler)
 macro(raftkit_find_protobuf)
   # Since release 22 protobuf needs Abseil, which only its own package links. Debian does not ship that package.
   if(NOT TARGET protobuf::libprotobuf AND NOT TARGET protobuf::libprotobuf-lite)

@@ -27,17 +27,50 @@ fail() {
   exit 1
 }
 
+has() { command -v "$1" >/dev/null; }
+has_apt() { has dpkg-query && has apt-get; }
+
+# missing_packages PACKAGE...: prints those that are not installed, one on each line.
+missing_packages() {
+  local package installed
+  installed=$(dpkg-query -W -f '${db:Status-Status} ${Package}\n' "$@" 2>/dev/null || true)
+  for package in "$@"; do
+    [[ $'\n'$installed$'\n' = *$'\n'"installed $package"$'\n'* ]] || echo "$package"
+  done
+}
+
+# try_packages PACKAGE...: installs what is missing if that is possible. Otherwise the software may have come from elsewhere, so
+# require_programs and configure_build look for it, and name these packages if they fail.
+install_hint=
+try_packages() {
+  has_apt || return 0
+  if [ "$(id -u)" -eq 0 ]; then
+    ensure_packages "$@"
+  else
+    install_hint=$(missing_packages "$@" | xargs)
+    install_hint=${install_hint:+; to install all that is needed, run: sudo apt-get install --no-install-recommends $install_hint}
+  fi
+}
+
+# require_programs PROGRAM...: fails with the names of all that are not on the PATH. "a|b" asks for one of the two.
+build_programs=(cmake ninja "${CXX:-c++|g++|clang++}" "pkg-config|pkgconf" flock)
+require_programs() {
+  local wanted program missing=
+  for wanted in "$@"; do
+    for program in ${wanted//|/ }; do has "$program" && continue 2; done
+    missing+="${missing:+, }${wanted//|/ or }"
+  done
+  [ -z "$missing" ] || fail "these programs are not on the PATH: $missing${install_hint:-; docs/packaging.md lists what to install}"
+}
+
 # ensure_packages PACKAGE...: installs what is missing, saying what.
 ensure_packages() {
-  if ! command -v dpkg-query >/dev/null || ! command -v apt-get >/dev/null; then
-    echo "no apt-get here: going on in the hope that the equivalents of these are installed: $*"
+  if ! has_apt; then
+    echo "this system has no apt, so it needs its own equivalents of these Debian packages: $*"
     return
   fi
-  local package missing=()
-  for package in "$@"; do
-    [ "$(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null)" = installed ] ||
-      missing+=("$package")
-  done
+  local missing
+  mapfile -t missing < <(missing_packages "$@")
   [ ${#missing[@]} -gt 0 ] || return 0
   [ "$(id -u)" -eq 0 ] ||
     fail "cannot install packages without root; run: sudo apt-get install --no-install-recommends ${missing[*]}"
@@ -153,8 +186,9 @@ unlock_build() { exec 9>&-; }
 configure_build() {
   local log=build/configure-$1.log
   echo "configuring build/$1"
-  if ! cmake --preset "$@" >"$log" 2>&1; then
+  # An active conda environment has its libraries where CMake would not look.
+  if ! CMAKE_PREFIX_PATH=${CMAKE_PREFIX_PATH:-}${CONDA_PREFIX:+:$CONDA_PREFIX} cmake --preset "$@" >"$log" 2>&1; then
     tail -n 30 "$log" >&2
-    fail "configuring failed, see above; everything it said is in $log"
+    fail "configuring failed, see above; everything it said is in $log$install_hint"
   fi
 }

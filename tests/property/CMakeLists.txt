@@ -1,5 +1,3 @@
-find_package(rapidcheck REQUIRED)
-
 # RC_PARAMS="max_success=<cases per property>" makes it longer or shorter; what a failed run prints as its configuration
 # replays it: RC_PARAMS="max_success=<cases> seed=<seed>".
 add_executable(property_cores core_world.cpp cores_test.cpp hostile_test.cpp log_test.cpp

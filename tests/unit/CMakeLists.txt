@@ -1,6 +1,5 @@
 # The unit tests. Each folder is one test of ctest, and several folders share a program: the compiler then instantiates the
 # templates of Catch2, Asio and protobuf once for all of them.
-find_package(rapidcheck REQUIRED)
 
 # raftkit_unit_test(<name> <program> SOURCES <file>... [EXCEPT <filter>])
 # Adds the files to unit_<program>. The test unit/<name> runs their cases, which Catch2 selects by the names of the files.
