@@ -76,14 +76,6 @@ bool Driver::may_delay_apply() const {
          !refusal() && newly_dispatched_bytes_ < most_bytes;
 }
 
-Result<SnapshotMeta> Driver::state_to_capture() const {
-  if (!life_.takes_requests()) return Errc::stopped;
-  if (!is_sound()) return Errc::damaged;
-  // A member that joins knows no entry and no membership until the leader's snapshot arrives.
-  if (dispatched_.last.index == Index{0}) return Errc::not_caught_up;
-  return dispatched_;
-}
-
 bool Driver::survives(const Result<void>& outcome) {
   if (life_.is_over()) return false;
   if (!outcome)

@@ -4,14 +4,15 @@
 #include <cstddef>
 #include <utility>
 
-#include "driver/driver.hpp"
+#include "driver/publication.hpp"
+#include "driver/repairs.hpp"
 
 namespace raftkit::driver {
 
 void Comparisons::ask(Handler handler) {
   constexpr std::size_t most_callers = 1'000;
-  if (const auto refused = driver_.refusal_of_callers()) return handler(*refused, {});
-  if (driver_.options().digest_version == 0) return handler(Errc::not_supported, {});
+  if (const auto refused = state_.refusal_of_callers()) return handler(*refused, {});
+  if (state_.options().digest_version == 0) return handler(Errc::not_supported, {});
   if (waiting_.size() >= most_callers) return handler(Errc::overloaded, {});
   waiting_.push_back(std::move(handler));
 }
@@ -20,7 +21,7 @@ void Comparisons::tick() {
   if (round_ != nullptr) return judge_if_complete();
   if (waiting_.empty()) return;
   round_ = std::make_unique<Round>(
-      Round{driver_.options().incarnation + ++rounds_, driver_.now(), std::exchange(waiting_, {})});
+      Round{state_.options().incarnation + ++rounds_, state_.now(), std::exchange(waiting_, {})});
   propose({DigestNote::Kind::question, round_->number});
 }
 
@@ -32,17 +33,17 @@ void Comparisons::propose(const DigestNote& note) {
 }
 
 void Comparisons::answer(std::uint64_t round, std::optional<std::uint64_t> digest) {
-  if (!driver_.takes_requests()) return;
-  const DriverOptions& options = driver_.options();
+  if (!state_.takes_requests()) return;
+  const DriverOptions& options = state_.options();
   if (is_own(round))
     round_->deadline =
-        driver_.now() + 2 * (driver_.now() - round_->began) + options.request_timeout_ticks;
+        state_.now() + 2 * (state_.now() - round_->began) + options.request_timeout_ticks;
   propose({DigestNote::Kind::answer,
            round,
            options.self.id,
            digest ? options.digest_version : 0,
            digest.value_or(0),
-           driver_.publication().origin()});
+           publication_.origin()});
 }
 
 void Comparisons::on_note(const DigestNote& note, Index index) {
@@ -54,7 +55,7 @@ void Comparisons::on_note(const DigestNote& note, Index index) {
     case DigestNote::Kind::answer:
       if (!is_own(note.round)) break;
       round_->answered.insert(note.member);
-      if (note.version == driver_.options().digest_version)
+      if (note.version == state_.options().digest_version)
         round_->digests.emplace(note.member, GivenDigest{note.digest, note.origin});
       break;
     case DigestNote::Kind::verdict:
@@ -69,13 +70,13 @@ void Comparisons::on_note(const DigestNote& note, Index index) {
 void Comparisons::judge_if_complete() {
   const std::optional<std::uint64_t> deadline = round_->deadline;
   if (round_->is_judged || !deadline) return;
-  const Membership& members = *driver_.membership();
+  const Membership& members = *state_.membership();
   const auto is_awaited = [&](NodeId member) {
     return !members.is_witness(member) && !round_->answered.contains(member) &&
-           (member == driver_.options().self.id || driver_.is_connected(member));
+           (member == state_.options().self.id || state_.is_connected(member));
   };
   // The others may read their states for as long as a repair's transfer takes.
-  const bool has_time = driver_.now() < deadline.value() || driver_.repairs().is_receiving();
+  const bool has_time = state_.now() < deadline.value() || repairs_.is_receiving();
   if (has_time && std::ranges::any_of(members.all(), is_awaited)) return;
   round_->is_judged = true;
   propose({.kind = DigestNote::Kind::verdict,

@@ -10,11 +10,13 @@
 
 #include "base/unique_function.hpp"
 #include "driver/digest_notes.hpp"
+#include "driver/driver_state.hpp"
 #include "driver/proposals.hpp"
 
 namespace raftkit::driver {
 
-class Driver;
+class Publication;
+class Repairs;
 
 /// The member that asks appends a question. Each data member computes its digest at that entry, and
 /// appends an answer. The member that asked then appends the verdict. Owner: driver.
@@ -22,8 +24,11 @@ class Comparisons {
  public:
   using Handler = base::UniqueFunction<void(error_code, DigestComparison)>;
 
-  Comparisons(const Driver& driver, Proposals& proposals)
-      : driver_(driver), proposals_(proposals) {}
+  Comparisons(const DriverState& state,
+              Proposals& proposals,
+              const Publication& publication,
+              const Repairs& repairs)
+      : state_(state), proposals_(proposals), publication_(publication), repairs_(repairs) {}
 
   /// As Node::async_compare().
   void ask(Handler handler);
@@ -62,8 +67,10 @@ class Comparisons {
   void judge_if_complete();
   void finish(error_code code, const DigestComparison& result = {});
 
-  const Driver& driver_;
+  const DriverState& state_;
   Proposals& proposals_;
+  const Publication& publication_;
+  const Repairs& repairs_;
   std::unique_ptr<Round> round_;
   std::vector<Handler>
       waiting_;  // for the next round, which sees what was committed before their calls

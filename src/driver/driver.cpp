@@ -28,15 +28,11 @@ Driver::Driver(const DriverOptions& options,
                RawNode node,
                Ports& ports,
                MetricsSink& metrics)
-    : options_(options),
-      node_(std::move(node)),
+    : DriverState(options, recovered, std::move(node)),
       ports_(ports),
       metrics_(metrics),
       written_(recovered.initial.hard_state),
       seen_{recovered.initial.hard_state.term, {}, 0},
-      dispatched_{recovered.applied_id, recovered.initial.membership},
-      applied_(recovered.restore ? Index{0} : dispatched_.last.index),
-      contacts_(options.raft.id, *recovered.snapshot.membership),
       strangers_(options.raft.id),
       outgoing_(options.frequent_writes_per_tick),
       writes_(recovered.initial.hard_state.term),
@@ -48,16 +44,27 @@ Driver::Driver(const DriverOptions& options,
               options.request_timeout_ticks,
               options.raft.election_timeout_ticks,
               ReadId{base::Random(options.incarnation).next()}}),
-      retention_(*this, recovered, node_, ports),
+      retention_(*this, recovered, node_, repairs_, ports),
       snapshot_sends_(options.raft.election_timeout_ticks),
       lease_(options.lease_nanoseconds),
       promise_(options.raft.election_timeout_ticks,
                recovered.initial.hard_state.term > kBootstrap.term),
-      history_checks_(*this, node_, ports, recovered.snapshot.last.index),
-      publication_(*this, options_.self, recovered.store, proposals_, ports),
+      history_checks_(*this, recovered.snapshot.last.index, {node_, repairs_, *this, ports}),
+      publication_(*this, options_.self, recovered.store, {proposals_, *this, ports}),
       lacks_lineage_(recovered.lacks_lineage),
-      repairs_(
-          *this, recovered, {ports, metrics, outgoing_, snapshot_sends_, handover_, comparisons_}) {
+      repairs_(*this,
+               recovered,
+               {ports,
+                metrics,
+                outgoing_,
+                snapshot_sends_,
+                handover_,
+                comparisons_,
+                retention_,
+                publication_,
+                reports_,
+                payload_limits_,
+                *this}) {
   writes_.note_changes(recovered.initial.entries, recovered.initial.hard_state.commit);
   publication_.set_origin(recovered.origin);
   publication_.hold_level(options.held_level);
@@ -76,19 +83,6 @@ void Driver::start() {
 }
 
 // --- requests
-
-std::optional<Errc> Driver::refusal() const {
-  if (!life_.takes_requests()) return Errc::stopped;
-  if (is_log_full()) return Errc::out_of_space;
-  if (is_short_of_memory_) return Errc::overloaded;
-  return std::nullopt;
-}
-
-std::optional<Errc> Driver::refusal_of_callers() const {
-  if (life_.takes_requests() && is_witness()) return Errc::is_witness;
-  if (life_.takes_requests() && !is_sound()) return Errc::damaged;
-  return refusal();
-}
 
 void Driver::propose(Bytes command, ProposeHandler handler, const ProposalTerms& terms) {
   if (const auto refused = refusal_of_callers())
@@ -138,6 +132,11 @@ void Driver::end_stop() {
   moves_.fail_all();
   report_requests();
   life_.settle();
+}
+
+void Driver::mark_unsound() {
+  is_sound_ = false;
+  fail_callers(Errc::damaged);
 }
 
 void Driver::fail_callers(Errc reason) {

@@ -5,7 +5,8 @@
 #include <utility>
 
 #include "core/witness_role.hpp"
-#include "driver/driver.hpp"
+#include "driver/payload_limits.hpp"
+#include "driver/report_exchange.hpp"
 
 namespace raftkit::driver {
 
@@ -21,12 +22,12 @@ FetchId fetch_for(NodeId member) {
 }  // namespace
 
 void EntrySource::on_request(NodeId member, EntryId first, Index last) {
-  if (!driver_.membership()->contains(member)) return;
+  if (!state_.membership()->contains(member)) return;
   if (first.index == Index{0}) return answer({member, first}, {});
   std::erase_if(requests_, [member](const Request& each) { return each.member == member; });
   requests_.push_back({member, first});
   ports_.fetch(
-      {fetch_for(member), member, first.index, last, driver_.options().raft.max_append_bytes});
+      {fetch_for(member), member, first.index, last, state_.options().raft.max_append_bytes});
 }
 
 bool EntrySource::on_fetched(FetchId id, const Result<std::vector<Entry>>& entries) {
@@ -41,12 +42,11 @@ bool EntrySource::on_fetched(FetchId id, const Result<std::vector<Entry>>& entri
 }
 
 void EntrySource::answer(const Request& request, const std::vector<Entry>& entries) {
-  const PayloadLimits& limits = driver_.payload_limits();
-  const std::size_t limit =
-      std::min(limits.limit_of(request.member), limits.limit_of(driver_.options().self.id));
-  const bool is_for_witness = driver_.membership()->is_witness(request.member);
+  const std::size_t limit = std::min(payload_limits_.limit_of(request.member),
+                                     payload_limits_.limit_of(state_.options().self.id));
+  const bool is_for_witness = state_.membership()->is_witness(request.member);
   AppendRequest reply;
-  reply.previous = driver_.dispatched().last;
+  reply.previous = state_.dispatched().last;
   std::size_t bytes = 0;
   for (const Entry& stored : entries) {
     Entry entry = is_for_witness ? core::hollowed(stored) : stored;
@@ -55,7 +55,7 @@ void EntrySource::answer(const Request& request, const std::vector<Entry>& entri
     reply.previous = {{}, request.first.index - 1};
     reply.entries.push_back(std::move(entry));
   }
-  driver_.reports().send(request.member, kRepairTerm, std::move(reply));
+  reports_.send(request.member, kRepairTerm, std::move(reply));
 }
 
 }  // namespace raftkit::driver

@@ -3,17 +3,23 @@
 
 #include <vector>
 
+#include "driver/driver_state.hpp"
 #include "driver/ports.hpp"
 
 namespace raftkit::driver {
 
-class Driver;
+class PayloadLimits;
+class ReportExchange;
 
 /// Answers the requests of a LogRepair from the stored log. It needs no leader, and no sound state
 /// or whole log of its own. Owner: Repairs.
 class EntrySource {
  public:
-  EntrySource(Driver& driver, Ports& ports) : driver_(driver), ports_(ports) {}
+  EntrySource(const DriverState& state,
+              ReportExchange& reports,
+              const PayloadLimits& payload_limits,
+              Ports& ports)
+      : state_(state), reports_(reports), payload_limits_(payload_limits), ports_(ports) {}
 
   /// `member` asks for the entries from `first` to `last`.
   void on_request(NodeId member, EntryId first, Index last);
@@ -28,7 +34,9 @@ class EntrySource {
 
   void answer(const Request& request, const std::vector<Entry>& entries);
 
-  Driver& driver_;
+  const DriverState& state_;
+  ReportExchange& reports_;
+  const PayloadLimits& payload_limits_;
   Ports& ports_;
   std::vector<Request> requests_;  // that are being read; at most one of each member
 };

@@ -5,13 +5,16 @@
 #include <optional>
 
 #include "base/random.hpp"
+#include "driver/driver_state.hpp"
 #include "driver/lease.hpp"
 #include "driver/ports.hpp"
 #include "driver/proposals.hpp"
 
 namespace raftkit::driver {
 
-class Driver;
+class LeaderHandover;
+class LogRetention;
+class ReportExchange;
 
 /// If the connection to the leader breaks and its host refuses a new one, the leader's process has
 /// exited. Its followers then need not wait for an election timeout. They campaign a few times,
@@ -23,8 +26,17 @@ class Failover {
  public:
   enum class FirstCampaign : std::uint8_t { now, after_jitter };
 
-  Failover(
-      Driver& driver, RawNode& node, const Promise& promise, Proposals& proposals, Ports& ports);
+  struct Needs {
+    RawNode& node;
+    const Promise& promise;
+    Proposals& proposals;
+    const LeaderHandover& handover;
+    const ReportExchange& reports;
+    const LogRetention& retention;
+    Ports& ports;
+  };
+
+  Failover(const DriverState& state, const Needs& needs);
 
   /// The leader is known to be gone, so the node may vote for another at once.
   void abandon_leader() { node_.forget_leader(); }
@@ -60,10 +72,13 @@ class Failover {
   /// Sets the alarm for this member's slot, after so many rounds in which each voter has one.
   void set_alarm(std::uint32_t rounds);
 
-  Driver& driver_;
+  const DriverState& state_;
   RawNode& node_;
   const Promise& promise_;
   Proposals& proposals_;
+  const LeaderHandover& handover_;
+  const ReportExchange& reports_;
+  const LogRetention& retention_;
   Ports& ports_;
   base::Random random_;
   std::optional<NodeId> lost_leader_;  // until it is back, or another node leads

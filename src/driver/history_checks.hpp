@@ -6,19 +6,33 @@
 
 #include "raftkit/raw_node.hpp"
 
+#include "driver/driver_state.hpp"
 #include "driver/member_report.hpp"
 #include "driver/ports.hpp"
 
 namespace raftkit::driver {
 
-class Driver;
+class FailurePort;
+class Repairs;
 
 /// Carries out the rules H1, H3, H5, H6, S5 and S6 of docs/protocol.md. Owner: driver.
 class HistoryChecks {
  public:
+  struct Needs {
+    const RawNode& node;
+    const Repairs& repairs;
+    FailurePort& failures;
+    Ports& ports;
+  };
+
   /// The driver has replayed, or will replay, all entries after `snapshot`.
-  HistoryChecks(Driver& driver, const RawNode& node, Ports& ports, Index snapshot)
-      : driver_(driver), node_(node), ports_(ports), since_(snapshot + 1) {}
+  HistoryChecks(const DriverState& state, Index snapshot, const Needs& needs)
+      : state_(state),
+        node_(needs.node),
+        repairs_(needs.repairs),
+        failures_(needs.failures),
+        ports_(needs.ports),
+        since_(snapshot + 1) {}
 
   /// The snapshot may come from a release that drops the lineage.
   void on_snapshot(Index last) { since_ = std::max(since_, last + 1); }
@@ -43,8 +57,10 @@ class HistoryChecks {
   [[nodiscard]] bool must_yield(const MemberReport& report);
   [[nodiscard]] bool has_joined_with_other_founders(const MemberReport& report) const;
 
-  Driver& driver_;
+  const DriverState& state_;
   const RawNode& node_;
+  const Repairs& repairs_;
+  FailurePort& failures_;
   Ports& ports_;
   Index since_;
   MembershipPtr digested_;  // the membership that `members_` describes

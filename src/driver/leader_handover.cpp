@@ -5,7 +5,8 @@
 #include <vector>
 
 #include "core/quorum.hpp"
-#include "driver/driver.hpp"
+#include "driver/options.hpp"
+#include "driver/report_exchange.hpp"
 
 namespace raftkit::driver {
 

@@ -5,13 +5,20 @@
 #include <variant>
 
 #include "core/membership_changer.hpp"
-#include "driver/driver.hpp"
 #include "driver/recovery.hpp"
+#include "driver/report_exchange.hpp"
 
 namespace raftkit::driver {
 
-LogRepair::LogRepair(Driver& driver, Ports& ports, LostEntries lost)
-    : driver_(driver), ports_(ports), lost_(std::move(lost)), least_state_(lost_.last) {}
+LogRepair::LogRepair(const DriverState& state,
+                     LostEntries lost,
+                     ReportExchange& reports,
+                     Ports& ports)
+    : state_(state),
+      reports_(reports),
+      ports_(ports),
+      lost_(std::move(lost)),
+      least_state_(lost_.last) {}
 
 Error LogRepair::describe() const {
   return {Errc::corrupt_data,
@@ -22,11 +29,10 @@ Error LogRepair::describe() const {
 // --- asking
 
 std::vector<NodeId> LogRepair::sources() const {
-  const Membership& members = *driver_.membership();
+  const Membership& members = *state_.membership();
   std::vector<NodeId> sources = members.all();
-  std::erase_if(sources, [&](NodeId each) {
-    return members.is_witness(each) || !driver_.is_connected(each);
-  });
+  std::erase_if(
+      sources, [&](NodeId each) { return members.is_witness(each) || !state_.is_connected(each); });
   sources.insert(sources.end(), newcomers_.begin(), newcomers_.end());
   return sources;
 }
@@ -35,13 +41,13 @@ void LogRepair::tick() {
   constexpr std::uint64_t timeouts_per_source = 2;
   const std::vector<NodeId> all = sources();
   if (all.empty()) return;
-  if (ticks_in_turn_ >= timeouts_per_source * driver_.options().raft.election_timeout_ticks)
+  if (ticks_in_turn_ >= timeouts_per_source * state_.options().raft.election_timeout_ticks)
     try_next_source();
   const NodeId source = all[turn_ % all.size()];
   if (ticks_in_turn_++ == 0) ask_for_entries(source);
   // A state costs much more than the entries, so every source is asked for those first.
   if (futile_turns_ >= all.size())
-    driver_.reports().send(source, kBootstrap.term, HeartbeatResponse{0, least_state_});
+    reports_.send(source, kBootstrap.term, HeartbeatResponse{0, least_state_});
 }
 
 void LogRepair::try_next_source() {
@@ -56,7 +62,7 @@ void LogRepair::ask_for_entries(NodeId source) {
   for (std::size_t at = missing_; at < lost_.tail.size() && lost_.tail[at].type == EntryType::lost;
        ++at)
     request = {lost_.tail[at].id.index, AppendResponse::Rejection{lost_.tail[missing_].id}};
-  driver_.reports().send(source, kRepairTerm, request);
+  reports_.send(source, kRepairTerm, request);
 }
 
 // --- answers
@@ -67,7 +73,7 @@ void LogRepair::note_newcomer(const Envelope& envelope) {
   constexpr std::size_t most_newcomers = 16;
   const bool leads_or_campaigns = std::holds_alternative<HeartbeatRequest>(envelope.message) ||
                                   std::holds_alternative<VoteRequest>(envelope.message);
-  if (!leads_or_campaigns || driver_.membership()->contains(envelope.from)) return;
+  if (!leads_or_campaigns || state_.membership()->contains(envelope.from)) return;
   if (newcomers_.size() == most_newcomers) newcomers_.clear();  // Those that run call again.
   newcomers_.insert(envelope.from);
 }
@@ -89,7 +95,7 @@ void LogRepair::take_entries(NodeId source, const AppendRequest& answer) {
     if (futile_turns_ < sources().size()) try_next_source();
     return;
   }
-  const core::WitnessRole role{driver_.options().self.id, driver_.is_witness()};
+  const core::WitnessRole role{state_.options().self.id, state_.is_witness()};
   std::vector<Entry>& tail = lost_.tail;
   const std::size_t before = missing_;
   for (const Entry& entry : answer.entries) {
@@ -126,15 +132,15 @@ bool LogRepair::covers_loss(const EntryId& state) const {
 }
 
 void LogRepair::take_state(NodeId source, const SnapshotMeta& state) {
-  const NodeId self = driver_.options().self.id;
+  const NodeId self = state_.options().self.id;
   if (!covers_loss(state.last) || state.membership == nullptr || !core::check(*state.membership) ||
       !state.membership->contains(self) ||
-      state.membership->is_witness(self) != driver_.is_witness()) {
+      state.membership->is_witness(self) != state_.is_witness()) {
     least_state_ = std::max(least_state_, state.last.index + 1);
     return;
   }
   is_complete_ = true;
-  state_ = state;
+  snapshot_ = state;
   state_source_ = source;
   if (holds(state.last)) return ports_.compact(state, state.last.index + 1);
 

@@ -7,23 +7,12 @@
 #include <vector>
 
 #include "driver/data_loss.hpp"
+#include "driver/driver_state.hpp"
 #include "driver/ports.hpp"
 
 namespace raftkit::driver {
 
-class Driver;
-
-/// What recover() has found in a log with entries of the type EntryType::lost.
-struct LostEntries {
-  LoadedLog log;
-  Index first;
-  Index last;
-  /// All entries from `first` to the end of the log. It is empty if they are too many for one
-  /// write.
-  std::vector<Entry> tail = {};
-  Bytes lineage = {};  ///< the marks of all entries that can be read
-  Index settled = {};  ///< the commit index, but before any lost entry that may be a mark
-};
+class ReportExchange;
 
 /// The ID of the write that ends the repair.
 inline constexpr PersistId kLogRepair{kLossRecord.value - 1};
@@ -32,7 +21,7 @@ inline constexpr PersistId kLogRepair{kLossRecord.value - 1};
 /// the damage, and gets no input. A new driver replaces it when the log is whole. Owner: Repairs.
 class LogRepair {
  public:
-  LogRepair(Driver& driver, Ports& ports, LostEntries lost);
+  LogRepair(const DriverState& state, LostEntries lost, ReportExchange& reports, Ports& ports);
 
   /// Call it only until is_complete().
   void tick();
@@ -43,7 +32,7 @@ class LogRepair {
   /// Returns whether the repair is being written.
   [[nodiscard]] bool is_complete() const { return is_complete_; }
   /// The state that replaces the lost entries, if any, and its sender.
-  [[nodiscard]] const SnapshotMeta& state() const { return state_; }
+  [[nodiscard]] const SnapshotMeta& state() const { return snapshot_; }
   [[nodiscard]] NodeId state_source() const { return state_source_; }
 
  private:
@@ -56,7 +45,8 @@ class LogRepair {
   [[nodiscard]] bool holds(const EntryId& entry) const;
   [[nodiscard]] bool covers_loss(const EntryId& state) const;
 
-  Driver& driver_;
+  const DriverState& state_;
+  ReportExchange& reports_;
   Ports& ports_;
   LostEntries lost_;
   std::size_t missing_ = 0;  // the position of the first entry in the tail that is still lost
@@ -66,7 +56,7 @@ class LogRepair {
   std::uint64_t futile_turns_ = 0;  // since the last entry has arrived
   std::uint64_t ticks_in_turn_ = 0;
   bool is_complete_ = false;
-  SnapshotMeta state_;
+  SnapshotMeta snapshot_;
   NodeId state_source_;
 };
 

@@ -4,19 +4,21 @@
 #include <limits>
 #include <utility>
 
-#include "driver/driver.hpp"
+#include "driver/repairs.hpp"
 
 namespace raftkit::driver {
 
-LogRetention::LogRetention(const Driver& driver,
+LogRetention::LogRetention(const DriverState& state,
                            const Recovered& recovered,
                            RawNode& node,
+                           const Repairs& repairs,
                            Ports& ports)
-    : driver_(driver),
+    : state_(state),
       node_(node),
+      repairs_(repairs),
       ports_(ports),
-      schedule_(driver.options().snapshots, recovered.snapshot.last.index),
-      files_(driver.options().kind, recovered.snapshot, recovered.restore) {
+      schedule_(state.options().snapshots, recovered.snapshot.last.index),
+      files_(state.options().kind, recovered.snapshot, recovered.restore) {
   // Otherwise a node that restarts often would never reach snapshot_bytes.
   if (recovered.applied_bytes > 0)
     schedule_.on_dispatched(recovered.snapshot.last.index + 1, recovered.applied_bytes);
@@ -33,20 +35,20 @@ void LogRetention::offer(const SnapshotMeta& snapshot) {
 /// would wait for the next regular snapshot, which an idle cluster never takes.
 void LogRetention::tick() {
   constexpr std::uint64_t pause_timeouts = 10;  // Each attempt may fill the disk.
-  const std::uint64_t timeout = driver_.options().raft.election_timeout_ticks;
-  if (driver_.is_log_full() && driver_.now() % timeout == 0) on_log_full();
-  if (!schedule_.is_awaited() || !driver_.leads() || !driver_.takes_requests()) return;
-  const bool is_due = driver_.now() % (pause_timeouts * timeout) == 0;
-  if (is_due && schedule_.can_begin(driver_.dispatched().last.index)) save();
+  const std::uint64_t timeout = state_.options().raft.election_timeout_ticks;
+  if (state_.is_log_full() && state_.now() % timeout == 0) on_log_full();
+  if (!schedule_.is_awaited() || !state_.leads() || !state_.takes_requests()) return;
+  const bool is_due = state_.now() % (pause_timeouts * timeout) == 0;
+  if (is_due && schedule_.can_begin(state_.dispatched().last.index)) save();
 }
 
 void LogRetention::flush() {
-  if (driver_.life().is_over()) return;
+  if (state_.life().is_over()) return;
   answer(files_.in_log().index, {});
   // A snapshot that is being saved may be too old for the last caller. The next one then begins
   // when that one has ended.
   if (!waiters_.empty() && schedule_.can_begin(waiters_.back().goal)) save();
-  for (const EntryId& file : files_.take_unneeded(driver_.dispatched().last.index))
+  for (const EntryId& file : files_.take_unneeded(state_.dispatched().last.index))
     ports_.own().drop_snapshot(file);
 }
 
@@ -54,7 +56,7 @@ void LogRetention::flush() {
 
 void LogRetention::request_snapshot(Handler handler, detail::CallPtr call) {
   constexpr std::size_t most_callers = 1'000;
-  const auto state = driver_.state_to_capture();
+  const auto state = state_.state_to_capture();
   if (!state) return handler(state.error().code(), {});
   waiters_.remove_if(
       [](const Waiter& each) { return each.call != nullptr && each.call->has_ended(); });
@@ -78,12 +80,12 @@ void LogRetention::fail_all(Errc reason) {
 // --- saving
 
 void LogRetention::maybe_save() {
-  if (schedule_.should_begin(driver_.dispatched().last.index)) save();
+  if (schedule_.should_begin(state_.dispatched().last.index)) save();
 }
 
 void LogRetention::save() {
-  if (!driver_.repairs().allows_snapshot()) return;
-  const SnapshotMeta& state = driver_.dispatched();
+  if (!repairs_.allows_snapshot()) return;
+  const SnapshotMeta& state = state_.dispatched();
   schedule_.begun(state.last.index);
   files_.saving(state.last);
   ports_.own().save_snapshot(state);
@@ -105,17 +107,17 @@ void LogRetention::on_saved(const SnapshotMeta& snapshot, const Result<void>& ou
 
 /// A host picks the groups that hold the oldest part of its log, and calls drop_before().
 void LogRetention::on_log_full() {
-  if (!driver_.options().is_hosted) shrink_log();
+  if (!state_.options().is_hosted) shrink_log();
 }
 
 void LogRetention::shrink_log() {
-  if (!driver_.takes_requests() || files_.is_restoring()) return;
-  const RaftStatus status = driver_.status();
-  const Index end = driver_.dispatched().last.index + 1;
+  if (!state_.takes_requests() || files_.is_restoring()) return;
+  const RaftStatus status = state_.status();
+  const Index end = state_.dispatched().last.index + 1;
   // Members with equal disks fill them together, and then have no room for a snapshot.
   Index cut = end;
   for (const ProgressStatus& follower : status.progress) {
-    if (driver_.is_connected(follower.node) && follower.match + 1 >= status.first)
+    if (state_.is_connected(follower.node) && follower.match + 1 >= status.first)
       cut = std::min(cut, follower.match + 1);
   }
   if (cut < end && !may_spare(cut)) cut = end;
@@ -132,27 +134,27 @@ void LogRetention::shrink_log() {
 bool LogRetention::may_spare(Index cut) {
   constexpr std::uint64_t timeouts = 3;
   if (std::exchange(spared_, cut) != cut)
-    spared_until_ = driver_.now() + timeouts * driver_.options().raft.election_timeout_ticks;
-  return driver_.now() < spared_until_;
+    spared_until_ = state_.now() + timeouts * state_.options().raft.election_timeout_ticks;
+  return state_.now() < spared_until_;
 }
 
 /// Some disks alternate between full and not full, so snapshots that free little are rate-limited.
 bool LogRetention::take_snapshot_for_room() {
   constexpr std::uint64_t worthwhile_bytes = std::uint64_t{1} << 20;
   constexpr std::uint64_t pause_ticks = 600;
-  if (driver_.now() < next_snapshot_for_room_ && schedule_.bytes_since_attempt() < worthwhile_bytes)
+  if (state_.now() < next_snapshot_for_room_ && schedule_.bytes_since_attempt() < worthwhile_bytes)
     return false;
-  next_snapshot_for_room_ = driver_.now() + pause_ticks;
+  next_snapshot_for_room_ = state_.now() + pause_ticks;
   return true;
 }
 
 void LogRetention::drop_before(Index keep_from) {
-  if (!driver_.takes_requests() || files_.is_restoring()) return;
+  if (!state_.takes_requests() || files_.is_restoring()) return;
   next_cut_ = keep_from == Index{0} ? Index{std::numeric_limits<std::uint64_t>::max()} : keep_from;
   const bool is_covered = next_cut_ <= offered_.last.index + 1;
-  if (!is_covered && schedule_.can_begin(driver_.dispatched().last.index)) return save();
+  if (!is_covered && schedule_.can_begin(state_.dispatched().last.index)) return save();
   // The snapshot is recent enough, but entries before it may have been retained.
-  if (!files_.is_busy() && driver_.status().first <= offered_.last.index) cut_log(offered_);
+  if (!files_.is_busy() && state_.status().first <= offered_.last.index) cut_log(offered_);
 }
 
 // --- compacting
@@ -160,7 +162,7 @@ void LogRetention::drop_before(Index keep_from) {
 void LogRetention::cut_log(const SnapshotMeta& newest) {
   const Index snapshot = newest.last.index;
   // A follower that is behind gets another snapshot: room is more urgent.
-  if (driver_.is_log_full()) schedule_.forget_all();
+  if (state_.is_log_full()) schedule_.forget_all();
   follow_transfers(snapshot);
   files_.compacting(newest.last);
   const Index cut = std::exchange(next_cut_, {});
@@ -176,8 +178,8 @@ void LogRetention::cut_log(const SnapshotMeta& newest) {
 
 std::vector<LogRetention::Need> LogRetention::needs_of_voters() const {
   std::vector<Need> needs;
-  if (driver_.is_log_full() || driver_.options().snapshots.retained_bytes == 0) return needs;
-  const RaftStatus status = driver_.status();
+  if (state_.is_log_full() || state_.options().snapshots.retained_bytes == 0) return needs;
+  const RaftStatus status = state_.status();
   for (const ProgressStatus& each : status.progress) {
     // Of a voter that has been absent since the election, such as the previous leader, this leader
     // knows only that it lacks the entries of this term.
@@ -189,7 +191,7 @@ std::vector<LogRetention::Need> LogRetention::needs_of_voters() const {
 }
 
 bool LogRetention::would_outrun_voter() const {
-  const Index keep_from = schedule_.keep_from(driver_.dispatched().last.index);
+  const Index keep_from = schedule_.keep_from(state_.dispatched().last.index);
   return std::ranges::any_of(needs_of_voters(),
                              [keep_from](const Need& need) { return need.earliest < keep_from; });
 }
@@ -197,13 +199,13 @@ bool LogRetention::would_outrun_voter() const {
 void LogRetention::follow_transfers(Index snapshot) {
   // A host whose log is over its limit does not wait long for a follower that makes no progress.
   const bool is_patient = next_cut_ == Index{0};
-  const RaftStatus status = driver_.status();
+  const RaftStatus status = state_.status();
   for (const NodeId peer : schedule_.catching_up()) {
     const auto follower = std::ranges::find(status.progress, peer, &ProgressStatus::node);
     if (follower == status.progress.end() || follower->match >= snapshot) {
       schedule_.forget(peer);
     } else {
-      schedule_.follow(peer, follower->match, is_patient && driver_.is_connected(peer));
+      schedule_.follow(peer, follower->match, is_patient && state_.is_connected(peer));
     }
   }
 }

@@ -9,14 +9,14 @@
 #include "raftkit/raw_node.hpp"
 
 #include "base/unique_function.hpp"
+#include "driver/driver_state.hpp"
 #include "driver/ports.hpp"
 #include "driver/snapshot_files.hpp"
 #include "driver/snapshotter.hpp"
 
 namespace raftkit::driver {
 
-class Driver;
-struct Recovered;
+class Repairs;
 
 /// Saves a snapshot when one is due, is requested or would free a full disk. It then compacts the
 /// log, and removes the files that are no longer needed. Owner: driver.
@@ -24,7 +24,11 @@ class LogRetention {
  public:
   using Handler = base::UniqueFunction<void(error_code, Index)>;
 
-  LogRetention(const Driver& driver, const Recovered& recovered, RawNode& node, Ports& ports);
+  LogRetention(const DriverState& state,
+               const Recovered& recovered,
+               RawNode& node,
+               const Repairs& repairs,
+               Ports& ports);
 
   /// Answered with the index of a snapshot that includes Driver::state_to_capture(), once the log
   /// on disk starts from it. Errors: those of state_to_capture() and of saving · overloaded.
@@ -48,6 +52,7 @@ class LogRetention {
 
   [[nodiscard]] Snapshotter& schedule() { return schedule_; }
   [[nodiscard]] SnapshotFiles& files() { return files_; }
+  [[nodiscard]] const SnapshotFiles& files() const { return files_; }
   [[nodiscard]] const SnapshotMeta& offered() const { return offered_; }
   /// Returns whether a follower cannot catch up until a snapshot has been saved.
   [[nodiscard]] bool is_snapshot_awaited() const { return schedule_.is_awaited(); }
@@ -79,8 +84,9 @@ class LogRetention {
   /// Answers the callers that a snapshot at `up_to` satisfies, or would have satisfied.
   void answer(Index up_to, error_code code);
 
-  const Driver& driver_;
+  const DriverState& state_;
   RawNode& node_;
+  const Repairs& repairs_;
   Ports& ports_;
   Snapshotter schedule_;
   SnapshotFiles files_;

@@ -5,22 +5,37 @@
 #include <vector>
 
 #include "driver/contacts.hpp"
+#include "driver/driver_state.hpp"
 #include "driver/ports.hpp"
 #include "driver/proposals.hpp"
 
 namespace raftkit::driver {
 
-class Driver;
+class LeaderHandover;
+class ReportExchange;
+class RequestPort;
 
 /// Carries out a request as a series of simpler ones: a read, a leadership transfer and a proposal.
 /// Each handler is called when the change is applied here, with an empty result. Owner: driver.
 class MembershipRequests {
  public:
-  MembershipRequests(Driver& driver,
-                     Proposals& proposals,
-                     const Contacts& contacts,
-                     const Ports& ports)
-      : driver_(driver), proposals_(proposals), contacts_(contacts), ports_(ports) {}
+  struct Needs {
+    Proposals& proposals;
+    const Contacts& contacts;
+    const LeaderHandover& handover;
+    const ReportExchange& reports;
+    RequestPort& requests;
+    const Ports& ports;
+  };
+
+  MembershipRequests(const DriverState& state, const Needs& needs)
+      : state_(state),
+        proposals_(needs.proposals),
+        contacts_(needs.contacts),
+        handover_(needs.handover),
+        reports_(needs.reports),
+        requests_(needs.requests),
+        ports_(needs.ports) {}
 
   /// Errors: those of Driver::propose() · invalid_argument (it cannot be carried out on what this
   /// node knows of the membership) · command_too_large (snapshots could not hold the result) ·
@@ -70,9 +85,12 @@ class MembershipRequests {
   void hand_over_and_change(MembershipChange change, ProposeHandler handler);
   void propose_promotion(NodeId learner, ProposeHandler handler, std::optional<NodeId> replaced);
 
-  Driver& driver_;
+  const DriverState& state_;
   Proposals& proposals_;  // answers and counts the refusals
   const Contacts& contacts_;
+  const LeaderHandover& handover_;
+  const ReportExchange& reports_;
+  RequestPort& requests_;
   const Ports& ports_;
   std::vector<Resignation> resignations_;
   std::vector<Promotion> promotions_;

@@ -2,7 +2,8 @@
 
 #include <utility>
 
-#include "driver/driver.hpp"
+#include "driver/membership_requests.hpp"
+#include "driver/report_exchange.hpp"
 
 namespace raftkit::driver {
 
@@ -13,16 +14,16 @@ void ignore_outcome(error_code /*code*/, const Proposed& /*proposed*/) {}
 }  // namespace
 
 void MembershipUpkeep::tick() {
-  if (driver_.is_witness()) ask_for_conversion();
-  if (driver_.now() % driver_.options().raft.election_timeout_ticks != 0) return;
-  if (driver_.options().promote_learners) promote_learners();
+  if (state_.is_witness()) ask_for_conversion();
+  if (state_.now() % state_.options().raft.election_timeout_ticks != 0) return;
+  if (state_.options().promote_learners) promote_learners();
   record_urls();
 }
 
 void MembershipUpkeep::ask_for_conversion() {
-  const DriverOptions& options = driver_.options();
-  const std::uint64_t now = driver_.now();
-  if (!driver_.soft_state().leader || driver_.refusal() || now < next_conversion_) return;
+  const DriverOptions& options = state_.options();
+  const std::uint64_t now = state_.now();
+  if (!state_.soft_state().leader || state_.refusal() || now < next_conversion_) return;
   if (!node_.status().awaits_conversion) return;
   if (next_conversion_ > 0) {
     ports_.own().observe(event::MembershipChangeRefused{
@@ -45,17 +46,17 @@ void MembershipUpkeep::ask_for_conversion() {
 /// A learner that got within an election timeout all that was committed at its beginning will, as a
 /// voter, not hold up the others. [thesis §4.2.1]
 void MembershipUpkeep::promote_learners() {
-  if (!driver_.leads() || driver_.refusal()) return;
+  if (!state_.leads() || state_.refusal()) return;
   const RaftStatus status = node_.status();
   const auto goal = std::exchange(promotion_goal_, status.commit);
-  const Index applied = std::exchange(applied_goal_, driver_.applied_index());
+  const Index applied = std::exchange(applied_goal_, state_.applied_index());
   if (!goal || status.membership->is_joint()) return;
   for (const ProgressStatus& progress : status.progress) {
     // One that died with a complete log would hold up the others all the same.
     const bool is_there =
-        progress.state == ProgressState::replicate && driver_.is_connected(progress.node);
+        progress.state == ProgressState::replicate && state_.is_connected(progress.node);
     if (!progress.learner || !is_there || progress.match < *goal) continue;
-    const ReportExchange::Known* known = driver_.reports().find(progress.node);
+    const ReportExchange::Known* known = reports_.find(progress.node);
     if (known != nullptr && !known->health.works_up_to(applied)) continue;
     return static_cast<void>(node_.propose_membership_change(
         {.steps = {{MemberOperation::make_voter, {progress.node}, true}}}));
@@ -65,11 +66,10 @@ void MembershipUpkeep::promote_learners() {
 /// A node that starts after a member has changed its address finds it only where the log says.
 /// Every node that has found it elsewhere records that, because the leader may not have.
 void MembershipUpkeep::record_urls() {
-  const auto move = contacts_.next_move(*driver_.membership());
-  if (!move || !driver_.soft_state().leader || driver_.is_witness()) return;
+  const auto move = contacts_.next_move(*state_.membership());
+  if (!move || !state_.soft_state().leader || state_.is_witness()) return;
   const Member moved{.id = move->first, .peer_urls = move->second};
-  driver_.membership_requests().propose({.steps = {{MemberOperation::update, moved}}},
-                                        ignore_outcome);
+  membership_requests_.propose({.steps = {{MemberOperation::update, moved}}}, ignore_outcome);
 }
 
 }  // namespace raftkit::driver

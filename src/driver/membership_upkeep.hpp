@@ -5,19 +5,35 @@
 #include <optional>
 
 #include "driver/contacts.hpp"
+#include "driver/driver_state.hpp"
 #include "driver/proposals.hpp"
 
 namespace raftkit::driver {
 
-class Driver;
+class MembershipRequests;
+class ReportExchange;
 
 /// Promotes learners, records new peer URLs, and asks for this member's conversion into a witness.
 /// Each change is safe to repeat, so one that is refused waits for a later tick. Owner: driver.
 class MembershipUpkeep {
  public:
-  MembershipUpkeep(
-      Driver& driver, RawNode& node, Contacts& contacts, Proposals& proposals, Ports& ports)
-      : driver_(driver), node_(node), contacts_(contacts), proposals_(proposals), ports_(ports) {}
+  struct Needs {
+    RawNode& node;
+    Contacts& contacts;
+    Proposals& proposals;
+    MembershipRequests& membership_requests;
+    const ReportExchange& reports;
+    Ports& ports;
+  };
+
+  MembershipUpkeep(const DriverState& state, const Needs& needs)
+      : state_(state),
+        node_(needs.node),
+        contacts_(needs.contacts),
+        proposals_(needs.proposals),
+        membership_requests_(needs.membership_requests),
+        reports_(needs.reports),
+        ports_(needs.ports) {}
 
   void tick();
   void on_leader_changed() { promotion_goal_.reset(); }
@@ -27,10 +43,12 @@ class MembershipUpkeep {
   void promote_learners();
   void record_urls();
 
-  Driver& driver_;
+  const DriverState& state_;
   RawNode& node_;
   Contacts& contacts_;
   Proposals& proposals_;
+  MembershipRequests& membership_requests_;
+  const ReportExchange& reports_;
   Ports& ports_;
   std::optional<Index> promotion_goal_;  // committed when the present round of promotions began
   Index applied_goal_;                   // applied here at that time

@@ -5,25 +5,25 @@
 #include <string>
 #include <utility>
 
-#include "driver/driver.hpp"
+#include "driver/log_retention.hpp"
+#include "driver/report_exchange.hpp"
 
 namespace raftkit::driver {
 
 std::size_t PayloadLimits::limit_of(NodeId member) const {
-  const ReportExchange::Known* known = driver_.reports().find(member);
-  const Member* published = driver_.membership()->find(member);
+  const ReportExchange::Known* known = reports_.find(member);
+  const Member* published = state_.membership()->find(member);
   std::uint64_t limit = published == nullptr ? 0 : published->settings.max_payload_bytes;
   if (known != nullptr && known->max_payload_bytes > 0) limit = known->max_payload_bytes;
-  if (member == driver_.options().self.id)
-    limit = driver_.options().self.settings.max_payload_bytes;
+  if (member == state_.options().self.id) limit = state_.options().self.settings.max_payload_bytes;
   return limit == 0 ? std::numeric_limits<std::size_t>::max() : limit;
 }
 
 void PayloadLimits::review() {
-  const std::size_t own = limit_of(driver_.options().self.id);
+  const std::size_t own = limit_of(state_.options().self.id);
   std::size_t for_commands = own;
   are_unequal_ = false;
-  for (const Member& member : driver_.membership()->members) {
+  for (const Member& member : state_.membership()->members) {
     const std::size_t limit = limit_of(member.id);
     are_unequal_ = are_unequal_ || limit < own;
     if (!member.is_witness) for_commands = std::min(for_commands, limit);
@@ -57,16 +57,15 @@ void PayloadLimits::send(Envelope envelope) {
 
 /// Node 3 was down while a large command was committed, and returns with a lower limit.
 void PayloadLimits::bypass_log(NodeId follower, const Entry& entry) {
-  if (driver_.now() < next_bypass_) return;
-  next_bypass_ = driver_.now() + driver_.options().raft.election_timeout_ticks;
-  if (entry.id.index <= driver_.dispatched().last.index)
-    driver_.retention().drop_before(entry.id.index + 1);
+  if (state_.now() < next_bypass_) return;
+  next_bypass_ = state_.now() + state_.options().raft.election_timeout_ticks;
+  if (entry.id.index <= state_.dispatched().last.index) retention_.drop_before(entry.id.index + 1);
   if (std::exchange(reported_, entry.id.index) == entry.id.index) return;
   ports_.own().observe_health(
       {HealthReport::Kind::entry_too_large,
        "entry " + to_string(entry.id.index) + " has " + std::to_string(entry.payload.size()) +
            " bytes; the follower's limit is " + std::to_string(limit_of(follower)) +
-           ", and the leader's " + std::to_string(limit_of(driver_.options().self.id)),
+           ", and the leader's " + std::to_string(limit_of(state_.options().self.id)),
        follower});
 }
 

@@ -6,21 +6,36 @@
 
 #include "raftkit/message.hpp"
 
+#include "driver/driver_state.hpp"
 #include "driver/outgoing.hpp"
 #include "driver/ports.hpp"
 #include "driver/proposals.hpp"
 
 namespace raftkit::driver {
 
-class Driver;
+class LogRetention;
+class ReportExchange;
 
 /// A transport closes a connection over which a message above its limit comes, and the sender
 /// would repeat it for ever. This class carries out the rules S3 and S4 of docs/protocol.md.
 /// Owner: driver.
 class PayloadLimits {
  public:
-  PayloadLimits(Driver& driver, Proposals& proposals, Outgoing& outgoing, Ports& ports)
-      : driver_(driver), proposals_(proposals), outgoing_(outgoing), ports_(ports) {}
+  struct Needs {
+    Proposals& proposals;
+    Outgoing& outgoing;
+    const ReportExchange& reports;
+    LogRetention& retention;
+    Ports& ports;
+  };
+
+  PayloadLimits(const DriverState& state, const Needs& needs)
+      : state_(state),
+        proposals_(needs.proposals),
+        outgoing_(needs.outgoing),
+        reports_(needs.reports),
+        retention_(needs.retention),
+        ports_(needs.ports) {}
 
   /// The members, or their limits, have changed.
   void review();
@@ -38,9 +53,11 @@ class PayloadLimits {
  private:
   void bypass_log(NodeId follower, const Entry& entry);
 
-  Driver& driver_;
+  const DriverState& state_;
   Proposals& proposals_;
   Outgoing& outgoing_;
+  const ReportExchange& reports_;
+  LogRetention& retention_;
   Ports& ports_;
   bool are_unequal_ = false;
   std::uint64_t next_bypass_ = 0;  // in ticks

@@ -7,7 +7,7 @@
 #include "base/level.hpp"
 #include "core/membership_changer.hpp"
 #include "driver/data_loss.hpp"
-#include "driver/driver.hpp"
+#include "driver/driver_calls.hpp"
 
 namespace raftkit::driver {
 
@@ -35,14 +35,14 @@ void Publication::set_origin(NodeId origin) {
 }
 
 void Publication::hold_level(std::optional<std::uint32_t> level) {
-  const std::uint32_t newest = driver_.options().newest_version;
+  const std::uint32_t newest = state_.options().newest_version;
   base::set_max_level(self_, std::min(newest, level.value_or(newest)));
   check_level();
 }
 
 /// A publication of the previous process, which may have run another release, can commit late.
 void Publication::check_level() {
-  const Member* known = driver_.membership()->find(self_.id);
+  const Member* known = state_.membership()->find(self_.id);
   if (!is_done() || known == nullptr || known->store != self_.store) return;
   if (base::max_level_of(*known) != base::max_level_of(self_) ||
       known->settings != self_.settings || origin_of(*known) != origin())
@@ -53,25 +53,25 @@ void Publication::check_level() {
 /// proposal waits for that to end, as it waits for a leader.
 void Publication::flush() {
   if (stage_ == Stage::due) publish();
-  const Membership& members = *driver_.membership();
+  const Membership& members = *state_.membership();
   proposals_.set_level(members.level);
   if (!proposals_.awaits_level() || !is_done()) return;
   const auto is_starting = [](const Member& each) {
     return !each.is_witness && each.store == StoreId{0};
   };
-  if (driver_.now() >= done_at_ + driver_.options().request_timeout_ticks ||
+  if (state_.now() >= done_at_ + state_.options().request_timeout_ticks ||
       std::ranges::none_of(members.members, is_starting))
     proposals_.refuse_above_level(Errc::level_too_low);
 }
 
 void Publication::publish() {
-  if (!driver_.soft_state().leader || driver_.refusal()) return;
+  if (!state_.soft_state().leader || state_.refusal()) return;
   // Once it has published itself, a member can no longer be converted.
-  if ((self_.is_witness && driver_.status().awaits_conversion) || maybe_skip()) return;
+  if ((self_.is_witness && state_.status().awaits_conversion) || maybe_skip()) return;
   const Entry update{{}, EntryType::member_update, encode(self_)};
-  const auto after = core::after_entry(driver_.membership(), update);
-  if (const auto fits = core::check_growth(*driver_.membership(), **after); !fits) {
-    return driver_.fail(
+  const auto after = core::after_entry(state_.membership(), update);
+  if (const auto fits = core::check_growth(*state_.membership(), **after); !fits) {
+    return failures_.fail(
         {Errc::invalid_option,
          "this member's name, URLs and attributes are too long: " + fits.error().message()});
   }
@@ -84,10 +84,10 @@ void Publication::publish() {
 
 /// A host that restarts with 10,000 groups would otherwise commit an entry in each of them.
 bool Publication::maybe_skip() {
-  if (!driver_.options().is_hosted || driver_.is_new()) return false;
+  if (!state_.options().is_hosted || state_.is_new()) return false;
   // Until an entry of this term is dispatched, the membership may lack the last publication.
-  if (!driver_.has_dispatched_this_term()) return true;
-  const Member* known = driver_.membership()->find(self_.id);
+  if (!state_.has_dispatched_this_term()) return true;
+  const Member* known = state_.membership()->find(self_.id);
   if (known == nullptr || known->store != self_.store || known->name != self_.name ||
       known->attributes != self_.attributes || known->settings != self_.settings)
     return false;
@@ -97,10 +97,10 @@ bool Publication::maybe_skip() {
 }
 
 void Publication::on_applied() {
-  const Member* known = driver_.membership()->find(self_.id);
+  const Member* known = state_.membership()->find(self_.id);
   if (known != nullptr && known->store != self_.store)
     return disown(describe_mismatch(*known, self_.store));
-  done_at_ = driver_.now();
+  done_at_ = state_.now();
   check_level();
   ports_.own().status_changed();
 }
@@ -108,8 +108,8 @@ void Publication::on_applied() {
 /// Members 1 and 2 lose their disks, found the group again, and publish their new directories.
 /// Their own logs must not acquit them after member 3 has told them of their loss.
 void Publication::disown(std::string why) {
-  driver_.fail_for_good({Errc::store_mismatch, std::move(why)},
-                        has_wrong_store_ ? kWrongStore : kLostDirectory);
+  failures_.fail_for_good({Errc::store_mismatch, std::move(why)},
+                          has_wrong_store_ ? kWrongStore : kLostDirectory);
 }
 
 }  // namespace raftkit::driver

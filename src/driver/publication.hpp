@@ -6,12 +6,13 @@
 #include <optional>
 #include <string>
 
+#include "driver/driver_state.hpp"
 #include "driver/ports.hpp"
 #include "driver/proposals.hpp"
 
 namespace raftkit::driver {
 
-class Driver;
+class FailurePort;
 
 /// Returns the member of whose state that of `member` is an unconfirmed copy, or 0.
 [[nodiscard]] NodeId origin_of(const Member& member);
@@ -20,13 +21,20 @@ class Driver;
 /// record for it. base/level.hpp has the rules of levels. Owner: driver.
 class Publication {
  public:
+  struct Needs {
+    Proposals& proposals;
+    FailurePort& failures;
+    Ports& ports;
+  };
+
   /// `self` is DriverOptions::self, whose level this object sets.
   /// `registered` is Recovered::store.
-  Publication(Driver& driver, Member& self, StoreId registered, Proposals& proposals, Ports& ports)
-      : driver_(driver),
+  Publication(const DriverState& state, Member& self, StoreId registered, const Needs& needs)
+      : state_(state),
+        proposals_(needs.proposals),
+        failures_(needs.failures),
+        ports_(needs.ports),
         self_(self),
-        proposals_(proposals),
-        ports_(ports),
         has_wrong_store_(registered != StoreId{0} && registered != self.store) {}
 
   /// As Node::hold_level().
@@ -51,10 +59,11 @@ class Publication {
   [[nodiscard]] bool maybe_skip();
   void on_applied();
 
-  Driver& driver_;
-  Member& self_;
+  const DriverState& state_;
   Proposals& proposals_;
+  FailurePort& failures_;
   Ports& ports_;
+  Member& self_;
   bool has_wrong_store_;  // The log is the member's own, and only the option is wrong.
   Stage stage_ = Stage::due;
   std::uint64_t done_at_ = 0;  // in ticks

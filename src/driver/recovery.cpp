@@ -5,6 +5,7 @@
 #include "core/membership_changer.hpp"
 #include "driver/data_loss.hpp"
 #include "driver/era.hpp"
+#include "driver/publication.hpp"
 #include "driver/snapshot_steps.hpp"
 #include "driver/survey.hpp"
 

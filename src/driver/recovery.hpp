@@ -8,7 +8,8 @@
 #include "raftkit/state_machine.hpp"
 
 #include "core/witness_role.hpp"
-#include "driver/driver.hpp"
+#include "driver/data_loss.hpp"
+#include "driver/recovered.hpp"
 
 namespace raftkit::driver {
 
@@ -24,9 +25,6 @@ struct RecoverOptions {
   bool may_repair = false;
   std::optional<Error> damage = {};  ///< what the state machine has reported
 };
-
-/// What a new log begins behind.
-inline constexpr EntryId kBootstrap{Term{1}, Index{1}};
 
 /// Returns the term of the entry at `index`, which must not lie after the end of the log.
 [[nodiscard]] std::optional<Term> term_of(const LoadedLog& loaded, Index index);

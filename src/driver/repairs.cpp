@@ -5,8 +5,8 @@
 #include <utility>
 #include <variant>
 
-#include "driver/driver.hpp"
-#include "driver/recovery.hpp"
+#include "driver/publication.hpp"
+#include "driver/report_exchange.hpp"
 
 namespace raftkit::driver {
 
@@ -19,14 +19,14 @@ bool has_answered(const DigestComparison& verdict, NodeId member) {
 
 }  // namespace
 
-Repairs::Repairs(Driver& driver, const Recovered& recovered, Parts parts)
-    : driver_(driver),
+Repairs::Repairs(const DriverState& state, const Recovered& recovered, Parts parts)
+    : state_(state),
       parts_(parts),
       damage_at_start_(recovered.damage ? std::make_unique<Error>(*recovered.damage) : nullptr),
-      budget_(driver.options().max_repairs),
+      budget_(state.options().max_repairs),
       commit_at_start_(recovered.initial.hard_state.commit) {
   if (!recovered.lost) return;
-  auto of_log = std::make_unique<LogRepair>(driver, parts.ports, *recovered.lost);
+  auto of_log = std::make_unique<LogRepair>(state, *recovered.lost, parts.reports, parts.ports);
   repair_ = std::make_unique<Repair>(Repair{of_log->describe(), Stage::asking});
   repair_->of_log = std::move(of_log);
 }
@@ -39,7 +39,7 @@ void Repairs::start() {
 
 void Repairs::succeed(const Repairs& before) {
   const Repair& repair = *before.repair_;
-  if (repair.of_log->state_source() != NodeId{0} && driver_.retention().files().is_restoring()) {
+  if (repair.of_log->state_source() != NodeId{0} && parts_.retention.files().is_restoring()) {
     note_copy(repair.of_log->state(), repair.of_log->state_source());
   } else if (repair.postponed) {
     report_damage(repair.postponed->first, repair.postponed->second);
@@ -67,13 +67,13 @@ void Repairs::report(const HealthReport& report) {
 bool Repairs::count_damage(const Error& damage) {
   parts_.metrics.add(CounterMetric::damage_found, 1);
   const auto allowed = budget_.take(parts_.ports.now(), damage);
-  if (!allowed) driver_.fail(allowed.error());
+  if (!allowed) parts_.failures.fail(allowed.error());
   return allowed.has_value();
 }
 
 void Repairs::report_damage(const Error& damage, UntilRepaired meanwhile) {
   const bool keeps_serving = meanwhile == UntilRepaired::keep_serving;
-  if (driver_.life().is_over() || driver_.is_witness()) return;
+  if (state_.life().is_over() || state_.is_witness()) return;
   if (lacks_entries() && !(repair_->postponed && keeps_serving))
     repair_->postponed.emplace(damage, meanwhile);
   if (!is_sound() || (is_damaged() && keeps_serving)) return;  // It would change nothing.
@@ -85,13 +85,13 @@ void Repairs::report_damage(const Error& damage, UntilRepaired meanwhile) {
 }
 
 void Repairs::report_intact() {
-  if (is_damaged() && is_sound() && !driver_.life().is_over()) end_repair();
+  if (is_damaged() && is_sound() && !state_.life().is_over()) end_repair();
 }
 
 /// The transfer begins meanwhile. Only the lack of a leader keeps the replica waiting for long: it
 /// could not serve then anyway.
 void Repairs::compare_sources() {
-  if (driver_.options().digest_version == 0 || other_copies().size() < 2) return;
+  if (state_.options().digest_version == 0 || other_copies().size() < 2) return;
   repair_->awaits_comparison = true;
   parts_.comparisons.ask_for_repair([this](error_code code, const DigestComparison&) {
     constexpr std::uint8_t most_failures = 3;
@@ -113,7 +113,7 @@ bool Repairs::is_receiving() const {
 }
 
 void Repairs::ask_again() {
-  driver_.retention().files().keep_for_repair({});
+  parts_.retention.files().keep_for_repair({});
   if (repair_->is_automatic && parts_.comparisons.is_disputed()) {
     repair_->stage = Stage::suspended;
     if (is_sound()) return report({HealthReport::Kind::disputed, repair_->cause.message()});
@@ -127,8 +127,8 @@ void Repairs::ask_again() {
 
 /// The state in memory is still right, so no other member is needed.
 void Repairs::report_damaged_snapshot(EntryId file, const Error& damage) {
-  LogRetention& retention = driver_.retention();
-  if (driver_.life().is_over() || is_damaged() || file != retention.offered().last) return;
+  LogRetention& retention = parts_.retention;
+  if (state_.life().is_over() || is_damaged() || file != retention.offered().last) return;
   if (retention.is_busy() || !count_damage(damage)) return;
   report({HealthReport::Kind::snapshot_damaged, damage.message()});
   is_rewriting_snapshot_ = true;
@@ -141,14 +141,13 @@ void Repairs::on_snapshot_saved() {
 
 void Repairs::suspend_state_machine() {
   ++pending_suspensions_;
-  parts_.ports.own().apply({{}, {}, driver_.dispatched().last, {}, true});
+  parts_.ports.own().apply({{}, {}, state_.dispatched().last, {}, true});
 }
 
 void Repairs::begin_repair(Error cause) {
   repair_ = std::make_unique<Repair>(Repair{
       .cause = std::move(cause),
-      .least = std::max({driver_.dispatched().last.index, commit_at_start_, kBootstrap.index + 1}),
-      .keeps_serving = true});
+      .least = std::max({state_.dispatched().last.index, commit_at_start_, kBootstrap.index + 1})});
 }
 
 void Repairs::stop_serving(Error cause) {
@@ -157,9 +156,8 @@ void Repairs::stop_serving(Error cause) {
 }
 
 void Repairs::suspend() {
-  repair_->keeps_serving = false;
   suspend_state_machine();
-  driver_.fail_callers(Errc::damaged);
+  parts_.failures.mark_unsound();
 }
 
 // --- comparing
@@ -167,11 +165,11 @@ void Repairs::suspend() {
 void Repairs::on_note(const DigestNote& note, Index index) {
   parts_.comparisons.on_note(note, index);
   if (note.kind == DigestNote::Kind::verdict) return on_verdict(note.verdict, index);
-  if (note.kind != DigestNote::Kind::question || driver_.is_witness() || index <= commit_at_start_)
+  if (note.kind != DigestNote::Kind::question || state_.is_witness() || index <= commit_at_start_)
     return;
-  if (is_damaged() || driver_.options().digest_version == 0)
+  if (is_damaged() || state_.options().digest_version == 0)
     return parts_.comparisons.answer(note.round, {});
-  parts_.ports.own().compute_digest(driver_.dispatched(), note.round);
+  parts_.ports.own().compute_digest(state_.dispatched(), note.round);
 }
 
 /// The state machine has not seen the entry at `index`, so a restart meets this verdict again.
@@ -186,9 +184,9 @@ void Repairs::on_verdict(const DigestComparison& verdict, Index index) {
   if (!is_sound()) return;
   const bool is_replaced = replaced_.index >= verdict.index;
   // A restart forgets the replacement, so it must begin after this verdict.
-  if (is_replaced && !verdict.differing.empty()) driver_.retention().schedule().await();
+  if (is_replaced && !verdict.differing.empty()) parts_.retention.schedule().await();
   if (!is_replaced) confirm_copy(verdict);
-  const NodeId origin = is_replaced ? replaced_.source : driver_.options().self.id;
+  const NodeId origin = is_replaced ? replaced_.source : state_.options().self.id;
   if (!verdict.has_majority || std::ranges::count(verdict.differing, origin) == 0) return;  // R5
   stop_serving({Errc::damaged,
                 "its digest " + where +
@@ -199,22 +197,22 @@ void Repairs::on_verdict(const DigestComparison& verdict, Index index) {
 }
 
 void Repairs::note_copy(const SnapshotMeta& state, NodeId source) {
-  if (driver_.options().digest_version == 0 || driver_.is_witness()) return;
+  if (state_.options().digest_version == 0 || state_.is_witness()) return;
   const Member* sender = state.membership->find(source);
   const NodeId origin = sender == nullptr ? NodeId{0} : origin_of(*sender);
-  driver_.publication().set_origin(origin == NodeId{0} ? source : origin);
+  parts_.publication.set_origin(origin == NodeId{0} ? source : origin);
 }
 
 /// A voter that was not compared might contradict the copy and its origin.
 void Repairs::confirm_copy(const DigestComparison& verdict) {
-  const Membership& members = *driver_.membership();
+  const Membership& members = *state_.membership();
   const auto is_missing = [&](NodeId voter) {
     return !members.is_witness(voter) && !has_answered(verdict, voter);
   };
   if (verdict.has_majority && verdict.index > commit_at_start_ &&
-      std::ranges::count(verdict.agreeing, driver_.options().self.id) > 0 &&
+      std::ranges::count(verdict.agreeing, state_.options().self.id) > 0 &&
       std::ranges::none_of(members.voters, is_missing))
-    driver_.publication().set_origin({});
+    parts_.publication.set_origin({});
 }
 
 /// A state that was captured before a verdict may be that of a member which it names. If it names
@@ -231,10 +229,10 @@ void Repairs::review_repair(const DigestComparison& verdict, Index index) {
 }
 
 void Repairs::report_missing_digests(const DigestComparison& verdict) {
-  if (!driver_.leads()) return;
+  if (!state_.leads()) return;
   for (const NodeId member : other_copies()) {
-    if (!has_answered(verdict, member) && driver_.is_connected(member) &&
-        driver_.reports().health_of(member).has_state())
+    if (!has_answered(verdict, member) && state_.is_connected(member) &&
+        parts_.reports.health_of(member).has_state())
       report({HealthReport::Kind::not_compared, to_string(member)});
   }
 }
@@ -242,9 +240,9 @@ void Repairs::report_missing_digests(const DigestComparison& verdict) {
 // --- repairing
 
 void Repairs::repair(std::optional<NodeId> source) {
-  if (!driver_.takes_requests()) return;
+  if (!state_.takes_requests()) return;
   if (lacks_entries()) return report({HealthReport::Kind::refused, "the log is repaired first"});
-  if (driver_.is_witness() || (is_sound() && !parts_.comparisons.is_disputed()))
+  if (state_.is_witness() || (is_sound() && !parts_.comparisons.is_disputed()))
     return report({HealthReport::Kind::refused, "the replica is sound"});
   if (source && std::ranges::count(other_copies(), *source) == 0)
     return report({HealthReport::Kind::refused, to_string(*source) + " is no other data member"});
@@ -264,20 +262,20 @@ void Repairs::repair(std::optional<NodeId> source) {
 
 /// A leader without a state sends no snapshot, so a source that needs one would never be ready.
 bool Repairs::can_spare_state(std::optional<NodeId> source) const {
-  if (!driver_.leads()) return driver_.soft_state().leader.has_value();
-  const LogRetention& retention = driver_.retention();
+  if (!state_.leads()) return state_.soft_state().leader.has_value();
+  const LogRetention& retention = parts_.retention;
   const Index compacted =
-      (retention.is_busy() ? driver_.dispatched() : retention.offered()).last.index;
+      (retention.is_busy() ? state_.dispatched() : retention.offered()).last.index;
   const std::vector<NodeId> sources = source ? std::vector{*source} : other_copies();
-  return std::ranges::any_of(driver_.status().progress, [&](const ProgressStatus& follower) {
+  return std::ranges::any_of(state_.status().progress, [&](const ProgressStatus& follower) {
     return std::ranges::count(sources, follower.node) > 0 && follower.match >= compacted;
   });
 }
 
 std::vector<NodeId> Repairs::other_copies() const {
-  std::vector<NodeId> copies = driver_.membership()->all();
+  std::vector<NodeId> copies = state_.membership()->all();
   std::erase_if(copies, [this](NodeId member) {
-    return member == driver_.options().self.id || driver_.membership()->is_witness(member);
+    return member == state_.options().self.id || state_.membership()->is_witness(member);
   });
   return copies;
 }
@@ -286,17 +284,16 @@ void Repairs::report_waiting(std::uint64_t ticks) {
   using Kind = HealthReport::Kind;
   constexpr std::uint64_t timeouts_until_report = 10;
   constexpr std::uint64_t timeouts_between_reports = 60;
-  const std::uint64_t timeout = driver_.options().raft.election_timeout_ticks;
+  const std::uint64_t timeout = state_.options().raft.election_timeout_ticks;
   if (ticks % (timeouts_between_reports * timeout) != timeouts_until_report * timeout) return;
   const Kind lack = lacks_entries() ? Kind::no_entry_source : Kind::no_source;
-  report({driver_.is_log_full() ? Kind::no_space : lack, repair_->cause.message()});
+  report({state_.is_log_full() ? Kind::no_space : lack, repair_->cause.message()});
 }
 
 /// A source remembers no request, so the replica repeats it at each tick.
 void Repairs::tick() {
   constexpr std::uint64_t timeouts_per_source = 2;
-  if (!wants_state() || !driver_.takes_requests() || parts_.ports.own().is_receiving_state())
-    return;
+  if (!wants_state() || !state_.takes_requests() || parts_.ports.own().is_receiving_state()) return;
   const std::uint64_t ticks = repair_->asking_ticks++;
   report_waiting(ticks);
   if (lacks_entries()) return repair_->of_log->tick();
@@ -307,25 +304,25 @@ void Repairs::tick() {
     compare_sources();
     return ask_again();
   }
-  if (sources.empty() && !is_sound() && driver_.membership()->contains(driver_.options().self.id) &&
-      driver_.dispatched().last.index == driver_.status().last)
-    return driver_.fail(
+  if (sources.empty() && !is_sound() && state_.membership()->contains(state_.options().self.id) &&
+      state_.dispatched().last.index == state_.status().last)
+    return parts_.failures.fail(
         {Errc::corrupt_data,
          repair_->cause.message() + ". No other member has a copy: restore a backup"});
 
-  const std::uint64_t timeout = driver_.options().raft.election_timeout_ticks;
+  const std::uint64_t timeout = state_.options().raft.election_timeout_ticks;
   std::erase_if(sources, [this](NodeId member) {
-    return !driver_.is_connected(member) || member != repair_->only_source.value_or(member);
+    return !state_.is_connected(member) || member != repair_->only_source.value_or(member);
   });
-  if (sources.empty() || driver_.is_log_full()) {
+  if (sources.empty() || state_.is_log_full()) {
     repair_->was_overtaken = false;
     return;
   }
-  repair_->least = std::max(repair_->least, driver_.retention().offered().last.index);
+  repair_->least = std::max(repair_->least, parts_.retention.offered().last.index);
   const NodeId source = sources[ticks / (timeouts_per_source * timeout) % sources.size()];
   // No leader has the first term, so an older release drops the message.
   parts_.outgoing.add({{},
-                       driver_.options().self.id,
+                       state_.options().self.id,
                        source,
                        kBootstrap.term,
                        HeartbeatResponse{0, repair_->least}});
@@ -356,30 +353,30 @@ bool Repairs::receive(const Envelope& envelope) {
   const auto* offer = std::get_if<SnapshotRequest>(&envelope.message);
   if (offer == nullptr) return false;
   if (envelope.term != kRepairTerm) {
-    if (envelope.term >= driver_.term()) last_sender_ = envelope.from;
+    if (envelope.term >= state_.term()) last_sender_ = envelope.from;
     return false;
   }
-  driver_.retention().files().received(offer->snapshot.last);
+  parts_.retention.files().received(offer->snapshot.last);
   parts_.metrics.add(CounterMetric::snapshots_received, 1);
   if (!wants_state() || envelope.from != repair_->only_source.value_or(envelope.from)) return true;
   if (std::ranges::count(other_copies(), envelope.from) == 0) return true;
-  repair_->was_overtaken = repair_->was_overtaken ||
-                           offer->snapshot.last.index < driver_.retention().offered().last.index;
+  repair_->was_overtaken =
+      repair_->was_overtaken || offer->snapshot.last.index < parts_.retention.offered().last.index;
   if (offer->snapshot.last.index < repair_->least) return true;  // R3
   repair_->stage = Stage::received;
   repair_->state = offer->snapshot;
   repair_->source = envelope.from;
-  driver_.retention().files().keep_for_repair(offer->snapshot.last);
+  parts_.retention.files().keep_for_repair(offer->snapshot.last);
   return true;
 }
 
 void Repairs::send_state(NodeId to, Index least) {
-  LogRetention& retention = driver_.retention();
-  const auto state = driver_.state_to_capture();
-  if (driver_.is_witness() || !state || is_damaged() || retention.files().is_restoring())
+  LogRetention& retention = parts_.retention;
+  const auto state = state_.state_to_capture();
+  if (state_.is_witness() || !state || is_damaged() || retention.files().is_restoring())
     return;  // R2
-  if (state->last.index < least || !driver_.membership()->contains(to)) return;
-  const DriverOptions& options = driver_.options();
+  if (state->last.index < least || !state_.membership()->contains(to)) return;
+  const DriverOptions& options = state_.options();
   if (options.kind == StateMachineKind::in_memory && retention.offered().last.index < least) {
     retention.schedule().await();
     return retention.maybe_save();
@@ -390,13 +387,13 @@ void Repairs::send_state(NodeId to, Index least) {
 }
 
 void Repairs::flush() {
-  if (!is_damaged() || repair_->stage != Stage::received || !driver_.takes_requests()) return;
+  if (!is_damaged() || repair_->stage != Stage::received || !state_.takes_requests()) return;
   // R4: the state must never be ahead of the log, and no compaction may cut what is replayed.
-  const EntryId last = driver_.dispatched().last;
-  if (last.index < repair_->state.last.index || driver_.retention().is_busy()) return;
+  const EntryId last = state_.dispatched().last;
+  if (last.index < repair_->state.last.index || parts_.retention.is_busy()) return;
   if (repair_->is_automatic && repair_->awaits_comparison) return;
   if (is_sound()) {
-    if (repair_->state.last.index < driver_.retention().offered().last.index) return ask_again();
+    if (repair_->state.last.index < parts_.retention.offered().last.index) return ask_again();
     suspend();
   }
   repair_->stage = Stage::installing;
@@ -407,7 +404,7 @@ void Repairs::flush() {
 }
 
 void Repairs::rebuilt(const SnapshotMeta& state, const Result<void>& outcome) {
-  if (driver_.life().is_over()) return;
+  if (state_.life().is_over()) return;
   parts_.handover.on_applied();
   if (outcome && state.last.index < repair_->least) {  // A verdict has come meanwhile.
     suspend_state_machine();
@@ -415,14 +412,15 @@ void Repairs::rebuilt(const SnapshotMeta& state, const Result<void>& outcome) {
   }
   if (outcome) {
     // The next start must not go back to the old snapshot.
-    driver_.snapshot_saved(state, {});
+    parts_.retention.on_saved(state, {});
+    on_snapshot_saved();
     return resume_serving();
   }
-  if (!is_damage(outcome.error())) return driver_.fail(outcome.error());
+  if (!is_damage(outcome.error())) return parts_.failures.fail(outcome.error());
   // With not_found, the leader's snapshot has replaced the log, or the file was dropped meanwhile.
   if (outcome.error() != Errc::not_found && !count_damage(outcome.error())) return;
   repair_->cause = outcome.error();
-  repair_->least = driver_.dispatched().last.index;
+  repair_->least = state_.dispatched().last.index;
   ask_again();
 }
 
@@ -437,9 +435,10 @@ void Repairs::on_restored() {
 
 void Repairs::end_repair() {
   repair_.reset();
-  driver_.retention().files().keep_for_repair({});
+  parts_.failures.mark_sound();
+  parts_.retention.files().keep_for_repair({});
   report({HealthReport::Kind::repaired});
-  driver_.retention().maybe_save();
+  parts_.retention.maybe_save();
 }
 
 void Repairs::resume_serving() {

@@ -10,6 +10,7 @@
 #include "raftkit/metrics_sink.hpp"
 
 #include "driver/comparisons.hpp"
+#include "driver/driver_calls.hpp"
 #include "driver/entry_source.hpp"
 #include "driver/leader_handover.hpp"
 #include "driver/log_repair.hpp"
@@ -31,9 +32,14 @@ class Repairs {
     SnapshotSends& sends;
     LeaderHandover& handover;
     Comparisons& comparisons;
+    LogRetention& retention;
+    Publication& publication;
+    ReportExchange& reports;
+    const PayloadLimits& payload_limits;
+    FailurePort& failures;
   };
 
-  Repairs(Driver& driver, const Recovered& recovered, Parts parts);
+  Repairs(const DriverState& state, const Recovered& recovered, Parts parts);
 
   /// As in Node.
   void report_damage(const Error& damage, UntilRepaired meanwhile = UntilRepaired::stop_serving);
@@ -65,7 +71,7 @@ class Repairs {
   [[nodiscard]] bool lacks_entries() const { return is_damaged() && repair_->of_log != nullptr; }
   /// Needs lacks_entries().
   [[nodiscard]] const LostEntries& lost() const { return repair_->of_log->lost(); }
-  [[nodiscard]] bool is_sound() const { return repair_ == nullptr || repair_->keeps_serving; }
+  [[nodiscard]] bool is_sound() const { return state_.is_sound(); }
   /// Returns whether the state is to be replaced, even if the replica still serves it.
   [[nodiscard]] bool is_damaged() const { return repair_ != nullptr; }
   [[nodiscard]] bool wants_state() const { return is_damaged() && repair_->stage == Stage::asking; }
@@ -85,7 +91,6 @@ class Repairs {
     Index least = {};
     std::optional<NodeId> only_source = {};
     bool is_automatic = false;  // No command is needed or was given, so it pauses during a dispute.
-    bool keeps_serving = false;      // R10
     bool awaits_comparison = false;  // of the possible sources (R9)
     std::uint8_t failed_comparisons = 0;
     bool was_overtaken = false;  // A snapshot of this replica has outdated a state on its way.
@@ -125,9 +130,9 @@ class Repairs {
   [[nodiscard]] bool serve(const Envelope& envelope);
   void send_state(NodeId to, Index least);
 
-  Driver& driver_;
+  const DriverState& state_;
   Parts parts_;
-  EntrySource entry_source_{driver_, parts_.ports};
+  EntrySource entry_source_{state_, parts_.reports, parts_.payload_limits, parts_.ports};
   std::unique_ptr<Repair> repair_;  // null unless the state is damaged
   std::unique_ptr<Error> damage_at_start_;
   RepairBudget budget_;

@@ -7,8 +7,10 @@
 
 #include "base/random.hpp"
 #include "core/quorum.hpp"
-#include "driver/driver.hpp"
+#include "driver/driver_calls.hpp"
+#include "driver/membership_requests.hpp"
 #include "driver/peer_urls.hpp"
+#include "driver/report_exchange.hpp"
 
 namespace raftkit::driver {
 
@@ -45,10 +47,10 @@ const Member* successor_of(const Membership& membership, NodeId from) {
 
 void ReplicaMoves::add(MoveRequest request, Handler handler) {
   constexpr std::size_t most_moves = 100;
-  if (const auto refused = driver_.refusal_of_callers()) return handler(*refused);
+  if (const auto refused = state_.refusal_of_callers()) return handler(*refused);
   if (moves_.size() >= most_moves) return handler(Errc::overloaded);
   begin_step(moves_.emplace_back(
-      Move{std::move(request), std::move(handler), driver_.now(), driver_.now()}));
+      Move{std::move(request), std::move(handler), state_.now(), state_.now()}));
 }
 
 bool ReplicaMoves::is_successor(const Membership& membership, NodeId member, NodeId from) {
@@ -82,13 +84,13 @@ void ReplicaMoves::fail_all() {
 void ReplicaMoves::begin_step(Move& move) {
   if (move.is_given_up()) return finish(move, Errc::commit_unknown);
   move.is_busy = true;
-  driver_.read_index(
+  requests_.read_index(
       [this, &move](error_code code, Index) { code ? end_step(move, code) : take_step(move); });
 }
 
 void ReplicaMoves::take_step(Move& move) {
   if (move.is_given_up()) return finish(move, Errc::commit_unknown);
-  const MembershipPtr members = driver_.membership();
+  const MembershipPtr members = state_.membership();
   if (members->is_joint()) return end_step(move, Errc::proposal_dropped);
   const Member* source = replica_on(*members, move.from);
   const Member* target = replica_on(*members, move.to.host);
@@ -110,34 +112,32 @@ void ReplicaMoves::take_step(Move& move) {
   if (target->store == StoreId{0}) return end_step(move, Errc::not_caught_up);
   if (source == nullptr) return finish(move, {});
   // Unless the leader has promoted the learner by itself, this move would only lose a replica.
-  if (!driver_.options().promote_learners && !is_successor(*members, target->id, move.from))
+  if (!state_.options().promote_learners && !is_successor(*members, target->id, move.from))
     return finish(move, Errc::already_exists);
-  const bool is_there = target->id == driver_.options().self.id || driver_.is_connected(target->id);
-  driver_.ask_for_progress(target->id);
-  const MemberHealth health = driver_.reports().health_of(target->id);
+  const bool is_there = target->id == state_.options().self.id || state_.is_connected(target->id);
+  requests_.ask_for_progress(target->id);
+  const MemberHealth health = reports_.health_of(target->id);
   if (!health.works() || !is_there) return end_step(move, health.refusal());
-  driver_.membership_requests().request_change({.steps = {removal_of(*source)}},
-                                               after_change(move));
+  membership_requests_.request_change({.steps = {removal_of(*source)}}, after_change(move));
 }
 
 void ReplicaMoves::add_newcomer(Move& move, const Member* source) {
   // Removing the learner calls a move off. A later move from the same host does that, too.
-  const Member* earlier = successor_of(*driver_.membership(), move.from);
+  const Member* earlier = successor_of(*state_.membership(), move.from);
   const bool is_called_off = move.has_seen_newcomer || (move.has_placed && earlier != nullptr);
   if (is_called_off || (source == nullptr && earlier == nullptr && move.from != NodeId{0}))
     return finish(move, Errc::peer_not_found);
   const bool is_witness = source != nullptr && source->is_witness;
   // Only a leader can invite the new witness, so the group must not need its vote to have one.
   const auto stays = [&](NodeId voter) {
-    return voter != source->id &&
-           (voter == driver_.options().raft.id || driver_.is_connected(voter));
+    return voter != source->id && (voter == state_.options().raft.id || state_.is_connected(voter));
   };
-  if (is_witness && !core::is_quorum(*driver_.membership(), stays))
+  if (is_witness && !core::is_quorum(*state_.membership(), stays))
     return end_step(move, Errc::peer_unreachable);
   // Two members cannot have one address, so a dead host's replica must go first.
   const bool takes_address =
-      source != nullptr && source->id != driver_.options().raft.id &&
-      !driver_.is_connected(source->id) &&
+      source != nullptr && source->id != state_.options().raft.id &&
+      !state_.is_connected(source->id) &&
       std::ranges::find_first_of(source->peer_urls, move.to.peer_urls) != source->peer_urls.end();
   const NodeId replaced = source == nullptr || takes_address ? move.from : source->id;
   // An attempt with an unknown outcome may have been added and removed since, and no ID may come
@@ -160,21 +160,21 @@ void ReplicaMoves::add_newcomer(Move& move, const Member* source) {
 void ReplicaMoves::displace(Move& move, const Member& rival, const Member* source) {
   const bool needs_learner = source != nullptr ? !source->is_witness : move.from == NodeId{0};
   if (!needs_learner || move.has_placed || move.has_seen_newcomer ||
-      !driver_.membership()->is_learner(rival.id))
+      !state_.membership()->is_learner(rival.id))
     return finish(move, Errc::already_exists);
   std::erase_if(rivals_,
-                [this](const Rival& each) { return !driver_.membership()->is_learner(each.id); });
+                [this](const Rival& each) { return !state_.membership()->is_learner(each.id); });
   auto waited = std::ranges::find(rivals_, rival.id, &Rival::id);
   if (waited == rivals_.end())
-    waited = rivals_.insert(waited, {rival.id, driver_.applied_index(), driver_.now()});
+    waited = rivals_.insert(waited, {rival.id, state_.applied_index(), state_.now()});
 
-  driver_.ask_for_progress(rival.id);
-  const ReportExchange::Known* known = driver_.reports().find(rival.id);
+  requests_.ask_for_progress(rival.id);
+  const ReportExchange::Known* known = reports_.find(rival.id);
   if (known != nullptr && !known->health.works_up_to(waited->goal))
     waited->last_progress = std::max(waited->last_progress, known->progressed_at);
-  const std::uint64_t patience = std::uint64_t{2} * driver_.options().raft.election_timeout_ticks;
-  if (driver_.now() < waited->last_progress + patience) return end_step(move, {});
-  driver_.membership_requests().request_change(
+  const std::uint64_t patience = std::uint64_t{2} * state_.options().raft.election_timeout_ticks;
+  if (state_.now() < waited->last_progress + patience) return end_step(move, {});
+  membership_requests_.request_change(
       {.steps = {removal_of(rival)}, .context = Bytes::copy_of(kSwapContext)}, after_change(move));
 }
 
@@ -183,31 +183,31 @@ void ReplicaMoves::place(Move& move, MembershipChange change) {
     move.has_placed = move.has_placed || !code;
     after_change(move)(code, proposed);
   };
-  driver_.membership_requests().request_change(std::move(change), handler);
+  membership_requests_.request_change(std::move(change), handler);
 }
 
 void ReplicaMoves::promote(Move& move, NodeId learner, const Member* source) {
   auto handler = [this, &move, learner](error_code code, const Proposed& proposed) {
-    const ReportExchange::Known* known = driver_.reports().find(learner);
+    const ReportExchange::Known* known = reports_.find(learner);
     if (code && known != nullptr && code == known->health.error && known->health.is_hopeless() &&
         known->heard_at > move.began)
       return finish(move, code);
     // A snapshot may take any time. An older release does not say whether it gets one.
     const bool progresses = known == nullptr || known->progressed_at > move.last_progress;
-    if (code == Errc::not_caught_up && driver_.is_connected(learner) && progresses)
+    if (code == Errc::not_caught_up && state_.is_connected(learner) && progresses)
       return end_step(move, {});
     after_change(move)(code, proposed);
   };
-  driver_.membership_requests().promote(
+  membership_requests_.promote(
       learner, handler, source == nullptr ? std::nullopt : std::optional(source->id));
 }
 
 ProposeHandler ReplicaMoves::after_change(Move& move) {
   return [this, &move](error_code code, const Proposed&) {
     // If this node is the one that leaves, it may stop before it sees the end of the joint phase.
-    const Membership& members = *driver_.membership();
+    const Membership& members = *state_.membership();
     const Member* target = replica_on(members, move.to.host);
-    const Member& self = driver_.options().self;
+    const Member& self = state_.options().self;
     if (self.host_id() == move.from && !std::ranges::binary_search(members.voters, self.id) &&
         target != nullptr && members.is_voter(target->id))
       return finish(move, {});
@@ -218,9 +218,9 @@ ProposeHandler ReplicaMoves::after_change(Move& move) {
 /// Even invalid_argument may only mean that another node has just taken the same step.
 void ReplicaMoves::end_step(Move& move, error_code code) {
   move.is_busy = false;
-  if (!code) move.last_progress = driver_.now();
+  if (!code) move.last_progress = state_.now();
   if (code == Errc::stopped ||
-      driver_.now() >= move.last_progress + driver_.options().request_timeout_ticks)
+      state_.now() >= move.last_progress + state_.options().request_timeout_ticks)
     move.handler(code);
 }
 

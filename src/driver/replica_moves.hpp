@@ -8,11 +8,14 @@
 #include "raftkit/detail/call.hpp"
 #include "raftkit/membership_change.hpp"
 
+#include "driver/driver_state.hpp"
 #include "driver/proposals.hpp"
 
 namespace raftkit::driver {
 
-class Driver;
+class MembershipRequests;
+class ReportExchange;
+class RequestPort;
 
 struct MoveRequest {
   NodeId from;  ///< a host; 0: the group only gains a replica
@@ -28,7 +31,14 @@ class ReplicaMoves {
  public:
   using Handler = base::UniqueFunction<void(error_code)>;
 
-  explicit ReplicaMoves(Driver& driver) : driver_(driver) {}
+  ReplicaMoves(const DriverState& state,
+               MembershipRequests& membership_requests,
+               const ReportExchange& reports,
+               RequestPort& requests)
+      : state_(state),
+        membership_requests_(membership_requests),
+        reports_(reports),
+        requests_(requests) {}
 
   void add(MoveRequest request, Handler handler);
   /// Returns whether an unfinished move from the host `from` has added `member`.
@@ -70,7 +80,10 @@ class ReplicaMoves {
   void end_step(Move& move, error_code code);
   static void finish(Move& move, error_code code);
 
-  Driver& driver_;
+  const DriverState& state_;
+  MembershipRequests& membership_requests_;
+  const ReportExchange& reports_;
+  RequestPort& requests_;
   std::list<Move> moves_;
   std::vector<Rival> rivals_;
 };

@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "base/random.hpp"
-#include "driver/driver.hpp"
+#include "driver/leader_handover.hpp"
+#include "driver/log_retention.hpp"
+#include "driver/repairs.hpp"
 
 namespace raftkit::driver {
 
@@ -12,7 +14,7 @@ namespace {
 
 /// The disk of node 2 is full for a moment, and then its link to the leader is cut. If the leader's
 /// disk hangs later, the old report must not keep nodes 2 and 3 from replacing it. (C6)
-void outdate(ReportExchange::Known& known, const Driver& leader) {
+void outdate(ReportExchange::Known& known, const DriverState& leader) {
   constexpr std::uint64_t silent_timeouts = 3;
   if (known.health.condition != Condition::cannot_write ||
       leader.now() <
@@ -24,22 +26,23 @@ void outdate(ReportExchange::Known& known, const Driver& leader) {
 
 }  // namespace
 
-ReportExchange::ReportExchange(Driver& driver,
-                               HistoryChecks& checks,
-                               const SnapshotSends& sends,
-                               Ports& ports)
-    : driver_(driver),
-      checks_(checks),
-      sends_(sends),
-      ports_(ports),
-      clock_offset_(1 + base::Random(~driver.options().incarnation).next() / 4) {}
+ReportExchange::ReportExchange(const DriverState& state, const Needs& needs)
+    : state_(state),
+      checks_(needs.checks),
+      sends_(needs.sends),
+      handover_(needs.handover),
+      repairs_(needs.repairs),
+      retention_(needs.retention),
+      listener_(needs.listener),
+      ports_(needs.ports),
+      clock_offset_(1 + base::Random(~state.options().incarnation).next() / 4) {}
 
 ReportExchange::Peer& ReportExchange::peer_of(NodeId id) {
   constexpr std::size_t most_strangers = 16;
   const auto found = std::ranges::find(peers_, id, &Peer::id);
   if (found != peers_.end()) return *found;
   const auto is_stranger = [this](const Peer& each) {
-    return !driver_.membership()->contains(each.id);
+    return !state_.membership()->contains(each.id);
   };
   if (std::cmp_greater_equal(std::ranges::count_if(peers_, is_stranger), most_strangers))
     peers_.erase(std::ranges::find_if(peers_, is_stranger));
@@ -68,9 +71,9 @@ void ReportExchange::renew() {
 }
 
 void ReportExchange::on_members_changed() {
-  const auto leader = driver_.soft_state().leader;
+  const auto leader = state_.soft_state().leader;
   std::erase_if(peers_, [&](const Peer& each) {
-    return !driver_.membership()->contains(each.id) && each.id != leader;
+    return !state_.membership()->contains(each.id) && each.id != leader;
   });
   renew();
   review_settings();
@@ -82,37 +85,37 @@ void ReportExchange::on_connection(NodeId id) {
   wish_for(*peer, Wish::confirmation);
   peer->round_trip_microseconds = kUnmeasured;
   peer->silent_ticks = 0;
-  if (!peer->known || !driver_.is_connected(id)) return;
+  if (!peer->known || !state_.is_connected(id)) return;
   // It may have been rolled back to a release that sends no reports.
-  peer->forget_at = driver_.now() + driver_.options().raft.election_timeout_ticks;
+  peer->forget_at = state_.now() + state_.options().raft.election_timeout_ticks;
   if (peer->known->health.condition == Condition::failed) peer->known->health = {};
 }
 
 void ReportExchange::tick() {
-  const auto leader = driver_.soft_state().leader;
+  const auto leader = state_.soft_state().leader;
   // The next leader may run a release that sends no reports.
-  if (!leader || leader_term_ < driver_.term()) own_snapshot_ = {};
-  if (leader_term_ < driver_.term()) stretch_ = 1;
-  const MemberHealth health = health_of(driver_.options().self.id);
+  if (!leader || leader_term_ < state_.term()) own_snapshot_ = {};
+  if (leader_term_ < state_.term()) stretch_ = 1;
+  const MemberHealth health = health_of(state_.options().self.id);
   if (health.condition != told_.condition) renew();
   const bool has_news =
       health.applied != told_.applied || health.awaits_snapshot != told_.awaits_snapshot;
   told_ = health;
-  if (driver_.leads()) tick_leader();
+  if (state_.leads()) tick_leader();
   awaits_first_report_ = false;
   for (Peer& peer : peers_) {
     if (has_news && peer.id == leader) peer.is_update_due = true;
     if (!peer.known) note_silence(peer);
-    if (peer.forget_at == 0 || driver_.now() < peer.forget_at) continue;
+    if (peer.forget_at == 0 || state_.now() < peer.forget_at) continue;
     peer.forget_at = 0;
-    if (peer.wish != Wish::confirmation || !driver_.is_connected(peer.id)) continue;
+    if (peer.wish != Wish::confirmation || !state_.is_connected(peer.id)) continue;
     forget(peer);
   }
 }
 
 void ReportExchange::note_silence(Peer& peer) {
   if (is_unchecked(peer)) {
-    peer.is_update_due = driver_.now() % driver_.options().raft.election_timeout_ticks == 0;
+    peer.is_update_due = state_.now() % state_.options().raft.election_timeout_ticks == 0;
     return;
   }
   awaits_first_report_ = true;
@@ -122,7 +125,7 @@ void ReportExchange::note_silence(Peer& peer) {
 }
 
 bool ReportExchange::is_unchecked(const Peer& peer) const {
-  return !peer.known && peer.silent_ticks > driver_.options().raft.election_timeout_ticks;
+  return !peer.known && peer.silent_ticks > state_.options().raft.election_timeout_ticks;
 }
 
 /// If it does send reports, its next message has one, and is judged anew.
@@ -134,23 +137,22 @@ void ReportExchange::forget(Peer& peer) {
 }
 
 void ReportExchange::tick_leader() {
-  const bool measures = driver_.now() % driver_.options().raft.election_timeout_ticks == 0;
-  LogRetention& retention = driver_.retention();
-  const bool prepares_snapshot = retention.is_snapshot_awaited() && retention.files().is_saving();
+  const bool measures = state_.now() % state_.options().raft.election_timeout_ticks == 0;
+  const bool prepares_snapshot = retention_.is_snapshot_awaited() && retention_.files().is_saving();
   std::optional<std::uint32_t> longest;
   for (Peer& peer : peers_) {
     const SnapshotNews news{sends_.is_running(peer.id) || prepares_snapshot,
                             sends_.lasting_error(peer.id)};
     if (std::exchange(peer.snapshot, news) != news) wish_for(peer, Wish::confirmation);
     if (measures) wish_for(peer, Wish::echo);
-    if (peer.known) outdate(*peer.known, driver_);
-    if (peer.round_trip_microseconds != kUnmeasured && driver_.membership()->is_voter(peer.id))
+    if (peer.known) outdate(*peer.known, state_);
+    if (peer.round_trip_microseconds != kUnmeasured && state_.membership()->is_voter(peer.id))
       longest = std::max(longest.value_or(0), peer.round_trip_microseconds);
   }
   round_trip_microseconds_ = longest.value_or(round_trip_microseconds_);
-  const LeaderHandover& own = driver_.handover();
+  const LeaderHandover& own = handover_;
   if (own.is_blocked() == knows_blocked_leader() && own.is_replaceable() == is_replaceable_) return;
-  blocked_in_ = own.is_blocked() ? std::optional(driver_.term()) : std::nullopt;
+  blocked_in_ = own.is_blocked() ? std::optional(state_.term()) : std::nullopt;
   is_replaceable_ = own.is_replaceable();
   renew();
 }
@@ -158,30 +160,30 @@ void ReportExchange::tick_leader() {
 // --- sending
 
 MemberHealth ReportExchange::health_of(NodeId member) const {
-  if (member != driver_.options().self.id) {
+  if (member != state_.options().self.id) {
     const Known* known = find(member);
     return known == nullptr ? MemberHealth{} : known->health;
   }
   const auto with = [this](Condition condition, Errc error) {
-    return MemberHealth{driver_.applied_index(), condition, error, own_snapshot_.is_on_its_way};
+    return MemberHealth{state_.applied_index(), condition, error, own_snapshot_.is_on_its_way};
   };
-  if (driver_.repairs().is_damaged()) return with(Condition::unsound, Errc::damaged);
-  if (driver_.is_log_full()) return with(Condition::cannot_write, Errc::out_of_space);
-  if (driver_.handover().is_log_stalled()) return with(Condition::cannot_write, Errc::timed_out);
+  if (repairs_.is_damaged()) return with(Condition::unsound, Errc::damaged);
+  if (state_.is_log_full()) return with(Condition::cannot_write, Errc::out_of_space);
+  if (handover_.is_log_stalled()) return with(Condition::cannot_write, Errc::timed_out);
   if (own_snapshot_.error != Errc{}) return with(Condition::cannot_catch_up, own_snapshot_.error);
-  if (driver_.handover().is_stalled()) return with(Condition::busy, Errc::timed_out);
+  if (handover_.is_stalled()) return with(Condition::busy, Errc::timed_out);
   return with(Condition::works, {});
 }
 
 MemberReport ReportExchange::describe_self() {
-  const DriverOptions& options = driver_.options();
+  const DriverOptions& options = state_.options();
   MemberReport report;
   report.stamp = last_stamp_ = std::max(last_stamp_ + 1, clock_microseconds());
-  report.term = driver_.term();
+  report.term = state_.term();
   report.max_payload_bytes = options.self.settings.max_payload_bytes;
   report.heartbeat_milliseconds = options.tick_milliseconds;
   report.health = health_of(options.self.id);
-  const Member* published = driver_.membership()->find(options.self.id);
+  const Member* published = state_.membership()->find(options.self.id);
   if (published != nullptr &&
       published->settings.promise_milliseconds >= options.self.settings.promise_milliseconds)
     report.lease_nanoseconds = options.lease_nanoseconds;  // S2
@@ -193,11 +195,11 @@ Bytes ReportExchange::compose(Peer& peer, MessageClass carrier) {
   // Otherwise the next tick could miss a condition that has come and gone.
   if (std::exchange(told_.condition, report.health.condition) != report.health.condition) renew();
   report.wants_echo = peer.wish != Wish::none;
-  report.founding_digest = driver_.membership()->founding_digest;
+  report.founding_digest = state_.membership()->founding_digest;
   report.members = checks_.members();
-  report.has_leader = driver_.soft_state().leader.has_value();
+  report.has_leader = state_.soft_state().leader.has_value();
   if (peer.wish == Wish::confirmation) report.history = checks_.history();
-  if (driver_.leads()) {
+  if (state_.leads()) {
     report.leads = true;
     report.is_blocked = knows_blocked_leader();
     report.is_replaceable = knows_replaceable_leader();
@@ -226,14 +228,14 @@ void ReportExchange::attach(std::span<Envelope> envelopes) {
 }
 
 void ReportExchange::send(NodeId to, Term term, Message message) {
-  if (driver_.life().is_over()) return;
-  Envelope envelope{{}, driver_.options().self.id, to, term, std::move(message)};
+  if (state_.life().is_over()) return;
+  Envelope envelope{{}, state_.options().self.id, to, term, std::move(message)};
   attach({&envelope, 1});
   ports_.send({&envelope, 1});
 }
 
 void ReportExchange::send_last_report(const Error& failure) {
-  if (driver_.options().is_hosted || failure == Errc::removed) return;
+  if (state_.options().is_hosted || failure == Errc::removed) return;
   MemberReport report = describe_self();
   report.health.condition = Condition::failed;
   report.health.error = code_of(failure);
@@ -243,7 +245,7 @@ void ReportExchange::send_last_report(const Error& failure) {
     if (!peer.known && !peer.is_estranged) continue;
     // No release takes a response in term 0 for anything.
     envelopes
-        .emplace_back(GroupId{}, driver_.options().self.id, peer.id, Term{0}, HeartbeatResponse{})
+        .emplace_back(GroupId{}, state_.options().self.id, peer.id, Term{0}, HeartbeatResponse{})
         .report = encode(report);
   }
   if (!envelopes.empty()) ports_.send(envelopes);
@@ -257,7 +259,7 @@ bool ReportExchange::judge(const Envelope& envelope) {
   if (envelope.report.empty()) {
     peer.is_heard_without_report = true;
     const bool is_older_release = peer.newest_stamp == 0;
-    if (peer.is_estranged && is_older_release && peer.disproved_in != driver_.term()) forget(peer);
+    if (peer.is_estranged && is_older_release && peer.disproved_in != state_.term()) forget(peer);
     return !peer.is_estranged;
   }
   const auto report = decode_report(envelope.report);
@@ -275,11 +277,11 @@ bool ReportExchange::judge(const Envelope& envelope) {
   if (const auto difference = checks_.judge(peer.id, *report)) {
     estrange(peer.id, *difference);
     // The two leaders may not be members of each other's groups, and then never meet. (H6)
-    if (heartbeat != nullptr && driver_.soft_state().leader)
+    if (heartbeat != nullptr && state_.soft_state().leader)
       send(peer.id, Term{0}, HeartbeatResponse{});
     return false;
   }
-  if (report->history && peer.disproved_in != driver_.term()) peer.is_estranged = false;
+  if (report->history && peer.disproved_in != state_.term()) peer.is_estranged = false;
   if (peer.is_estranged) return false;
   if (report->wants_echo) peer.owed_echo = report->stamp;
   take_echo(peer, envelope, report->echo);
@@ -288,7 +290,7 @@ bool ReportExchange::judge(const Envelope& envelope) {
 }
 
 void ReportExchange::on_proof_of_loss(NodeId peer, const std::string& proof) {
-  peer_of(peer).disproved_in = driver_.term();
+  peer_of(peer).disproved_in = state_.term();
   estrange(peer, proof);
 }
 
@@ -297,7 +299,7 @@ void ReportExchange::estrange(NodeId id, const std::string& why) {
   has_estranged_ = true;
   wish_for(peer, Wish::confirmation);
   peer.owed_echo = 0;
-  if (std::exchange(peer.is_estranged, true) || driver_.life().is_over()) return;
+  if (std::exchange(peer.is_estranged, true) || state_.life().is_over()) return;
   peer.known = Known{{{}, Condition::unsound, Errc::history_mismatch}};
   ports_.own().observe_health({HealthReport::Kind::peer_differs, why, id});
 }
@@ -306,10 +308,10 @@ void ReportExchange::estrange(NodeId id, const std::string& why) {
 /// judged this leader's report. (X3)
 void ReportExchange::take_echo(Peer& peer, const Envelope& envelope, std::uint64_t echo) {
   if (peer.wish == Wish::none || echo < peer.wish_since || echo > last_stamp_) return;
-  if (driver_.leads() && envelope.term != driver_.term()) return;
+  if (state_.leads() && envelope.term != state_.term()) return;
   peer.wish = Wish::none;
   // Only a follower answers at once.
-  if (!driver_.leads()) return;
+  if (!state_.leads()) return;
   const std::uint64_t waited = std::max(clock_microseconds(), echo) - echo;
   peer.round_trip_microseconds =
       static_cast<std::uint32_t>(std::min<std::uint64_t>(peer.round_trip_microseconds, waited));
@@ -323,13 +325,13 @@ void ReportExchange::remember(Peer& peer, const MemberReport& report) {
   peer.known = {report.health,
                 report.max_payload_bytes,
                 report.lease_nanoseconds,
-                driver_.now(),
-                progresses ? driver_.now() : before->progressed_at};
+                state_.now(),
+                progresses ? state_.now() : before->progressed_at};
   if (!before || before->lease_nanoseconds != report.lease_nanoseconds ||
       before->max_payload_bytes != report.max_payload_bytes)
     review_settings();
 
-  if (report.leads && report.term >= driver_.term()) {
+  if (report.leads && report.term >= state_.term()) {
     blocked_in_ = report.is_blocked ? std::optional(report.term) : std::nullopt;
     is_replaceable_ = report.is_replaceable;
     leader_term_ = report.term;
@@ -342,7 +344,7 @@ void ReportExchange::remember(Peer& peer, const MemberReport& report) {
 
 void ReportExchange::follow_heartbeats(const MemberReport& report, NodeId leader) {
   constexpr std::uint64_t beats_per_timeout = 3;
-  const DriverOptions& options = driver_.options();
+  const DriverOptions& options = state_.options();
   const std::uint64_t timeout =
       std::uint64_t{options.tick_milliseconds} * options.raft.election_timeout_ticks;
   const std::uint64_t stretch =
@@ -361,19 +363,18 @@ void ReportExchange::on_failed(NodeId id, const Error& error) {
   Known& known = *peer.known;
   const bool is_news = known.health.condition != Condition::failed;
   known.health = {known.health.applied, Condition::failed, code_of(error)};
-  known.heard_at = driver_.now();
+  known.heard_at = state_.now();
   if (is_news) ports_.own().observe_health({HealthReport::Kind::peer_failed, error.message(), id});
-  // If it is started again before the next tick, its next report hides the failure. (C2)
-  driver_.membership_requests().tick_promotions();
+  listener_.on_peer_failed();
 }
 
 void ReportExchange::review_settings() {
   shortest_lease_ = kNoLimit;
   for (const Peer& peer : peers_) {
-    if (peer.known && driver_.membership()->is_voter(peer.id))
+    if (peer.known && state_.membership()->is_voter(peer.id))
       shortest_lease_ = std::min(shortest_lease_, peer.known->lease_nanoseconds);
   }
-  driver_.payload_limits().review();
+  listener_.on_settings_changed();
 }
 
 // --- queries
@@ -390,15 +391,15 @@ bool ReportExchange::is_estranged(NodeId peer) const {
 
 bool ReportExchange::owes_leader_a_report() const {
   const auto leader =
-      std::ranges::find(peers_, driver_.soft_state().leader.value_or(NodeId{}), &Peer::id);
+      std::ranges::find(peers_, state_.soft_state().leader.value_or(NodeId{}), &Peer::id);
   return leader != peers_.end() && leader->known &&
-         leader->told != health_of(driver_.options().self.id).condition;
+         leader->told != health_of(state_.options().self.id).condition;
 }
 
 bool ReportExchange::is_exchanging() const {
   return std::ranges::any_of(peers_, [this](const Peer& peer) {
     return peer.known && (peer.wish == Wish::confirmation || peer.owed_echo != 0) &&
-           driver_.is_connected(peer.id);
+           state_.is_connected(peer.id);
   });
 }
 
@@ -406,12 +407,12 @@ bool ReportExchange::knows_one_that_cannot_write() const {
   const auto cannot_write = [this](NodeId member) {
     return health_of(member).condition == Condition::cannot_write;
   };
-  return cannot_write(driver_.options().self.id) ||
+  return cannot_write(state_.options().self.id) ||
          std::ranges::any_of(peers_, cannot_write, &Peer::id);
 }
 
 bool ReportExchange::is_blocked_in_this_term() const {
-  return blocked_in_ == driver_.term();
+  return blocked_in_ == state_.term();
 }
 
 }  // namespace raftkit::driver

@@ -10,6 +10,7 @@
 
 #include "raftkit/message.hpp"
 
+#include "driver/driver_state.hpp"
 #include "driver/history_checks.hpp"
 #include "driver/member_report.hpp"
 #include "driver/ports.hpp"
@@ -17,7 +18,9 @@
 
 namespace raftkit::driver {
 
-class Driver;
+class LeaderHandover;
+class LogRetention;
+class Repairs;
 
 /// Carries out the rules X1 to X5 of docs/protocol.md. Owner: driver.
 class ReportExchange {
@@ -33,7 +36,24 @@ class ReportExchange {
     std::uint64_t progressed_at = 0;  ///< when it last showed that it is catching up
   };
 
-  ReportExchange(Driver& driver, HistoryChecks& checks, const SnapshotSends& sends, Ports& ports);
+  /// Hears at once of what must not wait for a tick.
+  class Listener : public base::Interface {
+   public:
+    virtual void on_settings_changed() = 0;
+    virtual void on_peer_failed() = 0;
+  };
+
+  struct Needs {
+    HistoryChecks& checks;
+    const SnapshotSends& sends;
+    const LeaderHandover& handover;
+    const Repairs& repairs;
+    const LogRetention& retention;
+    Listener& listener;
+    Ports& ports;
+  };
+
+  ReportExchange(const DriverState& state, const Needs& needs);
 
   /// Adds a report to the messages that need one. Call it right before they leave.
   void attach(std::span<Envelope> envelopes);
@@ -124,9 +144,13 @@ class ReportExchange {
   void tick_leader();
   void review_settings();
 
-  Driver& driver_;
+  const DriverState& state_;
   HistoryChecks& checks_;
   const SnapshotSends& sends_;
+  const LeaderHandover& handover_;
+  const Repairs& repairs_;
+  const LogRetention& retention_;
+  Listener& listener_;
   Ports& ports_;
   std::vector<Peer> peers_;
   std::uint64_t clock_offset_;  // It keeps the stamps of different processes far apart.

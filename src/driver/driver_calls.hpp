@@ -1,0 +1,39 @@
+// The few calls that the parts of a driver make back to it.
+#pragma once
+
+#include <optional>
+
+#include "raftkit/result.hpp"
+
+#include "base/interface.hpp"
+#include "base/unique_function.hpp"
+#include "driver/reads.hpp"
+
+namespace raftkit::driver {
+
+using TransferHandler = base::UniqueFunction<void(error_code)>;
+
+/// For the parts that can take the node out of service. Owner: driver.
+class FailurePort : public base::Interface {
+ public:
+  /// Stops the node with a fatal error.
+  virtual void fail(Error error) = 0;
+  /// Stops the node with a fatal error, and stores `record` of data_loss.hpp first.
+  virtual void fail_for_good(Error error, NodeId record) = 0;
+  /// Answers the waiting callers, and all later ones, with Errc::damaged.
+  virtual void mark_unsound() = 0;
+  virtual void mark_sound() = 0;
+};
+
+/// For the parts whose requests take several steps. Owner: driver.
+class RequestPort : public base::Interface {
+ public:
+  virtual void read_index(ReadHandler handler, detail::CallPtr call = {}) = 0;
+  /// Hands leadership to `target`, or to the voter that is furthest. Answers: ok; not_leader;
+  /// transfer_aborted after an election timeout; peer_not_found.
+  virtual void transfer_leadership(std::optional<NodeId> target, TransferHandler handler) = 0;
+  /// Makes the learner send a message that shows how far it is.
+  virtual void ask_for_progress(NodeId learner) = 0;
+};
+
+}  // namespace raftkit::driver
