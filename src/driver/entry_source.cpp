@@ -55,7 +55,7 @@ void EntrySource::answer(const Request& request, const std::vector<Entry>& entri
     reply.previous = {{}, request.first.index - 1};
     reply.entries.push_back(std::move(entry));
   }
-  reports_.send(request.member, kRepairTerm, std::move(reply));
+  reports_.send(request.member, entries_answer(std::move(reply)));
 }
 
 }  // namespace raftkit::driver

@@ -15,10 +15,6 @@ namespace raftkit::driver {
   return error == Errc::damaged || error == Errc::corrupt_data || error == Errc::not_found;
 }
 
-/// Snapshots and entries for a repair are sent in this term. They claim no leadership, and never
-/// reach the core.
-inline constexpr Term kRepairTerm{0};
-
 /// One step, for the operator's log.
 struct HealthReport {
   enum class Kind : std::uint8_t {

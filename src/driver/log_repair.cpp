@@ -5,7 +5,6 @@
 #include <variant>
 
 #include "core/membership_changer.hpp"
-#include "driver/recovery.hpp"
 #include "driver/report_exchange.hpp"
 
 namespace raftkit::driver {
@@ -46,8 +45,7 @@ void LogRepair::tick() {
   const NodeId source = all[turn_ % all.size()];
   if (ticks_in_turn_++ == 0) ask_for_entries(source);
   // A state costs much more than the entries, so every source is asked for those first.
-  if (futile_turns_ >= all.size())
-    reports_.send(source, kBootstrap.term, HeartbeatResponse{0, least_state_});
+  if (futile_turns_ >= all.size()) reports_.send(source, state_request(least_state_));
 }
 
 void LogRepair::try_next_source() {
@@ -58,11 +56,11 @@ void LogRepair::try_next_source() {
 
 /// Without a tail it asks for no entry, and only learns how far the source is.
 void LogRepair::ask_for_entries(NodeId source) {
-  AppendResponse request{{}, AppendResponse::Rejection{}};
+  WantedEntries wanted;
   for (std::size_t at = missing_; at < lost_.tail.size() && lost_.tail[at].type == EntryType::lost;
        ++at)
-    request = {lost_.tail[at].id.index, AppendResponse::Rejection{lost_.tail[missing_].id}};
-  reports_.send(source, kRepairTerm, request);
+    wanted = {lost_.tail[missing_].id, lost_.tail[at].id.index};
+  reports_.send(source, entries_request(wanted));
 }
 
 // --- answers
@@ -80,13 +78,9 @@ void LogRepair::note_newcomer(const Envelope& envelope) {
 
 void LogRepair::receive(const Envelope& envelope) {
   note_newcomer(envelope);
-  if (is_complete_ || envelope.term != kRepairTerm ||
-      std::ranges::count(sources(), envelope.from) == 0)
-    return;
-  if (const auto* answer = std::get_if<AppendRequest>(&envelope.message))
-    take_entries(envelope.from, *answer);
-  if (const auto* offer = std::get_if<SnapshotRequest>(&envelope.message))
-    take_state(envelope.from, offer->snapshot);
+  if (is_complete_ || std::ranges::count(sources(), envelope.from) == 0) return;
+  if (const auto* answer = as_entries_answer(envelope)) take_entries(envelope.from, *answer);
+  if (const auto* offer = as_state_offer(envelope)) take_state(envelope.from, offer->snapshot);
 }
 
 void LogRepair::take_entries(NodeId source, const AppendRequest& answer) {

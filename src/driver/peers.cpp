@@ -158,16 +158,14 @@ void Driver::answer(const Envelope& request, Message response) {
   send_now(envelopes);
 }
 
-/// A leader hears from the learner anyway. Any other node sends it a pre-vote request of a past
-/// term: nodes of every version refuse that once their pending writes are durable, and the refusal
-/// carries their commit index. So the check needs no help from the leader or the transport. Only
-/// 0.2.0 with lease reads drops the request: its promotion has to be asked of the leader.
+/// A leader hears from the learner anyway. Any other node asks it, and needs no help from the
+/// leader or the transport. Only 0.2.0 with lease reads drops the question: its promotion has to be
+/// asked of the leader.
 void Driver::ask_for_progress(NodeId learner) {
   reports_.ask(learner);
   if (soft_state().role != Role::follower || !soft_state().leader) return;
-  const Term past{node_.term().value - 1};
   std::vector<Envelope> question;
-  question.push_back({{}, options_.raft.id, learner, past, VoteRequest{VoteKind::pre_vote, {}, 0}});
+  question.push_back(progress_question(term()).between(options_.raft.id, learner));
   send_now(question);
 }
 

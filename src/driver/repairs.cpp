@@ -320,25 +320,17 @@ void Repairs::tick() {
   }
   repair_->least = std::max(repair_->least, parts_.retention.offered().last.index);
   const NodeId source = sources[ticks / (timeouts_per_source * timeout) % sources.size()];
-  // No leader has the first term, so an older release drops the message.
-  parts_.outgoing.add({{},
-                       state_.options().self.id,
-                       source,
-                       kBootstrap.term,
-                       HeartbeatResponse{0, repair_->least}});
+  parts_.outgoing.add(state_request(repair_->least).between(state_.options().self.id, source));
 }
 
 bool Repairs::serve(const Envelope& envelope) {
-  const auto* for_state = std::get_if<HeartbeatResponse>(&envelope.message);
-  if (for_state != nullptr && for_state->wants_state != Index{0}) {
-    send_state(envelope.from, for_state->wants_state);
+  if (const auto least = as_state_request(envelope)) {
+    send_state(envelope.from, *least);
     return true;
   }
-  const auto* for_entries = std::get_if<AppendResponse>(&envelope.message);
-  if (envelope.term != kRepairTerm || for_entries == nullptr || !for_entries->rejection)
-    return false;
-  entry_source_.on_request(envelope.from, for_entries->rejection->hint, for_entries->index);
-  return true;
+  const auto wanted = as_entries_request(envelope);
+  if (wanted) entry_source_.on_request(envelope.from, wanted->first, wanted->last);
+  return wanted.has_value();
 }
 
 bool Repairs::receive(const Envelope& envelope) {
@@ -348,11 +340,10 @@ bool Repairs::receive(const Envelope& envelope) {
     if (repair_->of_log->is_complete()) repair_->stage = Stage::installing;
     return true;
   }
-  if (envelope.term == kRepairTerm && std::holds_alternative<AppendRequest>(envelope.message))
-    return true;  // The entries come too late.
-  const auto* offer = std::get_if<SnapshotRequest>(&envelope.message);
-  if (offer == nullptr) return false;
-  if (envelope.term != kRepairTerm) {
+  if (as_entries_answer(envelope) != nullptr) return true;  // The entries come too late.
+  if (!std::holds_alternative<SnapshotRequest>(envelope.message)) return false;
+  const SnapshotRequest* offer = as_state_offer(envelope);
+  if (offer == nullptr) {
     if (envelope.term >= state_.term()) last_sender_ = envelope.from;
     return false;
   }
@@ -382,8 +373,7 @@ void Repairs::send_state(NodeId to, Index least) {
     return retention.maybe_save();
   }
   if (!parts_.sends.begin(to)) return;
-  const SnapshotRequest offer{retention.offered()};
-  parts_.ports.send_snapshot({{}, options.self.id, to, kRepairTerm, offer}, *state);
+  parts_.ports.send_snapshot(state_offer(retention.offered()).between(options.self.id, to), *state);
 }
 
 void Repairs::flush() {

@@ -227,9 +227,9 @@ void ReportExchange::attach(std::span<Envelope> envelopes) {
   }
 }
 
-void ReportExchange::send(NodeId to, Term term, Message message) {
+void ReportExchange::send(NodeId to, SideMessage message) {
   if (state_.life().is_over()) return;
-  Envelope envelope{{}, state_.options().self.id, to, term, std::move(message)};
+  Envelope envelope = std::move(message).between(state_.options().self.id, to);
   attach({&envelope, 1});
   ports_.send({&envelope, 1});
 }
@@ -243,10 +243,8 @@ void ReportExchange::send_last_report(const Error& failure) {
   std::vector<Envelope> envelopes;
   for (const Peer& peer : peers_) {
     if (!peer.known && !peer.is_estranged) continue;
-    // No release takes a response in term 0 for anything.
-    envelopes
-        .emplace_back(GroupId{}, state_.options().self.id, peer.id, Term{0}, HeartbeatResponse{})
-        .report = encode(report);
+    envelopes.emplace_back(bare_report().between(state_.options().self.id, peer.id)).report =
+        encode(report);
   }
   if (!envelopes.empty()) ports_.send(envelopes);
 }
@@ -277,8 +275,7 @@ bool ReportExchange::judge(const Envelope& envelope) {
   if (const auto difference = checks_.judge(peer.id, *report)) {
     estrange(peer.id, *difference);
     // The two leaders may not be members of each other's groups, and then never meet. (H6)
-    if (heartbeat != nullptr && state_.soft_state().leader)
-      send(peer.id, Term{0}, HeartbeatResponse{});
+    if (heartbeat != nullptr && state_.soft_state().leader) send(peer.id, bare_report());
     return false;
   }
   if (report->history && peer.disproved_in != state_.term()) peer.is_estranged = false;

@@ -14,6 +14,7 @@
 #include "driver/history_checks.hpp"
 #include "driver/member_report.hpp"
 #include "driver/ports.hpp"
+#include "driver/side_messages.hpp"
 #include "driver/snapshot_sends.hpp"
 
 namespace raftkit::driver {
@@ -58,7 +59,7 @@ class ReportExchange {
   /// Adds a report to the messages that need one. Call it right before they leave.
   void attach(std::span<Envelope> envelopes);
   /// Sends a message that is not the core's at once, with a report if one is due.
-  void send(NodeId to, Term term, Message message);
+  void send(NodeId to, SideMessage message);
   /// Checks the report of `envelope`. Returns false if the message must be ignored.
   [[nodiscard]] bool admit(const Envelope& envelope) {
     return (envelope.report.empty() && !has_estranged_ && !awaits_first_report_) || judge(envelope);
