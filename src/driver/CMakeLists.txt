@@ -1,7 +1,11 @@
 raftkit_layer(driver
-  SOURCES apply.cpp comparisons.cpp contacts.cpp digest_notes.cpp driver.cpp driver_state.cpp entry_source.cpp failover.cpp history_checks.cpp
-          leader_handover.cpp leadership.cpp log_repair.cpp log_retention.cpp member_report.cpp membership_requests.cpp
-          membership_upkeep.cpp outgoing.cpp payload_limits.cpp peer_urls.cpp peers.cpp proposals.cpp publication.cpp
-          reads.cpp recovery.cpp repairs.cpp replay.cpp replica_moves.cpp report_exchange.cpp
-          snapshot_files.cpp snapshot_steps.cpp snapshotter.cpp stalls.cpp strangers.cpp survey.cpp writes.cpp
+  SOURCES apply.cpp driver.cpp driver_state.cpp leadership.cpp peers.cpp proposals.cpp reads.cpp recovery.cpp snapshotter.cpp
+          leadership/failover.cpp leadership/leader_handover.cpp leadership/stalls.cpp
+          log/log_retention.cpp log/snapshot_files.cpp log/snapshot_steps.cpp log/writes.cpp
+          peers/contacts.cpp peers/outgoing.cpp peers/strangers.cpp
+          repair/comparisons.cpp repair/digest_notes.cpp repair/entry_source.cpp repair/log_repair.cpp repair/repairs.cpp
+          repair/replay.cpp repair/survey.cpp
+          reports/history_checks.cpp reports/member_report.cpp reports/payload_limits.cpp reports/report_exchange.cpp
+          requests/membership_requests.cpp requests/membership_upkeep.cpp requests/peer_urls.cpp requests/publication.cpp
+          requests/replica_moves.cpp
   PUBLIC raftkit::core)

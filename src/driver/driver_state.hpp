@@ -7,9 +7,9 @@
 
 #include "raftkit/raw_node.hpp"
 
-#include "driver/contacts.hpp"
 #include "driver/life.hpp"
 #include "driver/options.hpp"
+#include "driver/peers/contacts.hpp"
 #include "driver/recovered.hpp"
 
 namespace raftkit::driver {

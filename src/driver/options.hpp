@@ -8,7 +8,7 @@
 #include "raftkit/raft_options.hpp"
 #include "raftkit/state_machine.hpp"
 
-#include "driver/data_loss.hpp"
+#include "driver/reports/data_loss.hpp"
 #include "driver/snapshotter.hpp"
 
 namespace raftkit::driver {

@@ -5,7 +5,7 @@
 
 #include "base/founders.hpp"
 #include "driver/driver.hpp"
-#include "driver/era.hpp"
+#include "driver/peers/era.hpp"
 #include "driver/recovery.hpp"
 
 namespace raftkit::driver {

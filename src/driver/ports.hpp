@@ -15,7 +15,7 @@
 
 #include "base/interface.hpp"
 #include "driver/health_report.hpp"
-#include "driver/stalls.hpp"
+#include "driver/leadership/stalls.hpp"
 
 namespace raftkit::driver {
 

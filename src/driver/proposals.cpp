@@ -4,7 +4,7 @@
 #include <iterator>
 
 #include "driver/erase.hpp"
-#include "driver/peer_urls.hpp"
+#include "driver/requests/peer_urls.hpp"
 
 namespace raftkit::driver {
 

@@ -3,11 +3,11 @@
 #include <algorithm>
 
 #include "core/membership_changer.hpp"
-#include "driver/data_loss.hpp"
-#include "driver/era.hpp"
-#include "driver/publication.hpp"
-#include "driver/snapshot_steps.hpp"
-#include "driver/survey.hpp"
+#include "driver/log/snapshot_steps.hpp"
+#include "driver/peers/era.hpp"
+#include "driver/repair/survey.hpp"
+#include "driver/reports/data_loss.hpp"
+#include "driver/requests/publication.hpp"
 
 namespace raftkit::driver {
 

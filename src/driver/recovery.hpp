@@ -8,8 +8,8 @@
 #include "raftkit/state_machine.hpp"
 
 #include "core/witness_role.hpp"
-#include "driver/data_loss.hpp"
 #include "driver/recovered.hpp"
+#include "driver/reports/data_loss.hpp"
 
 namespace raftkit::driver {
 

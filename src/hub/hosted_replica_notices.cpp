@@ -3,7 +3,7 @@
 #include <variant>
 
 #include "base/founders.hpp"
-#include "driver/era.hpp"
+#include "driver/peers/era.hpp"
 #include "hub/hosted_replica.hpp"
 
 namespace raftkit::hub {

@@ -12,7 +12,7 @@
 #include "raftkit/snapshot.hpp"
 #include "raftkit/state_machine.hpp"
 
-#include "driver/snapshot_steps.hpp"
+#include "driver/log/snapshot_steps.hpp"
 #include "runtime/apply_pool.hpp"
 #include "runtime/scans.hpp"
 

@@ -6,7 +6,7 @@
 
 #include "raftkit/node.hpp"
 
-#include "driver/log_retention.hpp"
+#include "driver/log/log_retention.hpp"
 
 namespace raftkit::runtime {
 

@@ -1,7 +1,7 @@
 // What the driver of a group asks for, and what its state machine reports.
 #include "base/no_throw.hpp"
 #include "core/vote_tally.hpp"
-#include "driver/replay.hpp"
+#include "driver/repair/replay.hpp"
 #include "runtime/group.hpp"
 
 namespace raftkit::runtime {

@@ -11,7 +11,7 @@
 
 #include "raftkit/node.hpp"
 
-#include "driver/repair_budget.hpp"
+#include "driver/repair/repair_budget.hpp"
 
 namespace raftkit::runtime {
 

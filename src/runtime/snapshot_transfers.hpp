@@ -4,7 +4,7 @@
 #include <atomic>
 #include <memory>
 
-#include "driver/repairs.hpp"
+#include "driver/repair/repairs.hpp"
 #include "runtime/snapshot_gate.hpp"
 
 namespace raftkit::runtime {

@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "driver/member_report.hpp"
+#include "driver/reports/member_report.hpp"
 #include "fuzz/input.hpp"
 #include "fuzz/target.hpp"
 #include "testing/check.hpp"

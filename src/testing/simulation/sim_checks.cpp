@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "driver/data_loss.hpp"
+#include "driver/reports/data_loss.hpp"
 #include "testing/check.hpp"
 
 namespace raftkit::testing {

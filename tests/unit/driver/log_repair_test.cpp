@@ -1,6 +1,6 @@
 // A member whose log has lost entries, and those that help it: rules L2 to L4 of docs/protocol.md.
-#include "driver/era.hpp"
-#include "driver/survey.hpp"
+#include "driver/peers/era.hpp"
+#include "driver/repair/survey.hpp"
 #include "lone_replica.hpp"
 
 namespace raftkit::test::log_repair_test {

@@ -3,7 +3,7 @@
 
 #include "raftkit/storage.hpp"
 
-#include "driver/snapshot_steps.hpp"
+#include "driver/log/snapshot_steps.hpp"
 #include "storage/disk/disk_wrapper.hpp"
 #include "trees.hpp"
 

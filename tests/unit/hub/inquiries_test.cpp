@@ -2,7 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "base/founders.hpp"
-#include "driver/era.hpp"
+#include "driver/peers/era.hpp"
 #include "support/core_group.hpp"
 #include "support/printing.hpp"
 #include "unit/hub/hubs.hpp"

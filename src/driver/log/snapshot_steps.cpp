@@ -1,0 +1,122 @@
+#include "driver/log/snapshot_steps.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "base/no_throw.hpp"
+
+namespace raftkit::driver {
+
+namespace {
+
+using base::no_throw;
+using base::not_null;
+
+constexpr std::size_t kCopyBytes = std::size_t{256} << 10;
+
+Error state_machine_failure(const Error& why) {
+  if (why == Errc::damaged) return why;
+  return {Errc::state_machine_failed, why.message()};
+}
+
+/// A snapshot goes from the state machine to a file or back; the state machine's failures are
+/// another matter than the file's.
+enum class Embedders : std::uint8_t { source, sink };
+
+template <class Call>
+auto copy_step(bool is_embedders, Call&& call) {
+  auto done = no_throw(is_embedders ? Errc::state_machine_failed : Errc::io_error, call);
+  if (!done && is_embedders) done = state_machine_failure(done.error());
+  return done;
+}
+
+/// Copies all of it and commits.
+Result<void> copy(SnapshotSource& from,
+                  SnapshotSink& to,
+                  Embedders embedders,
+                  std::uint64_t* bytes = nullptr) {
+  const bool source = embedders == Embedders::source;
+  std::vector<std::byte> buffer(kCopyBytes);
+  while (true) {
+    const auto count = copy_step(source, [&] { return from.read(buffer); });
+    if (!count) return count.error();
+    if (*count == 0) return copy_step(!source, [&] { return to.commit(); });
+    auto written = copy_step(!source, [&] { return to.write({buffer.data(), *count}); });
+    if (!written) return written;
+    if (bytes != nullptr) *bytes += *count;
+  }
+}
+
+}  // namespace
+
+Result<void> SnapshotSteps::restore(const SnapshotMeta& snapshot) const {
+  return no_throw(Errc::state_machine_failed, [&]() -> Result<void> {
+    auto source = not_null(Errc::io_error, "SnapshotStore::open", snapshots_.open(snapshot.last));
+    if (!source) return std::move(source).error();
+    auto sink = not_null(
+        Errc::state_machine_failed, "StateMachine::restore", state_machine_.restore(snapshot));
+    if (!sink) return state_machine_failure(sink.error());
+    const auto taken = copy_step(true, [&] { return (*sink)->take_over(**source); });
+    if (!taken) return taken.error();
+    if (*taken) return copy_step(true, [&] { return (*sink)->commit(); });
+    return copy(**source, **sink, Embedders::sink);
+  });
+}
+
+Result<std::unique_ptr<SnapshotSource>> SnapshotSteps::capture(const SnapshotMeta& snapshot) const {
+  auto held = no_throw(Errc::state_machine_failed, [&] {
+    return not_null(
+        Errc::state_machine_failed, "StateMachine::capture", state_machine_.capture(snapshot));
+  });
+  if (held || held.error() == Errc::not_supported) return held;
+  return state_machine_failure(held.error());
+}
+
+Result<void> SnapshotSteps::write(SnapshotSource& held,
+                                  const SnapshotMeta& snapshot,
+                                  std::uint64_t* bytes) const {
+  return no_throw(Errc::io_error, [&]() -> Result<void> {
+    auto sink = not_null(Errc::io_error, "SnapshotStore::create", snapshots_.create(snapshot));
+    if (!sink) return std::move(sink).error();
+    return copy(held, **sink, Embedders::source, bytes);
+  });
+}
+
+void SnapshotSteps::sync(const SnapshotMeta& snapshot,
+                         std::function<void(Result<void>)> done) const {
+  const auto thrown = no_throw(Errc::state_machine_failed, [&]() -> Result<void> {
+    state_machine_.async_sync([done, wanted = snapshot.last.index](const Result<Index>& durable) {
+      // Less than asked for is no failure, but no snapshot either.
+      Result<void> outcome;
+      if (durable ? *durable < wanted : durable.error() == Errc::not_supported) {
+        outcome = Error(Errc::not_supported);
+      } else if (!durable) {
+        outcome = state_machine_failure(durable.error());
+      }
+      done(std::move(outcome));
+    });
+    return {};
+  });
+  if (!thrown) done(thrown);
+}
+
+Result<std::unique_ptr<SnapshotSource>> SnapshotSteps::open(NodeId follower,
+                                                            SnapshotMeta& wanted,
+                                                            const SnapshotMeta& current) const {
+  if (current.membership->is_witness(follower)) {
+    wanted = current;
+    return make_snapshot_source(current, {});
+  }
+  return no_throw(Errc::state_machine_failed, [&] {
+    const bool on_disk = kind_ == StateMachineKind::on_disk;
+    auto found = not_null(on_disk ? Errc::state_machine_failed : Errc::io_error,
+                          on_disk ? "StateMachine::capture" : "SnapshotStore::open",
+                          on_disk ? state_machine_.capture(current) : snapshots_.open(wanted.last));
+    if (found) wanted = (*found)->meta();
+    return found;
+  });
+}
+
+}  // namespace raftkit::driver

@@ -1,0 +1,141 @@
+#include "driver/reports/history_checks.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "base/founders.hpp"
+#include "base/random.hpp"
+#include "driver/driver_calls.hpp"
+#include "driver/repair/repairs.hpp"
+
+namespace raftkit::driver {
+
+/// During the repair of a log, the core holds only what precedes the damage. But the entries after
+/// it must not be mixed with those of another history, or give way to its state.
+core::History HistoryChecks::history() const {
+  if (repairs_.lacks_entries()) return {repairs_.lost().lineage, since_, repairs_.lost().settled};
+  return {node_.lineage(), since_, node_.status().commit};
+}
+
+const MembersDigest& HistoryChecks::members() {
+  members_.to = state_.dispatched().last.index;
+  if (digested_ == state_.membership()) return members_;
+  digested_ = state_.membership();
+  members_ = {0, members_.to, members_.to};
+  if (!digested_->contains(state_.options().self.id)) return members_;
+  for (const auto* list : {&digested_->voters, &digested_->voters_outgoing, &digested_->learners}) {
+    for (const NodeId member : *list)
+      members_.digest = base::Random(members_.digest ^ member.value).next();
+    members_.digest = base::Random(members_.digest).next() | 1U;
+  }
+  return members_;
+}
+
+std::optional<std::string> HistoryChecks::compare_histories(const MemberReport& report) const {
+  if (report.lacks_entries && report.term == state_.term())
+    return "it has committed more entries than the leader's log holds, so some members have lost "
+           "acknowledged entries";
+  if (!report.history) return std::nullopt;
+  constexpr Index whole_log{std::numeric_limits<std::uint64_t>::max()};
+  core::History own = history();
+  core::History other = *report.history;
+  // A leader holds all that was committed up to its term. [thesis §3.6.3]
+  if (state_.leads() && state_.term() >= report.term) own.settled = whole_log;
+  if (report.leads && report.term >= state_.term()) other.settled = whole_log;
+  const auto mark = core::find_difference(own, other);
+  if (!mark) return std::nullopt;
+  return "only one of the two logs has the entry with which a leader began term " +
+         to_string(mark->entry.term) + " at index " + to_string(mark->entry.index) +
+         ", so some members have lost acknowledged entries, e.g. by a restore from older images";
+}
+
+std::optional<std::string> HistoryChecks::compare_members(const MemberReport& report) {
+  const MembersDigest& own = members();
+  const MembersDigest& other = report.members;
+  const Index common = std::max(own.from, other.from);
+  if (own.digest == 0 || other.digest == 0 || own.digest == other.digest ||
+      common > std::min(own.to, other.to))
+    return std::nullopt;
+  return "the two count different members at index " + to_string(common) +
+         ", because one was started with a `bootstrap` that does not list the group's founders";
+}
+
+bool HistoryChecks::has_joined_with_other_founders(const MemberReport& report) const {
+  const Membership& members = *state_.membership();
+  return members.founding_digest != 0 && members.founding_digest != report.founding_digest &&
+         !base::is_founder(members, state_.options().self.id);
+}
+
+/// Node 3 returns to an image in which its log ends with the entries of a deposed leader. The
+/// heartbeat relies on the later acknowledgements of node 3, and would commit those entries.
+bool HistoryChecks::finds_own_loss(NodeId peer, const MemberReport& report, Index commit) {
+  if (!report.history || report.term < state_.term() || !state_.membership()->contains(peer))
+    return false;
+  core::History own = history();
+  if (commit <= own.settled || commit > node_.status().last)
+    return false;  // The core sees the latter.
+  own.settled = commit;
+  if (!core::find_difference(own, *report.history)) return false;
+  failures_.fail_for_good(
+      {Errc::corrupt_data,
+       "this member has acknowledged index " + to_string(commit) +
+           " to the leader, but its log has other entries: acknowledged entries were lost, e.g. by "
+           "restoring the data directory. It cannot continue: " +
+           state_.options().remedies->replace},
+      kLostEntries);
+  return true;
+}
+
+/// A group grows from three voters to five, and nodes 1 and 2 return to images from before. They
+/// are a quorum of three, and the others are a quorum of five, so neither side loses its leader.
+bool HistoryChecks::must_yield(const MemberReport& report) {
+  const core::History own = history();
+  return report.has_leader && report.history && state_.soft_state().leader &&
+         report.members.digest != members().digest &&
+         core::has_settled_mark(*report.history, report.term) &&
+         core::has_settled_mark(own, state_.term()) && core::has_overwritten(own, *report.history);
+}
+
+std::optional<std::string> HistoryChecks::judge(NodeId peer, const MemberReport& report) {
+  if (report.leads && report.founding_digest != 0 && has_joined_with_other_founders(report) &&
+      !std::exchange(has_other_founders_, true) && needs_snapshot())
+    ports_.own().observe_health({HealthReport::Kind::other_founders, {}, peer});
+
+  const auto in_history = compare_histories(report);
+  auto difference = in_history ? in_history : compare_members(report);
+  if (!difference) return difference;
+  // A member that returns to an image does not know those that have joined since.
+  const Membership& own = *state_.membership();
+  const bool is_of_this_group =
+      own.contains(peer) ||
+      (own.founding_digest != 0 && own.founding_digest == report.founding_digest);
+  if (in_history && is_of_this_group && state_.has_dispatched_this_term() && must_yield(report)) {
+    failures_.fail_for_good(
+        {Errc::corrupt_data,
+         "this member and member " + to_string(peer) +
+             " belong to two histories that each have a leader: " + *difference +
+             ". The other one lacks what was committed here" + kKeepOnlyCopy},
+        kOnlyCopy);
+    return difference;
+  }
+  const bool is_left_behind = own.contains(peer) && report.leads && report.history &&
+                              core::has_settled_mark(*report.history, report.term) &&
+                              state_.soft_state().leader.value_or(peer) == peer;
+  // The rest of a replay may force a new cluster, and so make the sender a stranger.
+  if (!is_left_behind || state_.dispatched().last.index < node_.status().commit) return difference;
+  const std::string what =
+      "this member differs from the leader " + to_string(peer) + ": " + *difference;
+  // With other members, the leader's quorum need not be one here.
+  if (in_history && report.members.digest == members().digest) {
+    failures_.fail_for_good(
+        {Errc::corrupt_data, what + ". The others lack what was committed here" + kKeepOnlyCopy},
+        kOnlyCopy);
+  } else if (!in_history && has_joined_with_other_founders(report) && base::is_founder(own, peer)) {
+    failures_.fail({Errc::cluster_mismatch,
+                    what + ". It cannot continue: " + state_.options().remedies->replace});
+  }
+  return difference;
+}
+
+}  // namespace raftkit::driver

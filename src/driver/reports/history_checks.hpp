@@ -1,0 +1,71 @@
+// The comparison of a member's history and membership with those of a peer.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "raftkit/raw_node.hpp"
+
+#include "driver/driver_state.hpp"
+#include "driver/ports.hpp"
+#include "driver/reports/member_report.hpp"
+
+namespace raftkit::driver {
+
+class FailurePort;
+class Repairs;
+
+/// Carries out the rules H1, H3, H5, H6, S5 and S6 of docs/protocol.md. Owner: driver.
+class HistoryChecks {
+ public:
+  struct Needs {
+    const RawNode& node;
+    const Repairs& repairs;
+    FailurePort& failures;
+    Ports& ports;
+  };
+
+  /// The driver has replayed, or will replay, all entries after `snapshot`.
+  HistoryChecks(const DriverState& state, Index snapshot, const Needs& needs)
+      : state_(state),
+        node_(needs.node),
+        repairs_(needs.repairs),
+        failures_(needs.failures),
+        ports_(needs.ports),
+        since_(snapshot + 1) {}
+
+  /// The snapshot may come from a release that drops the lineage.
+  void on_snapshot(Index last) { since_ = std::max(since_, last + 1); }
+  /// Returns how the sender of `report` differs from this member, if it does. Stops this member if
+  /// the group has gone on without it.
+  [[nodiscard]] std::optional<std::string> judge(NodeId peer, const MemberReport& report);
+
+  /// Stops this member, and returns true, if it lacks entries that it has acknowledged to the
+  /// leader of `report`, whose heartbeat commits up to `commit`.
+  [[nodiscard]] bool finds_own_loss(NodeId peer, const MemberReport& report, Index commit);
+
+  [[nodiscard]] core::History history() const;
+  [[nodiscard]] const MembersDigest& members();
+  /// Returns whether this member's log begins with other founders than the leader's.
+  [[nodiscard]] bool needs_snapshot() const {
+    return has_other_founders_ && node_.status().last <= Index{1};
+  }
+
+ private:
+  [[nodiscard]] std::optional<std::string> compare_histories(const MemberReport& report) const;
+  [[nodiscard]] std::optional<std::string> compare_members(const MemberReport& report);
+  [[nodiscard]] bool must_yield(const MemberReport& report);
+  [[nodiscard]] bool has_joined_with_other_founders(const MemberReport& report) const;
+
+  const DriverState& state_;
+  const RawNode& node_;
+  const Repairs& repairs_;
+  FailurePort& failures_;
+  Ports& ports_;
+  Index since_;
+  MembershipPtr digested_;  // the membership that `members_` describes
+  MembersDigest members_;
+  bool has_other_founders_ = false;
+};
+
+}  // namespace raftkit::driver

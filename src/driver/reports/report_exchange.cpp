@@ -1,0 +1,415 @@
+#include "driver/reports/report_exchange.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/random.hpp"
+#include "driver/leadership/leader_handover.hpp"
+#include "driver/log/log_retention.hpp"
+#include "driver/repair/repairs.hpp"
+
+namespace raftkit::driver {
+
+namespace {
+
+/// The disk of node 2 is full for a moment, and then its link to the leader is cut. If the leader's
+/// disk hangs later, the old report must not keep nodes 2 and 3 from replacing it. (C6)
+void outdate(ReportExchange::Known& known, const DriverState& leader) {
+  constexpr std::uint64_t silent_timeouts = 3;
+  if (known.health.condition != Condition::cannot_write ||
+      leader.now() <
+          known.heard_at + silent_timeouts * leader.options().raft.election_timeout_ticks)
+    return;
+  known.health.condition = Condition::busy;
+  known.health.error = Errc::timed_out;
+}
+
+}  // namespace
+
+ReportExchange::ReportExchange(const DriverState& state, const Needs& needs)
+    : state_(state),
+      checks_(needs.checks),
+      sends_(needs.sends),
+      handover_(needs.handover),
+      repairs_(needs.repairs),
+      retention_(needs.retention),
+      listener_(needs.listener),
+      ports_(needs.ports),
+      clock_offset_(1 + base::Random(~state.options().incarnation).next() / 4) {}
+
+ReportExchange::Peer& ReportExchange::peer_of(NodeId id) {
+  constexpr std::size_t most_strangers = 16;
+  const auto found = std::ranges::find(peers_, id, &Peer::id);
+  if (found != peers_.end()) return *found;
+  const auto is_stranger = [this](const Peer& each) {
+    return !state_.membership()->contains(each.id);
+  };
+  if (std::cmp_greater_equal(std::ranges::count_if(peers_, is_stranger), most_strangers))
+    peers_.erase(std::ranges::find_if(peers_, is_stranger));
+  return peers_.emplace_back(Peer{.id = id, .wish_since = last_stamp_ + 1});
+}
+
+std::uint64_t ReportExchange::clock_microseconds() const {
+  return clock_offset_ + ports_.now() / 1'000;
+}
+
+// --- when a report is due
+
+void ReportExchange::wish_for(Peer& peer, Wish wish) const {
+  if (wish == Wish::echo && peer.wish != Wish::none) return;
+  peer.wish = wish;
+  peer.wish_since = last_stamp_ + 1;
+}
+
+void ReportExchange::ask(NodeId peer) {
+  wish_for(peer_of(peer), Wish::echo);
+}
+
+void ReportExchange::renew() {
+  for (Peer& peer : peers_)
+    wish_for(peer, Wish::confirmation);
+}
+
+void ReportExchange::on_members_changed() {
+  const auto leader = state_.soft_state().leader;
+  std::erase_if(peers_, [&](const Peer& each) {
+    return !state_.membership()->contains(each.id) && each.id != leader;
+  });
+  renew();
+  review_settings();
+}
+
+void ReportExchange::on_connection(NodeId id) {
+  const auto peer = std::ranges::find(peers_, id, &Peer::id);
+  if (peer == peers_.end()) return;
+  wish_for(*peer, Wish::confirmation);
+  peer->round_trip_microseconds = kUnmeasured;
+  peer->silent_ticks = 0;
+  if (!peer->known || !state_.is_connected(id)) return;
+  // It may have been rolled back to a release that sends no reports.
+  peer->forget_at = state_.now() + state_.options().raft.election_timeout_ticks;
+  if (peer->known->health.condition == Condition::failed) peer->known->health = {};
+}
+
+void ReportExchange::tick() {
+  const auto leader = state_.soft_state().leader;
+  // The next leader may run a release that sends no reports.
+  if (!leader || leader_term_ < state_.term()) own_snapshot_ = {};
+  if (leader_term_ < state_.term()) stretch_ = 1;
+  const MemberHealth health = health_of(state_.options().self.id);
+  if (health.condition != told_.condition) renew();
+  const bool has_news =
+      health.applied != told_.applied || health.awaits_snapshot != told_.awaits_snapshot;
+  told_ = health;
+  if (state_.leads()) tick_leader();
+  awaits_first_report_ = false;
+  for (Peer& peer : peers_) {
+    if (has_news && peer.id == leader) peer.is_update_due = true;
+    if (!peer.known) note_silence(peer);
+    if (peer.forget_at == 0 || state_.now() < peer.forget_at) continue;
+    peer.forget_at = 0;
+    if (peer.wish != Wish::confirmation || !state_.is_connected(peer.id)) continue;
+    forget(peer);
+  }
+}
+
+void ReportExchange::note_silence(Peer& peer) {
+  if (is_unchecked(peer)) {
+    peer.is_update_due = state_.now() % state_.options().raft.election_timeout_ticks == 0;
+    return;
+  }
+  awaits_first_report_ = true;
+  if (std::exchange(peer.is_heard_without_report, false)) ++peer.silent_ticks;
+  if (is_unchecked(peer))
+    ports_.own().observe_health({HealthReport::Kind::peer_unchecked, {}, peer.id});
+}
+
+bool ReportExchange::is_unchecked(const Peer& peer) const {
+  return !peer.known && peer.silent_ticks > state_.options().raft.election_timeout_ticks;
+}
+
+/// If it does send reports, its next message has one, and is judged anew.
+void ReportExchange::forget(Peer& peer) {
+  peer.known.reset();
+  peer.silent_ticks = 0;
+  peer.is_estranged = false;
+  review_settings();
+}
+
+void ReportExchange::tick_leader() {
+  const bool measures = state_.now() % state_.options().raft.election_timeout_ticks == 0;
+  const bool prepares_snapshot = retention_.is_snapshot_awaited() && retention_.files().is_saving();
+  std::optional<std::uint32_t> longest;
+  for (Peer& peer : peers_) {
+    const SnapshotNews news{sends_.is_running(peer.id) || prepares_snapshot,
+                            sends_.lasting_error(peer.id)};
+    if (std::exchange(peer.snapshot, news) != news) wish_for(peer, Wish::confirmation);
+    if (measures) wish_for(peer, Wish::echo);
+    if (peer.known) outdate(*peer.known, state_);
+    if (peer.round_trip_microseconds != kUnmeasured && state_.membership()->is_voter(peer.id))
+      longest = std::max(longest.value_or(0), peer.round_trip_microseconds);
+  }
+  round_trip_microseconds_ = longest.value_or(round_trip_microseconds_);
+  const LeaderHandover& own = handover_;
+  if (own.is_blocked() == knows_blocked_leader() && own.is_replaceable() == is_replaceable_) return;
+  blocked_in_ = own.is_blocked() ? std::optional(state_.term()) : std::nullopt;
+  is_replaceable_ = own.is_replaceable();
+  renew();
+}
+
+// --- sending
+
+MemberHealth ReportExchange::health_of(NodeId member) const {
+  if (member != state_.options().self.id) {
+    const Known* known = find(member);
+    return known == nullptr ? MemberHealth{} : known->health;
+  }
+  const auto with = [this](Condition condition, Errc error) {
+    return MemberHealth{state_.applied_index(), condition, error, own_snapshot_.is_on_its_way};
+  };
+  if (repairs_.is_damaged()) return with(Condition::unsound, Errc::damaged);
+  if (state_.is_log_full()) return with(Condition::cannot_write, Errc::out_of_space);
+  if (handover_.is_log_stalled()) return with(Condition::cannot_write, Errc::timed_out);
+  if (own_snapshot_.error != Errc{}) return with(Condition::cannot_catch_up, own_snapshot_.error);
+  if (handover_.is_stalled()) return with(Condition::busy, Errc::timed_out);
+  return with(Condition::works, {});
+}
+
+MemberReport ReportExchange::describe_self() {
+  const DriverOptions& options = state_.options();
+  MemberReport report;
+  report.stamp = last_stamp_ = std::max(last_stamp_ + 1, clock_microseconds());
+  report.term = state_.term();
+  report.max_payload_bytes = options.self.settings.max_payload_bytes;
+  report.heartbeat_milliseconds = options.tick_milliseconds;
+  report.health = health_of(options.self.id);
+  const Member* published = state_.membership()->find(options.self.id);
+  if (published != nullptr &&
+      published->settings.promise_milliseconds >= options.self.settings.promise_milliseconds)
+    report.lease_nanoseconds = options.lease_nanoseconds;  // S2
+  return report;
+}
+
+Bytes ReportExchange::compose(Peer& peer, MessageClass carrier) {
+  MemberReport report = describe_self();
+  // Otherwise the next tick could miss a condition that has come and gone.
+  if (std::exchange(told_.condition, report.health.condition) != report.health.condition) renew();
+  report.wants_echo = peer.wish != Wish::none;
+  report.founding_digest = state_.membership()->founding_digest;
+  report.members = checks_.members();
+  report.has_leader = state_.soft_state().leader.has_value();
+  if (peer.wish == Wish::confirmation) report.history = checks_.history();
+  if (state_.leads()) {
+    report.leads = true;
+    report.is_blocked = knows_blocked_leader();
+    report.is_replaceable = knows_replaceable_leader();
+    report.round_trip_microseconds = round_trip_microseconds_;
+    report.snapshot = peer.snapshot;
+    report.lacks_entries = peer.disproved_in == report.term;
+  }
+  // A bulk message may be overtaken, so it must not use up an echo.
+  if (carrier == MessageClass::control) {
+    report.echo = std::exchange(peer.owed_echo, 0);
+    peer.is_update_due = false;
+    peer.told = report.health.condition;
+  }
+  return encode(report);
+}
+
+void ReportExchange::attach(std::span<Envelope> envelopes) {
+  for (Envelope& envelope : envelopes) {
+    Peer& peer = peer_of(envelope.to);
+    if (peer.wish == Wish::none && peer.owed_echo == 0 && !peer.is_update_due) continue;
+    if (is_unchecked(peer) && !std::exchange(peer.is_update_due, false)) continue;
+    const MessageClass carrier = message_class(envelope.message);
+    if (carrier == MessageClass::control || peer.wish == Wish::confirmation)
+      envelope.report = compose(peer, carrier);
+  }
+}
+
+void ReportExchange::send(NodeId to, SideMessage message) {
+  if (state_.life().is_over()) return;
+  Envelope envelope = std::move(message).between(state_.options().self.id, to);
+  attach({&envelope, 1});
+  ports_.send({&envelope, 1});
+}
+
+void ReportExchange::send_last_report(const Error& failure) {
+  if (state_.options().is_hosted || failure == Errc::removed) return;
+  MemberReport report = describe_self();
+  report.health.condition = Condition::failed;
+  report.health.error = code_of(failure);
+  report.failure = failure.message();
+  std::vector<Envelope> envelopes;
+  for (const Peer& peer : peers_) {
+    if (!peer.known && !peer.is_estranged) continue;
+    envelopes.emplace_back(bare_report().between(state_.options().self.id, peer.id)).report =
+        encode(report);
+  }
+  if (!envelopes.empty()) ports_.send(envelopes);
+}
+
+// --- receiving
+
+bool ReportExchange::judge(const Envelope& envelope) {
+  constexpr std::uint64_t longest_overtaking = std::uint64_t{1} << 32U;  // in microseconds
+  Peer& peer = peer_of(envelope.from);
+  if (envelope.report.empty()) {
+    peer.is_heard_without_report = true;
+    const bool is_older_release = peer.newest_stamp == 0;
+    if (peer.is_estranged && is_older_release && peer.disproved_in != state_.term()) forget(peer);
+    return !peer.is_estranged;
+  }
+  const auto report = decode_report(envelope.report);
+  if (!report) return false;
+  if (peer.newest_stamp - report->stamp < longest_overtaking) return !peer.is_estranged;
+  peer.newest_stamp = report->stamp;
+  peer.forget_at = 0;
+  if (report->health.condition == Condition::failed) {
+    on_failed(peer.id, {report->health.error, report->failure});
+    return false;
+  }
+  const auto* heartbeat = std::get_if<HeartbeatRequest>(&envelope.message);
+  if (heartbeat != nullptr && checks_.finds_own_loss(peer.id, *report, heartbeat->commit))
+    return false;
+  if (const auto difference = checks_.judge(peer.id, *report)) {
+    estrange(peer.id, *difference);
+    // The two leaders may not be members of each other's groups, and then never meet. (H6)
+    if (heartbeat != nullptr && state_.soft_state().leader) send(peer.id, bare_report());
+    return false;
+  }
+  if (report->history && peer.disproved_in != state_.term()) peer.is_estranged = false;
+  if (peer.is_estranged) return false;
+  if (report->wants_echo) peer.owed_echo = report->stamp;
+  take_echo(peer, envelope, report->echo);
+  remember(peer, *report);
+  return true;
+}
+
+void ReportExchange::on_proof_of_loss(NodeId peer, const std::string& proof) {
+  peer_of(peer).disproved_in = state_.term();
+  estrange(peer, proof);
+}
+
+void ReportExchange::estrange(NodeId id, const std::string& why) {
+  Peer& peer = peer_of(id);
+  has_estranged_ = true;
+  wish_for(peer, Wish::confirmation);
+  peer.owed_echo = 0;
+  if (std::exchange(peer.is_estranged, true) || state_.life().is_over()) return;
+  peer.known = Known{{{}, Condition::unsound, Errc::history_mismatch}};
+  ports_.own().observe_health({HealthReport::Kind::peer_differs, why, id});
+}
+
+/// A follower that is still in an earlier term may take another leader's entries after it has
+/// judged this leader's report. (X3)
+void ReportExchange::take_echo(Peer& peer, const Envelope& envelope, std::uint64_t echo) {
+  if (peer.wish == Wish::none || echo < peer.wish_since || echo > last_stamp_) return;
+  if (state_.leads() && envelope.term != state_.term()) return;
+  peer.wish = Wish::none;
+  // Only a follower answers at once.
+  if (!state_.leads()) return;
+  const std::uint64_t waited = std::max(clock_microseconds(), echo) - echo;
+  peer.round_trip_microseconds =
+      static_cast<std::uint32_t>(std::min<std::uint64_t>(peer.round_trip_microseconds, waited));
+}
+
+void ReportExchange::remember(Peer& peer, const MemberReport& report) {
+  const std::optional<Known> before = peer.known;
+  const bool progresses = !before || report.health.applied > before->health.applied ||
+                          report.health.awaits_snapshot ||
+                          report.health.condition == Condition::busy;
+  peer.known = {report.health,
+                report.max_payload_bytes,
+                report.lease_nanoseconds,
+                state_.now(),
+                progresses ? state_.now() : before->progressed_at};
+  if (!before || before->lease_nanoseconds != report.lease_nanoseconds ||
+      before->max_payload_bytes != report.max_payload_bytes)
+    review_settings();
+
+  if (report.leads && report.term >= state_.term()) {
+    blocked_in_ = report.is_blocked ? std::optional(report.term) : std::nullopt;
+    is_replaceable_ = report.is_replaceable;
+    leader_term_ = report.term;
+    own_snapshot_ = report.snapshot;
+    follow_heartbeats(report, peer.id);
+    if (report.round_trip_microseconds > 0)
+      round_trip_microseconds_ = report.round_trip_microseconds;
+  }
+}
+
+void ReportExchange::follow_heartbeats(const MemberReport& report, NodeId leader) {
+  constexpr std::uint64_t beats_per_timeout = 3;
+  const DriverOptions& options = state_.options();
+  const std::uint64_t timeout =
+      std::uint64_t{options.tick_milliseconds} * options.raft.election_timeout_ticks;
+  const std::uint64_t stretch =
+      1 + beats_per_timeout * report.heartbeat_milliseconds / (timeout + 1);
+  if (std::exchange(stretch_, stretch) == stretch || stretch == 1) return;
+  ports_.own().observe_health(
+      {HealthReport::Kind::rare_heartbeats,
+       "its heartbeat_interval is " + std::to_string(report.heartbeat_milliseconds) +
+           " ms, and this member's election_timeout is " + std::to_string(timeout) + " ms",
+       leader});
+}
+
+void ReportExchange::on_failed(NodeId id, const Error& error) {
+  Peer& peer = peer_of(id);
+  if (!peer.known) peer.known = Known{};
+  Known& known = *peer.known;
+  const bool is_news = known.health.condition != Condition::failed;
+  known.health = {known.health.applied, Condition::failed, code_of(error)};
+  known.heard_at = state_.now();
+  if (is_news) ports_.own().observe_health({HealthReport::Kind::peer_failed, error.message(), id});
+  listener_.on_peer_failed();
+}
+
+void ReportExchange::review_settings() {
+  shortest_lease_ = kNoLimit;
+  for (const Peer& peer : peers_) {
+    if (peer.known && state_.membership()->is_voter(peer.id))
+      shortest_lease_ = std::min(shortest_lease_, peer.known->lease_nanoseconds);
+  }
+  listener_.on_settings_changed();
+}
+
+// --- queries
+
+const ReportExchange::Known* ReportExchange::find(NodeId peer) const {
+  const auto found = std::ranges::find(peers_, peer, &Peer::id);
+  return found == peers_.end() || !found->known ? nullptr : &*found->known;
+}
+
+bool ReportExchange::is_estranged(NodeId peer) const {
+  const auto found = std::ranges::find(peers_, peer, &Peer::id);
+  return found != peers_.end() && found->is_estranged;
+}
+
+bool ReportExchange::owes_leader_a_report() const {
+  const auto leader =
+      std::ranges::find(peers_, state_.soft_state().leader.value_or(NodeId{}), &Peer::id);
+  return leader != peers_.end() && leader->known &&
+         leader->told != health_of(state_.options().self.id).condition;
+}
+
+bool ReportExchange::is_exchanging() const {
+  return std::ranges::any_of(peers_, [this](const Peer& peer) {
+    return peer.known && (peer.wish == Wish::confirmation || peer.owed_echo != 0) &&
+           state_.is_connected(peer.id);
+  });
+}
+
+bool ReportExchange::knows_one_that_cannot_write() const {
+  const auto cannot_write = [this](NodeId member) {
+    return health_of(member).condition == Condition::cannot_write;
+  };
+  return cannot_write(state_.options().self.id) ||
+         std::ranges::any_of(peers_, cannot_write, &Peer::id);
+}
+
+bool ReportExchange::is_blocked_in_this_term() const {
+  return blocked_in_ == state_.term();
+}
+
+}  // namespace raftkit::driver
