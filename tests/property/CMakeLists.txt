@@ -53,7 +53,7 @@ raftkit_test(property/simulated_witness COMMAND $<TARGET_FILE:raftkit-sim> --wit
 # Single clusters with a backup, and a second cluster that starts from it.
 raftkit_test(property/simulated_restores COMMAND $<TARGET_FILE:raftkit-sim> --first {seed} --seeds 60 --seconds 30 --restore --jobs 2)
 
-# A few seeds of each simulation for the quick lane, 5,000 in all for the release check, and many for the part `seeds`. Those come
+# A few seeds of each simulation for every submission, 7,200 in all for the release check, and many for the part `seeds`. Those come
 # in portions, because .ci/long resumes between two tests.
 function(simulation_lanes name few fresh portions)
   set(command $<TARGET_FILE:raftkit-sim> ${ARGN})

@@ -12,8 +12,7 @@
 //
 // Not simulated:
 //
-// * two processes on one data directory, a disk put back to an older copy, a second process with a
-//   copy of a disk: no member can tell these from the real one before they may have voted
+// * two processes on one data directory
 // * removed members that try to depose a leader, and quorums whose members come and go
 // * bounds on the size of the disk and of the log in memory
 //

@@ -108,9 +108,11 @@ bool SimFaults::strike_disk(const Target& target) {
   switch (target.fault) {
     case SimFault::slow_disk:
       host.faults.slowest_write = milliseconds(2 + target.b % 1500);
+      host.faults.had_slow_disk = true;
       count(host.faults.slow_disk, target.lasts);
       return true;
     case SimFault::crawling_disk:
+      host.faults.had_slow_disk = true;
       count(host.faults.crawling_disk, target.lasts);
       return true;
     case SimFault::hung_disk:

@@ -17,6 +17,18 @@ ListValue spare_list_of(const SimReplica& replica) {
   return replica.lists() == nullptr ? ListValue{} : replica.lists()->state().lists[kSpareList];
 }
 
+/// Returns whether a witness rightly refuses its vote to each data voter, and logs that.
+bool is_witness_ahead(const SimGroup& group) {
+  Index of_witness;
+  Index of_data;
+  for (const SimReplica* each : group.members()) {
+    if (!each->is_up() || !group.membership().is_voter(each->id())) continue;
+    Index& last = each->is_witness() ? of_witness : of_data;
+    last = std::max(last, each->driver().status().last);
+  }
+  return of_witness > of_data;
+}
+
 }  // namespace
 
 // --- what happens
@@ -266,6 +278,13 @@ void SimImages::compare_those_that_serve(SimGroup& group) {
     each->read([seen, each] { (*seen)[each->id()] = spare_list_of(*each); }, [](error_code) {});
   world_.run_for(seconds(2));
   world_.last_group = group.id;
+  const auto is_judged = [&](const SimReplica* each) { return each->group().id == group.id; };
+  require(!seen->empty() || world_.is_cut_short() ||
+              world_.marks.excuses(is_witness_ahead(group), "excuse: the witness is ahead") ||
+              world_.marks.excuses(std::ranges::any_of(judged_, is_judged),
+                                   "excuse: nobody serves after a verdict"),
+          "images: nobody serves, and no member says why",
+          world_.describe());
   for (const auto& [member, value] : *seen) {
     require(value == seen->begin()->second,
             "images: ",

@@ -87,6 +87,25 @@ inline constexpr auto kMarks = std::to_array<std::string_view>({
     "disk: several writes in one sync",
     "disk: write finished in a later term",
     "disk: writes fail, and the node stops",
+    "excuse: a blocked leader in a joint phase",
+    "excuse: a change waits for the other site",
+    "excuse: a member's limit has changed",
+    "excuse: a removed replica keeps asking",
+    "excuse: a removed replica reaches no member",
+    "excuse: a repair with tiny windows",
+    "excuse: a slow leader at its memory limit",
+    "excuse: a witness stays a learner",
+    "excuse: an entry exceeds a member's limit",
+    "excuse: any commit counts beside a slow member",
+    "excuse: leaders are not stable",
+    "excuse: no check-quorum",
+    "excuse: no pre-vote",
+    "excuse: nobody serves after a verdict",
+    "excuse: the best-ranked host had a slow disk",
+    "excuse: the leader's quorum has a failing member",
+    "excuse: the only apply thread is blocked",
+    "excuse: the operator raises a limit",
+    "excuse: the witness is ahead",
     "follower: a member of higher priority campaigns",
     "follower: another node leads this term",
     "follower: higher term seen",
@@ -225,6 +244,11 @@ class SimMarks {
   void hit(Mark mark) { ++counts_[mark.place_]; }
   void hit_if(bool condition, Mark mark) {
     if (condition) hit(mark);
+  }
+  /// Returns `holds`, and counts it. Every check that makes an exception for raftkit says so here.
+  [[nodiscard]] bool excuses(bool holds, Mark mark) {
+    hit_if(holds, mark);
+    return holds;
   }
   /// "kind: detail" must be one of them: fails otherwise.
   void hit(std::string_view kind, std::string_view detail);

@@ -105,7 +105,8 @@ void SimOperator::look_after(SimGroup& group) {
   if (world_.options.damage) tend_damage(group);
   // An entry from before a limit was known cannot commit. The remedy is that of entry_too_large.
   for (SimReplica* each : serving) {
-    if (world_.is_calm_for(seconds(10)) && each->waits_for_large_entry()) {
+    if (world_.marks.excuses(world_.is_calm_for(seconds(10)) && each->waits_for_large_entry(),
+                             "excuse: the operator raises a limit")) {
       each->last_too_large = {};
       return each->host().raise_limit();
     }
@@ -116,8 +117,9 @@ void SimOperator::look_after(SimGroup& group) {
   for (const Member& member : members.members) {
     if (world_.hosts.at(member.host_id())->faults.is_lost)
       replace(by, *group.replicas.at(member.id));
-    if (stays_unconverted(*group.replicas.at(member.id), members) &&
-        world_.is_calm_for(seconds(10)))
+    if (world_.marks.excuses(stays_unconverted(*group.replicas.at(member.id), members) &&
+                                 world_.is_calm_for(seconds(10)),
+                             "excuse: a witness stays a learner"))
       return by.change_membership({.steps = {{MemberOperation::remove, {.id = member.id}}}});
   }
   if (lacks_witness(group) && !moves_.contains(group.id) && group.settled_leader() != nullptr &&
@@ -144,7 +146,9 @@ bool SimOperator::is_placed(const SimGroup& group) const {
              host.transport().has_peer(member->host().id());
     };
     return host.log().member_of(group.id) == each.first &&
-           (!world_.options.owned || std::ranges::any_of(group.serving(), can_tell));
+           !world_.marks.excuses(
+               world_.options.owned && std::ranges::none_of(group.serving(), can_tell),
+               "excuse: a removed replica reaches no member");
   };
   return !group.membership().is_joint() && !lacks_witness(group) && !moves_.contains(group.id) &&
          std::ranges::none_of(group.replicas, is_left_over);

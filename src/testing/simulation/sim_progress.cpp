@@ -39,7 +39,8 @@ class ProgressWatch {
       since_ = world_.now();
       return std::nullopt;
     }
-    if (is_slowed() && group_.checks.oracle().last_chosen() > chosen_)
+    if (world_.marks.excuses(is_slowed() && group_.checks.oracle().last_chosen() > chosen_,
+                             "excuse: any commit counts beside a slow member"))
       *took_ = world_.now() - since_;
 
     // The leader may have found another quorum.
@@ -56,24 +57,36 @@ class ProgressWatch {
   /// Only a write that is acknowledged within an election timeout counts.
   void write(SimReplica& through) {
     const SimTime deadline = world_.now() + world_.settings.node.election_timeout;
-    through.propose(world_.spare_command(through),
-                    [&world = world_, took = took_, since = since_, deadline](
-                        error_code code, const ProposeResult&) {
-                      if (!code && !*took && world.now() <= deadline) *took = world.now() - since;
-                    });
+    through.propose(
+        world_.spare_command(through),
+        [&world = world_,
+         took = took_,
+         since = since_,
+         deadline,
+         refused_by = refused_by_,
+         leader = through.leads() ? through.id() : NodeId{}](error_code code,
+                                                             const ProposeResult&) {
+          if (!code && !*took && world.now() <= deadline) *took = world.now() - since;
+          if (leader != NodeId{} && (code == Errc::overloaded || code == Errc::proposal_dropped))
+            *refused_by = leader;
+        });
   }
 
   [[nodiscard]] bool is_healthy(const SimReplica& replica) const {
     SimHost& host = replica.host();
     // A pool of one thread has no spare, so each state machine can block all others.
     const auto blocks = [&](const auto& group) {
-      const bool counts = group.first == group_.id || world_.settings.host.apply_threads == 1;
-      return counts && std::ranges::any_of(group.second.replicas, [&](const auto& each) {
-               return &each.second->host() == &host && each.second->faults.blocked > 0;
-             });
+      const bool is_blocked = std::ranges::any_of(group.second.replicas, [&](const auto& each) {
+        return &each.second->host() == &host && each.second->faults.blocked > 0;
+      });
+      return is_blocked && (group.first == group_.id ||
+                            world_.marks.excuses(world_.settings.host.apply_threads == 1,
+                                                 "excuse: the only apply thread is blocked"));
     };
     return replica.is_up() && replica.driver().takes_requests() && replica.driver().is_sound() &&
-           host.is_responsive() && has_healthy_disk(host) && !replica.waits_for_large_entry() &&
+           host.is_responsive() && has_healthy_disk(host) &&
+           !world_.marks.excuses(replica.waits_for_large_entry(),
+                                 "excuse: an entry exceeds a member's limit") &&
            std::ranges::none_of(world_.groups, blocks);
   }
 
@@ -123,7 +136,8 @@ class ProgressWatch {
     };
     return !candidate.is_witness() &&
            log.covers(checks.oracle().meta_at(checks.oracle().last_chosen()).last) &&
-           (group_.was_in_step || std::ranges::none_of(voters, is_ahead));
+           (group_.was_in_step || !world_.marks.excuses(std::ranges::any_of(voters, is_ahead),
+                                                        "excuse: the witness is ahead"));
   }
 
   /// A member that is slow, but still answers in time, may lead. Then any commit counts.
@@ -141,32 +155,41 @@ class ProgressWatch {
                members, [](const SimReplica* each) { return each->host().faults.slow_disk > 0; });
   }
 
-  /// The cases in which Raft promises nothing.
+  /// The limits of raftkit, and the options with which Raft promises nothing.
   [[nodiscard]] bool is_excused() const {
-    // A change that removes the last copy of the data holds up the log until there is another. (W7)
     const SimReplica* leader = group_.leader();
-    if (leader != nullptr && leader->driver().relies_on_witness() &&
-        group_.checks.has_pending_change())
-      return true;
+    return (leader != nullptr && is_leader_excused(*leader)) ||
+           (world_.path_faults > 0 && is_excused_by_path(leader));
+  }
+
+  [[nodiscard]] bool is_leader_excused(const SimReplica& leader) const {
+    // A change that removes the last copy of the data holds up the log until there is another. (W7)
+    const bool awaits_site =
+        leader.driver().relies_on_witness() && group_.checks.has_pending_change();
     // A state machine that blocks is not stalled while it has nothing to apply. In a joint
     // membership, nothing may commit before a voter gets that leader's snapshot.
-    if (leader != nullptr && leader->faults.blocked > 0 &&
-        leader->driver().membership()->is_joint() && !leader->driver().handover().is_stalled())
-      return true;
+    const bool blocks_unseen = leader.faults.blocked > 0 &&
+                               leader.driver().membership()->is_joint() &&
+                               leader.applied() >= group_.checks.oracle().last_chosen();
     // A slow leader takes writes only as long as its memory can hold what it has not applied.
+    const SimHost::Faults& faults = leader.host().faults;
     const bool has_little_memory =
         !world_.settings.has_ample_memory() ||
         world_.settings.node.max_uncommitted_bytes < NodeOptions{}.max_uncommitted_bytes;
-    if (leader != nullptr &&
-        leader->host().faults.crawling_disk + leader->host().faults.slow_disk > 0 &&
-        has_little_memory)
-      return true;
-    if (world_.path_faults == 0) return false;
+    const bool is_full = faults.crawling_disk + faults.slow_disk > 0 && has_little_memory &&
+                         *refused_by_ == leader.id();
+    return world_.marks.excuses(awaits_site, "excuse: a change waits for the other site") ||
+           world_.marks.excuses(blocks_unseen, "excuse: a blocked leader in a joint phase") ||
+           world_.marks.excuses(is_full, "excuse: a slow leader at its memory limit");
+  }
 
+  [[nodiscard]] bool is_excused_by_path(const SimReplica* leader) const {
+    const NodeOptions& node = world_.settings.node;
     // Without check-quorum, a leader that hears nobody leads for ever.
-    if (!world_.settings.node.check_quorum) return true;
+    if (world_.marks.excuses(!node.check_quorum, "excuse: no check-quorum")) return true;
     // Without pre-vote, a member with a short timeout that cannot win outruns the terms of others.
-    if (world_.options.unequal && !world_.settings.node.pre_vote) return true;
+    if (world_.marks.excuses(world_.options.unequal && !node.pre_vote, "excuse: no pre-vote"))
+      return true;
     // With check-quorum, a leader stays that hears a quorum, even if only with members that cannot
     // keep up.
     if (leader == nullptr) return false;
@@ -178,12 +201,12 @@ class ProgressWatch {
     });
     // But it is replaced if too many of them cannot write. (C5)
     std::erase_if(heard, [this](const SimReplica* each) {
-      return world_.settings.node.pre_vote && each->host().faults.hung_disk > 0 &&
-             each->driver().handover().is_log_stalled();
+      return world_.settings.node.pre_vote && each->host().faults.hung_disk > 0;
     });
     if (!is_quorum_of(*leader->driver().membership(), heard)) return false;
     std::erase_if(heard, [this](const SimReplica* each) { return !is_healthy(*each); });
-    return !is_quorum_of(*leader->driver().membership(), heard);
+    return world_.marks.excuses(!is_quorum_of(*leader->driver().membership(), heard),
+                                "excuse: the leader's quorum has a failing member");
   }
 
   SimWorld& world_;
@@ -192,6 +215,7 @@ class ProgressWatch {
   Index chosen_ = group_.checks.oracle().last_chosen();
   // An answer may come when this object is gone.
   std::shared_ptr<std::optional<SimTime>> took_ = std::make_shared<std::optional<SimTime>>();
+  std::shared_ptr<NodeId> refused_by_ = std::make_shared<NodeId>();  // a leader without room
 };
 
 }  // namespace

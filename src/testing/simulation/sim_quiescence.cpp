@@ -16,7 +16,7 @@ namespace {
 /// The name of a goal that is not met, and the details.
 using Unmet = std::optional<std::string>;
 
-Unmet unmet_by_leader(const SimWorld& world, const SimGroup& group) {
+Unmet unmet_by_leader(SimWorld& world, const SimGroup& group) {
   const SimReplica* leader = group.settled_leader();
   if (leader == nullptr) return "liveness: no leader is followed by all members";
   const std::vector<SimReplica*> members = group.members();
@@ -40,16 +40,16 @@ Unmet unmet_by_leader(const SimWorld& world, const SimGroup& group) {
       return "liveness: the replicas of a group do not agree";
   }
   // A member that has handed over because its disk was slow waits for minutes before it claims.
-  const bool is_balanced = host.balance_leaders && !group.has_single_node() &&
-                           std::ranges::none_of(members, [](const SimReplica* each) {
-                             return each->driver().handover().was_too_slow();
-                           });
-  if (is_balanced && std::ranges::any_of(members, is_better))
+  const auto should_lead = [&](const SimReplica* each) {
+    return is_better(each) && !world.marks.excuses(each->host().faults.had_slow_disk,
+                                                   "excuse: the best-ranked host had a slow disk");
+  };
+  if (host.balance_leaders && !group.has_single_node() && std::ranges::any_of(members, should_lead))
     return "balance: the leader is not on the best-ranked host";
   return std::nullopt;
 }
 
-Unmet unmet_by_group(const SimWorld& world, const SimGroup& group) {
+Unmet unmet_by_group(SimWorld& world, const SimGroup& group) {
   if (Unmet missing = has_quorum(group) ? unmet_by_leader(world, group) : std::nullopt)
     return missing;
   if (group.clients->pending() > 0) return "callers: a request is not answered";
@@ -66,7 +66,7 @@ Unmet unmet_by_group(const SimWorld& world, const SimGroup& group) {
   return std::nullopt;
 }
 
-Unmet unmet_by_host(const SimWorld& world, SimHost& host) {
+Unmet unmet_by_host(SimWorld& world, SimHost& host) {
   if (host.is_node() || host.faults.is_lost || host.faults.is_forsaken) return std::nullopt;
   const std::string which = " on host " + to_string(host.id());
   if (!host.is_responsive()) return "liveness: a stop does not end" + which;

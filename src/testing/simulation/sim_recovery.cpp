@@ -65,10 +65,15 @@ void SimRecovery::serve_again() {
 bool SimRecovery::await_repairs() {
   const SimTime began = world_.now();
   SimTime last_chance = began;
+  const NodeOptions& node = world_.settings.node;
+  const bool has_tiny_windows = node.max_inflight_messages < NodeOptions{}.max_inflight_messages ||
+                                node.max_inflight_bytes < NodeOptions{}.max_inflight_bytes;
   const auto is_damaged = [](const auto& each) { return each.second.is_damaged; };
   world_.await(seconds(120), "a damaged replica is not repaired", [&] {
     // With tiny windows, a distant follower cannot catch up while the clients write.
-    if (world_.now() > began + seconds(60)) stop_clients();
+    if (world_.marks.excuses(has_tiny_windows && world_.now() > began + seconds(60),
+                             "excuse: a repair with tiny windows"))
+      stop_clients();
     for (const auto& [id, group] : world_.groups) {
       if (group.is_damaged && !is_beyond_repair(world_.group(id))) last_chance = world_.now();
     }
@@ -94,12 +99,16 @@ void SimRecovery::forsake_some(SimGroup& group) {
   // Without check-quorum a leader that hears nobody leads for ever, and nobody else can.
   // Without pre-votes one that hears nobody may depose every leader.
   const std::vector<NodeId> voters = group.membership().voters;
-  if (voters.size() < 3 || !world_.settings.are_leaders_stable()) return;
+  if (voters.size() < 3 ||
+      world_.marks.excuses(!world_.settings.are_leaders_stable(), "excuse: leaders are not stable"))
+    return;
   // The rest may include a member that cannot receive an entry from before its limit was lowered.
   const auto has_new_limit = [](const SimReplica* each) {
     return each->host().has_changed_limit();
   };
-  if (std::ranges::any_of(group.members(), has_new_limit)) return;
+  if (world_.marks.excuses(std::ranges::any_of(group.members(), has_new_limit),
+                           "excuse: a member's limit has changed"))
+    return;
   // One fewer than a minority: a change that is under way may still remove a voter.
   std::set<NodeId> chosen;
   while (chosen.size() < std::max<std::size_t>(1, (voters.size() - 1) / 2 - 1))
@@ -160,19 +169,7 @@ void SimRecovery::hang_leader(SimGroup& group) {
   faults_.apply({{}, SimFault::hung_leader, 0, hangs_log ? 0U : 1U, std::chrono::hours(1)});
   hung->propose(world_.spare_command(*hung), [](error_code, const ProposeResult&) {});
   // Five stall timeouts if the disk was slow a moment ago, and a few attempts to hand over.
-  // A request that was still under way may add a voter, which the hung leader never contacts. It
-  // then sees no quorum for a successor, and rightly goes on committing with the others.
-  const auto voters = group.membership().voters;
-  const auto has_new_voter = [&] {
-    return !std::ranges::includes(voters, group.membership().voters);
-  };
-  world_.await(seconds(25), "a hung leader does not step down", [&] {
-    return !hung->leads() || has_new_voter();
-  });
-  if (has_new_voter()) {
-    faults_.heal();
-    return commit_everywhere(group);
-  }
+  world_.await(seconds(25), "a hung leader does not step down", [&] { return !hung->leads(); });
 
   for (SimReplica* each : group.serving()) {
     if (each != hung && group.membership().is_voter(each->id()))

@@ -109,7 +109,8 @@ bool SimTraffic::sends_notices(NodeId host, const Bytes& notices) {
     world_.trace.note(
         "notice", host_.id(), host.value, static_cast<std::uint64_t>(notice.kind), notice.group);
     // A removed replica that knows no present member's host asks for ever, at its own pace.
-    if (notice.kind != hub::NoticeKind::inquire)
+    if (!world_.marks.excuses(notice.kind == hub::NoticeKind::inquire,
+                              "excuse: a removed replica keeps asking"))
       host_.group(notice.group).last_message = world_.now();
     const SimNotice sent{host_.id(), host, notice};
     const bool is_kept = world_.options.owned && notice.kind >= hub::NoticeKind::invite &&
