@@ -192,8 +192,8 @@ class SimReplica final : public runtime::GroupTracer {
   bool is_dismissed_ = false;
   bool is_forced_ = false;
   bool has_had_state_ = false;
-  milliseconds promise_{};  // that it has published in its last run
-  SimTime bound_until_{};   // by a longer promise of the run before
+  std::optional<milliseconds> promise_;  // that it has published in its last run
+  SimTime bound_until_{};                // by a longer promise of the run before
 
   // What release() ends.
   bool is_in_use_ = false;

@@ -21,9 +21,10 @@ void SimReplica::check_state(Index index) const {
 
 void SimReplica::on_recovered(runtime::Group& group, const driver::Recovered& recovered) {
   const NodeOptions& options = host_.options().node;
-  if (promise_ > SimTime(0)) bound_until_ = {};  // A newer promise is committed.
-  if (!options.lease_reads || promise_ > options.election_timeout)
-    bound_until_ = world_.now() + promise_ * 4 / 5;  // Its clock may be fast.
+  if (promise_) bound_until_ = {};  // A newer promise is committed.
+  const milliseconds promise = promise_.value_or(milliseconds(0));
+  if (!options.lease_reads || promise > options.election_timeout)
+    bound_until_ = world_.now() + promise * 4 / 5;  // Its clock may be fast.
   if (!recovered.lost) promise_ = {};
   if (host_.has_changed_limit()) note_large_entries();
   world_.marks.hit_if(recovered.lost.has_value(), "damage: entries are lost");
