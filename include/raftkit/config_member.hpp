@@ -85,6 +85,8 @@ struct MemberOptions {
   std::vector<std::string> initial_witnesses = {};
   /// How many automatic repairs are allowed within 24 hours; see HealthOptions::max_repairs.
   std::uint64_t max_repairs = 3;
+  /// Lets the member take part in spite of a stored verdict; see NodeOptions::withdraw_verdict.
+  bool withdraw_verdict = false;
 
   /// Whole heartbeat intervals in an election timeout, at least 5 if validate() agrees.
   [[nodiscard]] std::uint64_t election_timeout_ticks() const {

@@ -48,6 +48,10 @@ enum class GaugeMetric : std::uint8_t {
   suspended,
   /// It is 1 while the replicas differ and no majority shows which are right, else 0.
   disputed,
+  /// The number of peers that the node ignores, because they have another history.
+  differing_peers,
+  /// It is 1 while the node waits for a stored verdict to be lifted, else 0.
+  has_verdict,
 };
 
 /// Values of a Host as a whole; HostStatus describes them. A single Node reports none.
@@ -167,6 +171,8 @@ inline constexpr std::array kGaugeMetrics = {
     GaugeMetric::repairing,
     GaugeMetric::suspended,
     GaugeMetric::disputed,
+    GaugeMetric::differing_peers,
+    GaugeMetric::has_verdict,
 };
 /// All values of HostGaugeMetric.
 inline constexpr std::array kHostGaugeMetrics = {

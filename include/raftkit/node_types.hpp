@@ -190,6 +190,10 @@ struct NodeOptions {
   /// The options for detecting and repairing damage. On a Host, HostOptions::health applies
   /// instead.
   HealthOptions health = {};
+  /// Lets the member take part at once, although an earlier run has stopped with a verdict, for
+  /// example because it seemed to have lost data. If the verdict was right, acknowledged commands
+  /// can be lost. Set it for one start only.
+  bool withdraw_verdict = false;
 
   /// Checks the options, and changes none.
   ///
@@ -308,6 +312,14 @@ struct NodeStatus {
   /// reaches can write. The others try to replace it. Subscribers are not called when only this
   /// changes.
   bool leader_blocked = false;
+  /// An earlier run has stopped with a verdict, and this node waits until the others accept it and
+  /// it has caught up. Subscribers are not called when only this or the next two fields change.
+  bool has_verdict = false;
+  /// The number of peers that this node ignores, because they have another history.
+  std::size_t differing_peers = 0;
+  /// One of those peers has a leader too, and nothing shows which side is right. Both sides serve,
+  /// so a readiness probe should fail.
+  bool history_contested = false;
 };
 
 /// A subscription to changes of status, which ends when this object is destroyed. Any thread may

@@ -56,6 +56,8 @@ struct RaftStatus {
   bool relies_on_witness = false;
   /// This node is a witness, but no leader treats it as one yet. It answers no leader until then.
   bool awaits_conversion = false;
+  /// The term of the entry at `last`.
+  Term last_term = {};
 };
 
 }  // namespace raftkit

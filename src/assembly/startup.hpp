@@ -27,6 +27,7 @@ namespace raftkit::assembly {
 /// Copies the options that concern elections and snapshots to `node`, but not the timing.
 inline void apply_group_settings(const config::MemberOptions& member, NodeOptions& node) {
   node.pre_vote = member.pre_vote;
+  node.withdraw_verdict = member.withdraw_verdict;
   node.shorten_first_wait = member.initial_election_tick_advance;
   node.snapshot_count = member.snapshot_count;
   node.retained_entries = member.snapshot_catchup_entries;

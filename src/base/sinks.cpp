@@ -85,6 +85,10 @@ std::string_view to_string(GaugeMetric gauge) {
       return "suspended";
     case GaugeMetric::disputed:
       return "disputed";
+    case GaugeMetric::differing_peers:
+      return "differing_peers";
+    case GaugeMetric::has_verdict:
+      return "has_verdict";
     case GaugeMetric::relies_on_witness:
       return "relies_on_witness";
   }

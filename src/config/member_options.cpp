@@ -227,6 +227,14 @@ void add_unsafe_group(OptionTable& table, MemberOptions& options) {
            (page.empty() ? "" : " See " + page + ".")},
       bind(options.force_new_cluster));
   table.add(
+      {.name = "withdraw-verdict",
+       .group = "Unsafe",
+       .help = "Take part in the cluster although an earlier run has stopped with a verdict, for "
+               "example because this member seemed to have lost data. If the verdict was right, "
+               "acknowledged writes can be lost. Remove the option before the next start.",
+       .is_replaceable = true},
+      bind(options.withdraw_verdict));
+  table.add(
       {.name = "unsafe-no-fsync",
        .group = "Unsafe",
        .help =

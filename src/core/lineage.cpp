@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <span>
-#include <tuple>
 #include <vector>
 
 #include "base/protobuf_wire.hpp"
@@ -80,13 +79,28 @@ std::optional<Mark> find_difference(const History& one, const History& other) {
   return found ? found : find_contradicted(other, one);
 }
 
-bool has_overwritten(const History& one, const History& other) {
-  const auto order = [](const Mark& mark) {
-    return std::tuple(mark.entry.index, mark.entry.term, mark.number);
-  };
-  const auto first = find_contradicted(one, other);
-  const auto rival = find_contradicted(other, one);
-  return first && (!rival || order(*first) < order(*rival));
+bool are_comparable(const History& one, const History& other) {
+  const std::vector<Mark> ones = marks_in(one.lineage);
+  const std::vector<Mark> others = marks_in(other.lineage);
+  return std::max(ones.size(), others.size()) < kMaxMarks ||
+         std::ranges::find_first_of(ones, others) != ones.end();
+}
+
+std::optional<Index> find_fork(const History& one, const History& other) {
+  if (!are_comparable(one, other)) return std::nullopt;
+  std::optional<Index> fork;
+  for (const auto& mark : {find_contradicted(one, other), find_contradicted(other, one)}) {
+    if (mark) fork = std::min(fork.value_or(mark->entry.index), mark->entry.index);
+  }
+  return fork;
+}
+
+EntryId last_settled(const History& history) {
+  EntryId settled{{}, history.settled};
+  for (const Mark& mark : marks_in(history.lineage)) {
+    if (mark.entry.index <= history.settled) settled.term = mark.entry.term;
+  }
+  return settled;
 }
 
 bool has_settled_mark(const History& history, Term term) {

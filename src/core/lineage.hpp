@@ -36,10 +36,14 @@ struct History {
 /// Returns a mark that proves that the histories differ (H1), if there is any.
 [[nodiscard]] std::optional<Mark> find_difference(const History& one, const History& other);
 
-/// Returns whether `one` has the first mark at which the histories differ, so that its leader has
-/// replaced entries that `other` still holds. It is true for exactly one of two differing
-/// histories.
-[[nodiscard]] bool has_overwritten(const History& one, const History& other);
+/// Returns whether the lineages reach back far enough to show a fork, and the place of it.
+[[nodiscard]] bool are_comparable(const History& one, const History& other);
+
+/// Returns the index of the first mark at which two comparable histories differ.
+[[nodiscard]] std::optional<Index> find_fork(const History& one, const History& other);
+
+/// Returns the last settled entry. Its term is too low if its leader wrote no mark.
+[[nodiscard]] EntryId last_settled(const History& history);
 
 /// Returns whether the last mark is of `term`, and is settled.
 [[nodiscard]] bool has_settled_mark(const History& history, Term term);

@@ -346,6 +346,7 @@ void Raft::read_status(RaftStatus& status) const {
   status.leader = leader();
   status.first = log_.first();
   status.last = log_.last();
+  status.last_term = log_.last_id().term;
   status.stable = log_.stable();
   status.commit = log_.commit();
   status.applied = log_.applied();

@@ -44,6 +44,7 @@ bool Driver::dispatch_batch(std::span<Entry> entries) {
     if (after == nullptr) return false;  // the core is poisoned, and nothing more is applied
     if (!follows_level(*after)) return false;
     if (after != membership()) lease_.revoke();
+    if (!have_same_members(*membership(), *after)) members_since_ = entry.id.index;
     dispatched_.membership = std::move(after);
   }
   dispatched_.last = batch.last;

@@ -49,8 +49,9 @@ Driver::Driver(const DriverOptions& options,
       lease_(options.lease_nanoseconds),
       promise_(options.raft.election_timeout_ticks,
                recovered.initial.hard_state.term > kBootstrap.term),
+      probation_(*this, recovered.verdict),
       history_checks_(*this, recovered.snapshot.last.index, {node_, repairs_, *this, ports}),
-      publication_(*this, options_.self, recovered.store, {proposals_, *this, ports}),
+      publication_(*this, options_.self, {proposals_, *this, ports}),
       lacks_lineage_(recovered.lacks_lineage),
       repairs_(*this,
                recovered,
@@ -78,6 +79,7 @@ void Driver::start() {
   announce(dispatched_.membership);
   if (retention_.files().is_restoring()) ports_.own().restore(dispatched_);
   if (lacks_lineage_) ports_.own().observe_health({HealthReport::Kind::lineage_missing, {}});
+  if (probation_.verdict()) start_probation();
   repairs_.start();
   flush();
 }
@@ -160,8 +162,8 @@ void Driver::tick() {
   // campaign for the next, for ever.
   const bool is_voting = state.role != Role::leader && writes_.durable_term() < node_.term();
   // Without room for entries it would be of no use as a leader.
-  const bool may_campaign =
-      !is_voting && !is_log_full() && !repairs_.lacks_entries() && !promise_.is_inherited(ports_);
+  const bool may_campaign = !is_voting && !is_log_full() && !repairs_.lacks_entries() &&
+                            !probation_.is_waiting() && !promise_.is_inherited(ports_);
   const bool is_stretched = state.leader && now_ % reports_.stretch() != 0;
   if (state.role == Role::leader || (may_campaign && !is_stretched)) node_.tick();
   retention_.tick();
@@ -174,6 +176,7 @@ void Driver::tick() {
                   .has_witness = membership()->has_witness()},
                  writes_);
   if (!life_.is_over()) reports_.tick();
+  if (probation_.verdict()) tick_probation();
   failover_.tick();
   upkeep_.tick();
   for (const NodeId peer : snapshot_sends_.take_due(now_))
@@ -204,11 +207,13 @@ bool Driver::step(Envelope&& envelope) {
   const Error& error = stepped.error();
   if (error == Errc::corrupt_data && is_heartbeat) {
     // An append shows that other members have lost entries, and a heartbeat that this one has.
-    fail_for_good(
-        {error.code(), error.message() + ". It cannot continue: " + options_.remedies->replace},
-        kLostEntries);
+    stop_with_verdict({error.code(),
+                       error.message() + ". Put its newest data directory back. If that is lost, " +
+                           options_.remedies->replace},
+                      {base::Verdict::Reason::lost_entries, from});
   } else if (error == Errc::corrupt_data) {
-    fail_for_good({error.code(), error.message() + kKeepOnlyCopy}, kOnlyCopy);
+    stop_with_verdict({error.code(), error.message() + kKeepOnlyCopy},
+                      {base::Verdict::Reason::only_copy, from});
   } else if (error == Errc::history_mismatch) {
     reports_.on_proof_of_loss(from, error.message());
   } else if (error == Errc::is_witness && options_.remedies->not_a_witness != nullptr) {
@@ -229,6 +234,9 @@ void Driver::receive(Envelope envelope, StoreId store) {
   metrics_.add(CounterMetric::messages_received, 1);
   if (!reports_.admit(envelope) || withholds(envelope)) return;
   if (repairs_.receive(envelope)) return;
+  if (probation_.verdict() && probation_.bars(envelope.message)) return;
+  if (const auto* vote = std::get_if<VoteResponse>(&envelope.message); vote && !counts_vote(*vote))
+    return;
   if (auto* append = std::get_if<AppendRequest>(&envelope.message)) {
     // A notice may have overtaken the entries that it commits.
     if (envelope.term == noticed_commit_.term)
@@ -304,6 +312,7 @@ void Driver::persisted(PersistId id, const Result<void>& outcome) {
   if (life_.is_over()) return;
   if (!outcome) return fail(outcome.error());
   if (id == kLogRepair) return ports_.own().restart();
+  if (id == kVerdictLifted) return;
   handover_.on_written();
   if (writes_.take_unawaited(id)) return;
   outgoing_.on_written();
@@ -342,6 +351,7 @@ void Driver::complete_next_write() {
   node_.persisted(write.id);
   if (write.restore) {
     dispatched_ = *std::move(write.restore);
+    members_since_ = dispatched_.last.index;
     reports_.on_members_changed();
     publication_.check_level();
     retention_.files().installed(dispatched_.last);
@@ -380,24 +390,6 @@ void Driver::fail(Error error) {
   ports_.own().failed(*life_.failure());
 }
 
-void Driver::fail_for_good(Error error, NodeId record) {
-  constexpr std::uint64_t timeouts_for_the_disk = 5;
-  if (life_.is_over()) return;
-  reports_.send_last_report(error);
-  life_.fail(std::move(error));
-  life_.hide_failure(now_ + timeouts_for_the_disk * options_.raft.election_timeout_ticks);
-  writes_.drop_withheld();
-  PersistBatch batch;
-  batch.id = kLossRecord;
-  batch.hard_state = HardState{written_.term, record, written_.commit};
-  batch.sync_hard_state = true;
-  ports_.write(std::move(batch));
-}
-
-void Driver::reveal_failure() {
-  if (life_.reveal_failure()) ports_.own().failed(*life_.failure());
-}
-
 // --- effects
 
 void Driver::flush() {
@@ -417,10 +409,15 @@ void Driver::flush() {
       ports_.own().observe(event);
     fail({Errc::invariant_violated, node_.violation()});
   }
+  if (probation_.verdict()) maybe_lift_verdict();
   send_due();
   repairs_.flush();
   retention_.flush();
   report_requests();
+  if (const std::size_t peers = differing_peers(); peers != seen_.differing_peers) {
+    seen_.differing_peers = peers;
+    metrics_.set(GaugeMetric::differing_peers, peers);
+  }
   const bool relies = node_.relies_on_witness();
   if (relies == std::exchange(seen_.relies_on_witness, relies)) return;
   metrics_.set(GaugeMetric::relies_on_witness, relies ? 1 : 0);
@@ -480,6 +477,7 @@ void Driver::on_soft_state(const SoftState& state) {
   reads_.restart_rounds();
   proposals_.on_leader_changed();
   failover_.on_leader(state.leader);
+  if (state.leader) seen_.uncounted_votes = 0;
   metrics_.set(GaugeMetric::has_leader, state.leader ? 1 : 0);
   metrics_.set(GaugeMetric::is_leader, state.role == Role::leader ? 1 : 0);
   metrics_.set(GaugeMetric::term, node_.term().value);
@@ -499,6 +497,8 @@ void Driver::write(PersistBatch&& batch, std::optional<SnapshotMeta> restore) {
     proposals_.on_skipped(snapshot);
   }
   if (batch.hard_state) written_ = *batch.hard_state;
+  if (batch.hard_state && probation_.verdict())
+    batch.hard_state->voted_for = probation_.verdict()->as_vote();
   if (writes_.add(batch, std::move(restore))) return ports_.write(std::move(batch));
   if (batch.hard_state) {
     // A commit index alone is not synced, so no message can rely on it: it goes to the disk with
@@ -531,7 +531,8 @@ bool Driver::is_idle() const {
                         applied_ < dispatched_.last.index || retention_.is_busy() ||
                         snapshot_sends_.is_busy() || reports_.owes_leader_a_report();
   const bool has_timers = !failover_.is_idle() || handover_.is_stalled() || repairs_.is_damaged() ||
-                          life_.lingers(now_) || (contacts_.has_move() && !is_witness());
+                          probation_.verdict() || life_.lingers(now_) ||
+                          (contacts_.has_move() && !is_witness());
   return life_.takes_requests() && !has_callers() && !has_work && !has_timers;
 }
 

@@ -117,7 +117,7 @@ class Driver final : public DriverState,
   void end_stop();
 
   void fail(Error error) override;
-  void fail_for_good(Error error, NodeId record) override;
+  void stop_with_verdict(Error error, base::Verdict verdict) override;
 
   // --- the parts that take requests of their own
 
@@ -128,6 +128,7 @@ class Driver final : public DriverState,
   [[nodiscard]] ReportExchange& reports() { return reports_; }
   [[nodiscard]] const ReportExchange& reports() const { return reports_; }
   [[nodiscard]] const PayloadLimits& payload_limits() const { return payload_limits_; }
+  [[nodiscard]] const Probation& probation() const { return probation_; }
   [[nodiscard]] Failover& failover() { return failover_; }
   [[nodiscard]] const LeaderHandover& handover() const { return handover_; }
   [[nodiscard]] LogRetention& retention() { return retention_; }
@@ -165,10 +166,18 @@ class Driver final : public DriverState,
 
   /// Returns the highest commit index that a leader has sent with entries, which this log may lack.
   [[nodiscard]] Index heard_commit() const { return heard_commit_; }
+  /// As NodeStatus::differing_peers.
+  [[nodiscard]] std::size_t differing_peers() const {
+    return std::max<std::size_t>(reports_.differing_peers(),
+                                 now_ < refuses_directory_until_ ? 1 : 0);
+  }
   /// This start's publication of the member has been applied.
   [[nodiscard]] bool is_published() const { return publication_.is_done(); }
 
  private:
+  /// A refused peer calls again within so many election timeouts.
+  static constexpr std::uint64_t kTimeoutsBetweenCalls = 30;
+
   struct Transfer {
     NodeId leader;
     std::optional<NodeId> target;
@@ -182,6 +191,8 @@ class Driver final : public DriverState,
     std::size_t pending_proposals = 0;
     bool relies_on_witness = false;
     bool leads = false;
+    std::size_t differing_peers = 0;
+    std::uint32_t uncounted_votes = 0;  // since it last had a leader
   };
 
   Driver(const DriverOptions& options,
@@ -214,7 +225,6 @@ class Driver final : public DriverState,
     lease_.limit_to(handover_.was_blocked() ? 0 : reports_.shortest_lease());
     node_.hold_lease(lease_.is_held(ports_.now()));
   }
-  void reveal_failure();
   void report_requests();
 
   // peers.cpp
@@ -223,12 +233,22 @@ class Driver final : public DriverState,
   /// Whether this is not the data directory that the node's ID stands for.
   [[nodiscard]] bool is_another(NodeId node, StoreId store) const;
   void settle_strangers();
-  void on_rejected(const PeerReport& report);
   void send_now(std::vector<Envelope>& envelopes);
   void answer(const Envelope& request, Message response);
   void send_due();
   void send_outgoing(Outgoing::Urgency least);
   void send_after_write(std::vector<Envelope>& envelopes);
+
+  // verdicts.cpp
+  void on_rejected(const PeerReport& report);
+  void on_other_directory(const PeerReport& report);
+  void on_older_copy(NodeId accuser) override;
+  void write_vote(PersistId id, std::optional<NodeId> vote);
+  void reveal_failure();
+  void start_probation();
+  void tick_probation();
+  void maybe_lift_verdict();
+  [[nodiscard]] bool counts_vote(const VoteResponse& vote);
 
   // leadership.cpp
   void settle_transfers();
@@ -249,8 +269,9 @@ class Driver final : public DriverState,
   HardState written_;  // the newest that was given to the log
   Seen seen_;
   Index heard_commit_;
-  EntryId noticed_commit_;                  // from on_committed()
-  std::size_t newly_dispatched_bytes_ = 0;  // since the state machine last reported
+  std::uint64_t refuses_directory_until_ = 0;  // in ticks; so long a refusal shows as a difference
+  EntryId noticed_commit_;                     // from on_committed()
+  std::size_t newly_dispatched_bytes_ = 0;     // since the state machine last reported
 
   Strangers strangers_;
   Outgoing outgoing_;
@@ -263,11 +284,20 @@ class Driver final : public DriverState,
 
   Lease lease_;
   Promise promise_;
+  Probation probation_;
   HistoryChecks history_checks_;
-  ReportExchange reports_{
-      *this, {history_checks_, snapshot_sends_, handover_, repairs_, retention_, *this, ports_}};
+  ReportExchange reports_{*this,
+                          {history_checks_,
+                           snapshot_sends_,
+                           handover_,
+                           repairs_,
+                           retention_,
+                           probation_,
+                           *this,
+                           ports_}};
   PayloadLimits payload_limits_{*this, {proposals_, outgoing_, reports_, retention_, ports_}};
-  Failover failover_{*this, {node_, promise_, proposals_, handover_, reports_, retention_, ports_}};
+  Failover failover_{
+      *this, {node_, promise_, proposals_, handover_, reports_, retention_, probation_, ports_}};
   std::vector<Transfer> transfers_;
   Publication publication_;
 

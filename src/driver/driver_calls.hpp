@@ -7,6 +7,7 @@
 
 #include "base/interface.hpp"
 #include "base/unique_function.hpp"
+#include "base/verdict.hpp"
 #include "driver/reads.hpp"
 
 namespace raftkit::driver {
@@ -18,8 +19,8 @@ class FailurePort : public base::Interface {
  public:
   /// Stops the node with a fatal error.
   virtual void fail(Error error) = 0;
-  /// Stops the node with a fatal error, and stores `record` of data_loss.hpp first.
-  virtual void fail_for_good(Error error, NodeId record) = 0;
+  /// Stops the node with a fatal error, and stores `verdict` first (H3).
+  virtual void stop_with_verdict(Error error, base::Verdict verdict) = 0;
   /// Answers the waiting callers, and all later ones, with Errc::damaged.
   virtual void mark_unsound() = 0;
   virtual void mark_sound() = 0;

@@ -11,7 +11,13 @@ DriverState::DriverState(const DriverOptions& options, const Recovered& recovere
       applied_(recovered.restore ? Index{0} : dispatched_.last.index),
       contacts_(options.raft.id, *recovered.snapshot.membership),
       is_new_(recovered.initial.hard_state.term <= kBootstrap.term),
-      is_sound_(!recovered.lost) {}
+      is_sound_(!recovered.lost),
+      members_since_(recovered.members_since) {}
+
+EntryId DriverState::last_entry() const {
+  const RaftStatus raft = status();
+  return {raft.last_term, raft.last};
+}
 
 std::optional<Errc> DriverState::refusal() const {
   if (!life_.takes_requests()) return Errc::stopped;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <limits>
 #include <optional>
 
 #include "raftkit/raw_node.hpp"
@@ -13,6 +14,11 @@
 #include "driver/recovered.hpp"
 
 namespace raftkit::driver {
+
+[[nodiscard]] inline bool have_same_members(const Membership& one, const Membership& other) {
+  return one.voters == other.voters && one.voters_outgoing == other.voters_outgoing &&
+         one.learners == other.learners;
+}
 
 /// Only Driver changes it, and it leads to none of the parts. Owner: driver.
 class DriverState {
@@ -35,6 +41,10 @@ class DriverState {
   [[nodiscard]] bool is_sound() const { return is_sound_; }
   [[nodiscard]] Term term() const { return node_.term(); }
   [[nodiscard]] const MembershipPtr& membership() const { return dispatched_.membership; }
+  /// Returns an index since which the voters and learners have not changed. It is that of the last
+  /// change, unless a snapshot hides it.
+  [[nodiscard]] Index members_since() const { return members_since_; }
+  [[nodiscard]] EntryId last_entry() const;
   /// What the state machine holds; behind status().applied while a snapshot is being restored.
   [[nodiscard]] Index applied_index() const { return applied_; }
   /// Returns the state after the last entry that was passed to the state machine.
@@ -51,6 +61,7 @@ class DriverState {
   /// What is committed of the members up to here, this node knows or is about to apply: after a
   /// restart it calls the others before it has.
   [[nodiscard]] Index knows_up_to() const {
+    if (contacts_.insists(now_)) return Index{std::numeric_limits<std::int64_t>::max()};
     return std::max(dispatched_.last.index, status().commit);
   }
   /// Returns whether the node had taken part in no term when it started.
@@ -70,6 +81,7 @@ class DriverState {
   bool is_log_full_ = false;
   bool is_new_;
   bool is_sound_;
+  Index members_since_;
 };
 
 }  // namespace raftkit::driver

@@ -43,6 +43,7 @@ struct DriverOptions {
   std::uint32_t digest_version = 0;
   std::uint32_t max_repairs = 0;
   std::uint32_t tick_milliseconds = 100;
+  bool withdraws_verdict = false;
 };
 
 }  // namespace raftkit::driver

@@ -14,6 +14,10 @@ namespace raftkit::driver {
 
 Result<void> Driver::admit(const Introduction& peer) {
   if (is_another(peer.node, peer.store)) {
+    // A sleeping group gets no ticks that would end this.
+    if (!options_.is_hosted)
+      refuses_directory_until_ =
+          now_ + kTimeoutsBetweenCalls * options_.raft.election_timeout_ticks;
     return Error(Errc::store_mismatch,
                  describe_mismatch(*membership()->find(peer.node), peer.store));
   }
@@ -87,26 +91,11 @@ void Driver::on_peer(const PeerReport& report) {
   }
   if (report.state == PeerState::connected || report.state == PeerState::disconnected)
     reports_.on_connection(report.peer);
+  // The peer learns what is committed here before it can win an election without that. (H5)
+  if (report.state == PeerState::connected && !options_.is_hosted && term() > kBootstrap.term &&
+      soft_state().leader.value_or(report.peer) == report.peer)
+    reports_.send(report.peer, bare_report());
   failover_.on_peer(report);
-}
-
-void Driver::on_rejected(const PeerReport& report) {
-  // A host that only calls itself this member says nothing about the member's own connection.
-  if (report.by != PeerReport::By::peer || !membership()->contains(report.peer)) return;
-  if (report.error == Errc::peer_not_found && contacts_.dismissed(report.peer, *membership())) {
-    fail({Errc::removed, "member " + to_string(options_.raft.id) + options_.remedies->removed});
-  }
-  if (report.error == Errc::duplicate_member &&
-      contacts_.is_duplicate(report.peer, options_.self, *membership()))
-    fail_for_good({report.error.code(), report.error.message() + kDropDuplicate}, kDuplicate);
-  if (report.error == Errc::store_mismatch) {
-    publication_.disown(
-        report.error.message() +
-        ". If that member runs on another host, give this one a name, addresses and a data "
-        "directory of its own. Otherwise start it with its original data directory. If that "
-        "is lost, " +
-        options_.remedies->re_add);
-  }
 }
 
 void Driver::announce(const MembershipPtr& membership) {

@@ -9,6 +9,8 @@
 #include "raftkit/log_storage.hpp"
 #include "raftkit/raw_node.hpp"
 
+#include "base/verdict.hpp"
+
 namespace raftkit::driver {
 
 /// What a new log begins behind.
@@ -34,12 +36,13 @@ struct Recovered {
   std::optional<SnapshotMeta> restore;  ///< the state machine must be brought to this first
   std::size_t applied_bytes = 0;        ///< of the entries between the snapshot and initial.applied
   std::optional<Error> damage = {};     ///< the state machine does not hold initial.applied
-  StoreId store = {};                   ///< with which the log registers this member; 0: with none
   std::uint64_t promise_milliseconds = 0;  ///< the longest that an earlier run may have made
   NodeId origin = {};                      ///< as Publication::origin()
   /// If set, the fields above describe only the committed log before the first lost entry.
   std::optional<LostEntries> lost = {};
   bool lacks_lineage = false;  ///< a store has dropped it, or an older release wrote the snapshot
+  Index members_since = {};    ///< as DriverState::members_since()
+  std::optional<base::Verdict> verdict = {};
 };
 
 }  // namespace raftkit::driver

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/membership_changer.hpp"
+#include "driver/driver_state.hpp"
 #include "driver/log/snapshot_steps.hpp"
 #include "driver/peers/era.hpp"
 #include "driver/repair/survey.hpp"
@@ -41,7 +42,6 @@ void note_publication(Recovered& recovered, NodeId member) {
   const auto note = [&](Index index) {
     const Member* self = members->find(member);
     if (self == nullptr) return;
-    recovered.store = self->store;
     recovered.origin = origin_of(*self);
     recovered.promise_milliseconds =
         std::max(index > initial.hard_state.commit ? recovered.promise_milliseconds : 0,
@@ -62,28 +62,12 @@ bool lacks_lineage(const SnapshotMeta& snapshot) {
          std::ranges::any_of(snapshot.membership->members, is_published);
 }
 
-Result<void> check_no_loss(const Recovered& recovered, const RecoverOptions& options) {
-  const NodeId vote = recovered.initial.hard_state.voted_for.value_or(NodeId{});
-  if (vote < kFirstVerdict || recovered.initial.membership->contains(vote)) return {};
-  if (vote == kWrongStore && recovered.store != StoreId{0} && recovered.store == options.store)
-    return {};
-  const std::string found = "an earlier run of this member found that ";
-  if (vote == kDuplicate)
-    return Error(Errc::duplicate_member,
-                 found + "another process runs as this member" + kDropDuplicate);
-  if (vote == kOnlyCopy) {
-    return Error(
-        Errc::corrupt_data,
-        found +
-            "other members have lost committed entries, so their leader would overwrite them here" +
-            kKeepOnlyCopy);
-  }
-  return Error(vote == kLostEntries ? Errc::corrupt_data : Errc::store_mismatch,
-               found +
-                   (vote == kLostEntries ? "acknowledged entries were lost from its log"
-                                         : "it is registered with another data directory") +
-                   ", so it must not vote. Start it with its original data, or " +
-                   options.remedies->replace);
+/// The core must not see the verdict, or it would write it again after it has been lifted.
+void take_verdict(Recovered& recovered) {
+  std::optional<NodeId>& vote = recovered.initial.hard_state.voted_for;
+  if (!vote || recovered.initial.membership->contains(*vote)) return;
+  recovered.verdict = base::Verdict::in_vote(vote);
+  if (recovered.verdict) vote = base::kUnknownVote;
 }
 
 /// The stored snapshot to start from: the one that the log names or, if that is gone, the newest
@@ -268,6 +252,7 @@ Result<Recovered> recover_whole(LogStorage& log,
   Recovered recovered;
   recovered.snapshot = start->restore ? *start->restore : found.snapshot;
   recovered.restore = start->restore;
+  recovered.members_since = recovered.snapshot.last.index;
   recovered.lacks_lineage = lacks_lineage(found.snapshot) || lacks_lineage(recovered.snapshot);
   InitialState& initial = recovered.initial;
   initial.hard_state = found.hard_state;
@@ -284,6 +269,7 @@ Result<Recovered> recover_whole(LogStorage& log,
     if (entry.type == EntryType::normal) return {};
     auto after = core::after_entry(initial.membership, entry);
     if (!after) return std::move(after).error();
+    if (!have_same_members(*initial.membership, **after)) recovered.members_since = entry.id.index;
     initial.membership = *std::move(after);
     return {};
   };
@@ -301,7 +287,7 @@ Result<Recovered> recover_whole(LogStorage& log,
   };
   walked = for_each_entry(log, options.group, first_in_memory, found.last, keep);
   note_publication(recovered, options.role.id);
-  if (walked && !options.is_forced) walked = check_no_loss(recovered, options);
+  take_verdict(recovered);
   if (walked) walked = check_published_role(initial, options.role);
   if (walked && start->damage) walked = check_repairable(*start->damage, initial, options);
   if (!walked) return std::move(walked).error();
@@ -338,8 +324,8 @@ Result<Recovered> recover_intact_part(LogStorage& log,
   recovered.initial.membership = intact.membership;
   recovered.lost = std::move(seen->lost);
   note_publication(recovered, options.role.id);
-  if (auto may_vote = check_no_loss(recovered, options); !may_vote)
-    return std::move(may_vote).error();
+  take_verdict(recovered);
+  recovered.members_since = intact.last.index;
   if (!seen->has_unknown_member && !has_other_copy(*seen->newest, options.role.id) &&
       !has_other_copy(*seen->committed, options.role.id)) {
     return Error(Errc::corrupt_data,
@@ -509,7 +495,11 @@ Result<std::optional<PersistBatch>> plan_to_survive(LogStorage& log,
                      " has never received the cluster's data: choose a member that has");
   }
   // If the change that left it alone is not committed, it would still wait for the others' votes.
-  if (newest->is_committed && members.all() == std::vector{survivor} && members.is_voter(survivor))
+  const bool is_alone =
+      newest->is_committed && members.all() == std::vector{survivor} && members.is_voter(survivor);
+  // An older copy of a log is alone too, but the members that have joined since must be kept out.
+  if (is_alone && fence != Fence::by_era &&
+      !base::Verdict::in_vote((*loaded)->hard_state.voted_for))
     return std::optional<PersistBatch>();
 
   const Term term = (*loaded)->hard_state.term;

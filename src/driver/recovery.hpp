@@ -19,7 +19,6 @@ struct RecoverOptions {
   Index state_machine_applied;  ///< on_disk: what it says it includes
   core::WitnessRole role = {};
   const Remedies* remedies = &kNodeRemedies;
-  StoreId store = {};
   bool is_forced = false;  ///< the operator accepts a loss of data
   /// A missing or damaged state, or a lost entry, is no error if the log names another data member.
   bool may_repair = false;
@@ -84,7 +83,8 @@ enum class Fence : std::uint8_t { by_cluster_id, by_era };
 /// What to write to `log` so that `self` is the only member of its group: for when most members
 /// are gone for good. All that the log holds is committed then, since any of it may have been
 /// acknowledged. A member that the log removes is added again, at the peer URLs of `self` unless
-/// the log still knows its own. Nothing if the committed log leaves it the only one already.
+/// the log still knows its own. Nothing if the committed log leaves it the only one already,
+/// and needs neither a new era nor the end of a verdict.
 /// Errors: those of the log · corrupt_data · invalid_argument: it was added and has no data yet ·
 /// is_witness.
 [[nodiscard]] Result<std::optional<PersistBatch>> plan_to_survive(
@@ -105,8 +105,7 @@ struct StoredMember {
 /// installed is due. Stored snapshots that nobody needs any more are removed. Errors: those of the
 /// stores · not_found: the log was never written · not_supported: it was written by a newer version
 /// · corrupt_data: the parts do not fit, e.g. because one of the directories was deleted or
-/// replaced by an older copy · invalid_option: the log belongs to a member of the other role ·
-/// corrupt_data or store_mismatch: the log has a record of data_loss.hpp.
+/// replaced by an older copy · invalid_option: the log belongs to a member of the other role.
 [[nodiscard]] Result<Recovered> recover(LogStorage& log,
                                         SnapshotStore& snapshots,
                                         const RecoverOptions& options);

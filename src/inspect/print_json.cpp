@@ -1,6 +1,7 @@
 #include <ostream>
 
 #include "base/text/escapes.hpp"
+#include "base/verdict.hpp"
 #include "inspect/print.hpp"
 
 namespace raftkit::inspect {
@@ -60,6 +61,8 @@ void print(std::ostream& out, const HardState& state) {
   Json object(out, '{');
   object.number("term", state.term.value);
   if (state.voted_for) object.text("voted_for", to_string(*state.voted_for));
+  if (const auto verdict = base::Verdict::in_vote(state.voted_for))
+    object.text("verdict", verdict->describe());
   object.number("commit", state.commit.value);
 }
 

@@ -4,6 +4,7 @@
 #include <iomanip>
 #include <ostream>
 
+#include "base/verdict.hpp"
 #include "inspect/print.hpp"
 
 namespace raftkit::inspect {
@@ -34,9 +35,14 @@ std::string to_text(const Range& range) {
 }
 
 std::string to_text(const HardState& state) {
-  return "term " + to_string(state.term) + ", voted for " +
-         (state.voted_for ? to_string(*state.voted_for) : "nobody") + ", commit " +
-         to_string(state.commit);
+  const std::string term = "term " + to_string(state.term);
+  const std::string commit = ", commit " + to_string(state.commit);
+  if (const auto verdict = base::Verdict::in_vote(state.voted_for))
+    return term + commit + ", VERDICT: " + verdict->describe() +
+           "; the member waits until the others accept it, or for --withdraw-verdict";
+  if (state.voted_for == base::kUnknownVote) return term + ", vote unknown" + commit;
+  return term + ", voted for " + (state.voted_for ? to_string(*state.voted_for) : "nobody") +
+         commit;
 }
 
 std::string to_text(const EntryId& id) {

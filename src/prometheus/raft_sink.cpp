@@ -138,6 +138,10 @@ std::string help(GaugeMetric gauge) {
     case GaugeMetric::suspended:
       return "1 while this member serves nothing and waits for the command to repair it. On a "
              "host, the number of such groups.";
+    case GaugeMetric::differing_peers:
+      return "The number of peers that this member ignores, because they have another history.";
+    case GaugeMetric::has_verdict:
+      return "1 while this member waits for a stored verdict to be lifted.";
     case GaugeMetric::disputed:
       return "1 if the replicas differ and no majority shows which are right. On a host, the "
              "number of such groups.";

@@ -75,7 +75,6 @@ Result<driver::Recovered> recover(Engine& engine,
                             applied ? *applied : Index{0},
                             {self.id, self.is_witness},
                             engine.options().remedies,
-                            self.store,
                             parts.is_forced,
                             engine.options().health.max_repairs > 0,
                             applied ? std::nullopt : std::optional(applied.error())});

@@ -209,7 +209,26 @@ void GroupLog::write_health(const driver::HealthReport& report) {
                  "the replicas differ, and no majority shows which are right; find the right one, "
                  "and repair or replace the others");
     default:
+      write_verdict(report);
       return write_about_peer(report);
+  }
+}
+
+void GroupLog::write_verdict(const driver::HealthReport& report) {
+  using Kind = driver::HealthReport::Kind;
+  if (report.kind == Kind::verdict_stands) {
+    log(LogLevel::error,
+        "verdict_stands",
+        "an earlier run of this member found that " + report.detail +
+            ". It neither serves nor votes until the others accept it. To overrule them, start it "
+            "once with --withdraw-verdict (NodeOptions::withdraw_verdict)");
+  } else if (report.kind == Kind::verdict_withdrawn) {
+    log(LogLevel::warn,
+        "verdict_withdrawn",
+        "the verdict of an earlier run is withdrawn; remove the option before the next start",
+        {{"detail", report.detail}});
+  } else if (report.kind == Kind::verdict_lifted) {
+    log(LogLevel::info, "verdict_lifted", "this member takes part again");
   }
 }
 
@@ -239,6 +258,12 @@ void GroupLog::write_about_peer(const driver::HealthReport& report) {
         "release before 0.5.0 wrote it, or because the log, the snapshot store or the transport "
         "drops Membership::lineage");
   }
+  say(Kind::member_ahead,
+      LogLevel::error,
+      "election_given_up",
+      "this member does not become the leader, because a peer has committed entries that it lacks; "
+      "if that peer cannot be elected, recover from its data, or stop it to go on without those "
+      "entries");
   say(Kind::other_founders,
       LogLevel::warn,
       "bootstrap_ignored",

@@ -30,6 +30,7 @@ class GroupLog final : public LogSink {
                          const driver::LogRetention& retention);
 
  private:
+  void write_verdict(const driver::HealthReport& report);
   void write_about_peer(const driver::HealthReport& report);
   [[nodiscard]] LogLevel map(LogLevel level) const {
     return group_ && level == LogLevel::info ? LogLevel::debug : level;

@@ -30,6 +30,9 @@ void update_status(NodeStatus& status, const driver::Driver& driver, const RaftS
   status.health = driver.repairs().health();
   status.comparison = driver.comparisons().latest();
   status.leader_blocked = driver.reports().knows_blocked_leader();
+  status.has_verdict = driver.probation().verdict().has_value();
+  status.differing_peers = driver.differing_peers();
+  status.history_contested = status.differing_peers > 0 && driver.reports().has_rival();
   status.followers.clear();
   for (const ProgressStatus& each : raft.progress) {
     if (!runs || each.node == raft.id) continue;

@@ -171,6 +171,7 @@ driver::DriverOptions driver_options(const NodeOptions& given,
   options.tick_milliseconds = static_cast<std::uint32_t>(given.heartbeat_interval.count());
   options.kind = kind;
   options.held_level = given.held_level;
+  options.withdraws_verdict = given.withdraw_verdict;
   options.incarnation = incarnation;
   options.request_timeout_ticks = std::max(1U, ticks(request_timeout));
   options.stall_timeout_ticks =

@@ -23,8 +23,8 @@ void check(Input input) {
   require(core::find_difference(left, right).has_value() ==
               core::find_difference(right, left).has_value(),
           "only one side sees a difference");
-  require(!core::has_overwritten(left, right) || !core::has_overwritten(right, left),
-          "both sides would stop");
+  require(core::find_fork(left, right) == core::find_fork(right, left),
+          "the two sides see different forks");
 
   const core::Mark mark{{Term{input.number()}, Index{input.number()}}, 1};
   const Bytes longer = core::extend_lineage(left.lineage, mark);

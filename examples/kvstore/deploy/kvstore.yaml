@@ -344,6 +344,11 @@
 # the members is permanently lost. Remove the option before the next start. See runbooks.md.
 #force-new-cluster: false
 
+# Take part in the cluster although an earlier run has stopped with a verdict, for example because
+# this member seemed to have lost data. If the verdict was right, acknowledged writes can be lost.
+# Remove the option before the next start.
+#withdraw-verdict: false
+
 # Do not sync writes to disk (no fsync). Writes are faster, but a power failure can lose
 # acknowledged writes. Use this only for tests.
 #unsafe-no-fsync: false

@@ -45,6 +45,8 @@ Check linearizable_read(const ServiceContext& context) {
 
 Check data_corruption(const ServiceContext& context) {
   return [&context](const CheckCallback& done) {
+    if (context.replica.status().history_contested)
+      return done("another part of the cluster serves a different history");
     done(is_named_corrupt(context) || context.state_machine.is_damaged()
              ? "alarm activated: CORRUPT"
              : "");

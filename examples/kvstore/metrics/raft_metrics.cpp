@@ -47,6 +47,11 @@ raftkit::RaftMetricNames etcd_names() {
         "1 while this member fetches the data of another to replace its own."}},
       {GaugeMetric::suspended,
        {"kvstore_suspended", "1 while this member waits for SIGUSR2, because its data differ."}},
+      {GaugeMetric::differing_peers,
+       {"kvstore_differing_peers",
+        "The number of peers that this member ignores, because they have another history."}},
+      {GaugeMetric::has_verdict,
+       {"kvstore_has_verdict", "1 while this member waits for a stored verdict to be lifted."}},
       {GaugeMetric::relies_on_witness,
        {"kvstore_relies_on_witness",
         "1 on a leader that commits with a witness, so that new writes may be stored in one site "

@@ -17,6 +17,7 @@ Failover::Failover(const DriverState& state, const Needs& needs)
       handover_(needs.handover),
       reports_(needs.reports),
       retention_(needs.retention),
+      probation_(needs.probation),
       ports_(needs.ports),
       random_(state.options().raft.seed ^ state.options().raft.id.value) {}
 
@@ -123,7 +124,7 @@ void Failover::alarm() {
   const SoftState state = node_.soft_state();
   if (state.leader || state.role == Role::leader || campaigns_left_ == 0) return;
   if (state_.is_log_full() || handover_.is_stalled() || !state_.is_sound()) return;
-  if (promise_.is_inherited(ports_)) return;
+  if (promise_.is_inherited(ports_) || probation_.is_waiting()) return;
   // Node 2 fails in restore() and is restarted, again and again. If it campaigned at once each
   // time, it would always be quicker than the members that work.
   if (retention_.files().is_restoring()) return set_alarm(1);

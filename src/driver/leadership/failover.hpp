@@ -14,6 +14,7 @@ namespace raftkit::driver {
 
 class LeaderHandover;
 class LogRetention;
+class Probation;
 class ReportExchange;
 
 /// If the connection to the leader breaks and its host refuses a new one, the leader's process has
@@ -33,6 +34,7 @@ class Failover {
     const LeaderHandover& handover;
     const ReportExchange& reports;
     const LogRetention& retention;
+    const Probation& probation;
     Ports& ports;
   };
 
@@ -79,6 +81,7 @@ class Failover {
   const LeaderHandover& handover_;
   const ReportExchange& reports_;
   const LogRetention& retention_;
+  const Probation& probation_;
   Ports& ports_;
   base::Random random_;
   std::optional<NodeId> lost_leader_;  // until it is back, or another node leads

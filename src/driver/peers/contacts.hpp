@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
@@ -56,6 +57,14 @@ class Contacts {
   /// voters do so, which means that they have removed this node.
   [[nodiscard]] bool dismissed(NodeId peer, const Membership& membership);
 
+  /// Records that a quorum has counted this node after a member had refused it as unknown. Once can
+  /// be a race with its addition. After the second time, the node insists until `deadline`.
+  void wrongly_dismissed(std::uint64_t now, std::uint64_t deadline) {
+    if (now < std::exchange(doubts_until_, deadline)) insists_until_ = deadline;
+  }
+  /// Returns whether this node claims the newest membership in its calls, so that it is let in.
+  [[nodiscard]] bool insists(std::uint64_t now) const { return now < insists_until_; }
+
   /// Records that `peer` has found another process at this member's address. Returns true if that
   /// is not only because `peer` has missed a move.
   [[nodiscard]] bool is_duplicate(NodeId peer, const Member& self, const Membership& membership);
@@ -71,7 +80,9 @@ class Contacts {
   std::map<NodeId, Move> moved_;
   bool was_member_;
   std::set<NodeId> dismissed_by_;
-  std::vector<NodeId> older_;  // peers that predate witnesses, the latest last
+  std::uint64_t doubts_until_ = 0;   // in ticks
+  std::uint64_t insists_until_ = 0;  // in ticks
+  std::vector<NodeId> older_;        // peers that predate witnesses, the latest last
 };
 
 }  // namespace raftkit::driver

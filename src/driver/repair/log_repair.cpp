@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "core/membership_changer.hpp"
+#include "driver/recovery.hpp"
 #include "driver/reports/report_exchange.hpp"
 
 namespace raftkit::driver {

@@ -1,4 +1,4 @@
-// The durable record that a member has lost data, and the remedies that errors name.
+// The remedies that errors name when a member may have lost data.
 #pragma once
 
 #include <cstdint>
@@ -10,23 +10,9 @@
 
 namespace raftkit::driver {
 
-/// A member that has lost acknowledged entries could elect a leader that lacks them, so it must
-/// never vote again. It stores one of these IDs as its vote, which every LogStorage can keep, and
-/// recover() refuses such a log. On disk: never reuse a value.
-inline constexpr NodeId kLostEntries{std::numeric_limits<std::uint64_t>::max()};
-/// The member ran with another Member::store than its own log names. It may start with that one.
-inline constexpr NodeId kWrongStore{kLostEntries.value - 1};
-/// The others know the member by another data directory, whatever this log says.
-inline constexpr NodeId kLostDirectory{kLostEntries.value - 2};
-/// The others have lost entries that this member holds, and their leader would overwrite them.
-inline constexpr NodeId kOnlyCopy{kLostEntries.value - 3};
-/// Another process answers at the member's address, so this data directory is a copy.
-inline constexpr NodeId kDuplicate{kLostEntries.value - 4};
-/// The lowest of these IDs.
-inline constexpr NodeId kFirstVerdict = kDuplicate;
-
-/// The ID of the write that stores it.
+/// The IDs of the writes that store a verdict, and that remove it.
 inline constexpr PersistId kLossRecord{std::numeric_limits<std::uint64_t>::max()};
+inline constexpr PersistId kVerdictLifted{kLossRecord.value - 2};
 
 [[nodiscard]] inline std::string describe_mismatch(const Member& registered, StoreId found) {
   return "member " + to_string(registered.id) + " is registered with data directory ID " +
@@ -36,9 +22,13 @@ inline constexpr PersistId kLossRecord{std::numeric_limits<std::uint64_t>::max()
 inline constexpr const char* kKeepOnlyCopy =
     ". Keep this data directory, which may hold the only copy: export it, or force a new cluster "
     "from it";
-inline constexpr const char* kDropDuplicate =
-    ". Delete this data directory and add this machine as a new member, or force a new cluster "
-    "from it";
+inline constexpr const char* kStopDuplicate =
+    ". Stop the process whose data directory is older, and keep both directories until the member "
+    "serves again";
+inline constexpr const char* kWithdrawVerdict =
+    ". At its next start, this member waits until the others accept it. To overrule them, stop "
+    "those that are wrong, and start it once with --withdraw-verdict "
+    "(NodeOptions::withdraw_verdict)";
 
 /// What errors tell the operator to do. A host's data directory also holds its other groups.
 struct Remedies {

@@ -22,7 +22,7 @@ const MembersDigest& HistoryChecks::members() {
   members_.to = state_.dispatched().last.index;
   if (digested_ == state_.membership()) return members_;
   digested_ = state_.membership();
-  members_ = {0, members_.to, members_.to};
+  members_ = {0, state_.members_since(), members_.to};
   if (!digested_->contains(state_.options().self.id)) return members_;
   for (const auto* list : {&digested_->voters, &digested_->voters_outgoing, &digested_->learners}) {
     for (const NodeId member : *list)
@@ -77,24 +77,30 @@ bool HistoryChecks::finds_own_loss(NodeId peer, const MemberReport& report, Inde
     return false;  // The core sees the latter.
   own.settled = commit;
   if (!core::find_difference(own, *report.history)) return false;
-  failures_.fail_for_good(
+  failures_.stop_with_verdict(
       {Errc::corrupt_data,
        "this member has acknowledged index " + to_string(commit) +
            " to the leader, but its log has other entries: acknowledged entries were lost, e.g. by "
-           "restoring the data directory. It cannot continue: " +
+           "restoring the data directory. Put its newest data directory back. If that is lost, " +
            state_.options().remedies->replace},
-      kLostEntries);
+      {base::Verdict::Reason::lost_entries, peer});
   return true;
 }
 
 /// A group grows from three voters to five, and nodes 1 and 2 return to images from before. They
-/// are a quorum of three, and the others are a quorum of five, so neither side loses its leader.
-bool HistoryChecks::must_yield(const MemberReport& report) {
-  const core::History own = history();
-  return report.has_leader && report.history && state_.soft_state().leader &&
-         report.members.digest != members().digest &&
-         core::has_settled_mark(*report.history, report.term) &&
-         core::has_settled_mark(own, state_.term()) && core::has_overwritten(own, *report.history);
+/// are a quorum of three, so they go on. But the growth needed a quorum of those three as well, so
+/// one of the two has forgotten it. The other side, whose members have changed, proves nothing.
+bool HistoryChecks::is_outdated(const MembersDigest& stale,
+                                const MembersDigest& moved,
+                                const MemberReport& report) const {
+  const auto fork = report.history ? core::find_fork(history(), *report.history) : std::nullopt;
+  return fork && stale.digest != moved.digest && stale.from < *fork && *fork <= moved.from &&
+         report.founding_digest == state_.membership()->founding_digest;
+}
+
+bool HistoryChecks::is_rival(const MemberReport& report) {
+  return report.has_leader && report.members.digest != members().digest &&
+         !is_outdated(report.members, members(), report);
 }
 
 std::optional<std::string> HistoryChecks::judge(NodeId peer, const MemberReport& report) {
@@ -105,18 +111,21 @@ std::optional<std::string> HistoryChecks::judge(NodeId peer, const MemberReport&
   const auto in_history = compare_histories(report);
   auto difference = in_history ? in_history : compare_members(report);
   if (!difference) return difference;
-  // A member that returns to an image does not know those that have joined since.
   const Membership& own = *state_.membership();
-  const bool is_of_this_group =
-      own.contains(peer) ||
-      (own.founding_digest != 0 && own.founding_digest == report.founding_digest);
-  if (in_history && is_of_this_group && state_.has_dispatched_this_term() && must_yield(report)) {
-    failures_.fail_for_good(
+  // A follower may not have applied a change that its side has made too.
+  const bool is_current = state_.leads() && state_.has_dispatched_this_term() &&
+                          state_.dispatched().last.index >= node_.status().commit;
+  if (is_current && is_outdated(members(), report.members, report)) {
+    failures_.stop_with_verdict(
         {Errc::corrupt_data,
-         "this member and member " + to_string(peer) +
-             " belong to two histories that each have a leader: " + *difference +
-             ". The other one lacks what was committed here" + kKeepOnlyCopy},
-        kOnlyCopy);
+         "member " + to_string(peer) +
+             " has committed a membership change that this side of the cluster has forgotten, or "
+             "that copies of its data directories have made: " +
+             *difference +
+             ". Keep this data directory, which holds the writes of this side. If it is an older "
+             "copy, put the newest one back, or " +
+             state_.options().remedies->replace},
+        {base::Verdict::Reason::outdated, peer});
     return difference;
   }
   const bool is_left_behind = own.contains(peer) && report.leads && report.history &&
@@ -128,9 +137,9 @@ std::optional<std::string> HistoryChecks::judge(NodeId peer, const MemberReport&
       "this member differs from the leader " + to_string(peer) + ": " + *difference;
   // With other members, the leader's quorum need not be one here.
   if (in_history && report.members.digest == members().digest) {
-    failures_.fail_for_good(
+    failures_.stop_with_verdict(
         {Errc::corrupt_data, what + ". The others lack what was committed here" + kKeepOnlyCopy},
-        kOnlyCopy);
+        {base::Verdict::Reason::only_copy, peer});
   } else if (!in_history && has_joined_with_other_founders(report) && base::is_founder(own, peer)) {
     failures_.fail({Errc::cluster_mismatch,
                     what + ". It cannot continue: " + state_.options().remedies->replace});

@@ -15,7 +15,7 @@ namespace raftkit::driver {
 class FailurePort;
 class Repairs;
 
-/// Carries out the rules H1, H3, H5, H6, S5 and S6 of docs/protocol.md. Owner: driver.
+/// Carries out the rules H1, H3, S5 and S6 of docs/protocol.md. Owner: driver.
 class HistoryChecks {
  public:
   struct Needs {
@@ -44,6 +44,9 @@ class HistoryChecks {
   /// leader of `report`, whose heartbeat commits up to `commit`.
   [[nodiscard]] bool finds_own_loss(NodeId peer, const MemberReport& report, Index commit);
 
+  /// Returns whether the differing sender of `report` serves too, and nothing shows it to be wrong.
+  [[nodiscard]] bool is_rival(const MemberReport& report);
+
   [[nodiscard]] core::History history() const;
   [[nodiscard]] const MembersDigest& members();
   /// Returns whether this member's log begins with other founders than the leader's.
@@ -54,7 +57,11 @@ class HistoryChecks {
  private:
   [[nodiscard]] std::optional<std::string> compare_histories(const MemberReport& report) const;
   [[nodiscard]] std::optional<std::string> compare_members(const MemberReport& report);
-  [[nodiscard]] bool must_yield(const MemberReport& report);
+  /// Returns whether the side with the members `stale` has returned to older data than that with
+  /// `moved`.
+  [[nodiscard]] bool is_outdated(const MembersDigest& stale,
+                                 const MembersDigest& moved,
+                                 const MemberReport& report) const;
   [[nodiscard]] bool has_joined_with_other_founders(const MemberReport& report) const;
 
   const DriverState& state_;

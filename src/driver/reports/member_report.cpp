@@ -40,6 +40,8 @@ void for_each_number(Report& report, const Visit& visit) {
   visit(21, report.lacks_entries);
   visit(22, report.is_replaceable);
   visit(27, report.has_leader);
+  visit(28, report.has_verdict);
+  visit(29, report.receiver_applied.value);
 }
 
 }  // namespace

@@ -77,6 +77,9 @@ struct MemberReport {
 
   MemberHealth health;
   std::string failure;  ///< the message of the error, in a last report
+  bool has_verdict = false;
+  /// For a receiver with a verdict: the most that any process of it has reported as applied.
+  Index receiver_applied;
 
   // Only a leader sets the following.
   bool is_blocked = false;

@@ -33,6 +33,7 @@ ReportExchange::ReportExchange(const DriverState& state, const Needs& needs)
       handover_(needs.handover),
       repairs_(needs.repairs),
       retention_(needs.retention),
+      probation_(needs.probation),
       listener_(needs.listener),
       ports_(needs.ports),
       clock_offset_(1 + base::Random(~state.options().incarnation).next() / 4) {}
@@ -83,6 +84,7 @@ void ReportExchange::on_connection(NodeId id) {
   const auto peer = std::ranges::find(peers_, id, &Peer::id);
   if (peer == peers_.end()) return;
   wish_for(*peer, Wish::confirmation);
+  if (!state_.is_connected(id)) peer->committed.reset();
   peer->round_trip_microseconds = kUnmeasured;
   peer->silent_ticks = 0;
   if (!peer->known || !state_.is_connected(id)) return;
@@ -167,6 +169,7 @@ MemberHealth ReportExchange::health_of(NodeId member) const {
   const auto with = [this](Condition condition, Errc error) {
     return MemberHealth{state_.applied_index(), condition, error, own_snapshot_.is_on_its_way};
   };
+  if (probation_.is_waiting()) return with(Condition::unsound, Errc::history_mismatch);
   if (repairs_.is_damaged()) return with(Condition::unsound, Errc::damaged);
   if (state_.is_log_full()) return with(Condition::cannot_write, Errc::out_of_space);
   if (handover_.is_log_stalled()) return with(Condition::cannot_write, Errc::timed_out);
@@ -198,6 +201,8 @@ Bytes ReportExchange::compose(Peer& peer, MessageClass carrier) {
   report.founding_digest = state_.membership()->founding_digest;
   report.members = checks_.members();
   report.has_leader = state_.soft_state().leader.has_value();
+  report.has_verdict = probation_.verdict().has_value();
+  if (peer.known && peer.known->has_verdict) report.receiver_applied = peer.most_applied;
   if (peer.wish == Wish::confirmation) report.history = checks_.history();
   if (state_.leads()) {
     report.leads = true;
@@ -262,6 +267,7 @@ bool ReportExchange::judge(const Envelope& envelope) {
   }
   const auto report = decode_report(envelope.report);
   if (!report) return false;
+  // The difference wraps for a newer report. The stamps of another process are far away.
   if (peer.newest_stamp - report->stamp < longest_overtaking) return !peer.is_estranged;
   peer.newest_stamp = report->stamp;
   peer.forget_at = 0;
@@ -273,16 +279,38 @@ bool ReportExchange::judge(const Envelope& envelope) {
   if (heartbeat != nullptr && checks_.finds_own_loss(peer.id, *report, heartbeat->commit))
     return false;
   if (const auto difference = checks_.judge(peer.id, *report)) {
-    estrange(peer.id, *difference);
-    // The two leaders may not be members of each other's groups, and then never meet. (H6)
-    if (heartbeat != nullptr && state_.soft_state().leader) send(peer.id, bare_report());
+    on_difference(peer, envelope, *report, *difference);
     return false;
   }
   if (report->history && peer.disproved_in != state_.term()) peer.is_estranged = false;
-  if (peer.is_estranged) return false;
-  if (report->wants_echo) peer.owed_echo = report->stamp;
-  take_echo(peer, envelope, report->echo);
-  remember(peer, *report);
+  return !peer.is_estranged && on_agreement(peer, envelope, *report);
+}
+
+void ReportExchange::on_difference(Peer& peer,
+                                   const Envelope& envelope,
+                                   const MemberReport& report,
+                                   const std::string& difference) {
+  estrange(peer.id, difference);
+  peer.is_rival = checks_.is_rival(report);
+  // The two leaders may not be members of each other's groups, and then never meet.
+  if (std::holds_alternative<HeartbeatRequest>(envelope.message)) send(peer.id, bare_report());
+}
+
+bool ReportExchange::on_agreement(Peer& peer,
+                                  const Envelope& envelope,
+                                  const MemberReport& report) {
+  if (probation_.is_older_copy(report)) {
+    listener_.on_older_copy(peer.id);
+    return false;
+  }
+  if (report.history && core::are_comparable(checks_.history(), *report.history))
+    peer.committed = core::last_settled(*report.history);
+  if (report.wants_echo) peer.owed_echo = report.stamp;
+  if (take_echo(peer, envelope, report.echo) && peer.committed)
+    probation_.on_accepted(peer.id, report, *peer.committed);
+  // It needs this member's history, even if a replica has restarted on the same connection.
+  if (report.has_verdict) wish_for(peer, Wish::confirmation);
+  remember(peer, report);
   return true;
 }
 
@@ -296,6 +324,8 @@ void ReportExchange::estrange(NodeId id, const std::string& why) {
   has_estranged_ = true;
   wish_for(peer, Wish::confirmation);
   peer.owed_echo = 0;
+  peer.committed.reset();
+  peer.is_rival = false;
   if (std::exchange(peer.is_estranged, true) || state_.life().is_over()) return;
   peer.known = Known{{{}, Condition::unsound, Errc::history_mismatch}};
   ports_.own().observe_health({HealthReport::Kind::peer_differs, why, id});
@@ -303,15 +333,16 @@ void ReportExchange::estrange(NodeId id, const std::string& why) {
 
 /// A follower that is still in an earlier term may take another leader's entries after it has
 /// judged this leader's report. (X3)
-void ReportExchange::take_echo(Peer& peer, const Envelope& envelope, std::uint64_t echo) {
-  if (peer.wish == Wish::none || echo < peer.wish_since || echo > last_stamp_) return;
-  if (state_.leads() && envelope.term != state_.term()) return;
+bool ReportExchange::take_echo(Peer& peer, const Envelope& envelope, std::uint64_t echo) {
+  if (peer.wish == Wish::none || echo < peer.wish_since || echo > last_stamp_) return false;
+  if (state_.leads() && envelope.term != state_.term()) return false;
   peer.wish = Wish::none;
   // Only a follower answers at once.
-  if (!state_.leads()) return;
+  if (!state_.leads()) return true;
   const std::uint64_t waited = std::max(clock_microseconds(), echo) - echo;
   peer.round_trip_microseconds =
       static_cast<std::uint32_t>(std::min<std::uint64_t>(peer.round_trip_microseconds, waited));
+  return true;
 }
 
 void ReportExchange::remember(Peer& peer, const MemberReport& report) {
@@ -323,7 +354,9 @@ void ReportExchange::remember(Peer& peer, const MemberReport& report) {
                 report.max_payload_bytes,
                 report.lease_nanoseconds,
                 state_.now(),
-                progresses ? state_.now() : before->progressed_at};
+                progresses ? state_.now() : before->progressed_at,
+                report.has_verdict};
+  peer.most_applied = std::max(peer.most_applied, report.health.applied);
   if (!before || before->lease_nanoseconds != report.lease_nanoseconds ||
       before->max_payload_bytes != report.max_payload_bytes)
     review_settings();
@@ -384,6 +417,22 @@ const ReportExchange::Known* ReportExchange::find(NodeId peer) const {
 bool ReportExchange::is_estranged(NodeId peer) const {
   const auto found = std::ranges::find(peers_, peer, &Peer::id);
   return found != peers_.end() && found->is_estranged;
+}
+
+bool ReportExchange::has_rival() const {
+  return has_estranged_ && std::ranges::any_of(peers_, [this](const Peer& peer) {
+           return peer.is_estranged && peer.is_rival && state_.is_connected(peer.id);
+         });
+}
+
+std::optional<NodeId> ReportExchange::member_ahead() const {
+  const EntryId last = state_.last_entry();
+  for (const Peer& peer : peers_) {
+    if (peer.committed > last && state_.is_connected(peer.id) &&
+        state_.membership()->contains(peer.id))
+      return peer.id;
+  }
+  return std::nullopt;
 }
 
 bool ReportExchange::owes_leader_a_report() const {

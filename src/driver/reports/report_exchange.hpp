@@ -1,6 +1,7 @@
 // The reports that a member sends and receives, and what it knows about its peers from them.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <limits>
 #include <optional>
@@ -14,6 +15,7 @@
 #include "driver/ports.hpp"
 #include "driver/reports/history_checks.hpp"
 #include "driver/reports/member_report.hpp"
+#include "driver/reports/probation.hpp"
 #include "driver/side_messages.hpp"
 #include "driver/snapshot_sends.hpp"
 
@@ -23,7 +25,7 @@ class LeaderHandover;
 class LogRetention;
 class Repairs;
 
-/// Carries out the rules X1 to X5 of docs/protocol.md. Owner: driver.
+/// Carries out the rules X1 to X5 and H2 of docs/protocol.md. Owner: driver.
 class ReportExchange {
  public:
   static constexpr std::uint64_t kNoLimit = std::numeric_limits<std::uint64_t>::max();
@@ -35,6 +37,7 @@ class ReportExchange {
     std::uint64_t lease_nanoseconds = kNoLimit;
     std::uint64_t heard_at = 0;       ///< in ticks
     std::uint64_t progressed_at = 0;  ///< when it last showed that it is catching up
+    bool has_verdict = false;
   };
 
   /// Hears at once of what must not wait for a tick.
@@ -42,6 +45,7 @@ class ReportExchange {
    public:
     virtual void on_settings_changed() = 0;
     virtual void on_peer_failed() = 0;
+    virtual void on_older_copy(NodeId accuser) = 0;
   };
 
   struct Needs {
@@ -50,6 +54,7 @@ class ReportExchange {
     const LeaderHandover& handover;
     const Repairs& repairs;
     const LogRetention& retention;
+    Probation& probation;
     Listener& listener;
     Ports& ports;
   };
@@ -64,8 +69,10 @@ class ReportExchange {
   [[nodiscard]] bool admit(const Envelope& envelope) {
     return (envelope.report.empty() && !has_estranged_ && !awaits_first_report_) || judge(envelope);
   }
-  /// Ignores `peer` for the rest of the term (H4).
+  /// Ignores `peer` for the rest of the term (H2).
   void on_proof_of_loss(NodeId peer, const std::string& proof);
+  /// Ignores the peer until a report shows that the two agree.
+  void estrange(NodeId id, const std::string& why);
   /// The next message for `peer` asks for its report.
   void ask(NodeId peer);
   /// All peers need a new report.
@@ -81,6 +88,15 @@ class ReportExchange {
   [[nodiscard]] const Known* find(NodeId peer) const;
   /// Returns whether the messages of `peer` are ignored (H2).
   [[nodiscard]] bool is_estranged(NodeId peer) const;
+  [[nodiscard]] std::size_t differing_peers() const {
+    return has_estranged_
+               ? static_cast<std::size_t>(std::ranges::count(peers_, true, &Peer::is_estranged))
+               : 0;
+  }
+  /// Returns whether a connected peer serves another history, and neither is provably outdated.
+  [[nodiscard]] bool has_rival() const;
+  /// Returns a connected member that has committed an entry which this member's log lacks (H5).
+  [[nodiscard]] std::optional<NodeId> member_ahead() const;
   /// Returns this member's own health, or the last one that `member` has reported, or else `works`.
   [[nodiscard]] MemberHealth health_of(NodeId member) const;
   /// Returns whether this follower's condition has changed since its last report to the leader.
@@ -119,10 +135,13 @@ class ReportExchange {
     std::uint32_t silent_ticks = 0;  // in which it has sent messages, while it has not reported
     SnapshotNews snapshot = {};      // what this leader has told it
     std::optional<Term> disproved_in = {};
+    std::optional<EntryId> committed = {};  // in this history, as told on this connection
+    Index most_applied = {};                // by any of its processes
     Wish wish = Wish::confirmation;
     Condition told = Condition::works;  // in the last report for it
     bool is_update_due = false;
     bool is_estranged = false;
+    bool is_rival = false;
     bool is_heard_without_report = false;  // since the last tick
   };
 
@@ -132,14 +151,18 @@ class ReportExchange {
   [[nodiscard]] MemberReport describe_self();
   [[nodiscard]] Bytes compose(Peer& peer, MessageClass carrier);
   [[nodiscard]] bool judge(const Envelope& envelope);
-  /// Ignores the peer until a report shows that the two agree.
-  void estrange(NodeId id, const std::string& why);
+  void on_difference(Peer& peer,
+                     const Envelope& envelope,
+                     const MemberReport& report,
+                     const std::string& difference);
+  [[nodiscard]] bool on_agreement(Peer& peer, const Envelope& envelope, const MemberReport& report);
   void forget(Peer& peer);
   void note_silence(Peer& peer);
   /// Returns whether the peer's release or transport drops reports.
   [[nodiscard]] bool is_unchecked(const Peer& peer) const;
   void follow_heartbeats(const MemberReport& report, NodeId leader);
-  void take_echo(Peer& peer, const Envelope& envelope, std::uint64_t echo);
+  /// Returns whether `echo` confirms a report.
+  [[nodiscard]] bool take_echo(Peer& peer, const Envelope& envelope, std::uint64_t echo);
   void remember(Peer& peer, const MemberReport& report);
   [[nodiscard]] bool is_blocked_in_this_term() const;
   void tick_leader();
@@ -151,6 +174,7 @@ class ReportExchange {
   const LeaderHandover& handover_;
   const Repairs& repairs_;
   const LogRetention& retention_;
+  Probation& probation_;
   Listener& listener_;
   Ports& ports_;
   std::vector<Peer> peers_;

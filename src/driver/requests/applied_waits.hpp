@@ -29,8 +29,11 @@ class AppliedWaits {
   }
 
   void on_applied(Index applied) {
-    while (!waiters_.empty() && waiters_.begin()->first <= applied)
-      waiters_.extract(waiters_.begin()).mapped().handler({}, applied);
+    while (!waiters_.empty() && waiters_.begin()->first <= applied) {
+      Handler handler = std::move(waiters_.begin()->second.handler);
+      waiters_.erase(waiters_.begin());
+      handler({}, applied);
+    }
   }
 
   void tick(std::uint64_t now) {

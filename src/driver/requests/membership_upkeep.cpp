@@ -68,6 +68,9 @@ void MembershipUpkeep::promote_learners() {
 void MembershipUpkeep::record_urls() {
   const auto move = contacts_.next_move(*state_.membership());
   if (!move || !state_.soft_state().leader || state_.is_witness()) return;
+  // It may be a copy, which would take the address from the original.
+  const ReportExchange::Known* known = reports_.find(move->first);
+  if (known != nullptr && known->has_verdict) return;
   const Member moved{.id = move->first, .peer_urls = move->second};
   membership_requests_.propose({.steps = {{MemberOperation::update, moved}}}, ignore_outcome);
 }

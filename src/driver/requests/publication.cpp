@@ -98,18 +98,17 @@ bool Publication::maybe_skip() {
 
 void Publication::on_applied() {
   const Member* known = state_.membership()->find(self_.id);
-  if (known != nullptr && known->store != self_.store)
-    return disown(describe_mismatch(*known, self_.store));
+  if (known != nullptr && known->store != self_.store) {
+    Error error(Errc::store_mismatch, describe_mismatch(*known, self_.store));
+    // Its own log tells a leader the same at each start.
+    if (state_.leads()) return failures_.fail(std::move(error));
+    return failures_.stop_with_verdict(
+        std::move(error),
+        {base::Verdict::Reason::other_directory, state_.soft_state().leader.value_or(NodeId{})});
+  }
   done_at_ = state_.now();
   check_level();
   ports_.own().status_changed();
-}
-
-/// Members 1 and 2 lose their disks, found the group again, and publish their new directories.
-/// Their own logs must not acquit them after member 3 has told them of their loss.
-void Publication::disown(std::string why) {
-  failures_.fail_for_good({Errc::store_mismatch, std::move(why)},
-                          has_wrong_store_ ? kWrongStore : kLostDirectory);
 }
 
 }  // namespace raftkit::driver

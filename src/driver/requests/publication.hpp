@@ -28,14 +28,12 @@ class Publication {
   };
 
   /// `self` is DriverOptions::self, whose level this object sets.
-  /// `registered` is Recovered::store.
-  Publication(const DriverState& state, Member& self, StoreId registered, const Needs& needs)
+  Publication(const DriverState& state, Member& self, const Needs& needs)
       : state_(state),
         proposals_(needs.proposals),
         failures_(needs.failures),
         ports_(needs.ports),
-        self_(self),
-        has_wrong_store_(registered != StoreId{0} && registered != self.store) {}
+        self_(self) {}
 
   /// As Node::hold_level().
   void hold_level(std::optional<std::uint32_t> level);
@@ -44,8 +42,6 @@ class Publication {
   [[nodiscard]] NodeId origin() const { return origin_of(self_); }
   /// Publishes the member again if the group has another level or other settings on record for it.
   void check_level();
-  /// The group knows this member by another data directory. Stops it, and records why.
-  void disown(std::string why);
   /// Proposes the description if it is due, and admits the proposals that the level allows.
   void flush();
 
@@ -64,7 +60,6 @@ class Publication {
   FailurePort& failures_;
   Ports& ports_;
   Member& self_;
-  bool has_wrong_store_;  // The log is the member's own, and only the option is wrong.
   Stage stage_ = Stage::due;
   std::uint64_t done_at_ = 0;  // in ticks
 };

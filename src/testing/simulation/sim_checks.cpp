@@ -2,7 +2,8 @@
 
 #include <algorithm>
 
-#include "driver/reports/data_loss.hpp"
+#include "base/verdict.hpp"
+#include "driver/repair/log_repair.hpp"
 #include "testing/check.hpp"
 
 namespace raftkit::testing {
@@ -281,8 +282,7 @@ void SimChecks::became_durable(NodeId node, const PersistBatch& batch) {
     }
   }
   const auto& hard = batch.hard_state;
-  if (hard && hard->voted_for &&
-      (hard->voted_for < driver::kFirstVerdict || hard->voted_for == driver::kLostEntries))
+  if (hard && hard->voted_for && hard->voted_for < base::kUnknownVote)
     oracle_.voted(node, hard->term, *hard->voted_for);
 }
 

@@ -186,7 +186,8 @@ void SimCluster::finish() {
   if (!makes_mistakes || faults_.has_left_model() || world_.is_cut_short()) return;
   faults_.heal();
   world_.run_for(seconds(10));
-  options_.owned ? move_with_mistakes(world_, world_.group({})) : images_.run();
+  if (options_.owned && options_.seed % 4 == 1) return move_with_mistakes(world_, world_.group({}));
+  images_.run();
 }
 
 /// Compares the embedder's reads and states with a replay of the log.

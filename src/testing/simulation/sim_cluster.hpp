@@ -42,7 +42,7 @@ class SimCluster {
   SimWorld world_;
   SimOperator operator_{world_};
   SimFaults faults_{world_, operator_};
-  SimImages images_{world_, faults_};
+  SimImages images_{world_, faults_, operator_};
   std::deque<SimClients> clients_;
   std::optional<SimBackup> backup_;
   std::optional<std::size_t> most_leaders_;  // that there may have been; none: not settled yet

@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "core/quorum.hpp"
 #include "testing/check.hpp"
 #include "testing/simulation/sim_host.hpp"
 #include "testing/simulation/sim_replica.hpp"
@@ -17,16 +18,17 @@ ListValue spare_list_of(const SimReplica& replica) {
   return replica.lists() == nullptr ? ListValue{} : replica.lists()->state().lists[kSpareList];
 }
 
-/// Returns whether a witness rightly refuses its vote to each data voter, and logs that.
-bool is_witness_ahead(const SimGroup& group) {
-  Index of_witness;
-  Index of_data;
+/// Returns whether a witness or a learner is ahead of all data voters, which then elect nobody.
+bool is_bystander_ahead(const SimGroup& group) {
+  EntryId of_bystanders;
+  EntryId of_candidates;
   for (const SimReplica* each : group.members()) {
-    if (!each->is_up() || !group.membership().is_voter(each->id())) continue;
-    Index& last = each->is_witness() ? of_witness : of_data;
-    last = std::max(last, each->driver().status().last);
+    if (!each->is_up()) continue;
+    const bool may_lead = !each->is_witness() && each->driver().membership()->is_voter(each->id());
+    EntryId& last = may_lead ? of_candidates : of_bystanders;
+    last = std::max(last, each->driver().last_entry());
   }
-  return of_witness > of_data;
+  return of_bystanders > of_candidates;
 }
 
 }  // namespace
@@ -45,10 +47,7 @@ void SimImages::run() {
   }
   for (const NodeId id : used)
     hosts_.push_back(world_.hosts.at(id).get());
-  world_.images = this;
   for (auto& [id, group] : world_.groups) {
-    began_at_[id] = group.checks.oracle().last_chosen();
-    group.checks.switch_off();
     ++group.faults;
     group.disturb();
   }
@@ -56,12 +55,35 @@ void SimImages::run() {
   for (std::size_t place = hosts_.size(); place > 1; --place)
     std::swap(hosts_[place - 1], hosts_[world_.random.below(static_cast<std::uint32_t>(place))]);
 
-  const std::uint32_t choice = world_.random.below(6);
-  choice == 0 ? clone() : (choice == 1 && has_only_founders ? wipe() : roll_back());
+  const std::uint32_t choice = world_.random.below(10);
+  if (choice < 2 && !world_.options.witness) {
+    forget_growth();
+  } else {
+    switch_checks_off();
+    if (choice == 2) {
+      clone();
+    } else if (choice == 3 && has_only_founders) {
+      wipe();
+    } else if (choice == 4 || choice == 5) {
+      mount_late(has_only_founders);
+    } else {
+      roll_back();
+    }
+  }
+  if (world_.images == nullptr) return;
   write_for(seconds(5));
   if (drops_reports_) return;
   for (auto& [id, group] : world_.groups)
     compare_those_that_serve(group);
+  check_intact_quorums();
+}
+
+void SimImages::switch_checks_off() {
+  world_.images = this;
+  for (auto& [id, group] : world_.groups) {
+    began_at_[id] = group.checks.oracle().last_chosen();
+    group.checks.switch_off();
+  }
 }
 
 void SimImages::write_for(SimTime time) {
@@ -86,6 +108,7 @@ void SimImages::restore(SimHost& host, const SimHost::Image& image) {
   world_.trace.note("restore image", host.id());
   static_cast<void>(take_image(host));
   host.restore(image);
+  restored_.insert(&host);
   std::erase_if(judged_, [&](const SimReplica* each) { return &each->host() == &host; });
 }
 
@@ -139,6 +162,7 @@ void SimImages::split_voters(const std::vector<SimHost::Image>& images) {
     if (place == count) write_for(seconds(5));
     --hosts_[place]->faults.down;
   }
+  restored_.insert(hosts_.begin(), hosts_.end());  // I6 does not know these voters.
   world_.marks.hit("images: voters changed since");
 }
 
@@ -150,7 +174,104 @@ void SimImages::wipe() {
                                   : SimHost::Image{StoreId{3'000 + host->id().value}});
   --hosts_.back()->faults.down;
   restart(hosts_);
+  write_for(seconds(10));
+  static_cast<void>(take_image(*hosts_.back()));
+  write_for(seconds(5));
+  for (auto& [id, group] : world_.groups) {
+    for (const auto& [member, value] : read_everywhere(group))
+      require(!judged_.contains(group.replicas.at(member)), "images: ", member, " acquits itself");
+  }
+  --hosts_.back()->faults.down;
   world_.marks.hit("images: founders wiped");
+}
+
+bool SimImages::grow_to(std::size_t count) {
+  constexpr std::uint32_t as_a_learner = 320;  // which this function promotes
+  SimGroup& group = world_.group({});
+  for (int round = 0; round < 20 && group.membership().voters.size() < count; ++round) {
+    if (SimReplica* leader = group.settled_leader()) {
+      const std::vector<NodeId> learners = group.membership().learners;
+      if (!learners.empty()) leader->promote(learners.front());
+      if (learners.empty() && operator_.join(*leader, as_a_learner) == nullptr) return false;
+    }
+    write_for(seconds(2));
+  }
+  write_for(seconds(3));
+  return group.membership().voters.size() >= count && group.is_membership_settled() &&
+         !group.may_have_open_order();
+}
+
+/// A quorum of the voters returns to images from before the group grew, so that both it and the
+/// other members are a quorum by what they know.
+void SimImages::forget_growth() {
+  SimGroup& group = world_.group({});
+  std::vector<std::pair<SimHost*, SimHost::Image>> images;
+  for (const NodeId voter : group.membership().voters) {
+    SimHost& host = group.replicas.at(voter)->host();
+    if (images.size() <= group.membership().voters.size() / 2)
+      images.emplace_back(&host, take_image(host));
+  }
+  for (const auto& [host, image] : images)
+    --host->faults.down;
+  if (!grow_to(2 * images.size() + 1)) return;
+  switch_checks_off();
+  for (const auto& [host, image] : images)
+    restore(*host, image);
+
+  // The two sides meet when the restored one has a leader.
+  std::vector<SimHost*> others;
+  for (SimReplica* each : group.members()) {
+    if (restored_.contains(&each->host())) continue;
+    others.push_back(&each->host());
+    static_cast<void>(take_image(each->host()));
+  }
+  for (const auto& [host, image] : images)
+    --host->faults.down;
+  write_for(seconds(8));
+  const bool has_forked = !read_everywhere(group).empty();
+  for (SimHost* host : others)
+    --host->faults.down;
+  write_for(seconds(20));
+  for (const auto& [member, value] : read_everywhere(group)) {
+    require(!has_forked || !restored_.contains(&group.replicas.at(member)->host()),
+            "images: ",
+            member,
+            " serves although its side has forgotten the growth",
+            world_.describe());
+  }
+  world_.marks.hit_if(has_forked, "images: growth forgotten");
+}
+
+/// All machines start once with empty disks or older ones, and get their own back one by one.
+void SimImages::mount_late(bool begins_empty) {
+  std::vector<SimHost::Image> wrong;
+  for (SimHost* host : hosts_)
+    wrong.push_back(take_image(*host));
+  for (SimHost* host : hosts_)
+    --host->faults.down;
+  write_for(seconds(10));
+  for (auto& [id, group] : world_.groups)
+    require_service(group, " does not serve after a restart");
+
+  std::vector<SimHost::Image> own;
+  for (SimHost* host : hosts_) {
+    const std::size_t place = own.size();
+    own.push_back(take_image(*host));
+    restore(*host, begins_empty ? SimHost::Image{StoreId{3'000 + host->id().value}} : wrong[place]);
+    host->faults.down -= 2;
+  }
+  write_for(seconds(10));
+  for (auto& [id, group] : world_.groups)
+    require_service(group, " does not serve with the wrong disk");
+
+  for (std::size_t place = 0; place < hosts_.size(); ++place) {
+    restore(*hosts_[place], own[place]);
+    --hosts_[place]->faults.down;
+    write_for(milliseconds(world_.random.below(5'000)));
+  }
+  for (auto& [id, group] : world_.groups)
+    require_service(group, " does not serve, although every member has its own disk back");
+  world_.marks.hit("images: own disks back");
 }
 
 void SimImages::clone() {
@@ -208,7 +329,6 @@ void SimImages::on_verdict(const SimReplica& replica, const Error& error) {
 }
 
 void SimImages::on_started(const SimReplica& replica) {
-  require(!judged_.contains(&replica), "images: ", replica.id(), " starts again after its verdict");
   values_[&replica] = spare_list_of(replica);
 }
 
@@ -270,7 +390,7 @@ void SimImages::check_proof(const SimReplica& leader, const Envelope& envelope) 
   });
 }
 
-void SimImages::compare_those_that_serve(SimGroup& group) {
+std::map<NodeId, ListValue> SimImages::read_everywhere(SimGroup& group) {
   world_.run_for(seconds(3));
   // An answer may come when this function has returned.
   const auto seen = std::make_shared<std::map<NodeId, ListValue>>();
@@ -278,21 +398,69 @@ void SimImages::compare_those_that_serve(SimGroup& group) {
     each->read([seen, each] { (*seen)[each->id()] = spare_list_of(*each); }, [](error_code) {});
   world_.run_for(seconds(2));
   world_.last_group = group.id;
+  return *seen;
+}
+
+void SimImages::compare_those_that_serve(SimGroup& group) {
+  const auto seen = read_everywhere(group);
   const auto is_judged = [&](const SimReplica* each) { return each->group().id == group.id; };
-  require(!seen->empty() || world_.is_cut_short() ||
-              world_.marks.excuses(is_witness_ahead(group), "excuse: the witness is ahead") ||
+  require(!seen.empty() || world_.is_cut_short() ||
+              world_.marks.excuses(is_bystander_ahead(group),
+                                   "excuse: only a member that cannot lead is up to date") ||
               world_.marks.excuses(std::ranges::any_of(judged_, is_judged),
                                    "excuse: nobody serves after a verdict"),
           "images: nobody serves, and no member says why",
           world_.describe());
-  for (const auto& [member, value] : *seen) {
-    require(value == seen->begin()->second,
+  const bool has_alert = std::ranges::any_of(
+      group.serving(), [](const SimReplica* each) { return each->driver().reports().has_rival(); });
+  for (const auto& [member, value] : seen) {
+    require(value == seen.begin()->second ||
+                world_.marks.excuses(has_alert, "excuse: two sides serve with an alert"),
             "images: ",
-            seen->begin()->first,
+            seen.begin()->first,
             " and ",
             member,
             " serve different histories",
             world_.describe());
+  }
+}
+
+/// It asks every data member whose machine is switched on.
+void SimImages::require_service(SimGroup& group, const char* otherwise) {
+  std::vector<SimReplica*> silent = group.members();
+  std::erase_if(silent, [](const SimReplica* each) {
+    return each->is_witness() || each->host().faults.down > 0;
+  });
+  for (int round = 0; round < 8 && !silent.empty(); ++round) {
+    const auto seen = read_everywhere(group);
+    std::erase_if(silent, [&](const SimReplica* each) { return seen.contains(each->id()); });
+  }
+  for (const SimReplica* each : silent)
+    require(world_.is_cut_short(), "images: ", each->id(), otherwise, world_.describe());
+}
+
+void SimImages::check_intact_quorums() {
+  if (restored_.empty()) return;
+  for (SimHost* host : hosts_) {
+    if (restored_.contains(host)) static_cast<void>(take_image(*host));
+  }
+  for (auto& each : world_.groups) {
+    SimGroup& group = each.second;
+    // A witness may rightly refuse its vote when a data member is switched off.
+    const auto is_intact = [&](NodeId id) {
+      const SimReplica& member = *group.replicas.at(id);
+      return !restored_.contains(&member.host()) && !member.is_witness();
+    };
+    if (!core::is_quorum(group.membership(), is_intact)) continue;
+    world_.last_group = group.id;
+    for (const SimReplica* member : group.members())
+      require(!is_intact(member->id()) || !judged_.contains(member),
+              "images: ",
+              member->id(),
+              " has stopped, although it belongs to a quorum that has lost nothing",
+              world_.describe());
+    require_service(group, " does not serve with a quorum that has lost nothing");
+    world_.marks.hit("images: intact quorum serves");
   }
 }
 

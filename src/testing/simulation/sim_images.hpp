@@ -8,21 +8,26 @@
 #include <vector>
 
 #include "testing/simulation/sim_faults.hpp"
+#include "testing/simulation/sim_operator.hpp"
 
 namespace raftkit::testing {
 
 /// Raft promises nothing here, so all other checks are off. Instead, these must hold:
-/// - I1: The members that serve in the end have the same state.
+/// - I1: The members that serve in the end have the same state, or raise an alert. A side that has
+///   forgotten its growth stops.
 /// - I2: No snapshot replaces a state by one that does not continue it.
-/// - I3: A member that has stopped with a verdict does not start again from that disk.
+/// - I3: Wiped founders that have been told of their loss do not serve again.
 /// - I4: A clone stops, no member listens to it, and its original goes on.
 /// - I5: A leader ignores a member that has acknowledged more than its log holds. Some runs drop
 ///   all reports, as older releases send none. I5 then takes the place of I1 and I2.
+/// - I6: A quorum of members that have lost nothing gets no verdict, and serves without the others.
+/// - I7: When every member has its own disk back, every member serves.
 ///
 /// The checks look at the spare list of each group. Owner: the simulation.
 class SimImages {
  public:
-  SimImages(SimWorld& world, SimFaults& faults) : world_(world), faults_(faults) {}
+  SimImages(SimWorld& world, SimFaults& faults, SimOperator& staff)
+      : world_(world), faults_(faults), operator_(staff) {}
 
   void run();
 
@@ -42,6 +47,15 @@ class SimImages {
   void split_voters(const std::vector<SimHost::Image>& images);
   void wipe();
   void clone();
+  void forget_growth();
+  /// Returns whether the first group has gained voters until it has `count`.
+  [[nodiscard]] bool grow_to(std::size_t count);
+  void mount_late(bool begins_empty);
+  void switch_checks_off();
+  /// Returns what a linearizable read gives on each member that answers one.
+  [[nodiscard]] std::map<NodeId, ListValue> read_everywhere(SimGroup& group);
+  void require_service(SimGroup& group, const char* otherwise);
+  void check_intact_quorums();
   /// Lets the hosts start, and the last of them only after the others have written.
   void restart(const std::vector<SimHost*>& hosts);
   void compare_those_that_serve(SimGroup& group);
@@ -49,6 +63,8 @@ class SimImages {
 
   SimWorld& world_;
   SimFaults& faults_;
+  SimOperator& operator_;
+  std::set<const SimHost*> restored_;
   std::vector<SimHost*> hosts_;  // that have a member
   std::map<GroupId, Index> began_at_;
   std::set<const SimReplica*> judged_;

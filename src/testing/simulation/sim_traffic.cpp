@@ -217,7 +217,10 @@ void SimTraffic::on_peer(PeerReport report) {
   const bool is_told = replica != nullptr && report.by == PeerReport::By::peer &&
                        report.error == Errc::store_mismatch &&
                        replica->driver().membership()->contains(report.peer);
-  require(!is_told || !replica->driver().takes_requests(),
+  // After a second founding, the refusal is mutual.
+  const bool alerts =
+      is_told && world_.images != nullptr && replica->driver().reports().is_estranged(report.peer);
+  require(!is_told || alerts || !replica->driver().takes_requests(),
           "identity: ",
           host_.id(),
           " keeps running with a data directory that differs from the one that ",

@@ -551,7 +551,6 @@ TEST_CASE("A stranger cannot stop a node", "[driver]") {
 
 TEST_CASE("A member that others know with another data directory stops", "[driver]") {
   DriverGroup group({});
-  group.elect(1);
 
   group.node(2).on_peer(
       {NodeId{1}, PeerState::rejected, Error(Errc::store_mismatch, "wiped"), PeerReport::By::peer});

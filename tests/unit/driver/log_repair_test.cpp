@@ -312,9 +312,6 @@ TEST_CASE("Lost entries excuse no other reason to refuse a start", "[driver][rep
   SECTION("a new cluster is forced") {
     member.recovery.is_forced = true;
   }
-  SECTION("the log has a verdict") {
-    member.vote = driver::kLostEntries;
-  }
   SECTION("the log is older than the state") {
     member.recovery.state_machine_applied = Index{4};
   }

@@ -64,6 +64,7 @@ struct LoneReplica {
     for (const NodeId peer : members->all()) {
       if (peer != NodeId{1}) node->on_peer({peer, PeerState::connected});
     }
+    greetings = std::exchange(ports.sent, {}).size();
     settle();
   }
 
@@ -132,7 +133,8 @@ struct LoneReplica {
   FakePorts ports;
   SeenMetrics metrics;
   std::unique_ptr<driver::Driver> node;
-  int suspensions = 0;  ///< of the state machine
+  int suspensions = 0;        ///< of the state machine
+  std::size_t greetings = 0;  ///< the messages that it has sent when its peers connected
 };
 
 }  // namespace raftkit::test

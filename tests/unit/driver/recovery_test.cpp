@@ -391,37 +391,7 @@ TEST_CASE("The membership is as of the applied index", "[driver]") {
   CHECK(at_3->initial.membership->find(NodeId{2})->name == "late");
 }
 
-TEST_CASE("A member's own log acquits it only of a mistyped data directory", "[driver]") {
-  const bool was_mistyped = GENERATE(false, true);
-  World world;
-  const Member self{.id = NodeId{1}, .store = StoreId{7}};
-  PersistBatch published;
-  published.append.push_back({{Term{1}, Index{2}}, EntryType::member_update, encode(self)});
-  world.write(published);
-  const auto recover = [&] {
-    return driver::recover(
-        *world.log,
-        *world.snapshots,
-        {.group = {}, .state_machine_applied = {}, .role = {self.id}, .store = self.store});
-  };
-  driver::DriverOptions options;
-  options.raft.id = self.id;
-  options.self = self;
-  if (was_mistyped) options.self.store = StoreId{8};
-  FakePorts ports;
-  NullMetrics metrics;
-  const auto refused = driver::Driver::create(options, recover().value(), ports, metrics).value();
-  refused->start();
-
-  refused->on_peer(
-      {NodeId{2}, PeerState::rejected, Error(Errc::store_mismatch), PeerReport::By::peer});
-  world.write(ports.writes.back());
-
-  CHECK(recover().has_value() == was_mistyped);
-}
-
-TEST_CASE("A member that holds the only copy of committed entries starts only by force",
-          "[driver]") {
+TEST_CASE("Forcing a group ends the verdict of the member with the only copy", "[driver]") {
   World world;
   world.append(Term{1}, Index{2}, Index{3});
   world.set_hard_state({Term{1}, std::nullopt, Index{3}});
@@ -440,9 +410,8 @@ TEST_CASE("A member that holds the only copy of committed entries starts only by
   world.write(ports.writes.back());
 
   const auto again = world.recover(StateMachineKind::in_memory);
-  REQUIRE_FALSE(again);
-  CHECK_THAT(again.error().message(), Catch::Contains("the only copy"));
+  CHECK(again.value().verdict.value().reason == base::Verdict::Reason::only_copy);
   world.write(
       *driver::plan_to_survive(*world.log, {}, options.self, driver::Fence::by_era).value());
-  CHECK(world.recover(StateMachineKind::in_memory));
+  CHECK_FALSE(world.recover(StateMachineKind::in_memory).value().verdict);
 }

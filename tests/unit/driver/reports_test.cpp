@@ -261,58 +261,6 @@ TEST_CASE("A member with another history than its leader's keeps it, and stops",
   CHECK_THAT(original.ports(3).failures.at(0).message(), Catch::Contains("only copy"));
 }
 
-TEST_CASE("Of two histories with different members and a leader each, the overwriting one stops",
-          "[driver][reports]") {
-  Group original;
-  Group restored;
-  const bool have_members_changed = GENERATE(true, false);
-  have_members_changed ? original.change(1, MemberOperation::make_learner, 4)
-                       : original.propose(1, "lost");
-  restored.transfer(1, NodeId{2});
-  original.tick_all(2);
-  restored.tick_all(2);
-  const auto send = [](Group& from, std::uint64_t sender, Group& to, std::uint64_t receiver) {
-    for (Envelope& each : from.intercept(sender, [&] { from.tick(sender); })) {
-      if (each.to == NodeId{receiver}) to.node(receiver).receive(std::move(each));
-    }
-  };
-
-  // Only the restored leader calls the other side.
-  for (Group* each : {&original, &restored})
-    each->ports(2).clock = each->ports(3).clock = 1'000'000'000;
-  restored.node(2).on_peer({NodeId{3}, PeerState::connected});
-  send(restored, 2, original, 3);
-  send(original, 3, restored, 2);
-  restored.settle();
-
-  CHECK(original.ports(3).failures.empty());
-  CHECK(restored.has_logged(2, Kind::peer_differs) != have_members_changed);
-  CHECK(restored.ports(2).failures.size() == (have_members_changed ? 1 : 0));
-}
-
-TEST_CASE("The overwriting history also stops for a member that has joined only the other",
-          "[driver][reports]") {
-  Membership founders = *voters(1);
-  founders.founding_digest = 7;
-  DriverGroup restored({.founders = std::make_shared<const Membership>(founders)});
-  restored.elect(1);
-  driver::MemberReport report;
-  report.stamp = 1;
-  report.term = Term{9};
-  report.leads = report.has_leader = true;
-  report.founding_digest = GENERATE(7U, 8U);
-  const Bytes lineage = core::extend_lineage({}, {at(9, 50), 1});
-  report.history = core::History{lineage, Index{2}, Index{50}};
-  Envelope heartbeat{{}, NodeId{2}, NodeId{1}, report.term, HeartbeatRequest{}};
-  heartbeat.report = encode(report);
-  restored.hold(1, Port::network);
-
-  restored.node(1).receive(heartbeat);
-  restored.settle();
-
-  CHECK(restored.ports(1).failures.size() == (report.founding_digest == 7 ? 1 : 0));
-}
-
 TEST_CASE("A leader ignores a member that has acknowledged more than it holds",
           "[driver][reports]") {
   Group group;

@@ -67,6 +67,12 @@ void check_rival_is_reported(Deployment& group) {
   CHECK(eventually([&] { return group.log(0).has(refusal) && group.log(2).has(refusal); }));
 }
 
+void check_waits(Deployment& group, std::size_t member, const Setup& setup) {
+  REQUIRE(group.start(member, setup));
+  CHECK(eventually([&] { return group.log(member).has("verdict_stands"); }));
+  CHECK(group.node(member).status().has_verdict);
+}
+
 // --- the rows
 
 void founders_differ(Deployment& group, Setup& setup) {
@@ -106,7 +112,13 @@ void founders_are_wiped(Deployment& group, Setup& setup) {
   CHECK(group.failure(1) == Errc::store_mismatch);
   CHECK(group.failure(2) == Errc::store_mismatch);
   group.stop(0);
-  check_refused(group, group.start(2, setup), Errc::store_mismatch, "must not vote");
+  check_waits(group, 1, setup);
+  check_waits(group, 2, setup);
+
+  setup.tune = [](NodeOptions& options) { options.withdraw_verdict = true; };
+  REQUIRE(group.start(1, setup));
+  REQUIRE(group.start(2, setup));
+  CHECK(group.commits(1, "b"));
 }
 
 void store_is_mistyped(Deployment& group, Setup& setup) {
@@ -118,6 +130,7 @@ void store_is_mistyped(Deployment& group, Setup& setup) {
   group.use_store(2, 0);
 
   REQUIRE(group.start(2, setup));
+  REQUIRE(eventually([&] { return !group.node(2).status().has_verdict; }));
   group.stop(1);
   CHECK(group.commits(0, "a"));
 }
@@ -156,7 +169,11 @@ void old_copy_is_started(Deployment& group, Setup& setup) {
 
   CHECK(group.failure(2) == Errc::corrupt_data);
   group.stop(leader);
-  check_refused(group, group.start(2, setup), Errc::corrupt_data, "must not vote");
+  check_waits(group, 2, setup);
+
+  REQUIRE(group.start(leader, setup));
+  CHECK(group.commits(leader, "c"));
+  CHECK(eventually([&] { return !group.node(2).status().has_verdict; }));
 }
 
 void run_old_members(Deployment& group, const Setup& setup) {
@@ -359,7 +376,7 @@ struct Row {
 TEST_CASE("Every guard holds on every path", "[guards]") {
   const std::vector<Row> rows = {
       {"founders that differ refuse each other", founders_differ, true},
-      {"wiped founders stop for good", founders_are_wiped, true},
+      {"wiped founders wait for an operator", founders_are_wiped, true},
       {"a wrong store ID can be corrected",
        store_is_mistyped,
        false,
@@ -368,7 +385,7 @@ TEST_CASE("Every guard holds on every path", "[guards]") {
        forcing_fails,
        false,
        {Path::node, Path::launch}},
-      {"a member that has lost entries stops for good", old_copy_is_started, true},
+      {"a member that has lost entries waits until it has them again", old_copy_is_started, true},
       {"a forced group ignores its old members", old_members_return, true, {Path::node}},
       {"a snapshot that does not fit is refused", snapshot_is_too_large, false},
       {"no callback's exception escapes", callbacks_throw, true},

@@ -1,0 +1,76 @@
+#include "driver/reports/probation.hpp"
+
+#include <algorithm>
+#include <variant>
+
+namespace raftkit::driver {
+
+Probation::Probation(const DriverState& state, std::optional<base::Verdict> verdict)
+    : state_(state), verdict_(verdict), is_vouched_for_(state.options().withdraws_verdict) {}
+
+void Probation::on_accepted(NodeId peer, const MemberReport& report, EntryId committed) {
+  if (is_waiting()) {
+    accepted_by_[peer] = committed;
+    is_vouched_for_ = may_vouch(peer, report, committed) || is_accepted_by_all();
+  } else if (const auto earlier = accepted_by_.find(peer); earlier != accepted_by_.end()) {
+    // A copy of that peer may have vouched, with entries that nobody has any more.
+    earlier->second = std::min(earlier->second, committed);
+  }
+}
+
+bool Probation::may_vouch(NodeId peer, const MemberReport& report, EntryId committed) const {
+  using Reason = base::Verdict::Reason;
+  switch (verdict_->reason) {
+    case Reason::lost_entries:
+    case Reason::duplicate:
+      // A leader knows best what this member has acknowledged, and holds all that is committed.
+      if (report.has_leader) return report.leads && committed.term == report.term;
+      if (verdict_->reason == Reason::duplicate) return true;  // It has found no other process.
+      break;
+    case Reason::only_copy:
+      if (!report.has_verdict && committed.index >= state_.status().commit) return true;
+      break;
+    // Founders 1 and 2 lose their disks, and found the group again. After founder 3 has told them
+    // of their loss, they must not acquit each other.
+    case Reason::other_directory:
+    case Reason::outdated:
+      break;
+  }
+  return verdict_->is_by(peer);
+}
+
+/// A record without an accuser may come from any voter.
+bool Probation::is_accepted_by_all() const {
+  return !verdict_->has_accuser() &&
+         std::ranges::all_of(state_.membership()->voters, [this](NodeId voter) {
+           return voter == state_.options().self.id || accepted_by_.contains(voter);
+         });
+}
+
+bool Probation::is_behind(EntryId last) const {
+  return std::ranges::any_of(accepted_by_, [last](const auto& each) { return last < each.second; });
+}
+
+bool Probation::maybe_lift() {
+  if (!is_vouched_for_ || is_behind(state_.last_entry())) return false;
+  verdict_.reset();
+  return true;
+}
+
+/// Nodes 1 and 2 commit an entry, node 2 loses it, and node 1 vouches for node 2. Until node 2 has
+/// that entry again, neither it nor node 3 may win with the other's vote.
+bool Probation::bars(const Message& message) const {
+  if (!is_vouched_for_) return true;
+  if (const auto* request = std::get_if<VoteRequest>(&message)) return is_behind(request->last);
+  const auto* vote = std::get_if<VoteResponse>(&message);
+  return vote != nullptr && vote->granted;
+}
+
+/// A machine is cloned, and the clone restarts again and again. It must not take the member's place
+/// while the original restarts.
+bool Probation::is_older_copy(const MemberReport& report) const {
+  return is_waiting() && verdict_->reason == base::Verdict::Reason::duplicate &&
+         report.receiver_applied > state_.last_entry().index;
+}
+
+}  // namespace raftkit::driver

@@ -1,0 +1,308 @@
+// Who stops when histories or data directories differ: rules H1 to H3 and H5 of docs/protocol.md.
+#include "reported_replica.hpp"
+
+namespace raftkit::test::histories_test {
+
+using driver::MemberReport;
+using Kind = LoneReplica::Kind;
+using Reason = base::Verdict::Reason;
+
+struct Follower : ReportedReplica {
+  explicit Follower(std::uint64_t commit = 4) { begin(commit); }
+
+  /// Returns fork_of() for a side whose members have changed after the fork.
+  MemberReport grown_fork_of(std::uint64_t peer) {
+    MemberReport report = fork_of(peer);
+    report.members = {report.members.digest + 2, Index{40}, Index{50}};
+    return report;
+  }
+};
+
+struct Leader : Follower {
+  Leader() {
+    win_election();
+    acknowledge_all();
+    acknowledge_all();
+  }
+  void add_learner() {
+    const MembershipChange change{.steps = {{MemberOperation::make_learner, {NodeId{4}}}}};
+    node->membership_requests().request_change(
+        change, [](error_code code, const driver::Proposed&) { CHECK_FALSE(code); });
+    settle();
+    hear(2, HeartbeatResponse{.read_round = 1}, node->term());
+    acknowledge_all();
+    REQUIRE(node->membership()->contains(NodeId{4}));
+  }
+};
+
+// --- reports
+
+TEST_CASE("An overtaken report changes nothing", "[driver][histories]") {
+  Follower member;
+  const bool does_newer_differ = GENERATE(false, true);
+  const MemberReport older = does_newer_differ ? member.answer_of(2) : member.grown_fork_of(2);
+  const MemberReport newer = does_newer_differ ? member.grown_fork_of(2) : member.answer_of(2);
+
+  member.tell(2, newer);
+  member.tell(2, older, {Term{2}, HeartbeatRequest{}});
+
+  CHECK(member.ignores(2) == does_newer_differ);
+  CHECK(member.node->soft_state().leader.has_value() != does_newer_differ);
+}
+
+TEST_CASE("A peer is ignored until it reports a history that agrees", "[driver][histories]") {
+  Follower member;
+  member.tell(2, member.grown_fork_of(2));
+  MemberReport silent = member.answer_of(2);
+  silent.history.reset();
+  member.tell(2, silent, {Term{2}, HeartbeatRequest{}});
+  member.hear(2, HeartbeatRequest{}, Term{2});
+  CHECK_FALSE(member.node->soft_state().leader);
+  CHECK(member.metrics.gauges[GaugeMetric::differing_peers] == 1);
+
+  member.tell(2, member.answer_of(2), {Term{2}, HeartbeatRequest{}});
+
+  CHECK(member.node->soft_state().leader == NodeId{2});
+  CHECK(member.metrics.gauges[GaugeMetric::differing_peers] == 0);
+}
+
+TEST_CASE("Only the heartbeat of another history is answered with a report",
+          "[driver][histories]") {
+  Follower member;
+  const MemberReport report = member.grown_fork_of(2);
+  const bool is_heartbeat = GENERATE(false, true);
+  member.ports.sent.clear();
+
+  member.tell(2, report, {report.term, is_heartbeat ? Message(HeartbeatRequest{}) : TimeoutNow{}});
+
+  CHECK(member.ports.sent.empty() != is_heartbeat);
+}
+
+// --- verdicts
+
+TEST_CASE("A member that a quorum has left behind stops", "[driver][histories]") {
+  Follower member;
+  member.tell(2, member.fork_of(2));
+  CHECK(member.has_stopped_for(Reason::only_copy, 2));
+  CHECK_THAT(member.ports.failures.at(0).message(), Catch::Contains("--withdraw-verdict"));
+}
+
+TEST_CASE("A member that may not have been left behind goes on", "[driver][histories]") {
+  Follower member;
+  MemberReport report = member.fork_of(2);
+  std::uint64_t sender = 2;
+  SECTION("the peer does not lead") {
+    report.leads = false;
+  }
+  SECTION("the peer has not committed its mark") {
+    report.history->settled = Index{3};
+  }
+  SECTION("the peer counts other members") {
+    report = member.grown_fork_of(2);
+  }
+  SECTION("the peer is no member") {
+    sender = 9;
+  }
+  SECTION("this member has another leader") {
+    member.hear(3, HeartbeatRequest{}, Term{2});
+  }
+
+  member.tell(sender, report);
+
+  CHECK(member.ignores(sender));
+  CHECK(member.ports.failures.empty());
+}
+
+TEST_CASE("A heartbeat commits no entry of another history", "[driver][histories]") {
+  Follower member(2);
+  const std::uint64_t commit = GENERATE(3U, 4U);
+  const std::uint64_t sender = GENERATE(2U, 9U);
+  const bool is_stale = GENERATE(false, true);
+  if (is_stale) member.hear(3, HeartbeatRequest{}, Term{10});
+
+  member.tell(sender, member.fork_of(sender), {Term{9}, HeartbeatRequest{Index{commit}}});
+
+  CHECK(member.has_stopped_for(Reason::lost_entries, sender) ==
+        (commit == 4 && sender == 2 && !is_stale));
+}
+
+TEST_CASE("The leader of a side that has forgotten a membership change stops",
+          "[driver][histories]") {
+  Leader leader;
+  const std::uint64_t sender = GENERATE(3U, 9U);
+  leader.tell(sender, leader.grown_fork_of(sender));
+  CHECK(leader.has_stopped_for(Reason::outdated, sender));
+}
+
+TEST_CASE("A leader that is not provably outdated goes on, with an alert", "[driver][histories]") {
+  Leader leader;
+  MemberReport report = leader.grown_fork_of(3);
+  bool is_contested = true;
+  SECTION("both sides have changed their members") {
+    leader.add_learner();
+  }
+  SECTION("the other side's change precedes the fork") {
+    report.members.from = Index{3};
+  }
+  SECTION("the other side has other founders") {
+    ++report.founding_digest;
+  }
+  SECTION("the other side's lineage does not reach back to the fork") {
+    report.history->lineage = {};
+    for (std::uint64_t each = 0; each < core::kMaxMarks; ++each)
+      report.history->lineage =
+          core::extend_lineage(report.history->lineage, {at(9 + each, 4 + each), 1});
+  }
+  SECTION("the other side has no leader") {
+    leader.add_learner();
+    is_contested = report.leads = report.has_leader = false;
+  }
+  SECTION("the other side counts the same members") {
+    report.members.digest -= 2;
+    is_contested = false;
+  }
+  SECTION("the other side is the outdated one") {
+    report = leader.fork_of(3);
+    leader.add_learner();
+    is_contested = false;
+  }
+
+  leader.tell(3, report);
+
+  CHECK(leader.ports.failures.empty());
+  CHECK(leader.node->differing_peers() == 1);
+  CHECK(leader.node->reports().has_rival() == is_contested);
+  leader.disconnect(3);
+  CHECK_FALSE(leader.node->reports().has_rival());
+}
+
+TEST_CASE("A member that may not know its side's last change is not outdated",
+          "[driver][histories]") {
+  Follower member;
+  SECTION("it follows") {
+    member.hear(2, HeartbeatRequest{}, Term{2});
+  }
+  SECTION("it leads, but has not committed its mark") {
+    member.win_election();
+  }
+
+  member.tell(3, member.grown_fork_of(3));
+
+  CHECK(member.ignores(3));
+  CHECK(member.ports.failures.empty());
+}
+
+// --- refusals
+
+TEST_CASE("The refusal of a data directory proves nothing if it is mutual", "[driver][histories]") {
+  const std::uint64_t own = GENERATE(1U, 8U);
+  const std::uint64_t peers = GENERATE(0U, 2U);
+  const auto publication = [](std::uint64_t id, std::uint64_t store) {
+    return Proposal{EntryType::member_update,
+                    encode(Member{.id = NodeId{id}, .store = StoreId{store}})};
+  };
+  ReportedReplica member;
+  member.store({publication(1, own), publication(2, peers)}, 3).start();
+
+  member.refuse(2, Errc::store_mismatch);
+
+  const bool is_mutual = own == 1 && peers != 0;
+  CHECK(member.has_stopped_for(Reason::other_directory, 2) != is_mutual);
+  CHECK(member.ignores(2) == is_mutual);
+}
+
+TEST_CASE("A stranger's refusal stops only a sole member", "[driver][histories]") {
+  const std::size_t count = GENERATE(1U, 3U);
+  ReportedReplica member(count);
+  member.begin();
+  member.refuse(9, Errc::store_mismatch, PeerReport::By::us);
+  member.refuse(9, Errc::duplicate_member);
+  REQUIRE(member.ports.failures.empty());
+
+  member.refuse(9, Errc::store_mismatch);
+
+  CHECK(member.has_stopped_for(Reason::other_directory, 9) == (count == 1));
+}
+
+TEST_CASE("A process at the recorded address is a duplicate only if most members say so",
+          "[driver][histories]") {
+  Follower member;
+  member.refuse(3, Errc::cluster_mismatch);
+  member.refuse(2, Errc::duplicate_member);
+  REQUIRE(member.ports.failures.empty());
+  member.refuse(3, Errc::duplicate_member);
+  CHECK(member.has_stopped_for(Reason::duplicate, 3));
+}
+
+TEST_CASE("A leader that a member takes for removed insists when its quorum has confirmed it twice",
+          "[driver][histories]") {
+  DriverGroup group({.voters = 5});
+  group.elect(1);
+  group.tick_all(2);
+  const std::uint64_t caller = GENERATE(1U, 2U);
+  const Errc why = GENERATE(Errc::peer_not_found, Errc::cluster_mismatch);
+  const auto insists = [&] { return group.node(caller).knows_up_to() > Index{1'000}; };
+
+  for (int call = 0; call < 2; ++call) {
+    CHECK_FALSE(insists());
+    group.node(caller).on_peer({NodeId{5}, PeerState::rejected, Error(why), PeerReport::By::peer});
+    group.tick_all(2);
+  }
+
+  CHECK(insists() == (caller == 1 && why == Errc::peer_not_found));
+  group.tick_all(1'000);
+  CHECK_FALSE(insists());
+}
+
+// --- elections
+
+TEST_CASE("A member reports at once to a peer that may campaign", "[driver][histories]") {
+  Follower member;
+  CHECK(member.greetings == 2);
+
+  member.hear(2, HeartbeatRequest{}, Term{2});
+  member.ports.sent.clear();
+  for (const NodeId peer : {NodeId{2}, NodeId{3}})
+    member.node->on_peer({peer, PeerState::connected});
+
+  REQUIRE(member.ports.sent.size() == 1);
+  CHECK(member.ports.sent.front().to == NodeId{2});
+}
+
+TEST_CASE("A candidate gives up while a member has committed what it lacks",
+          "[driver][histories]") {
+  Follower member;
+  bool wins = true;
+  SECTION("a member is ahead") {
+    member.tell(3, member.answer_of(3, 5));
+    wins = false;
+  }
+  SECTION("it is not ahead") {
+    member.tell(3, member.answer_of(3, 4));
+  }
+  SECTION("it has gone") {
+    member.tell(3, member.answer_of(3, 5));
+    member.disconnect(3);
+  }
+  SECTION("it has come back, perhaps with another directory") {
+    member.tell(3, member.answer_of(3, 5));
+    member.disconnect(3);
+    member.node->on_peer({NodeId{3}, PeerState::connected});
+  }
+  SECTION("it has another history") {
+    member.tell(3, member.answer_of(3, 5));
+    member.tell(3, member.grown_fork_of(3));
+  }
+  SECTION("it is no member") {
+    member.node->on_peer({NodeId{9}, PeerState::connected});
+    member.tell(9, member.answer_of(9, 5));
+  }
+
+  for (int round = 0; round < 4; ++round)
+    member.win_election();
+
+  CHECK(member.node->leads() == wins);
+  CHECK(member.reported(Kind::member_ahead) == (wins ? 0 : 1));
+}
+
+}  // namespace raftkit::test::histories_test

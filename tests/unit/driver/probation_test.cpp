@@ -1,0 +1,227 @@
+// A member that starts with a verdict: rule H4 of docs/protocol.md.
+#include "reported_replica.hpp"
+
+namespace raftkit::test::probation_test {
+
+using base::Verdict;
+using driver::MemberReport;
+using Kind = LoneReplica::Kind;
+using Reason = Verdict::Reason;
+
+/// Member 2 is its accuser.
+struct Accused : ReportedReplica {
+  explicit Accused(Reason reason) : Accused(Verdict(reason, NodeId{2}).as_vote()) {}
+  explicit Accused(NodeId record) {
+    vote = record;
+    begin();
+  }
+
+  bool votes_for(EntryId last, Term term = Term{3}) {
+    ports.sent.clear();
+    hear(3, VoteRequest{VoteKind::election, last}, term);
+    return std::ranges::any_of(ports.sent, [](const Envelope& each) {
+      const auto* response = std::get_if<VoteResponse>(&each.message);
+      return response != nullptr && response->granted;
+    });
+  }
+};
+
+Catch::Generators::GeneratorWrapper<Reason> all_reasons() {
+  return Catch::Generators::values({Reason::lost_entries,
+                                    Reason::other_directory,
+                                    Reason::only_copy,
+                                    Reason::duplicate,
+                                    Reason::outdated});
+}
+
+TEST_CASE("A verdict names its reason and its accuser", "[driver][probation]") {
+  const NodeId accuser{0x1234'5678'9abc'def0};
+  const NodeId stored = Verdict(Reason::only_copy, accuser).as_vote();
+
+  CHECK(stored == NodeId{0xffff'ff03'9abc'def0});
+  CHECK_THAT(Verdict::in_vote(stored).value().describe(),
+             Catch::Contains("only copy") && Catch::EndsWith("9abcdef0"));
+  for (const NodeId vote :
+       {NodeId{0x3'0000'0001}, base::kUnknownVote, NodeId{0xffff'ff06'0000'0001}})
+    CHECK_FALSE(Verdict::in_vote(vote));
+}
+
+TEST_CASE("A member with a verdict takes no part until its accuser accepts it",
+          "[driver][probation]") {
+  Accused member(GENERATE(all_reasons()));
+  member.hear(3, append_of(at(2, 4), {2}, 5), Term{2});
+  member.ports.sent.clear();
+  member.tick(50);
+  CHECK(std::holds_alternative<VoteRequest>(member.ports.sent.at(0).message));
+  CHECK_FALSE(member.votes_for(at(2, 9)));
+  CHECK(member.node->soft_state().role == Role::follower);
+  CHECK(member.node->status().last == Index{4});
+  CHECK(member.own_report(3).has_verdict);
+  CHECK_FALSE(member.own_report(3).health.has_state());
+  CHECK(member.metrics.gauges[GaugeMetric::has_verdict] == 1);
+
+  member.tell(2, member.answer_of(2));
+
+  CHECK_FALSE(member.stored_verdict());
+  CHECK(member.ports.health == std::vector{Kind::verdict_stands, Kind::verdict_lifted});
+  CHECK(member.metrics.gauges[GaugeMetric::has_verdict] == 0);
+  CHECK_FALSE(member.votes_for(at(2, 9), Term{2}));  // The verdict has overwritten that vote.
+  CHECK(member.votes_for(at(2, 9)));
+}
+
+TEST_CASE("An accuser that has not compared the histories does not vouch", "[driver][probation]") {
+  Accused member(Reason::outdated);
+  MemberReport report = member.answer_of(2);
+  SECTION("it confirms an earlier report") {
+    --report.echo;
+  }
+  SECTION("it confirms the report of another process") {
+    report.echo += 1'000;
+  }
+  SECTION("it sends no history") {
+    report.history.reset();
+  }
+  SECTION("its history differs") {
+    report.history = member.fork_of(3).history;
+  }
+  SECTION("its lineage does not reach back to this member's") {
+    for (std::uint64_t each = 0; each < core::kMaxMarks; ++each)
+      report.history->lineage =
+          core::extend_lineage(report.history->lineage, {at(9 + each, 9 + each), 1});
+  }
+
+  member.tell(2, report);
+
+  CHECK(member.stored_verdict());
+}
+
+TEST_CASE("The reason decides whether another member than the accuser may vouch",
+          "[driver][probation]") {
+  const Reason reason = GENERATE(all_reasons());
+  Accused member(reason);
+  MemberReport report = member.answer_of(3);
+  std::set<Reason> lifted;
+  SECTION("it has no leader") {
+    lifted = {Reason::only_copy, Reason::duplicate};
+  }
+  SECTION("it has a verdict itself") {
+    report.has_verdict = true;
+    lifted = {Reason::duplicate};
+  }
+  SECTION("it has committed less") {
+    report.history->settled = Index{3};
+    lifted = {Reason::duplicate};
+  }
+  SECTION("it follows") {
+    report.has_leader = true;
+    lifted = {Reason::only_copy};
+  }
+  SECTION("it leads, but has not committed its mark") {
+    report.has_leader = report.leads = true;
+    report.term = Term{3};
+    lifted = {Reason::only_copy};
+  }
+  SECTION("it leads") {
+    report.has_leader = report.leads = true;
+    lifted = {Reason::only_copy, Reason::duplicate, Reason::lost_entries};
+  }
+
+  member.tell(3, report);
+
+  CHECK(member.stored_verdict().has_value() != lifted.contains(reason));
+}
+
+TEST_CASE("A verdict stays until the member has what its voucher has committed",
+          "[driver][probation]") {
+  Accused member(Reason::lost_entries);
+  member.tell(2, member.answer_of(2, 5));
+  member.win_election();
+  CHECK(member.node->soft_state().role == Role::pre_candidate);
+  CHECK_FALSE(member.votes_for(at(2, 4)));
+  CHECK(member.votes_for(at(2, 5)));
+  CHECK(member.stored_verdict());
+
+  SECTION("it catches up") {
+    member.hear(3, append_of(at(2, 4), {2}, 5), Term{3});
+  }
+  SECTION("the voucher was a copy") {
+    member.tell(2, member.answer_of(2, 4));
+  }
+
+  CHECK(member.log->load({}).value().value().hard_state.voted_for == NodeId{3});
+}
+
+TEST_CASE("A verdict of 0.5.0 is lifted when all other voters accept the member",
+          "[driver][probation]") {
+  Accused member(NodeId{~std::uint64_t{GENERATE(0U, 1U, 2U)}});
+  member.tell(2, member.answer_of(2));
+  CHECK(member.stored_verdict());
+  member.tell(3, member.answer_of(3));
+  CHECK_FALSE(member.stored_verdict());
+}
+
+TEST_CASE("The voters cannot vouch in place of an accuser that they do not know",
+          "[driver][probation]") {
+  Accused member(Verdict(Reason::outdated, NodeId{9}).as_vote());
+  for (const std::uint64_t peer : {2U, 3U})
+    member.tell(peer, member.answer_of(peer));
+  CHECK(member.stored_verdict());
+}
+
+TEST_CASE("An operator withdraws any verdict", "[driver][probation]") {
+  Accused member(GENERATE(all_reasons()));
+  member.options.withdraws_verdict = true;
+  member.node.reset();
+  member.start();
+  CHECK(member.reported(Kind::verdict_withdrawn) == 1);
+  CHECK_FALSE(member.stored_verdict());
+}
+
+TEST_CASE("A clone does not take the place of an original that has come further",
+          "[driver][probation]") {
+  const Reason reason = GENERATE(Reason::duplicate, Reason::lost_entries);
+  Accused member(reason);
+  MemberReport report = member.answer_of(2);
+  report.receiver_applied = Index{GENERATE(4U, 5U)};
+
+  member.tell(2, report);
+
+  CHECK(member.has_stopped_for(Reason::duplicate, 2) ==
+        (reason == Reason::duplicate && report.receiver_applied == Index{5}));
+}
+
+TEST_CASE("A peer with a verdict learns the history, and how far its member has come",
+          "[driver][probation]") {
+  ReportedReplica member;
+  member.begin();
+  MemberReport original = member.answer_of(2);
+  original.health.applied = Index{4};
+  member.tell(2, original);
+  MemberReport copy = member.answer_of(2);
+  copy.has_verdict = GENERATE(false, true);
+  copy.wants_echo = true;
+
+  member.tell(2, copy, driver::progress_question(Term{2}));
+
+  const MemberReport answer = driver::decode_report(member.ports.sent.back().report).value();
+  CHECK(answer.history.has_value() == copy.has_verdict);
+  CHECK(answer.receiver_applied == Index{copy.has_verdict ? 4U : 0U});
+}
+
+TEST_CASE("A verdict outlasts the repair of the log", "[driver][probation]") {
+  ReportedReplica member;
+  member.vote = Verdict(Reason::outdated, NodeId{2}).as_vote();
+  member.options.withdraws_verdict = GENERATE(false, true);
+  const Proposal command = ReportedReplica::command();
+  member.store({ReportedReplica::mark(), {EntryType::lost, {}}, command}, 4).start();
+  member.tick();
+
+  AppendRequest missing;
+  missing.entries.push_back({at(2, 3), command.type, command.payload});
+  member.hear(2, missing);
+
+  CHECK(member.ports.restarts == 1);
+  CHECK(member.stored_verdict());
+}
+
+}  // namespace raftkit::test::probation_test
