@@ -17,20 +17,30 @@ std::string advertised_text(const std::vector<std::string>& urls) {
   return transport::joined(urls) + "\n";
 }
 
-/// An observer may still run when its subscription has ended, but must not use the disk then.
+/// An observer may still run when its subscription has ended, but must not use the disk or the node
+/// then.
 struct UnsavedUrls {
   std::mutex mutex;  // guards the rest, and is held while the URLs are saved
   std::optional<AdvertisedUrls> urls;
   std::optional<std::vector<std::string>> recorded_at_start;
 };
 
-Result<void> save_if_recorded(UnsavedUrls& unsaved, const NodeStatus& status) {
+Result<void> save_if_recorded(UnsavedUrls& unsaved, Node& node, const NodeStatus& status) {
   const std::lock_guard lock(unsaved.mutex);
   const Member* const self =
       status.membership == nullptr ? nullptr : status.membership->find(status.id);
   if (!unsaved.urls || self == nullptr) return {};
   // An update after this start is the operator's latest word, whichever URLs it names.
-  if (status.published && !unsaved.recorded_at_start) unsaved.recorded_at_start = self->peer_urls;
+  if (status.published && !unsaved.recorded_at_start) {
+    unsaved.recorded_at_start = self->peer_urls;
+    // No other member could find that this one has moved. After a failure, the next start tries
+    // again.
+    if (status.membership->members.size() == 1 && self->peer_urls != unsaved.urls->urls) {
+      const Member moved{.id = self->id, .peer_urls = unsaved.urls->urls};
+      node.async_change_membership({.steps = {{MemberOperation::update, moved}}},
+                                   [](const auto&... /*outcome*/) {});
+    }
+  }
   const bool is_updated =
       unsaved.recorded_at_start && *unsaved.recorded_at_start != self->peer_urls;
   if (!is_updated && !transport::share_a_url(self->peer_urls, unsaved.urls->urls)) return {};
@@ -63,8 +73,8 @@ Subscription AdvertisedUrls::save_when_recorded(Node& node,
   // counts for this one start.
   if (disk->exists(path) || !save()) unsaved->urls = *this;
   Subscription observer =
-      node.subscribe(executor, [unsaved, log = std::move(log)](const NodeStatus& status) {
-        if (const auto saved = save_if_recorded(*unsaved, status); !saved) {
+      node.subscribe(executor, [unsaved, &node, log = std::move(log)](const NodeStatus& status) {
+        if (const auto saved = save_if_recorded(*unsaved, node, status); !saved) {
           log->log(LogLevel::warn,
                    "advertised_urls_not_saved",
                    "the advertised peer URLs could not be saved; the next start will treat "

@@ -28,8 +28,8 @@ struct AdvertisedUrls {
   /// Writes `urls` to the file; durable on return.
   [[nodiscard]] Result<void> save() const;
   /// Calls save() on `executor` once the node's membership contains one of `urls` or is updated.
-  /// Saves immediately if there is no file. The disk is not used after the returned subscription
-  /// has been destroyed.
+  /// A sole member updates it itself. Saves immediately if there is no file. The disk is not used
+  /// after the returned subscription has been destroyed.
   Subscription save_when_recorded(Node& node,
                                   const boost::asio::any_io_executor& executor,
                                   std::shared_ptr<LogSink> log) const;

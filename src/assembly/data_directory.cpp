@@ -6,7 +6,9 @@
 #include "assembly/first_start.hpp"
 #include "assembly/seeding.hpp"
 #include "base/text/text.hpp"
+#include "config/digest.hpp"
 #include "config/witnesses.hpp"
+#include "driver/recovery.hpp"
 
 namespace raftkit::assembly {
 
@@ -169,6 +171,32 @@ Result<void> check_initial_options(const Identity& identity,
           "one this data directory belongs to; they are ignored",
           {{"described", to_string(given->id)}, {"data_directory", to_string(identity.cluster)}});
   return {};
+}
+
+Result<void> check_not_alone(const Identity& identity,
+                             const config::MemberOptions& options,
+                             LogStorage& log_store,
+                             const std::vector<GroupId>& groups) {
+  const auto named = config::parse_initial_cluster(options.initial_cluster);
+  const bool names_others = !options.initial_join.empty() || (named && named->size() > 1);
+  // A cluster that has shrunk or was forced has another ID than that of its one member.
+  const auto own_cluster = config::digest_prefix(config::big_endian(identity.member.value));
+  if (!names_others || !own_cluster ||
+      !may_differ_only_in_seed(ClusterId{*own_cluster}, identity.cluster))
+    return {};
+  for (const GroupId group : groups) {
+    // The recovery deals with a damaged log.
+    const auto has_grown = driver::has_had_peers(log_store, group);
+    if (!has_grown || *has_grown) return {};
+  }
+  return Error(
+      Errc::invalid_option,
+      "--data-dir " + options.data_dir + " holds a cluster of one member, but " +
+          (options.initial_join.empty() ? "--initial-cluster" : "--initial-join") +
+          " names others, so each would take writes alone. To form the cluster that the options "
+          "describe, move this directory aside, and start with an empty one or restore the backup "
+          "with these options. To grow this directory's cluster instead, name only this member in "
+          "the options, and then add the others one by one");
 }
 
 }  // namespace raftkit::assembly

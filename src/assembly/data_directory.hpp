@@ -68,4 +68,11 @@ inline constexpr const char* kReplace =
                                                  const config::MemberOptions& options,
                                                  LogSink& log);
 
+/// At a restart, refuses a directory that has always been a cluster of its own, if the options name
+/// other members. Each of those would serve alone. Errors: invalid_option.
+[[nodiscard]] Result<void> check_not_alone(const Identity& identity,
+                                           const config::MemberOptions& options,
+                                           LogStorage& log_store,
+                                           const std::vector<GroupId>& groups);
+
 }  // namespace raftkit::assembly

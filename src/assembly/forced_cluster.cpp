@@ -14,20 +14,13 @@ Result<void> force_new_cluster(storage::Disk& disk,
                     .peer_urls = config::texts(options.initial_advertise_peer_urls)};
   const auto plan = driver::plan_to_survive(log_store, {}, self);
   if (!plan) return in_context("--force-new-cluster", plan.error());
-  if (!*plan) {
-    log.log(LogLevel::info,
-            "new_cluster_not_needed",
-            "this member is already the only member of its cluster; start it "
-            "without --force-new-cluster the next time",
-            {{"cluster", to_string(identity.cluster)}});
-    return {};
-  }
-  // The new ID keeps the other members out if they come back. It is written first, because a crash
-  // may interrupt what follows.
+  // The new ID keeps the other members out if they come back, also those that an older copy of the
+  // log does not know. It is written first, because a crash may interrupt what follows.
   identity.cluster = draw_cluster_id();
   if (auto saved = write_identity(disk, options.data_dir + "/member/identity", identity); !saved)
     return in_context("--data-dir " + options.data_dir, saved.error());
-  if (auto written = log_store.write({&**plan, 1}); !written) return written;
+  if (auto written = *plan ? log_store.write({&**plan, 1}) : Result<void>(); !written)
+    return written;
   log.log(
       LogLevel::warn,
       "new_cluster_forced",

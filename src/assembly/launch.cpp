@@ -275,7 +275,8 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
             assembly::check_log_is_begun(*log_store_, path_of(*log_kind_), path("identity"));
         !used)
       return used;
-    if (!options_.member.force_new_cluster) return {};
+    if (!options_.member.force_new_cluster)
+      return assembly::check_not_alone(*identity_, options_.member, *log_store_, {GroupId{}});
     return assembly::force_new_cluster(
         disk_, *log_store_, *identity_, options_.member, *options_.log_sink);
   }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "raftkit/shared_log.hpp"
+
 #include "assembly/advertised_urls.hpp"
 #include "assembly/data_directory.hpp"
 #include "assembly/first_start.hpp"
@@ -126,12 +128,24 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
   Result<HostParts> open_directory() {
     auto parts = directory().open(*identity_);
     if (!parts) return parts;
+    if (auto checked = check_not_alone(*parts->log); !checked) return std::move(checked).error();
     if (auto saved = advertised_.are_new() ? advertised_.save() : Result<void>(); !saved)
       return assembly::in_context("--data-dir " + options_.member.data_dir, saved.error());
     parts->metrics = options_.metrics;
     parts->transport = transport_;
     if (options_.state_machine) add_factory(*parts);
     return parts;
+  }
+
+  Result<void> check_not_alone(LogStorage& log_store) const {
+    auto* shared = dynamic_cast<SharedLog*>(&log_store);
+    if (shared == nullptr) return {};
+    const LogCatalog catalog = shared->catalog();
+    if (!catalog.erased.empty()) return {};  // Its groups may have moved to other hosts.
+    std::vector<GroupId> groups;
+    for (const ReplicaId& replica : catalog.stored)
+      groups.push_back(replica.group);
+    return assembly::check_not_alone(*identity_, options_.member, log_store, groups);
   }
 
   void add_factory(HostParts& parts) const {

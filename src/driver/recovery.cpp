@@ -523,6 +523,25 @@ Result<std::optional<PersistBatch>> plan_to_survive(LogStorage& log,
   return std::optional(decree.take());
 }
 
+Result<bool> has_had_peers(LogStorage& log, GroupId group) {
+  const auto loaded = log.load(group);
+  if (!loaded) return loaded.error();
+  if (!*loaded) return false;
+  MembershipPtr members = (*loaded)->snapshot.membership;
+  if (members->members.size() != 1) return true;
+  const auto follow = [&](const Entry& entry) -> Result<void> {
+    if (entry.type == EntryType::normal || members->members.size() > 1) return {};
+    auto after = core::after_entry(members, entry);
+    if (!after) return std::move(after).error();
+    members = *std::move(after);
+    return {};
+  };
+  auto walked =
+      for_each_entry(log, group, (*loaded)->snapshot.last.index + 1, (*loaded)->last, follow);
+  if (!walked) return std::move(walked).error();
+  return members->members.size() > 1;
+}
+
 Result<StoredMember> describe_stored(LogStorage& log, GroupId group, NodeId member) {
   const auto loaded = log.load(group);
   if (!loaded) return loaded.error();

@@ -100,6 +100,10 @@ struct StoredMember {
 /// Errors: those of the log · not_found.
 [[nodiscard]] Result<StoredMember> describe_stored(LogStorage& log, GroupId group, NodeId member);
 
+/// Returns whether the log shows that the group has, or has had, more than one member.
+/// Errors: those of the log.
+[[nodiscard]] Result<bool> has_had_peers(LogStorage& log, GroupId group);
+
 /// Reads the log back and fits the state machine to it: the commit index is at least what was
 /// applied, the membership is as of the applied index, and a snapshot that was received but not
 /// installed is due. Stored snapshots that nobody needs any more are removed. Errors: those of the

@@ -67,6 +67,10 @@ std::vector<GroupId> Catalog::groups() const {
   return groups;
 }
 
+NodeId departure_of(std::uint64_t generation) {
+  return NodeId{~generation};
+}
+
 /// All hosts must compute the same IDs, so this function must never change.
 MembershipPtr derive_founders(const MembershipPtr& founders,
                               std::uint64_t generation,

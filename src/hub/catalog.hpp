@@ -53,6 +53,10 @@ class Catalog {
   std::size_t creating_ = 0;
 };
 
+/// A tombstone with this member ID records that the group has removed this host's replica, and so
+/// lives elsewhere. A seed must not found that `generation` here again.
+[[nodiscard]] NodeId departure_of(std::uint64_t generation);
+
 /// Returns the founders of a group with member IDs that depend on `generation` and on the `digest`
 /// of their data. Founders that differ in either take each other for absent. With neither, the IDs
 /// stay as they are.

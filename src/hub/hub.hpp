@@ -81,7 +81,8 @@ class Hub {
   void create_log(NewReplica replica, LogHandler done);
   /// Erases the stored replica of a reserved group. Errors: not_found · those of
   /// SharedLog::erase().
-  void erase_log(GroupId group, LogHandler done);
+  /// It also stores tombstones for the `departures`, in the same write.
+  void erase_log(GroupId group, LogHandler done, const std::vector<NodeId>& departures = {});
   /// The caller owns the result, and must keep it until remove() has completed.
   /// Errors: those of Driver::create() · the hub's failure.
   [[nodiscard]] Result<std::unique_ptr<Replica>> add(GroupId group,

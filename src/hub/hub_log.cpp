@@ -27,12 +27,17 @@ void Hub::create_log(NewReplica replica, LogHandler done) {
                      });
 }
 
-void Hub::erase_log(GroupId group, LogHandler done) {
+void Hub::erase_log(GroupId group, LogHandler done, const std::vector<NodeId>& departures) {
   if (failure_) return done(*failure_);
   const auto member = catalog_.member_of(group);
   if (!member) {
     return done(Error(Errc::not_found,
                       "group " + std::to_string(group.value) + " is not stored on this host"));
+  }
+  for (const NodeId departure : departures) {
+    context_.log.erase({group, departure}, [this, group, departure](const Result<void>& outcome) {
+      if (outcome) catalog_.erased({group, departure});
+    });
   }
   const ReplicaId id{group, *member};
   context_.log.erase(id, [this, id, done = std::move(done)](const Result<void>& outcome) mutable {

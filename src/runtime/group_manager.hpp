@@ -49,7 +49,7 @@ class GroupManager final : private EngineListener,
                    GroupOptions options,
                    StateMachine& machine,
                    StartCompletion done);
-  void erase_group(GroupId group, EraseCompletion done);
+  void erase_group(GroupId group, EraseCompletion done, std::vector<NodeId> departures = {});
   /// Requires owns_replicas().
   void order(GroupId group, ReplicaOwner::Order order);
   [[nodiscard]] bool owns_replicas() const { return owner_.has_value(); }

@@ -296,17 +296,20 @@ void GroupManager::end_start(Start& start, Result<std::shared_ptr<Group>> result
 
 // --- erasing. The tombstone comes first, so that a start removes what a crash leaves.
 
-void GroupManager::erase_group(GroupId group, EraseCompletion done) {
-  in_strand([this, group, done = std::move(done)]() mutable {
+void GroupManager::erase_group(GroupId group,
+                               EraseCompletion done,
+                               std::vector<NodeId> departures) {
+  in_strand([this, group, done = std::move(done), departures = std::move(departures)]() mutable {
     if (auto reserved = reserve(group); !reserved) return done(std::move(reserved));
     erasures_.emplace(group, std::move(done));
     hub::Hub& hub = engine_->hub();
     if (!hub.catalog().member_of(group) && hub.catalog().has_erased(group))
       return remove_files(group);
-    hub.erase_log(group, [this, group](const Result<void>& outcome) {
+    const auto on_erased = [this, group](const Result<void>& outcome) {
       note_stored(group);
       outcome ? remove_files(group) : end_erasure(group, outcome);
-    });
+    };
+    hub.erase_log(group, on_erased, departures);
   });
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/no_throw.hpp"
+#include "driver/peers/era.hpp"
 #include "runtime/group_manager.hpp"
 
 namespace raftkit::runtime {
@@ -34,6 +35,7 @@ bool ReplicaOwner::is_removed(GroupId group) const {
 
 void ReplicaOwner::add(GroupId group, Order order) {
   if (engine_.is_finished()) return order.done(Error(Errc::stopped, "the host has stopped"));
+  if (order.start && order.start->seed) slots_[group].seeded_generation = order.start->generation;
   slots_[group].orders.push_back(std::move(order));
   advance(group);
 }
@@ -50,8 +52,16 @@ void ReplicaOwner::advance(GroupId group) {
     if (slot.replica != nullptr) return slot.replica->node->impl_->stop({});
     slot.is_busy = true;
     if (order.start) return begin_start(group, slot);
+    std::vector<NodeId> departures;
+    if (order.only_if_stored) {  // The group has removed it.
+      departures.push_back(hub::departure_of(0));
+      if (slot.seeded_generation != 0)
+        departures.push_back(hub::departure_of(slot.seeded_generation));
+    }
     return manager_.erase_group(
-        group, [this, group](Result<void> erased) { end_order(group, std::move(erased)); });
+        group,
+        [this, group](Result<void> erased) { end_order(group, std::move(erased)); },
+        std::move(departures));
   }
   if (!slot.has_run) slots_.erase(group);
 }
@@ -69,7 +79,11 @@ std::optional<Result<void>> ReplicaOwner::settle(GroupId group, const Order& ord
     return Error(
         Errc::already_exists,
         "this host stores member " + to_string(*stored) + " of " + name + ": erase it first");
-  if (!stored && !is_new_history && !start.added && catalog.has_erased(group))
+  // A newer backup under the same name would give other member IDs, and so a second group.
+  const bool is_used_up = is_new_history
+                              ? catalog.is_erased({group, hub::departure_of(start.generation)})
+                              : catalog.has_erased(group);
+  if (!stored && !start.added && is_used_up)
     return Error(Errc::removed,
                  name +
                      " was erased on this host. Move a replica here, or found the group again with "
@@ -319,14 +333,17 @@ void ReplicaOwner::on_placement(const hub::Notice& notice) {
     // Without check-quorum, a leader that was removed has no other reason to ask.
     if (const auto old = find(group)) {
       const NodeStatus status = old->status();
+      // The old replicas of a forced group have returned, and this one is the current one.
+      if (driver::era_of(notice.term) < driver::era_of(status.term)) return;
       doubt({group, status.id},
             {{status.term, {}, status.commit}, status.membership->founding_digest, {}});
     }
-    return engine_.log_sink().log(LogLevel::warn,
-                                  "replica_in_the_way",
-                                  "the group has added a new member on this host, which still "
-                                  "stores an old one; erase that if this goes on",
-                                  {{"group", std::to_string(group.value)}});
+    return engine_.log_sink().log(
+        LogLevel::warn,
+        "replica_in_the_way",
+        "a leader has added a new member on this host, which stores another member of the group. "
+        "If this goes on, find out which of the two belongs to the current group",
+        {{"group", std::to_string(group.value)}});
   }
   // A replica that has failed or was stopped stays as it is.
   const bool has_run = slot != slots_.end() && slot->second.has_run;

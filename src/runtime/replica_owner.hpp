@@ -66,7 +66,8 @@ class ReplicaOwner {
     std::list<Order> orders;
     bool is_busy = false;  // with the first order, or with destroying the replica
     std::shared_ptr<Replica> replica;
-    bool has_run = false;  // the stored replica, in this process
+    bool has_run = false;                 // the stored replica, in this process
+    std::uint64_t seeded_generation = 0;  // of the last call with a seed
   };
   /// A stored replica that does not take part in its group, and may have missed its removal.
   struct Doubt {

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -451,6 +452,39 @@ TEST_CASE_METHOD(Owner,
   hosts.host(2).reset();
 
   CHECK(hosts.await(started) == Errc::stopped);
+}
+
+TEST_CASE_METHOD(Owner,
+                 "A seed does not found a group again that has moved away",
+                 "[host][owned]") {
+  const auto restore = [this](const std::string& backup, std::uint64_t generation) {
+    ReplicaOptions options = among({1, 2, 3});
+    options.generation = generation;
+    options.seed = [backup]() -> Result<Seed> {
+      return Seed{
+          [backup](StateMachine&, const SnapshotMeta&) -> Result<std::string> { return backup; }};
+    };
+    return start(std::move(options));
+  };
+  const std::uint64_t generation = GENERATE(0U, 4U);
+  REQUIRE_FALSE(restore("monday", generation));
+  settle();
+  dismiss(node()->status().id, node()->status().commit.value);
+  REQUIRE(is_erased());
+  restart();
+
+  CHECK(restore("tuesday", generation) == Errc::removed);
+  CHECK_FALSE(restore("tuesday", generation + 1));
+}
+
+TEST_CASE_METHOD(Owner, "A forced replica is not in the way of its old group", "[host][owned]") {
+  REQUIRE_FALSE(start(among({1, 2, 3})));
+  REQUIRE_FALSE(start({.force_new_group = true}));
+  settle();
+
+  invite(kNewcomer);
+
+  CHECK((runs(kFounder) && !lines->has("replica_in_the_way")));
 }
 
 TEST_CASE_METHOD(Owner, "A host that is no founder makes no state machine", "[host][owned]") {
