@@ -234,10 +234,11 @@ void Node::forward_damage(std::string* what, int further_arguments, ...) {
   std::va_list further;
   va_start(further, further_arguments);
   // The ABI passes the enum as an int.
-  const auto meanwhile = further_arguments > 0 ? static_cast<UntilRepaired>(va_arg(further, int))
-                                               : UntilRepaired::stop_serving;
+  const bool serves = further_arguments == 1 &&
+                      va_arg(further, int) == static_cast<int>(UntilRepaired::keep_serving);
   va_end(further);
-  repair_damage(std::move(*what), meanwhile);
+  repair_damage(std::move(*what),
+                serves ? UntilRepaired::keep_serving : UntilRepaired::stop_serving);
 }
 
 void Node::repair_damage(std::string what, UntilRepaired meanwhile) {

@@ -106,7 +106,7 @@ void ReportExchange::tick() {
   if (state_.leads()) tick_leader();
   awaits_first_report_ = false;
   for (Peer& peer : peers_) {
-    if (has_news && peer.id == leader) peer.is_update_due = true;
+    if (has_news && peer.id == leader && !is_unchecked(peer)) peer.is_update_due = true;
     if (!peer.known) note_silence(peer);
     if (peer.forget_at == 0 || state_.now() < peer.forget_at) continue;
     peer.forget_at = 0;
@@ -117,7 +117,7 @@ void ReportExchange::tick() {
 
 void ReportExchange::note_silence(Peer& peer) {
   if (is_unchecked(peer)) {
-    peer.is_update_due = state_.now() % state_.options().raft.election_timeout_ticks == 0;
+    if (state_.now() % state_.options().raft.election_timeout_ticks == 0) peer.is_update_due = true;
     return;
   }
   awaits_first_report_ = true;

@@ -162,20 +162,38 @@ void ReplicaMoves::displace(Move& move, const Member& rival, const Member* sourc
   if (!needs_learner || move.has_placed || move.has_seen_newcomer ||
       !state_.membership()->is_learner(rival.id))
     return finish(move, Errc::already_exists);
-  std::erase_if(rivals_,
-                [this](const Rival& each) { return !state_.membership()->is_learner(each.id); });
-  auto waited = std::ranges::find(rivals_, rival.id, &Rival::id);
-  if (waited == rivals_.end())
-    waited = rivals_.insert(waited, {rival.id, state_.applied_index(), state_.now()});
-
-  requests_.ask_for_progress(rival.id);
-  const ReportExchange::Known* known = reports_.find(rival.id);
-  if (known != nullptr && !known->health.works_up_to(waited->goal))
-    waited->last_progress = std::max(waited->last_progress, known->progressed_at);
-  const std::uint64_t patience = std::uint64_t{2} * state_.options().raft.election_timeout_ticks;
-  if (state_.now() < waited->last_progress + patience) return end_step(move, {});
+  if (deserves_time(rival.id)) return end_step(move, {});
   membership_requests_.request_change(
       {.steps = {removal_of(rival)}, .context = Bytes::copy_of(kSwapContext)}, after_change(move));
+}
+
+bool ReplicaMoves::deserves_time(NodeId learner) {
+  constexpr std::uint64_t idle_timeouts = 2;
+  constexpr std::uint64_t most_timeouts = 300;  // for a state machine that may hang
+  const std::uint64_t now = state_.now();
+  const std::uint64_t timeout = state_.options().raft.election_timeout_ticks;
+  std::erase_if(rivals_, [&](const Rival& each) {
+    return now > each.last_asked + state_.options().request_timeout_ticks;
+  });
+  auto rival = std::ranges::find(rivals_, learner, &Rival::id);
+  if (rival == rivals_.end())
+    rival = rivals_.insert(rival, {learner, state_.applied_index(), now, now});
+  rival->last_asked = now;
+
+  requests_.ask_for_progress(learner);
+  if (const ReportExchange::Known* known = reports_.find(learner)) {
+    if (known->health.awaits_snapshot) rival->since = now;
+    if (!known->health.works_up_to(rival->goal))
+      rival->last_progress = std::max(rival->last_progress, known->progressed_at);
+  } else if (state_.is_connected(learner)) {
+    // Without reports, only a leader sees that it has caught up.
+    const auto has_caught_up = [&](const ProgressStatus& each) {
+      return each.node == learner && each.match >= rival->goal;
+    };
+    if (std::ranges::none_of(state_.status().progress, has_caught_up)) rival->last_progress = now;
+  }
+  return now < rival->last_progress + idle_timeouts * timeout &&
+         now < rival->since + most_timeouts * timeout;
 }
 
 void ReplicaMoves::place(Move& move, MembershipChange change) {

@@ -65,14 +65,17 @@ class ReplicaMoves {
   /// The learner of another move, which is in the way. It outlasts calls with a short timeout.
   struct Rival {
     NodeId id;
-    Index goal;                       // It has caught up when it has applied this.
-    std::uint64_t last_progress = 0;  // in ticks
+    Index goal;               // It has caught up when it has applied this.
+    std::uint64_t since = 0;  // in ticks, as are the next two
+    std::uint64_t last_progress = 0;
+    std::uint64_t last_asked = 0;
   };
 
   void begin_step(Move& move);
   void take_step(Move& move);
   void add_newcomer(Move& move, const Member* source);
   void displace(Move& move, const Member& rival, const Member* source);
+  [[nodiscard]] bool deserves_time(NodeId learner);
   void promote(Move& move, NodeId learner, const Member* source);
   void place(Move& move, MembershipChange change);
   [[nodiscard]] ProposeHandler after_change(Move& move);
