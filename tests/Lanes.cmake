@@ -55,7 +55,7 @@ set(RAFTKIT_PART_clusters
   "cluster/(states|kubernetes.*|rights_under_faults|witness_bytes|npm_clients)" "unit/million_leases")
 set(RAFTKIT_PART_packages "package/(containers|on_bare_debian|way_.*|examples_of_0.[1-4].0|outside_(queue|sqlite|metastore|respkv))")
 set(RAFTKIT_PART_fresh "property/.*_fresh")
-set(RAFTKIT_PART_seeds "property/(witness_model_large|.*_many.*)")
+set(RAFTKIT_PART_seeds "property/(.*_model_large|.*_many.*)")
 
 # What .ci/run runs once more under the sanitizer that the seed picks. .ci/long runs the other default tests too.
 set(RAFTKIT_LANE_tsan
@@ -65,7 +65,7 @@ set(RAFTKIT_LANE_asan ${RAFTKIT_LANE_tsan} "fuzz/(messages|requests|snapshot_str
 # remain: simulation_brief, which may use LevelDB, and simulated_witness, which runs two seeds at once.
 set(RAFTKIT_LANE_sequential
   "unit/(core|driver|hub|simulator|.*_example)" "conformance/.*"
-  "property/(cores.*|plans.*|hooks|pinned_plans|quiet_hour|witness_model|simulation|simulation_files)"
+  "property/(cores.*|plans.*|hooks|pinned_plans|quiet_hour|.*_model|simulation|simulation_files)"
   "property/simulated_(hosts|moves|restores|.*_brief)")
 
 # is_listed(<variable> <name> <pattern>...)

@@ -37,12 +37,7 @@
 #define IS_QUORUM(m, set) quorums[(m) * SETS + (set)]
 #define IS_MINIMAL_QUORUM(m, set) minimal_quorums[(m) * SETS + (set)]
 
-/* Tells check.py that the search has reached a situation. */
-#define REACHED(condition, name) \
-  if \
-  :: condition -> c_code { static int seen; if (!seen) { seen = 1; puts("reached " #name); } } \
-  :: else \
-  fi
+#include "reached.pml"
 
 mtype = { in_step, leaning, returning };
 
