@@ -70,6 +70,24 @@ groups:
           summary: New writes to {{ $labels.job }} may be stored in one site only.
           description: The leader commits with the witness, because too few data members keep up. Bring the other site back or replace its members, and do not stop the running ones.
 
+      - alert: KvstoreMembersDiffer
+        expr: max by (job) (kvstore_differing_peers{job=~"kvstore.*"}) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: Members of {{ $labels.job }} have different histories.
+          description: Machines were restored, or started without their volumes, and both sides may take writes. Keep all data directories, and choose a history.
+
+      - alert: KvstoreMemberHasVerdict
+        expr: kvstore_has_verdict{job=~"kvstore.*"} == 1
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: Member {{ $labels.instance }} neither serves nor votes.
+          description: The member waits until the others accept its data directory. Its log event verdict_stands has the reason.
+
       - alert: KvstoreNoLeader
         expr: etcd_server_has_leader{job=~"kvstore.*"} == 0
         for: 1m

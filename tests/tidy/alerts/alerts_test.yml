@@ -18,6 +18,21 @@ tests:
         eval_time: 3m
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
 
+  - name: Members differ or have a verdict, but a verdict that is lifted soon is ignored
+    interval: 1m
+    input_series:
+      - {series: 'kvstore_differing_peers{job="kvstore-bad", instance="a"}', values: 2x5}
+      - {series: 'kvstore_differing_peers{job="kvstore-good", instance="a"}', values: 0 0 0 1 0}
+      - {series: 'kvstore_has_verdict{job="kvstore-bad", instance="a"}', values: 1x5}
+      - {series: 'kvstore_has_verdict{job="kvstore-good", instance="a"}', values: 0 1 1 1 0}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="KvstoreMembersDiffer", alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{job="kvstore-bad"}', value: 1}]
+      - expr: count by (job) (ALERTS{alertname="KvstoreMemberHasVerdict", alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{job="kvstore-bad"}', value: 1}]
+
   - name: The quorum is at risk when a member is down and no spare one is left
     interval: 1m
     input_series:
