@@ -18,6 +18,11 @@ ListValue spare_list_of(const SimReplica& replica) {
   return replica.lists() == nullptr ? ListValue{} : replica.lists()->state().lists[kSpareList];
 }
 
+core::History applied_history_of(const SimReplica& replica) {
+  const SnapshotMeta& state = replica.driver().dispatched();
+  return {state.membership->lineage, state.last.index, state.last.index};
+}
+
 /// Returns whether a witness or a learner is ahead of all data voters, which then elect nobody.
 bool is_bystander_ahead(const SimGroup& group) {
   EntryId of_bystanders;
@@ -109,7 +114,7 @@ void SimImages::restore(SimHost& host, const SimHost::Image& image) {
   static_cast<void>(take_image(host));
   host.restore(image);
   restored_.insert(&host);
-  std::erase_if(judged_, [&](const SimReplica* each) { return &each->host() == &host; });
+  std::erase_if(judged_, [&](const auto& each) { return &each.first->host() == &host; });
 }
 
 void SimImages::restart(const std::vector<SimHost*>& hosts) {
@@ -291,6 +296,7 @@ void SimImages::clone() {
     SimGroup& own = copy.branch_off(group);
     own.clients = nullptr;
     replicas.push_back(&copy.add_replica(own, member->id));
+    own.replicas[member->id] = replicas.back();
   }
   if (replicas.empty()) return;
   copy.restore(image);
@@ -325,7 +331,7 @@ bool SimImages::is_verdict(const Error& error) {
 void SimImages::on_verdict(const SimReplica& replica, const Error& error) {
   world_.marks.hit_if(error.message().find("only copy") != std::string::npos,
                       "images: only copy kept");
-  judged_.insert(&replica);
+  judged_.insert_or_assign(&replica, applied_history_of(replica));
 }
 
 void SimImages::on_started(const SimReplica& replica) {
@@ -403,7 +409,7 @@ std::map<NodeId, ListValue> SimImages::read_everywhere(SimGroup& group) {
 
 void SimImages::compare_those_that_serve(SimGroup& group) {
   const auto seen = read_everywhere(group);
-  const auto is_judged = [&](const SimReplica* each) { return each->group().id == group.id; };
+  const auto is_judged = [&](const auto& each) { return each.first->group().id == group.id; };
   require(!seen.empty() || world_.is_cut_short() ||
               world_.marks.excuses(is_bystander_ahead(group),
                                    "excuse: only a member that cannot lead is up to date") ||
@@ -439,6 +445,22 @@ void SimImages::require_service(SimGroup& group, const char* otherwise) {
     require(world_.is_cut_short(), "images: ", each->id(), otherwise, world_.describe());
 }
 
+/// Nodes 1 and 3 commit an entry, and node 1 loses it. Unless node 3 is heard in time, node 1 then
+/// elects node 2, whose disk is intact too.
+bool SimImages::have_intact_members_forked(const SimGroup& group) const {
+  std::vector<core::History> histories;
+  for (const SimReplica* each : group.members()) {
+    if (restored_.contains(&each->host())) continue;
+    if (judged_.contains(each)) histories.push_back(judged_.at(each));
+    if (each->is_up()) histories.push_back(applied_history_of(*each));
+  }
+  return std::ranges::any_of(histories, [&](const core::History& one) {
+    return std::ranges::any_of(histories, [&](const core::History& other) {
+      return core::find_difference(one, other).has_value();
+    });
+  });
+}
+
 void SimImages::check_intact_quorums() {
   if (restored_.empty()) return;
   for (SimHost* host : hosts_) {
@@ -451,7 +473,15 @@ void SimImages::check_intact_quorums() {
       const SimReplica& member = *group.replicas.at(id);
       return !restored_.contains(&member.host()) && !member.is_witness();
     };
-    if (!core::is_quorum(group.membership(), is_intact)) continue;
+    // A learner may have been promoted since the checks were switched off.
+    const auto counts_quorum = [&](const SimReplica* member) {
+      return !member->is_up() || core::is_quorum(*member->driver().membership(), is_intact);
+    };
+    if (!core::is_quorum(group.membership(), is_intact) ||
+        !std::ranges::all_of(group.members(), counts_quorum) ||
+        world_.marks.excuses(have_intact_members_forked(group),
+                             "excuse: a lost vote has split intact members"))
+      continue;
     world_.last_group = group.id;
     for (const SimReplica* member : group.members())
       require(!is_intact(member->id()) || !judged_.contains(member),

@@ -7,6 +7,7 @@
 #include <set>
 #include <vector>
 
+#include "core/lineage.hpp"
 #include "testing/simulation/sim_faults.hpp"
 #include "testing/simulation/sim_operator.hpp"
 
@@ -55,6 +56,7 @@ class SimImages {
   /// Returns what a linearizable read gives on each member that answers one.
   [[nodiscard]] std::map<NodeId, ListValue> read_everywhere(SimGroup& group);
   void require_service(SimGroup& group, const char* otherwise);
+  [[nodiscard]] bool have_intact_members_forked(const SimGroup& group) const;
   void check_intact_quorums();
   /// Lets the hosts start, and the last of them only after the others have written.
   void restart(const std::vector<SimHost*>& hosts);
@@ -67,9 +69,9 @@ class SimImages {
   std::set<const SimHost*> restored_;
   std::vector<SimHost*> hosts_;  // that have a member
   std::map<GroupId, Index> began_at_;
-  std::set<const SimReplica*> judged_;
-  std::map<const SimReplica*, ListValue> values_;    // as last seen in this run of the process
-  std::map<std::uint64_t, ListValue> predecessors_;  // by the hash of a value
+  std::map<const SimReplica*, core::History> judged_;  // as of the verdict
+  std::map<const SimReplica*, ListValue> values_;      // as last seen in this run of the process
+  std::map<std::uint64_t, ListValue> predecessors_;    // by the hash of a value
   const SimHost* clone_ = nullptr;
   bool drops_reports_ = false;
 };

@@ -89,6 +89,7 @@ inline constexpr auto kMarks = std::to_array<std::string_view>({
     "disk: writes fail, and the node stops",
     "excuse: a blocked leader in a joint phase",
     "excuse: a change waits for the other site",
+    "excuse: a lost vote has split intact members",
     "excuse: a member's limit has changed",
     "excuse: a removed replica keeps asking",
     "excuse: a removed replica reaches no member",

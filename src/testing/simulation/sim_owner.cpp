@@ -1,6 +1,7 @@
 #include "testing/simulation/sim_owner.hpp"
 
 #include <algorithm>
+#include <stdexcept>
 #include <utility>
 
 #include "testing/simulation/sim_host.hpp"
@@ -93,6 +94,8 @@ SimReplica& SimOwner::replica_for(GroupId id, const NodeOptions& options) const 
 /// The options stay as the host has chosen them where they concern the member's identity.
 void SimOwner::tune(GroupId group, NodeOptions& options) {
   SimReplica& replica = replica_for(group, options);
+  if (host_.is_impostor() && &replica.host() != &host_)
+    throw std::runtime_error("this clone does not simulate that group");
   world_.guarded([&] {
     require(options.self.is_witness == replica.is_witness() && &replica.host() == &host_,
             "ownership: member ",

@@ -142,11 +142,15 @@ class ProgressWatch {
 
   /// A member that is slow, but still answers in time, may lead. Then any commit counts.
   [[nodiscard]] bool is_slowed() const {
-    // With tiny appends, each read from a crawling disk brings a follower only a few entries.
+    // With tiny appends, each read from a crawling disk brings a follower only a few entries. So
+    // does each round trip to a distant follower, if few appends may be on their way.
     const SimReplica* leader = group_.leader();
-    if (leader != nullptr && leader->host().faults.crawling_disk > 0 &&
-        leader->driver().options().raft.max_append_bytes < 1024 &&
-        std::ranges::any_of(leader->driver().status().progress, &ProgressStatus::fetching))
+    const auto is_starved = [&](const ProgressStatus& each) {
+      return (each.fetching && leader->host().faults.crawling_disk > 0) ||
+             (each.inflight_full && world_.options.unequal && each.inflight_messages <= 3);
+    };
+    if (leader != nullptr && leader->driver().options().raft.max_append_bytes < 1024 &&
+        std::ranges::any_of(leader->driver().status().progress, is_starved))
       return true;
     const Replicas members = group_.members();
     return any_path(members,
