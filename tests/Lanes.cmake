@@ -48,7 +48,7 @@ take_turns(2 "cluster/(methods_with_)?setups" tests/jepsen-lite tests/states)
 
 # The long tests, by the part of .ci/long that runs them. The first part that matches has the test.
 set(RAFTKIT_LONG_PARTS upgrade older clusters packages fresh seeds)
-set(RAFTKIT_PART_upgrade "cluster/(mixed_versions|released_data)_${RAFTKIT_PREVIOUS_VERSION}")
+set(RAFTKIT_PART_upgrade "cluster/(mixed_versions|released_data)_${RAFTKIT_PREVIOUS_VERSION}" "cluster/verdicts_after_upgrade")
 set(RAFTKIT_PART_older "cluster/(mixed_versions_.*|released_data_.*|witnesses_after_upgrade|upgrade_release_to_hosts)")
 set(RAFTKIT_PART_clusters
   "cluster/(site_loss_[35]|witness_under_faults_[35]|shards_faults_1000|auth_guards_stalls|kill_leaders|.*_long)"
