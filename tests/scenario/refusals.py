@@ -17,10 +17,13 @@ import subprocess
 import sys
 import time
 
+from harness.api_client import expect_equal
+from harness.bad_days import Member, add_again
 from harness.cases import Failed, Skipped, expect, run
-from harness.members import etcdctl, wait_until
+from harness.members import Cluster, etcdctl, wait_until
 from harness.seeds import RANDOM
 from harness.steps import END_SECONDS, ended, http_status, refused
+from options import give_gamma_another_store
 
 LEVELDB = ["--log-storage=leveldb"]
 NOT_LOCAL = "http://203.0.113.7:2379"  # an address of the documentation's net: nobody has it
@@ -94,6 +97,10 @@ def another_token_than_the_others(cluster):
         expect(cluster.log(member), "compare --initial-cluster and --initial-cluster-token of both")
     if cluster.is_healthy(cluster.client(2)):
         raise Failed("a member of another cluster serves")
+    cluster.terminate(2)
+    shutil.rmtree(cluster.data(2))
+    cluster.start_member(2, initial_cluster_token="one")
+    cluster.wait_until_healthy()
 
 
 def directory_of_another_cluster(cluster):
@@ -121,6 +128,42 @@ def written(cluster):
     return values
 
 
+def replace(cluster: Cluster, member: int) -> None:
+    """Replaces a stopped member as runbooks.md says, and checks that it gets the keys."""
+    other = Member(cluster, cluster.running()[0])
+    other.soon("kv/put", key=b"meanwhile")
+    listed, = (each for each in other.must("cluster/member/list")["members"] if each["peerURLs"] == [cluster.peer(member)])
+    other.soon("cluster/member/remove", ID=listed["ID"])
+    expect_equal("the keys of the new member", add_again(cluster, member, other).values(), other.values())
+
+
+def options_that_do_not_fit_the_directory(cluster: Cluster) -> None:
+    """No refusal harms the directory, so the right options start the member again."""
+    values = written(cluster)
+    cluster.terminate(1)
+    cluster.terminate(2)
+    refused(cluster, 2, 1, "belongs to member beta", data_dir=cluster.data(1))
+    refused(cluster, 2, 1, "use its parent directory", data_dir=f"{cluster.data(2)}/member")
+    refused(cluster, 2, 1, "start it without --wal-dir", wal_dir=f"{cluster.directory}/elsewhere")
+    refused(cluster, 2, 1, "holds the log of another member", wal_dir=f"{cluster.data(1)}/member")
+    refused(cluster, 2, 1, "start it without --witness", witness="true", initial_witnesses="gamma")
+    for member in (1, 2):
+        cluster.start_member(member)
+    cluster.wait_until_healthy()
+    expect_equal("the number of keys", len(Member(cluster, 2).values()), len(values))
+
+
+def only_the_store_is_left(cluster: Cluster) -> None:
+    written(cluster)
+    cluster.stop()
+    os.unlink(f"{cluster.data(2)}/member/identity")
+    shutil.rmtree(f"{cluster.data(2)}/member/wal")
+    refused(cluster, 2, 1, "this member has no log")
+    for member in (0, 1):
+        cluster.start_member(member)
+    replace(cluster, 2)
+
+
 def lost(part, flags=()):
     """The data directory, or part of it, is gone: the member must not vote again."""
 
@@ -131,7 +174,7 @@ def lost(part, flags=()):
         path = os.path.join(cluster.data(2), part)
         shutil.rmtree(path) if os.path.isdir(path) else os.unlink(path)
         refused(cluster, 2, 1, "start_failed", cluster.data(2), "add it again")
-        cluster.wait_until_healthy(0)
+        replace(cluster, 2)
 
     case.__name__ = "lost " + (part or "directory")
     return case
@@ -149,7 +192,7 @@ def lost_while_nobody_can_be_asked(cluster):
     for member in range(2):
         cluster.start_member(member)
     ended(cluster, 2, process, 1, before, "server_failed", "is registered with data directory ID", "add it again")
-    cluster.wait_until_healthy(0)
+    replace(cluster, 2)
 
 
 def emptied(cluster):
@@ -159,6 +202,7 @@ def emptied(cluster):
     shutil.rmtree(log)
     os.mkdir(log)
     refused(cluster, 2, 1, "is empty, but", log, "was in use")
+    replace(cluster, 2)
 
 
 def inspected(cluster, member, *options):
@@ -213,7 +257,7 @@ def damaged(place, pattern, change, flags=()):
         refused(cluster, 2, 1, "start_failed", os.path.dirname(path), "add it again")
         if not place.startswith("state"):
             found_by_inspection(cluster, os.path.dirname(path))
-        cluster.wait_until_healthy(0)
+        replace(cluster, 2)
 
     case.__name__ = f"{change.__name__} in {place}/{pattern}"
     return case
@@ -249,6 +293,9 @@ def other_log_than_before(cluster):
     cluster.kill(2)
     os.mkdir(f"{cluster.data(2)}/member/wal")
     refused(cluster, 2, 1, "member/wal", "member/log", "found two logs")
+    os.rmdir(f"{cluster.data(2)}/member/wal")
+    cluster.start_member(2)
+    cluster.wait_until_healthy(2)
 
 
 def flipped_bit(file, size):
@@ -278,7 +325,13 @@ def old_copy(cluster):
     shutil.rmtree(cluster.data(2))
     os.rename(cluster.data(2) + ".copy", cluster.data(2))
     refused(cluster, 2, 1, "acknowledged entries were lost", "its log ends at")
-    cluster.wait_until_healthy(0)
+    replace(cluster, 2)
+
+
+def store_that_fails_the_initial_check(cluster: Cluster) -> None:
+    give_gamma_another_store(cluster)
+    refused(cluster, 2, 1, "this member's data may be corrupt", experimental_initial_corrupt_check="true")
+    replace(cluster, 2)
 
 
 def full_disk(cluster):
@@ -373,8 +426,8 @@ CASES = [
     damaged("log", "*.log", flipped_bit, LEVELDB),
     *(damaged(place, pattern, change, flags) for place, flags in (("log", LEVELDB), ("state/db-*", ["--max-repairs=0"]))
       for pattern, change in (("MANIFEST-*", flipped_bit), ("CURRENT", cut_to_nothing))),
-    other_log_than_before, only_stopped_members_are_inspected,
-    unsynced_state_is_made_again, old_copy, full_disk,
+    other_log_than_before, only_stopped_members_are_inspected, options_that_do_not_fit_the_directory, only_the_store_is_left,
+    unsynced_state_is_made_again, old_copy, store_that_fails_the_initial_check, full_disk,
 ]
 
 
