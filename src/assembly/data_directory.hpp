@@ -16,8 +16,8 @@ namespace raftkit::assembly {
 
 /// The advice for a member whose data are damaged.
 inline constexpr const char* kReplace =
-    "This member cannot continue with the remaining data: remove it from the cluster, and add it "
-    "again as a new member with an empty --data-dir";
+    "If that cannot be corrected, keep this directory, remove the member from the cluster, and add "
+    "it again as a new member with an empty --data-dir";
 
 /// Returns the same error, with a message that begins with `where`.
 [[nodiscard]] Error in_context(const std::string& where, const Error& error);

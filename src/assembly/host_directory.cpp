@@ -14,7 +14,8 @@ namespace raftkit::assembly {
 namespace {
 
 constexpr const char* kReplaceHost =
-    "This host cannot continue with the remaining data: start it as a new host, with an empty "
+    "This host cannot continue with the remaining data: keep this directory, start it as a new "
+    "host, with an empty "
     "--data-dir and --initial-join, and replace its replica in each group";
 
 std::vector<Member> founders_of(const Identity& identity, const config::MemberOptions& options) {

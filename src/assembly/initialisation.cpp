@@ -39,7 +39,7 @@ Result<void> check_unused(const NewMember& member, const FirstStart& plan, const
       Errc::invalid_option,
       member.log_path +
           " was created for a new cluster, but --initial-cluster-state is existing: remove " +
-          path_in(member, "") + " and start again");
+          path_in(member, "") + " and that log, and start again");
 }
 
 // An interrupted first start may have left its seed in the state machine. With an identity, the
@@ -56,8 +56,8 @@ Result<void> check_unseeded(const NewMember& member) {
                    to_string(*applied) +
                    ", but this member has no log. If a first start with initial data was "
                    "interrupted, repeat it with the same data. Otherwise start a new cluster "
-                   "from a backup, or remove " +
-                   path_in(member, ""));
+                   "from a backup, or move " +
+                   path_in(member, "") + " aside, which may hold the only copy of the data");
 }
 
 Result<void> install_planned_seed(const NewMember& member, FirstStart& plan) {

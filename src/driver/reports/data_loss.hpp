@@ -43,7 +43,7 @@ inline constexpr Remedies kNodeRemedies{
     "until the member has caught up, in case no other member has the data",
     "remove the member from the cluster and add it again",
     " was removed from the cluster. To bring it back, add it again and start it with an empty data "
-    "directory",
+    "directory. Keep this one until it has caught up",
     nullptr};
 inline constexpr const char* kReplaceReplica =
     "if another member has the data, remove this replica from its group, erase it with "
@@ -51,7 +51,8 @@ inline constexpr const char* kReplaceReplica =
 inline constexpr Remedies kHostRemedies{
     kReplaceReplica,
     kReplaceReplica,
-    " was removed from its group. Erase it with Host::async_erase_group()",
+    " was removed from its group. If the group still works, erase it with "
+    "Host::async_erase_group()",
     " was added as a witness, but was started as a data member. Start the group with "
     "self.is_witness"};
 
