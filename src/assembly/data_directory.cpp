@@ -186,7 +186,7 @@ Result<void> check_not_alone(const Identity& identity,
     return {};
   for (const GroupId group : groups) {
     // The recovery deals with a damaged log.
-    const auto has_grown = driver::has_had_peers(log_store, group);
+    const auto has_grown = driver::may_have_had_peers(log_store, group);
     if (!has_grown || *has_grown) return {};
   }
   return Error(

@@ -37,6 +37,8 @@ struct Verdict {
   std::uint32_t accuser;  ///< the lower half of its ID; 0 in a record of 0.5.0 or earlier
 };
 
+/// The verdict of 0.4.0 and 0.5.0 for a member that ran with another store ID than its log names.
+inline constexpr NodeId kMistypedStore{~std::uint64_t{1}};
 /// What remains of a lifted verdict. The member may have voted in that term, so it votes no more.
 inline constexpr NodeId kUnknownVote{0xffff'ff00'0000'0000};
 

@@ -91,9 +91,12 @@ void Driver::on_peer(const PeerReport& report) {
   }
   if (report.state == PeerState::connected || report.state == PeerState::disconnected)
     reports_.on_connection(report.peer);
-  // The peer learns what is committed here before it can win an election without that. (H5)
+  // The peer learns what is committed here before it can win an election without that. A voter that
+  // follows another leader tells it when it is asked for its vote. (H5)
+  const bool will_be_asked = membership()->is_voter(options_.raft.id) &&
+                             soft_state().leader.value_or(report.peer) != report.peer;
   if (report.state == PeerState::connected && !options_.is_hosted && term() > kBootstrap.term &&
-      soft_state().leader.value_or(report.peer) == report.peer)
+      !will_be_asked)
     reports_.send(report.peer, bare_report());
   failover_.on_peer(report);
 }

@@ -43,6 +43,9 @@ struct Recovered {
   bool lacks_lineage = false;  ///< a store has dropped it, or an older release wrote the snapshot
   Index members_since = {};    ///< as DriverState::members_since()
   std::optional<base::Verdict> verdict = {};
+  /// The member has published this Member::store, and its verdict only says that it once ran with
+  /// another.
+  std::optional<StoreId> acquitting_store = {};
 };
 
 }  // namespace raftkit::driver

@@ -42,6 +42,8 @@ void note_publication(Recovered& recovered, NodeId member) {
   const auto note = [&](Index index) {
     const Member* self = members->find(member);
     if (self == nullptr) return;
+    if (initial.hard_state.voted_for == base::kMistypedStore && self->store != StoreId{0})
+      recovered.acquitting_store = self->store;
     recovered.origin = origin_of(*self);
     recovered.promise_milliseconds =
         std::max(index > initial.hard_state.commit ? recovered.promise_milliseconds : 0,
@@ -523,12 +525,13 @@ Result<std::optional<PersistBatch>> plan_to_survive(LogStorage& log,
   return std::optional(decree.take());
 }
 
-Result<bool> has_had_peers(LogStorage& log, GroupId group) {
+Result<bool> may_have_had_peers(LogStorage& log, GroupId group) {
   const auto loaded = log.load(group);
   if (!loaded) return loaded.error();
   if (!*loaded) return false;
   MembershipPtr members = (*loaded)->snapshot.membership;
-  if (members->members.size() != 1) return true;
+  // The snapshot of a founding or a restore precedes the publication of the member.
+  if (members->members.size() != 1 || members->members.front().store != StoreId{0}) return true;
   const auto follow = [&](const Entry& entry) -> Result<void> {
     if (entry.type == EntryType::normal || members->members.size() > 1) return {};
     auto after = core::after_entry(members, entry);

@@ -100,9 +100,9 @@ struct StoredMember {
 /// Errors: those of the log · not_found.
 [[nodiscard]] Result<StoredMember> describe_stored(LogStorage& log, GroupId group, NodeId member);
 
-/// Returns whether the log shows that the group has, or has had, more than one member.
+/// Returns false if the log reaches back to the founding, and has never had a second member.
 /// Errors: those of the log.
-[[nodiscard]] Result<bool> has_had_peers(LogStorage& log, GroupId group);
+[[nodiscard]] Result<bool> may_have_had_peers(LogStorage& log, GroupId group);
 
 /// Reads the log back and fits the state machine to it: the commit index is at least what was
 /// applied, the membership is as of the applied index, and a snapshot that was received but not

@@ -162,7 +162,7 @@ SHORT["verdicts"] = [
     Verdicts("A", "restore", 6, 1, "RULES_0_5_0", "stale_side_stops"),
     Verdicts("A", "restore", 6, 1, "IGNORES_OWN_CHANGE", "intact_quorum_serves"),
     Verdicts("ABC", "force", 3, 1, "FORCED_KEEPS_ID", "intact_quorum_serves"),
-    Verdicts("ABC", "clone", 1, 1, "DUPLICATE_NEEDS_LEADER", "intact_quorum_serves"),
+    Verdicts("AB", "clone", 2, 2, "DUPLICATE_NEEDS_LEADER", "own_directories_start"),
     Verdicts("AB", "restore", 4, 2, "KEEPS_FIRST_FLOOR", "own_directories_start"),
     Verdicts("AB", "clone", 2, 2, "ACCUSED_CANNOT_VOUCH", "own_directories_start"),
     Verdicts("A", "wipe", 4, 1, "REFUSES_SILENTLY", "sides_alert"),

@@ -87,11 +87,14 @@ hidden byte i, a, b, found, alerts;
 #define VOTES_FOR(d, p) (!dir[d].waits && INDEX(p) >= dir[d].floor)
 
 /* H4. A later report of a voucher replaces the floor. */
+#define THIRD(d, p) ((6 - ID(d) - ID(p)) % 3)
+#define ACCEPTS_TOO(q, d, p) (RUNS(q) && CALLS(d, q) && EXTENDS(p, q))
+#define ALL_ACCEPT(d, p) (!LISTS(d, THIRD(d, p)) || ACCEPTS_TOO(THIRD(d, p), d, p) || ACCEPTS_TOO(THIRD(d, p) + 3, d, p))
 #define MAY_VOUCH(d, p) \
   (NEW_RULES && (dir[d].waits || !MISTAKE_KEEPS_FIRST_FLOOR) && !(dir[p].waits && MISTAKE_ACCUSED_CANNOT_VOUCH) && \
-   (dir[d].accuser == ID(p) || \
+   ((dir[d].accuser == ID(p) && dir[d].verdict != duplicate) || \
     (dir[d].verdict == lost_entries && dir[p].leads) || \
-    (dir[d].verdict == duplicate && (dir[p].leads || !MISTAKE_DUPLICATE_NEEDS_LEADER)) || \
+    (dir[d].verdict == duplicate && (dir[p].leads || !dir[d].waits || (ALL_ACCEPT(d, p) && !MISTAKE_DUPLICATE_NEEDS_LEADER))) || \
     (dir[d].verdict == only_copy && EXTENDS(p, d))))
 #define VOUCHES(d, p) (dir[d].verdict != 0 && MAY_VOUCH(d, p) && !DIFFER(d, p) && CONNECTED(d, p))
 
@@ -237,11 +240,12 @@ hidden byte newest, applies, votes, ballots, noticed;
  * and no other machine prevents that under H5. A member of it may have to restart first.
  * A directory has lost something if it lacks an entry that any copy has acknowledged under its ID.
  * The quorum must be of one history: a member whose log ends before a fork cannot tell the sides
- * apart, and belongs to the side that reaches it first. */
+ * apart, and belongs to the side that reaches it first. Nobody can tell whether a duplicate is intact. */
 #define IS_INTACT(d) (INCLUDES(LOG(d), acknowledged[ID(d)]) && (LOG(d) & forced) == 0)
 inline check_quorum(d, p) {
   if
-  :: IS_INTACT(d) && IS_INTACT(p) && IS_QUORUM(d, p) && EXTENDS(d, p) && p != TWIN(d) ->
+  :: IS_INTACT(d) && IS_INTACT(p) && IS_QUORUM(d, p) && EXTENDS(d, p) && p != TWIN(d) &&
+     dir[d].verdict != duplicate && dir[p].verdict != duplicate ->
      intact_quorum_serves = intact_quorum_serves && CAN_FOLLOW(p, d) &&
                             (VOTES_FOR(d, d) || VOUCHES(d, p)) && (VOTES_FOR(p, d) || VOUCHES(p, d));
      for (i : 0 .. 5) {

@@ -204,10 +204,10 @@ def bar_only_copy(cluster: Cluster) -> None:
     cluster.kill_all()
 
 
-def only_copy_meets_the_newest_directories(cluster: Cluster) -> None:
+def only_copy_meets_a_newest_directory(cluster: Cluster) -> None:
     bar_only_copy(cluster)
-    swap(cluster, 0, 1)
-    launch(cluster, *ALL)
+    swap(cluster, 0)
+    launch(cluster, 0, 2)
     Member(cluster, 2).wait_for_log("verdict_lifted")
     expect_service(cluster, b"kept")
 
@@ -258,7 +258,7 @@ def restored_quorum_elects_the_newer_member(cluster: Cluster) -> None:
     expect_service(cluster, b"kept")
 
 
-def restored_voters_go_on_without_a_newer_learner(cluster: Cluster) -> None:
+def restored_voters_wait_until_a_newer_learner_stops(cluster: Cluster) -> None:
     first, learner = start(cluster), Member(cluster, add_machine(cluster))
     first.soon("cluster/member/add", peerURLs=[cluster.peer(learner.number)], isLearner=True)
     launch(cluster, learner.number, initial_cluster_state="existing")
@@ -273,10 +273,7 @@ def restored_voters_go_on_without_a_newer_learner(cluster: Cluster) -> None:
         cluster.kill(member)
     swap(cluster, *ALL)
     launch(cluster, *ALL)
-    # A candidate may win before it has heard from the learner.
-    wait_until("a candidate gives up, or the learner is left behind",
-               lambda: any("election_given_up" in cluster.log(member) for member in ALL)
-               or "Keep this data directory" in cluster.log(learner.number))
+    wait_until("a candidate gives up", lambda: any("election_given_up" in cluster.log(member) for member in ALL))
     cluster.kill(learner.number)
     expect_service(cluster, b"early")
 
@@ -464,12 +461,12 @@ def starting_with(older: str, case: Callable[[Cluster, str], None]) -> Case:
 
 
 CASES = [
-    volumes_return_one_by_one, one_volume_returns, old_copy_returns_under_a_new_leader, only_copy_meets_the_newest_directories,
+    volumes_return_one_by_one, one_volume_returns, old_copy_returns_under_a_new_leader, only_copy_meets_a_newest_directory,
     only_copy_has_its_verdict_withdrawn, side_that_has_forgotten_the_growth_stops, both_sides_have_changed_their_members,
     moved_volume_is_taken_for_a_clone, sole_member_records_its_new_address, lone_directory_is_moved_aside,
     lone_directory_is_restored_again, lone_directory_grows, shrunk_cluster_restarts_with_its_old_options,
     only_copy_is_forced, only_copy_is_exported, restored_quorum_elects_the_newer_member,
-    restored_voters_go_on_without_a_newer_learner, *with_members(1, 3)(forced_cluster_restarts_with_a_new_id),
+    restored_voters_wait_until_a_newer_learner_stops, *with_members(1, 3)(forced_cluster_restarts_with_a_new_id),
 ]
 UPGRADE_CASES = [barred_volumes_are_freed, barred_old_copy_is_freed_among_older_members, barred_only_copy_has_its_verdict_withdrawn]
 

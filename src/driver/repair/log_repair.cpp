@@ -142,8 +142,8 @@ void LogRepair::take_state(NodeId source, const SnapshotMeta& state) {
   PersistBatch batch = first_batch({}, state);
   batch.id = kLogRepair;
   const HardState& ballot = lost_.log.hard_state;
-  if (ballot.term >= state.last.term)
-    batch.hard_state = {ballot.term, ballot.voted_for, state.last.index};
+  if (ballot.term >= state.last.term || base::Verdict::in_vote(ballot.voted_for))
+    batch.hard_state = {std::max(ballot.term, state.last.term), ballot.voted_for, state.last.index};
   ports_.write(std::move(batch));
 }
 

@@ -42,6 +42,8 @@ void for_each_number(Report& report, const Visit& visit) {
   visit(27, report.has_leader);
   visit(28, report.has_verdict);
   visit(29, report.receiver_applied.value);
+  visit(30, report.last.term.value);
+  visit(31, report.last.index.value);
 }
 
 }  // namespace

@@ -80,6 +80,7 @@ struct MemberReport {
   bool has_verdict = false;
   /// For a receiver with a verdict: the most that any process of it has reported as applied.
   Index receiver_applied;
+  EntryId last;  ///< likewise: the end of the log, if the sender is a data voter without a leader
 
   // Only a leader sets the following.
   bool is_blocked = false;

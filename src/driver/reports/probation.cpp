@@ -5,43 +5,56 @@
 
 namespace raftkit::driver {
 
-Probation::Probation(const DriverState& state, std::optional<base::Verdict> verdict)
-    : state_(state), verdict_(verdict), is_vouched_for_(state.options().withdraws_verdict) {}
+namespace {
+
+bool concerns_acknowledgements(const base::Verdict& verdict) {
+  using Reason = base::Verdict::Reason;
+  return verdict.reason == Reason::lost_entries || verdict.reason == Reason::duplicate;
+}
+
+}  // namespace
+
+Probation::Probation(const DriverState& state, const Recovered& recovered)
+    : state_(state),
+      verdict_(recovered.verdict),
+      is_vouched_for_(state.options().withdraws_verdict) {
+  if (recovered.acquitting_store == state.options().self.store) verdict_.reset();
+}
 
 void Probation::on_accepted(NodeId peer, const MemberReport& report, EntryId committed) {
+  // This member may have acknowledged an entry whose commit the peer has forgotten in a power cut.
+  const EntryId needed = verdict_ && concerns_acknowledgements(*verdict_)
+                             ? std::max(committed, report.last)
+                             : committed;
   if (is_waiting()) {
-    accepted_by_[peer] = committed;
+    accepted_by_[peer] = needed;
     is_vouched_for_ = may_vouch(peer, report, committed) || is_accepted_by_all();
   } else if (const auto earlier = accepted_by_.find(peer); earlier != accepted_by_.end()) {
     // A copy of that peer may have vouched, with entries that nobody has any more.
-    earlier->second = std::min(earlier->second, committed);
+    earlier->second = std::min(earlier->second, needed);
   }
 }
 
 bool Probation::may_vouch(NodeId peer, const MemberReport& report, EntryId committed) const {
   using Reason = base::Verdict::Reason;
-  switch (verdict_->reason) {
-    case Reason::lost_entries:
-    case Reason::duplicate:
-      // A leader knows best what this member has acknowledged, and holds all that is committed.
-      if (report.has_leader) return report.leads && committed.term == report.term;
-      if (verdict_->reason == Reason::duplicate) return true;  // It has found no other process.
-      break;
-    case Reason::only_copy:
-      if (!report.has_verdict && committed.index >= state_.status().commit) return true;
-      break;
-    // Founders 1 and 2 lose their disks, and found the group again. After founder 3 has told them
-    // of their loss, they must not acquit each other.
-    case Reason::other_directory:
-    case Reason::outdated:
-      break;
-  }
-  return verdict_->is_by(peer);
+  // A leader knows best what this member has acknowledged, and holds all that is committed.
+  if (concerns_acknowledgements(*verdict_) && report.has_leader)
+    return report.leads && committed.term == report.term;
+  // Without a leader, the peer may hold the entries and never hear that they are committed.
+  const EntryId held =
+      report.last.term <= state_.last_entry().term ? std::max(committed, report.last) : committed;
+  if (verdict_->reason == Reason::only_copy && !report.has_verdict &&
+      held.index >= state_.status().commit)
+    return true;
+  // Founders 1 and 2 lose their disks, and found the group again. After founder 3 has told them of
+  // their loss, they must not acquit each other.
+  return verdict_->reason != Reason::duplicate && verdict_->is_by(peer);
 }
 
-/// A record without an accuser may come from any voter.
+/// A record without an accuser may come from any voter. The other process of a duplicate may have
+/// committed entries with any of them.
 bool Probation::is_accepted_by_all() const {
-  return !verdict_->has_accuser() &&
+  return (!verdict_->has_accuser() || verdict_->reason == base::Verdict::Reason::duplicate) &&
          std::ranges::all_of(state_.membership()->voters, [this](NodeId voter) {
            return voter == state_.options().self.id || accepted_by_.contains(voter);
          });

@@ -14,7 +14,7 @@ namespace raftkit::driver {
 /// it, and then catches up with what that peer has committed. Owner: driver.
 class Probation {
  public:
-  Probation(const DriverState& state, std::optional<base::Verdict> verdict);
+  Probation(const DriverState& state, const Recovered& recovered);
 
   /// The sender of `report` has confirmed a report of this process, and has the same history up to
   /// `committed`.
@@ -38,7 +38,7 @@ class Probation {
 
   const DriverState& state_;
   std::optional<base::Verdict> verdict_;
-  std::map<NodeId, EntryId> accepted_by_;  // with what each has committed
+  std::map<NodeId, EntryId> accepted_by_;  // with what each may have committed
   bool is_vouched_for_;
 };
 

@@ -202,7 +202,12 @@ Bytes ReportExchange::compose(Peer& peer, MessageClass carrier) {
   report.members = checks_.members();
   report.has_leader = state_.soft_state().leader.has_value();
   report.has_verdict = probation_.verdict().has_value();
-  if (peer.known && peer.known->has_verdict) report.receiver_applied = peer.most_applied;
+  if (peer.known && peer.known->has_verdict) {
+    report.receiver_applied = peer.most_applied;
+    const bool may_lead =
+        !state_.is_witness() && state_.membership()->is_voter(state_.options().self.id);
+    if (may_lead && !report.has_leader) report.last = state_.last_entry();
+  }
   if (peer.wish == Wish::confirmation) report.history = checks_.history();
   if (state_.leads()) {
     report.leads = true;

@@ -78,6 +78,98 @@ TEST_CASE("Only the heartbeat of another history is answered with a report",
   CHECK(member.ports.sent.empty() != is_heartbeat);
 }
 
+TEST_CASE("A leader's whole log counts as committed, except in a past term",
+          "[driver][histories]") {
+  const bool is_past = GENERATE(false, true);
+  Follower member;
+  SECTION("this member leads") {
+    member.win_election();
+    MemberReport report = member.answer_of(3, 9);
+    report.term = Term{is_past ? 4U : 3U};
+    member.tell(3, report);
+  }
+  SECTION("the peer leads") {
+    if (is_past) member.hear(2, HeartbeatRequest{}, Term{10});
+    MemberReport report = member.fork_of(3);
+    report.history->settled = Index{3};
+    member.tell(3, report);
+  }
+  CHECK(member.ignores(3) != is_past);
+}
+
+TEST_CASE("A leader's word that it lacks entries holds for its term", "[driver][histories]") {
+  Follower member;
+  MemberReport report = member.answer_of(2);
+  report.lacks_entries = true;
+  report.term = Term{GENERATE(1U, 2U)};
+  member.tell(2, report);
+  CHECK(member.ignores(2) == (report.term == Term{2}));
+}
+
+TEST_CASE("A proof of loss holds for the term, with or without reports", "[driver][histories]") {
+  Follower member;
+  const bool has_reports = GENERATE(false, true);
+  const auto hear_again = [&] {
+    has_reports ? member.tell(3, member.answer_of(3)) : member.hear(3, HeartbeatResponse{});
+  };
+  for (int proof = 0; proof < 2; ++proof)
+    member.node->reports().on_proof_of_loss(NodeId{3}, "it has more");
+
+  hear_again();
+  CHECK((member.ignores(3) && member.reported(Kind::peer_differs) == 1));
+  CHECK_FALSE(member.node->reports().health_of(NodeId{3}).has_state());
+  member.hear(2, HeartbeatRequest{}, Term{3});
+  hear_again();
+  CHECK_FALSE(member.ignores(3));
+}
+
+TEST_CASE("Of members that count differently, only one that joined with wrong founders stops",
+          "[driver][histories]") {
+  const std::vector<NodeId> founders =
+      GENERATE(std::vector{NodeId{2}}, std::vector{NodeId{3}}, std::vector{NodeId{1}, NodeId{2}});
+  Membership members = *ReportedReplica::founders(3);
+  members.founders = founders;
+  ReportedReplica member(std::make_shared<const Membership>(members));
+  member.begin();
+  const bool has_forked = GENERATE(false, true);
+  MemberReport report = has_forked ? member.fork_of(2) : member.answer_of(2);
+  report.leads = GENERATE(false, true);
+  report.founding_digest = GENERATE(7U, 8U);
+  report.members = {report.members.digest + 2, Index{4}, Index{4}};
+
+  member.tell(2, report);
+
+  const bool is_misled = founders.size() == 1 && report.leads && report.founding_digest != 7;
+  CHECK(member.ignores(2));
+  CHECK(member.reported(Kind::other_founders) == 0);  // A snapshot would come too late.
+  CHECK(member.ports.failures.empty() != (is_misled && founders[0] == NodeId{2} && !has_forked));
+  CHECK_FALSE(member.stored_verdict());
+}
+
+TEST_CASE("A newcomer says once that its leader has other founders", "[driver][histories]") {
+  ReportedReplica member;
+  member.start();
+  MemberReport report = member.answer_of(2);
+  report.leads = GENERATE(false, true);
+  report.founding_digest = GENERATE(0U, 7U, 8U);
+
+  for (int count = 0; count < 2; ++count, ++report.stamp)
+    member.tell(2, report);
+
+  CHECK(member.reported(Kind::other_founders) ==
+        (report.leads && report.founding_digest == 8 ? 1 : 0));
+}
+
+TEST_CASE("A node that is no member yet compares no members", "[driver][histories]") {
+  ReportedReplica member;
+  member.options.raft.id = member.options.self.id = NodeId{9};
+  member.begin();
+  MemberReport report = member.answer_of(2);
+  report.members = {5, Index{1}, Index{4}};
+  member.tell(2, report);
+  CHECK_FALSE(member.ignores(2));
+}
+
 // --- verdicts
 
 TEST_CASE("A member that a quorum has left behind stops", "[driver][histories]") {
@@ -85,6 +177,20 @@ TEST_CASE("A member that a quorum has left behind stops", "[driver][histories]")
   member.tell(2, member.fork_of(2));
   CHECK(member.has_stopped_for(Reason::only_copy, 2));
   CHECK_THAT(member.ports.failures.at(0).message(), Catch::Contains("--withdraw-verdict"));
+}
+
+TEST_CASE("A member syncs its first verdict, and tells its peers", "[driver][histories]") {
+  Follower member;
+  member.tell(3, member.answer_of(3));
+  member.ports.sent.clear();
+
+  for (const NodeId peer : {NodeId{2}, NodeId{3}})
+    member.node->on_peer(
+        {peer, PeerState::rejected, Error(Errc::store_mismatch), PeerReport::By::peer});
+
+  REQUIRE(member.ports.writes.size() == 1);
+  CHECK(member.ports.writes.front().sync_hard_state);
+  CHECK(member.ports.sent.size() == 1);
 }
 
 TEST_CASE("A member that may not have been left behind goes on", "[driver][histories]") {
@@ -124,6 +230,13 @@ TEST_CASE("A heartbeat commits no entry of another history", "[driver][histories
 
   CHECK(member.has_stopped_for(Reason::lost_entries, sender) ==
         (commit == 4 && sender == 2 && !is_stale));
+}
+
+TEST_CASE("A heartbeat for what is committed here shows no loss of this member",
+          "[driver][histories]") {
+  Follower member;
+  member.tell(2, member.fork_of(2), {Term{9}, HeartbeatRequest{Index{GENERATE(4U, 5U)}}});
+  CHECK(member.has_stopped_for(Reason::only_copy, 2));
 }
 
 TEST_CASE("The leader of a side that has forgotten a membership change stops",
@@ -213,7 +326,7 @@ TEST_CASE("The refusal of a data directory proves nothing if it is mutual", "[dr
 
 TEST_CASE("A stranger's refusal stops only a sole member", "[driver][histories]") {
   const std::size_t count = GENERATE(1U, 3U);
-  ReportedReplica member(count);
+  ReportedReplica member(ReportedReplica::founders(count));
   member.begin();
   member.refuse(9, Errc::store_mismatch, PeerReport::By::us);
   member.refuse(9, Errc::duplicate_member);
@@ -236,20 +349,23 @@ TEST_CASE("A process at the recorded address is a duplicate only if most members
 
 TEST_CASE("A leader that a member takes for removed insists when its quorum has confirmed it twice",
           "[driver][histories]") {
-  DriverGroup group({.voters = 5});
+  const bool is_hosted = GENERATE(false, true);
+  DriverGroup group({.voters = 5, .tune = [=](auto& options) { options.is_hosted = is_hosted; }});
   group.elect(1);
   group.tick_all(2);
   const std::uint64_t caller = GENERATE(1U, 2U);
+  const NodeId refuser{GENERATE(5U, 9U)};
   const Errc why = GENERATE(Errc::peer_not_found, Errc::cluster_mismatch);
   const auto insists = [&] { return group.node(caller).knows_up_to() > Index{1'000}; };
 
   for (int call = 0; call < 2; ++call) {
     CHECK_FALSE(insists());
-    group.node(caller).on_peer({NodeId{5}, PeerState::rejected, Error(why), PeerReport::By::peer});
+    group.node(caller).on_peer({refuser, PeerState::rejected, Error(why), PeerReport::By::peer});
     group.tick_all(2);
   }
 
-  CHECK(insists() == (caller == 1 && why == Errc::peer_not_found));
+  CHECK(insists() ==
+        (caller == 1 && !is_hosted && refuser == NodeId{5} && why == Errc::peer_not_found));
   group.tick_all(1'000);
   CHECK_FALSE(insists());
 }
@@ -257,7 +373,11 @@ TEST_CASE("A leader that a member takes for removed insists when its quorum has 
 // --- elections
 
 TEST_CASE("A member reports at once to a peer that may campaign", "[driver][histories]") {
-  Follower member;
+  const bool is_voter = GENERATE(false, true);
+  const MembershipChange change{
+      .steps = {{MemberOperation::make_learner, {NodeId{is_voter ? 3U : 1U}}}}};
+  ReportedReplica member;
+  member.store({{EntryType::membership, encode(change)}}).start();
   CHECK(member.greetings == 2);
 
   member.hear(2, HeartbeatRequest{}, Term{2});
@@ -265,7 +385,7 @@ TEST_CASE("A member reports at once to a peer that may campaign", "[driver][hist
   for (const NodeId peer : {NodeId{2}, NodeId{3}})
     member.node->on_peer({peer, PeerState::connected});
 
-  REQUIRE(member.ports.sent.size() == 1);
+  REQUIRE(member.ports.sent.size() == (is_voter ? 1 : 2));
   CHECK(member.ports.sent.front().to == NodeId{2});
 }
 

@@ -60,7 +60,9 @@ TEST_CASE("A member with a verdict takes no part until its accuser accepts it",
   CHECK_FALSE(member.own_report(3).health.has_state());
   CHECK(member.metrics.gauges[GaugeMetric::has_verdict] == 1);
 
-  member.tell(2, member.answer_of(2));
+  MemberReport leaders = member.answer_of(2);
+  leaders.leads = leaders.has_leader = true;
+  member.tell(2, leaders);
 
   CHECK_FALSE(member.stored_verdict());
   CHECK(member.ports.health == std::vector{Kind::verdict_stands, Kind::verdict_lifted});
@@ -102,15 +104,18 @@ TEST_CASE("The reason decides whether another member than the accuser may vouch"
   MemberReport report = member.answer_of(3);
   std::set<Reason> lifted;
   SECTION("it has no leader") {
-    lifted = {Reason::only_copy, Reason::duplicate};
+    lifted = {Reason::only_copy};
   }
   SECTION("it has a verdict itself") {
     report.has_verdict = true;
-    lifted = {Reason::duplicate};
   }
   SECTION("it has committed less") {
     report.history->settled = Index{3};
-    lifted = {Reason::duplicate};
+  }
+  SECTION("it has committed less, but holds the entries or others") {
+    report.history->settled = Index{3};
+    report.last = at(GENERATE(2U, 3U), 4);
+    if (report.last.term == Term{2}) lifted = {Reason::only_copy};
   }
   SECTION("it follows") {
     report.has_leader = true;
@@ -151,13 +156,43 @@ TEST_CASE("A verdict stays until the member has what its voucher has committed",
   CHECK(member.log->load({}).value().value().hard_state.voted_for == NodeId{3});
 }
 
-TEST_CASE("A verdict of 0.5.0 is lifted when all other voters accept the member",
+TEST_CASE("A duplicate, or a member that 0.5.0 has barred, needs all other voters",
           "[driver][probation]") {
-  Accused member(NodeId{~std::uint64_t{GENERATE(0U, 1U, 2U)}});
+  Accused member(GENERATE(NodeId{~std::uint64_t{0}},
+                          NodeId{~std::uint64_t{2}},
+                          Verdict(Reason::duplicate, NodeId{2}).as_vote()));
   member.tell(2, member.answer_of(2));
   CHECK(member.stored_verdict());
   member.tell(3, member.answer_of(3));
   CHECK_FALSE(member.stored_verdict());
+}
+
+TEST_CASE("A member that has lost entries also needs the uncommitted ones of its voucher",
+          "[driver][probation]") {
+  const Reason reason = GENERATE(Reason::lost_entries, Reason::outdated);
+  Accused member(reason);
+  MemberReport report = member.answer_of(2);
+  report.last = at(2, 5);
+  member.tell(2, report);
+  CHECK(member.stored_verdict().has_value() == (reason == Reason::lost_entries));
+}
+
+TEST_CASE("The right store ID still ends the verdict of 0.5.0 for a mistyped one",
+          "[driver][probation]") {
+  ReportedReplica member;
+  member.vote = NodeId{~std::uint64_t{GENERATE(1U, 2U)}};
+  const StoreId published{GENERATE(1U, 8U)};
+  member.store({{EntryType::member_update, encode(Member{.id = NodeId{1}, .store = published})}})
+      .start();
+  CHECK((member.reported(Kind::verdict_stands) == 0) ==
+        (member.vote == base::kMistypedStore && published == StoreId{1}));
+}
+
+TEST_CASE("A member that meets the cause again keeps its verdict", "[driver][probation]") {
+  Accused member(Reason::lost_entries);
+  member.tell(2, member.answer_of(2, 5));
+  member.tell(2, member.answer_of(2, 4), {Term{2}, HeartbeatRequest{Index{9}}});
+  CHECK(member.has_stopped_for(Reason::lost_entries, 2));
 }
 
 TEST_CASE("The voters cannot vouch in place of an accuser that they do not know",
@@ -194,6 +229,8 @@ TEST_CASE("A peer with a verdict learns the history, and how far its member has 
           "[driver][probation]") {
   ReportedReplica member;
   member.begin();
+  const bool has_leader = GENERATE(false, true);
+  if (has_leader) member.hear(3, HeartbeatRequest{}, Term{2});
   MemberReport original = member.answer_of(2);
   original.health.applied = Index{4};
   member.tell(2, original);
@@ -205,6 +242,7 @@ TEST_CASE("A peer with a verdict learns the history, and how far its member has 
 
   const MemberReport answer = driver::decode_report(member.ports.sent.back().report).value();
   CHECK(answer.history.has_value() == copy.has_verdict);
+  CHECK(answer.last == (copy.has_verdict && !has_leader ? at(2, 4) : EntryId{}));
   CHECK(answer.receiver_applied == Index{copy.has_verdict ? 4U : 0U});
 }
 
@@ -216,9 +254,14 @@ TEST_CASE("A verdict outlasts the repair of the log", "[driver][probation]") {
   member.store({ReportedReplica::mark(), {EntryType::lost, {}}, command}, 4).start();
   member.tick();
 
-  AppendRequest missing;
-  missing.entries.push_back({at(2, 3), command.type, command.payload});
-  member.hear(2, missing);
+  SECTION("by entries") {
+    AppendRequest missing;
+    missing.entries.push_back({at(2, 3), command.type, command.payload});
+    member.hear(2, missing);
+  }
+  SECTION("by a state of a later term") {
+    member.offer(2, at(5, 9));
+  }
 
   CHECK(member.ports.restarts == 1);
   CHECK(member.stored_verdict());

@@ -391,6 +391,17 @@ TEST_CASE("The membership is as of the applied index", "[driver]") {
   CHECK(at_3->initial.membership->find(NodeId{2})->name == "late");
 }
 
+TEST_CASE("A snapshot hides whether a sole member has had peers", "[driver]") {
+  const auto log = storage::make_memory_log_storage();
+  const bool is_published = GENERATE(false, true);
+  Membership members = *voters(1);
+  members.members.at(0).store = StoreId{is_published ? 7U : 0U};
+  const PersistBatch batch =
+      driver::first_batch({}, {at(2, 9), std::make_shared<const Membership>(members)});
+  REQUIRE(log->write({&batch, 1}));
+  CHECK(driver::may_have_had_peers(*log, {}).value() == is_published);
+}
+
 TEST_CASE("Forcing a group ends the verdict of the member with the only copy", "[driver]") {
   World world;
   world.append(Term{1}, Index{2}, Index{3});

@@ -17,7 +17,7 @@ struct ReportedReplica : LoneReplica {
   using Reason = base::Verdict::Reason;
   static constexpr std::uint64_t kFoundingDigest = 7;
 
-  explicit ReportedReplica(std::size_t count = 3) : LoneReplica(founders(count)) {
+  explicit ReportedReplica(MembershipPtr first = founders(3)) : LoneReplica(std::move(first)) {
     options.self.store = StoreId{1};
   }
 
