@@ -9,9 +9,10 @@ import shutil
 import sys
 
 from harness.api_client import expect_equal
-from harness.bad_days import Member, ctl, exit_status, restore, snapshot_command, start, with_members
+from harness.bad_days import Member, add_again, ctl, exit_status, restore, snapshot_command, start, with_members
 from harness.cases import Skipped, expect, run
 from harness.members import Cluster
+from harness.steps import refused, start_alone
 
 BUMP = 1000000000
 
@@ -76,6 +77,44 @@ def second_adoption_is_refused(cluster: Cluster) -> None:
     expect_equal("the keys", start(cluster, f"--data-dir={moved}").values(), {b"key": b"later"})
 
 
+def member_from_another_snapshot_is_restored_again(cluster: Cluster) -> None:
+    def start_from(file: str, member: int) -> None:
+        shutil.rmtree(cluster.data(member), ignore_errors=True)
+        own = ("name", "data-dir", "initial-advertise-peer-urls", "initial-cluster", "initial-cluster-token")
+        snapshot_command(cluster, "restore", file, *(f"--{name}={cluster.options(member)[name]}" for name in own))
+        cluster.start_member(member)
+
+    start_alone(cluster)
+    older = shutil.move(save(cluster), f"{cluster.directory}/older.db")
+    Member(cluster).must("kv/put", key=b"saved")
+    newer = save(cluster)
+    cluster.stop()
+    for member, file in enumerate((newer, newer, older)):
+        start_from(file, member)
+    Member(cluster, 2).wait_for_log("cluster ID mismatch")
+    Member(cluster).soon("kv/put", key=b"later")
+    cluster.terminate(2)
+    start_from(newer, 2)
+    cluster.wait_until_healthy()
+    expect_equal("the keys", set(Member(cluster, 2).values()), {b"saved", b"later"})
+
+
+def member_without_data_cannot_be_forced(cluster: Cluster) -> None:
+    """The second member listens on another port than it advertises, so the leader never reaches it."""
+    start_alone(cluster)
+    first = Member(cluster)
+    first.must("kv/put", key=b"key")
+    first.soon("cluster/member/add", peerURLs=[cluster.peer(1)])
+    cluster.start_member(1, initial_cluster_state="existing", listen_peer_urls=cluster.peer(2))
+    Member(cluster, 1).wait_for_log("member_bootstrap")
+    cluster.stop()
+    refused(cluster, 1, 1, "has never received the cluster's data", force_new_cluster="true")
+    start_alone(cluster, force_new_cluster="true")
+    cluster.terminate(0)
+    start_alone(cluster)
+    expect_equal("the keys", add_again(cluster, 1, first).values(), {b"key": b""})
+
+
 def add_roles(root: Member) -> None:
     for number in range(5):
         root.must("auth/role/add", name=f"later{number}")
@@ -115,7 +154,8 @@ def simple_token_after_a_forced_recovery(cluster: Cluster) -> None:
 CASES = [
     *with_members(1)(bumped_revision_can_be_watched_and_saved, compressed_files_and_pipes_are_named, second_adoption_is_refused,
                      jwt_after_a_restore),
-    simple_token_after_a_forced_recovery,
+    *with_members(2)(member_without_data_cannot_be_forced),
+    simple_token_after_a_forced_recovery, member_from_another_snapshot_is_restored_again,
 ]
 
 if __name__ == "__main__":

@@ -18,7 +18,7 @@ import sys
 import time
 
 from harness.api_client import expect_equal
-from harness.bad_days import Member, add_again
+from harness.bad_days import Member, add_again, flip_bit, start
 from harness.cases import Failed, Skipped, expect, run
 from harness.members import Cluster, etcdctl, wait_until
 from harness.seeds import RANDOM
@@ -151,6 +151,32 @@ def options_that_do_not_fit_the_directory(cluster: Cluster) -> None:
         cluster.start_member(member)
     cluster.wait_until_healthy()
     expect_equal("the number of keys", len(Member(cluster, 2).values()), len(values))
+
+
+def options_of_a_running_member(cluster: Cluster) -> None:
+    """Only the directory and the URLs to listen on are the third member's own."""
+    for member in (0, 1):
+        cluster.start_member(member)
+    for member in (0, 1):
+        wait_until("alpha is listed as started", lambda member=member: '"alpha"' in Member(cluster, member).post("cluster/member/list")[1])
+    refused(cluster, 2, 1, f"is already running at {cluster.peer(0)}", name="alpha", initial_advertise_peer_urls=cluster.peer(0))
+    cluster.start_member(2)
+    cluster.wait_until_healthy()
+
+
+def interrupted_founder_that_should_join(cluster: Cluster) -> None:
+    cluster.start_member(2)
+    Member(cluster, 2).wait_for_log("member_bootstrap")
+    cluster.kill(2)
+    os.unlink(f"{cluster.data(2)}/member/identity")  # A first start writes this file last.
+    for member in (0, 1):
+        cluster.start_member(member)
+    Member(cluster).soon("kv/put", key=b"key")
+    refused(cluster, 2, 1, "was created for a new cluster", f"remove {cluster.data(2)}/member", initial_cluster_state="existing")
+    shutil.rmtree(f"{cluster.data(2)}/member")
+    cluster.start_member(2, initial_cluster_state="existing")
+    cluster.wait_until_healthy()
+    expect_equal("the keys", Member(cluster, 2).values(), {b"key": b""})
 
 
 def only_the_store_is_left(cluster: Cluster) -> None:
@@ -334,6 +360,17 @@ def store_that_fails_the_initial_check(cluster: Cluster) -> None:
     replace(cluster, 2)
 
 
+def more_damage_than_may_be_repaired(cluster: Cluster) -> None:
+    member = start(cluster, "--corrupt-check-time=300ms", "--max-repairs=1")
+    value = RANDOM.randbytes(5000)  # large enough for a value file
+    member.soon("kv/put", key=b"large", value=value)
+    flip_bit(cluster, 0, "*.val", value[100:132])
+    member.wait_for_log("quarantine_ended")
+    flip_bit(cluster, 0, "*.val", value[100:132])
+    ended(cluster, 0, cluster.processes[0], 1, 0, "Damage was found 2 times within 24 hours")
+    replace(cluster, 0)
+
+
 def full_disk(cluster):
     """A member without room refuses writes, and serves reads; with room again it catches up by itself."""
     # The log alone: the keys would need the room that it leaves to others, or give some back.
@@ -428,6 +465,7 @@ CASES = [
       for pattern, change in (("MANIFEST-*", flipped_bit), ("CURRENT", cut_to_nothing))),
     other_log_than_before, only_stopped_members_are_inspected, options_that_do_not_fit_the_directory, only_the_store_is_left,
     unsynced_state_is_made_again, old_copy, store_that_fails_the_initial_check, full_disk,
+    options_of_a_running_member, interrupted_founder_that_should_join, more_damage_than_may_be_repaired,
 ]
 
 

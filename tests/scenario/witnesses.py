@@ -9,18 +9,20 @@ import argparse
 import json
 import os
 import re
+import shutil
 import signal
 import socket
 import ssl
 import subprocess
 import sys
 
+from harness.bad_days import Member
 from harness.cases import Failed, expect, run
 from harness.certificates import CertificateAuthority
 from harness.http_calls import fetch
 from harness.members import STEP_SECONDS, STOP_SECONDS, environment, etcdctl, wait_until
 from harness.releases import released_program
-from harness.steps import REMOVED, ended, must, refusal, refused, status
+from harness.steps import REMOVED, ended, must, refusal, refused, start_alone, status
 
 WITNESS = 2
 IS_WITNESS = "this member is a witness, which stores no data and serves no clients"
@@ -217,6 +219,38 @@ def a_witness_refuses_a_directory_of_etcd(cluster):
     same(os.path.exists(f"{cluster.data(WITNESS)}/member/snap/db"), True)
 
 
+def a_founder_without_initial_witnesses_starts_over(cluster):
+    """The member that is refused has the right options, and keeps its directory."""
+    cluster.flags += TIMING
+    cluster.start_member(0)
+    Member(cluster).wait_for_log("role=pre_candidate")
+    refused(cluster, 1, 1, "the running members started with other --initial-witnesses", initial_witnesses="gamma")
+
+    cluster.terminate(0)
+    shutil.rmtree(cluster.data(0))
+    found(cluster)
+
+
+def a_witness_that_was_added_as_the_second_voter_is_replaced(cluster):
+    cluster.flags += TIMING
+    start_alone(cluster)
+    first = Member(cluster)
+    joining = {"initial_cluster": f"alpha={cluster.peer(0)},gamma={cluster.peer(WITNESS)}", "initial_cluster_state": "existing"}
+    first.soon("cluster/member/add", peerURLs=[cluster.peer(WITNESS)])
+    refused(cluster, WITNESS, 1, "it was added as the second voter", witness="true", **joining)
+
+    process = cluster.start_member(WITNESS, **joining)
+    cluster.wait_until_healthy(WITNESS)
+    remove_member(cluster, id_of(cluster, WITNESS))
+    ended(cluster, WITNESS, process, REMOVED, 0, "member_removed")
+    shutil.rmtree(cluster.data(WITNESS))
+    first.soon("cluster/member/add", peerURLs=[cluster.peer(WITNESS)], isLearner=True)
+    cluster.start_member(WITNESS, witness="true", **joining)
+    await_ready_witness(cluster)
+    wait_until("the witness is accepted", lambda: is_accepted(cluster))
+    first.soon("kv/put", key=b"key")
+
+
 def a_witness_joins_a_cluster_with_tls_and_authentication(cluster):
     authority = CertificateAuthority(f"{cluster.directory}/ca")
     certificate, key = authority.issue("member")
@@ -282,7 +316,8 @@ def a_witness_waits_for_the_upgrade_of_the_leader(cluster):
 CASES = [a_witness_serves_monitoring_and_refuses_clients, the_leader_shows_when_writes_are_in_one_site,
          data_members_do_not_take_a_witness_for_a_copy, a_witness_joins_a_cluster_with_tls_and_authentication,
          a_witness_notifies_systemd_and_keeps_its_role, a_late_witness_does_not_hold_back_the_feature_level,
-         a_witness_refuses_a_directory_of_etcd]
+         a_witness_refuses_a_directory_of_etcd, a_founder_without_initial_witnesses_starts_over,
+         a_witness_that_was_added_as_the_second_voter_is_replaced]
 UPGRADE_CASES = [a_witness_waits_for_the_upgrade_of_a_follower, a_witness_waits_for_the_upgrade_of_the_leader]
 
 
