@@ -5,6 +5,7 @@ With --older, it frees directories that 0.5.0 has barred instead.
 """
 import argparse
 import functools
+import os
 import shutil
 import signal
 import subprocess
@@ -355,6 +356,18 @@ def moved_volume_is_taken_for_a_clone(cluster: Cluster) -> None:
     expect_service(cluster, b"kept")
 
 
+def sole_member_without_identity_is_salvaged(cluster: Cluster) -> None:
+    start(cluster)
+    put(cluster, b"kept")
+    cluster.kill_all()
+    os.unlink(f"{cluster.data(0)}/member/identity")
+    refused(cluster, 0, 1, "identity is missing", "--salvage")
+    file = f"{cluster.directory}/salvaged.db"
+    snapshot_command(cluster, "save", file, f"--data-dir={cluster.data(0)}", "--salvage")
+    restore(cluster, file, "--bump-revision=1000", "--mark-compacted")
+    expect_service(cluster, b"kept")
+
+
 def sole_member_records_its_new_address(cluster: Cluster) -> None:
     launch_alone(cluster)
     put(cluster, b"kept")
@@ -467,6 +480,7 @@ CASES = [
     lone_directory_is_restored_again, lone_directory_grows, shrunk_cluster_restarts_with_its_old_options,
     only_copy_is_forced, only_copy_is_exported, restored_quorum_elects_the_newer_member,
     restored_voters_wait_until_a_newer_learner_stops, *with_members(1, 3)(forced_cluster_restarts_with_a_new_id),
+    *with_members(1)(sole_member_without_identity_is_salvaged),
 ]
 UPGRADE_CASES = [barred_volumes_are_freed, barred_old_copy_is_freed_among_older_members, barred_only_copy_has_its_verdict_withdrawn]
 

@@ -30,7 +30,8 @@ constexpr std::size_t kReplayBatchBytes = std::size_t{4} << 20;
 Result<std::unique_ptr<raftkit::storage::FileLock>> lock_member(const SaveOptions& options) {
   const std::string member = options.data_dir + "/member";
   const std::string where = "--data-dir " + options.data_dir;
-  if (options.disk->exists(member + "/identity")) {
+  const bool has_remains = options.salvage != nullptr && options.disk->exists(member + "/state");
+  if (has_remains || options.disk->exists(member + "/identity")) {
     auto lock = options.disk->lock(member + "/lock");
     if (lock || !(lock.error() == Errc::already_locked)) return lock;
     return Error(Errc::already_locked,
@@ -63,7 +64,7 @@ Result<void> check_not_witness(const SaveOptions& options) {
 Result<std::unique_ptr<LogStorage>> open_member_log(Disk& disk, const SaveOptions& options) {
   const std::string member = options.data_dir + "/member";
   const std::string home = options.wal_dir.empty() ? member : options.wal_dir;
-  if (are_same_store(disk, home + "/identity", member + "/identity")) {
+  if (options.wal_dir.empty() || are_same_store(disk, home + "/identity", member + "/identity")) {
     if (disk.exists(home + "/wal")) {
       return raftkit::storage::open_wal_log_storage(
           disk,
