@@ -201,11 +201,15 @@ void HostedReplica::wake_as_follower(NodeId leader, WakeCause cause) {
     return;
   }
   if (cause != WakeCause::leader) notify(leader, NoticeKind::wake);
+  // Two ticks can fall between two beats. With those before the sleep, they could use up a short
+  // timeout before the woken leader's first heartbeat.
+  constexpr std::uint64_t ticks_between_beats = 2;
+  const std::uint64_t silence = context_.links.silent_ticks(peers_.host_of(leader));
+  if (silence <= ticks_between_beats) return;
   // Without the missed ticks, the election timeout would begin only now. With more than the
   // leader's host was silent for, the follower could break the promise that a lease rests on.
-  const std::uint64_t missed = std::min({context_.links.silent_ticks(peers_.host_of(leader)),
-                                         sleep_.missed_ticks(),
-                                         std::uint64_t{options.election_timeout_ticks} + 1});
+  const std::uint64_t missed =
+      std::min({silence, sleep_.missed_ticks(), std::uint64_t{options.election_timeout_ticks} + 1});
   for (std::uint64_t tick = 0; tick < missed; ++tick)
     driver_->tick();
 }

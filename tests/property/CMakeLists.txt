@@ -44,6 +44,9 @@ raftkit_test(property/simulation COMMAND $<TARGET_FILE:raftkit-sim> --first {see
 # Hosts with several groups.
 raftkit_test(property/simulated_hosts COMMAND $<TARGET_FILE:raftkit-sim> --groups --first {seed} --seeds ${simulation_seeds} --jobs 2)
 
+# A follower with a timeout of five ticks wakes up just before its leader's heartbeat.
+raftkit_test(property/simulated_wakeup COMMAND $<TARGET_FILE:raftkit-sim> --groups --unequal --seed 105586299831794)
+
 # Hosts that own their replicas, and moves between them.
 raftkit_test(property/simulated_moves COMMAND $<TARGET_FILE:raftkit-sim> --owned --first {seed} --seeds ${simulation_seeds} --jobs 2)
 
