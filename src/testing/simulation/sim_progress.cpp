@@ -203,9 +203,10 @@ class ProgressWatch {
              world_.network.is_cut(leader->host().id(), each->host().id()) ||
              world_.network.is_cut(each->host().id(), leader->host().id());
     });
-    // But it is replaced if too many of them cannot write. (C5)
-    std::erase_if(heard, [this](const SimReplica* each) {
-      return world_.settings.node.pre_vote && each->host().faults.hung_disk > 0;
+    // But it is replaced if too many of them cannot write, which only a write shows. (C5)
+    std::erase_if(heard, [&](const SimReplica* each) {
+      return world_.settings.node.pre_vote && each->host().faults.hung_disk > 0 &&
+             !leader->driver().is_idle();
     });
     if (!is_quorum_of(*leader->driver().membership(), heard)) return false;
     std::erase_if(heard, [this](const SimReplica* each) { return !is_healthy(*each); });

@@ -40,11 +40,13 @@ Unmet unmet_by_leader(SimWorld& world, const SimGroup& group) {
       return "liveness: the replicas of a group do not agree";
   }
   // A member that has handed over because its disk was slow waits for minutes before it claims.
-  const auto should_lead = [&](const SimReplica* each) {
-    return is_better(each) && !world.marks.excuses(each->host().faults.had_slow_disk,
-                                                   "excuse: the best-ranked host had a slow disk");
+  // The members of lower rank do not claim in its place.
+  const auto waits = [&](const SimReplica* each) {
+    return is_better(each) && each->host().faults.had_slow_disk;
   };
-  if (host.balance_leaders && !group.has_single_node() && std::ranges::any_of(members, should_lead))
+  if (host.balance_leaders && !group.has_single_node() && std::ranges::any_of(members, is_better) &&
+      !world.marks.excuses(std::ranges::any_of(members, waits),
+                           "excuse: the best-ranked host had a slow disk"))
     return "balance: the leader is not on the best-ranked host";
   return std::nullopt;
 }
