@@ -278,10 +278,13 @@ void SimReplica::on_flushed() {
           " counts a snapshot as applied that it has yet to restore");
   if (driver().is_published() && !driver().leads())
     promise_ = milliseconds(driver().options().self.settings.promise_milliseconds);
-  unfit_.clear();
+  const auto unfit_before = std::exchange(unfit_, {});
   if (driver().soft_state().role != Role::leader) return;
   for (const NodeId voter : driver().membership()->voters) {
-    if (!driver().reports().health_of(voter).works()) unfit_.push_back(voter);
+    if (driver().reports().health_of(voter).works()) continue;
+    // The event of a transfer waits for the next Ready, so the report may be newer than the choice.
+    if (driver().status().transfer_target != voter || std::ranges::count(unfit_before, voter) > 0)
+      unfit_.push_back(voter);
   }
   require(!host_.is_impostor(),
           "identity: ",
