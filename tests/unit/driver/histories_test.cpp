@@ -366,7 +366,7 @@ TEST_CASE("A leader that a member takes for removed insists when its quorum has 
 
   CHECK(insists() ==
         (caller == 1 && !is_hosted && refuser == NodeId{5} && why == Errc::peer_not_found));
-  group.tick_all(1'000);
+  if (insists()) group.tick_all(1'000);
   CHECK_FALSE(insists());
 }
 

@@ -190,6 +190,57 @@ TEST_CASE("A member states no lease before its log has the promise", "[driver][r
   CHECK(member.own_report(2).lease_nanoseconds == 0);
 }
 
+TEST_CASE("Only a leader's echo from a voter measures a round trip", "[driver][reports]") {
+  Reporter member;
+  member.confirm(Term{2}, 10);
+  member.win_election();
+  member.acknowledge_all();
+  for (const std::uint64_t peer : {2U, 9U}) {
+    const MemberReport answer = member.answer_of(peer);
+    member.ports.clock += peer * 20'100'000;
+    member.tell(peer, answer, {Term{3}, HeartbeatResponse{}});
+  }
+  member.node->on_peer({NodeId{3}, PeerState::connected});
+  member.tick();
+  CHECK(member.reports().round_trip_milliseconds() == 40);
+}
+
+TEST_CASE("A peer that is gone owes no confirmation", "[driver][reports]") {
+  Reporter member;
+  member.confirm(Term{2});
+  member.node->on_peer({NodeId{3}, PeerState::connected});
+  CHECK(member.reports().is_exchanging());
+  member.disconnect(3);
+  CHECK_FALSE(member.reports().is_exchanging());
+}
+
+TEST_CASE("A witness does not make a peer with a verdict wait for its log", "[driver][reports]") {
+  ReportedReplica witness(voters_with_witness(3, 1));
+  witness.store({ReportedReplica::mark()}).start();
+  MemberReport report = witness.answer_of(2);
+  report.has_verdict = true;
+  witness.tell(2, report);
+  CHECK(witness.own_report(2).last == EntryId{});
+}
+
+TEST_CASE("A member whose state machine hangs reports that it is busy", "[driver][reports]") {
+  DriverGroup group({});
+  group.elect(1);
+  group.hold(3, DriverGroup::Port::state_machine);
+  group.propose(1, "a");
+  group.tick_all(50);
+  CHECK(group.node(1).reports().health_of(NodeId{3}).condition == Condition::busy);
+}
+
+TEST_CASE("A member is not left behind while it has committed entries to apply",
+          "[driver][reports]") {
+  Reporter member;
+  const MemberReport report = member.fork_of(2);
+  member.node->receive({{}, NodeId{2}, NodeId{1}, Term{2}, append_of(at(2, 4), {2}, 5)});
+  member.tell(2, report);
+  CHECK((member.ignores(2) && member.ports.failures.empty()));
+}
+
 TEST_CASE("A member remembers few strangers", "[driver][reports]") {
   Reporter member;
   for (std::uint64_t peer = 3; peer < 30; ++peer)
