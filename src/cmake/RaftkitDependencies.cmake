@@ -137,7 +137,7 @@ function(raftkit_bind library)
   endforeach()
 endfunction()
 
-# Debian's shared LevelDB names Snappy, which only the library itself needs. Without libsnappy-dev nobody could link that target.
+# Debian's shared LevelDB names Snappy, which only the library itself needs. Without libsnappy-dev no program could link that target.
 function(raftkit_drop_absent_snappy target)
   get_target_property(type ${target} TYPE)
   get_target_property(is_imported ${target} IMPORTED)

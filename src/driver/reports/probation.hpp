@@ -24,7 +24,7 @@ class Probation {
   [[nodiscard]] bool maybe_lift();
 
   [[nodiscard]] const std::optional<base::Verdict>& verdict() const { return verdict_; }
-  /// Returns whether nobody has vouched yet, so that the core must get no input.
+  /// Returns whether no peer has vouched yet, so that the core must get no input.
   [[nodiscard]] bool is_waiting() const { return verdict_ && !is_vouched_for_; }
   /// Returns whether the core must not see this message. Needs a verdict.
   [[nodiscard]] bool bars(const Message& message) const;
