@@ -61,7 +61,7 @@ class DriverState {
   /// What is committed of the members up to here, this node knows or is about to apply: after a
   /// restart it calls the others before it has.
   [[nodiscard]] Index knows_up_to() const {
-    if (contacts_.insists(now_)) return Index{std::numeric_limits<std::int64_t>::max()};
+    if (contacts_.insists(now_) && leads()) return Index{std::numeric_limits<std::int64_t>::max()};
     return std::max(dispatched_.last.index, status().commit);
   }
   /// Returns whether the node had taken part in no term when it started.

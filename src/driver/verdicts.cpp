@@ -23,7 +23,7 @@ void Driver::on_rejected(const PeerReport& report) {
         {Errc::removed, "member " + to_string(options_.raft.id) + options_.remedies->removed});
   // Node 1 returns to an image from before the group grew, and writes more than the others have.
   // It takes them for removed members, and the two sides would never compare their histories.
-  if (options_.is_hosted || !leads()) return;
+  if (!leads()) return;
   read_index([this](error_code failed, Index) {
     if (!failed)
       contacts_.wrongly_dismissed(

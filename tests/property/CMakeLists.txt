@@ -47,6 +47,9 @@ raftkit_test(property/simulated_hosts COMMAND $<TARGET_FILE:raftkit-sim> --group
 # A follower with a timeout of five ticks wakes up just before its leader's heartbeat.
 raftkit_test(property/simulated_wakeup COMMAND $<TARGET_FILE:raftkit-sim> --groups --unequal --seed 105586299831794)
 
+# A replica returns to an image in which it was alone, and writes more than the grown group.
+raftkit_test(property/simulated_sole_image COMMAND $<TARGET_FILE:raftkit-sim> --groups --unequal --seed 154757431887383)
+
 # Hosts that own their replicas, and moves between them.
 raftkit_test(property/simulated_moves COMMAND $<TARGET_FILE:raftkit-sim> --owned --first {seed} --seeds ${simulation_seeds} --jobs 2)
 

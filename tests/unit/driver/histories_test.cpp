@@ -349,8 +349,7 @@ TEST_CASE("A process at the recorded address is a duplicate only if most members
 
 TEST_CASE("A leader that a member takes for removed insists when its quorum has confirmed it twice",
           "[driver][histories]") {
-  const bool is_hosted = GENERATE(false, true);
-  DriverGroup group({.voters = 5, .tune = [=](auto& options) { options.is_hosted = is_hosted; }});
+  DriverGroup group({.voters = 5});
   group.elect(1);
   group.tick_all(2);
   const std::uint64_t caller = GENERATE(1U, 2U);
@@ -364,9 +363,14 @@ TEST_CASE("A leader that a member takes for removed insists when its quorum has 
     group.tick_all(2);
   }
 
-  CHECK(insists() ==
-        (caller == 1 && !is_hosted && refuser == NodeId{5} && why == Errc::peer_not_found));
-  if (insists()) group.tick_all(1'000);
+  CHECK(insists() == (caller == 1 && refuser == NodeId{5} && why == Errc::peer_not_found));
+  SECTION("time passes") {
+    if (insists()) group.tick_all(1'000);
+  }
+  SECTION("member 2 takes over") {
+    group.transfer(1, NodeId{2});
+    group.tick_all(2);
+  }
   CHECK_FALSE(insists());
 }
 
