@@ -58,7 +58,8 @@ void Balancer::consider_claim() {
   const bool has_applied = driver.applied_index() >= std::exchange(claim_goal_, status.commit);
   const bool is_fit = has_applied && driver.is_published() && driver.takes_requests() &&
                       !driver.repairs().is_damaged() && !driver.handover().is_stalled() &&
-                      !driver.handover().was_too_slow() && !context_.log.cannot_write();
+                      !driver.handover().was_too_slow() && !context_.log.cannot_write() &&
+                      !context_.is_stopping;
   if (!is_fit || !status.leader || !is_long_heard(*status.leader) || !ranks_first()) return;
   replica_.notify(*status.leader, NoticeKind::claim);
   context_.leaders.claimed();

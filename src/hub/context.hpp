@@ -27,6 +27,7 @@ struct Context {
 
   std::uint64_t now = 0;          ///< in ticks
   std::vector<GroupId> due = {};  ///< the groups that the next turn flushes
+  bool is_stopping = false;
 
   Links links{options, ports};
   Outbox outbox{options.send_window_bytes, ports};

@@ -94,6 +94,8 @@ class Hub {
   void remove(Replica& replica, LogHandler done);
   /// Returns the group's replica unless it has ended; otherwise null.
   [[nodiscard]] Replica* find(GroupId group) const;
+  /// The replicas that still wait for their turn to stop claim no leadership from now on.
+  void begin_stop() { context_.is_stopping = true; }
   /// Sends `inquire` to all hosts.
   void inquire(const Notice& notice) { context_.links.notify_all(notice); }
 

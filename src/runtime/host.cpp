@@ -296,6 +296,7 @@ void GroupManager::on_failed() {
 
 void GroupManager::begin_stop() {
   if (is_closed_ || std::exchange(is_stopping_, true)) return;
+  engine_->hub().begin_stop();
   if (owner_) owner_->stop();
   for (const auto& group : engine_->groups())
     left_to_stop_.push_back(group->id());

@@ -160,7 +160,7 @@ void SimOperator::watch_steadiness(SimGroup& group) const {
   // After a power cut, a sender may keep its dead connection for seconds after the restart.
   const auto is_in_touch = [&, since = world_.now() - milliseconds(300)](const SimReplica* each) {
     const SimHost& host = each->host();
-    return each->driver().is_published() &&
+    return each->driver().is_published() && host.is_responsive() &&
            (each == leader || (host.traffic().was_heard(leader->host().id(), since) &&
                                leader->host().traffic().was_heard(host.id(), since)));
   };

@@ -505,6 +505,18 @@ TEST_CASE("A voter that has not applied what is committed does not take over", "
   CHECK(hubs.within(3 * kTimeoutTicks, [&] { return hubs.leads(1, 1); }));
 }
 
+TEST_CASE("A host that is stopping claims no leadership", "[hub][leaders]") {
+  Hubs hubs({.tune_hub = balance});
+  hubs.kill(1);
+  REQUIRE(hubs.rest());
+  hubs.restart(1);
+
+  hubs.host(1).hub->begin_stop();
+  hubs.tick(40 * kTimeoutTicks);
+
+  CHECK(hubs.leads(2, 1));
+}
+
 TEST_CASE("Without balancing, leaders stay where they are", "[hub][leaders]") {
   Hubs hubs({});
   hubs.kill(1);
