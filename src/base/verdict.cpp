@@ -34,7 +34,7 @@ std::optional<Verdict> Verdict::in_vote(std::optional<NodeId> vote) {
                                 Reason::other_directory,
                                 Reason::only_copy,
                                 Reason::duplicate};
-  if (!vote || *vote < kUnknownVote) return std::nullopt;
+  if (vote < kUnknownVote) return std::nullopt;
   if (~vote->value < older.size()) return Verdict(older.at(~vote->value), {});
   const auto why = static_cast<Reason>(vote->value >> kReasonShift & 0xffU);
   if (why < Reason::lost_entries || why > Reason::outdated) return std::nullopt;

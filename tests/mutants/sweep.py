@@ -69,7 +69,7 @@ def plant(paths, banned):
 def build(options):
     """The lines that do not compile with their switches."""
     if not (BUILD / "build.ninja").exists():
-        flags = f"-O1 -w -I{SWITCHES} -include mistake.hpp"
+        flags = f"-O1 -w -D_GLIBCXX_ASSERTIONS -I{SWITCHES} -include mistake.hpp"
         settings = {"CMAKE_BUILD_TYPE": "None", "CMAKE_CXX_FLAGS": flags, "CMAKE_UNITY_BUILD": "ON",
                     "CMAKE_UNITY_BUILD_BATCH_SIZE": "16", "RAFTKIT_WARNINGS_AS_ERRORS": "OFF",
                     "RAFTKIT_BUILD_BENCHMARKS": "OFF", "RAFTKIT_CATCH_MAIN": "OFF"}

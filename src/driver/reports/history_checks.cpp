@@ -18,18 +18,16 @@ core::History HistoryChecks::history() const {
   return {node_.lineage(), since_, node_.status().commit};
 }
 
-const MembersDigest& HistoryChecks::members() {
-  members_.to = state_.dispatched().last.index;
-  if (digested_ == state_.membership()) return members_;
-  digested_ = state_.membership();
-  members_ = {0, state_.members_since(), members_.to};
-  if (!digested_->contains(state_.options().self.id)) return members_;
-  for (const auto* list : {&digested_->voters, &digested_->voters_outgoing, &digested_->learners}) {
+MembersDigest HistoryChecks::members() const {
+  const Membership& all = *state_.membership();
+  MembersDigest own{0, state_.members_since(), state_.dispatched().last.index};
+  if (!all.contains(state_.options().self.id)) return own;
+  for (const auto* list : {&all.voters, &all.voters_outgoing, &all.learners}) {
     for (const NodeId member : *list)
-      members_.digest = base::Random(members_.digest ^ member.value).next();
-    members_.digest = base::Random(members_.digest).next() | 1U;
+      own.digest = base::Random(own.digest ^ member.value).next();
+    own.digest = base::Random(own.digest).next() | 1U;
   }
-  return members_;
+  return own;
 }
 
 std::optional<std::string> HistoryChecks::compare_histories(const MemberReport& report) const {
@@ -50,8 +48,8 @@ std::optional<std::string> HistoryChecks::compare_histories(const MemberReport& 
          ", so some members have lost acknowledged entries, e.g. by a restore from older images";
 }
 
-std::optional<std::string> HistoryChecks::compare_members(const MemberReport& report) {
-  const MembersDigest& own = members();
+std::optional<std::string> HistoryChecks::compare_members(const MemberReport& report) const {
+  const MembersDigest own = members();
   const MembersDigest& other = report.members;
   const Index common = std::max(own.from, other.from);
   if (own.digest == 0 || other.digest == 0 || own.digest == other.digest ||
@@ -98,7 +96,7 @@ bool HistoryChecks::is_outdated(const MembersDigest& stale,
          report.founding_digest == state_.membership()->founding_digest;
 }
 
-bool HistoryChecks::is_rival(const MemberReport& report) {
+bool HistoryChecks::is_rival(const MemberReport& report) const {
   return report.has_leader && report.members.digest != members().digest &&
          !is_outdated(report.members, members(), report);
 }
@@ -136,7 +134,7 @@ std::optional<std::string> HistoryChecks::judge(NodeId peer, const MemberReport&
   const std::string what =
       "this member differs from the leader " + to_string(peer) + ": " + *difference;
   // With other members, the leader's quorum need not be one here.
-  if (in_history && report.members.digest == members().digest) {
+  if (report.members.digest == members().digest) {
     failures_.stop_with_verdict(
         {Errc::corrupt_data, what + ". The others lack what was committed here" + kKeepOnlyCopy},
         {base::Verdict::Reason::only_copy, peer});

@@ -45,10 +45,10 @@ class HistoryChecks {
   [[nodiscard]] bool finds_own_loss(NodeId peer, const MemberReport& report, Index commit);
 
   /// Returns whether the differing sender of `report` serves too, and nothing shows it to be wrong.
-  [[nodiscard]] bool is_rival(const MemberReport& report);
+  [[nodiscard]] bool is_rival(const MemberReport& report) const;
 
   [[nodiscard]] core::History history() const;
-  [[nodiscard]] const MembersDigest& members();
+  [[nodiscard]] MembersDigest members() const;
   /// Returns whether this member's log begins with other founders than the leader's.
   [[nodiscard]] bool needs_snapshot() const {
     return has_other_founders_ && node_.status().last <= Index{1};
@@ -56,7 +56,7 @@ class HistoryChecks {
 
  private:
   [[nodiscard]] std::optional<std::string> compare_histories(const MemberReport& report) const;
-  [[nodiscard]] std::optional<std::string> compare_members(const MemberReport& report);
+  [[nodiscard]] std::optional<std::string> compare_members(const MemberReport& report) const;
   /// Returns whether the side with the members `stale` has returned to older data than that with
   /// `moved`.
   [[nodiscard]] bool is_outdated(const MembersDigest& stale,
@@ -70,8 +70,6 @@ class HistoryChecks {
   FailurePort& failures_;
   Ports& ports_;
   Index since_;
-  MembershipPtr digested_;  // the membership that `members_` describes
-  MembersDigest members_;
   bool has_other_founders_ = false;
 };
 

@@ -110,8 +110,7 @@ void ReportExchange::tick() {
     if (!peer.known) note_silence(peer);
     if (peer.forget_at == 0 || state_.now() < peer.forget_at) continue;
     peer.forget_at = 0;
-    if (peer.wish != Wish::confirmation || !state_.is_connected(peer.id)) continue;
-    forget(peer);
+    if (state_.is_connected(peer.id)) forget(peer);
   }
 }
 
@@ -252,7 +251,7 @@ void ReportExchange::send_last_report(const Error& failure) {
   report.failure = failure.message();
   std::vector<Envelope> envelopes;
   for (const Peer& peer : peers_) {
-    if (!peer.known && !peer.is_estranged) continue;
+    if (!peer.known) continue;
     envelopes.emplace_back(bare_report().between(state_.options().self.id, peer.id)).report =
         encode(report);
   }
@@ -339,7 +338,7 @@ void ReportExchange::estrange(NodeId id, const std::string& why) {
 /// A follower that is still in an earlier term may take another leader's entries after it has
 /// judged this leader's report. (X3)
 bool ReportExchange::take_echo(Peer& peer, const Envelope& envelope, std::uint64_t echo) {
-  if (peer.wish == Wish::none || echo < peer.wish_since || echo > last_stamp_) return false;
+  if (echo < peer.wish_since || echo > last_stamp_) return false;
   if (state_.leads() && envelope.term != state_.term()) return false;
   peer.wish = Wish::none;
   // Only a follower answers at once.

@@ -177,6 +177,7 @@ TEST_CASE("A member that a quorum has left behind stops", "[driver][histories]")
   member.tell(2, member.fork_of(2));
   CHECK(member.has_stopped_for(Reason::only_copy, 2));
   CHECK_THAT(member.ports.failures.at(0).message(), Catch::Contains("--withdraw-verdict"));
+  CHECK(member.reported(Kind::peer_differs) == 0);
 }
 
 TEST_CASE("A member syncs its first verdict, and tells its peers", "[driver][histories]") {
@@ -230,6 +231,15 @@ TEST_CASE("A heartbeat commits no entry of another history", "[driver][histories
 
   CHECK(member.has_stopped_for(Reason::lost_entries, sender) ==
         (commit == 4 && sender == 2 && !is_stale));
+  if (member.stored_verdict()) CHECK(member.node->status().commit == Index{2});
+}
+
+TEST_CASE("A heartbeat whose report has no history commits as usual", "[driver][histories]") {
+  Follower member(2);
+  MemberReport report = member.answer_of(2);
+  report.history.reset();
+  member.tell(2, report, {Term{2}, HeartbeatRequest{Index{4}}});
+  CHECK(member.node->status().commit == Index{4});
 }
 
 TEST_CASE("A heartbeat for what is committed here shows no loss of this member",
@@ -407,6 +417,10 @@ TEST_CASE("A candidate gives up while a member has committed what it lacks",
   SECTION("it has gone") {
     member.tell(3, member.answer_of(3, 5));
     member.disconnect(3);
+  }
+  SECTION("it cannot be reached") {
+    member.disconnect(3);
+    member.tell(3, member.answer_of(3, 5));
   }
   SECTION("it has come back, perhaps with another directory") {
     member.tell(3, member.answer_of(3, 5));

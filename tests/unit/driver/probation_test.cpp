@@ -71,6 +71,19 @@ TEST_CASE("A member with a verdict takes no part until its accuser accepts it",
   CHECK(member.votes_for(at(2, 9)));
 }
 
+TEST_CASE("A member that fails before its verdict is lifted keeps it", "[driver][probation]") {
+  Accused member(Reason::outdated);
+  Envelope envelope = driver::bare_report().between(NodeId{2}, NodeId{1});
+  envelope.report = encode(member.answer_of(2));
+  member.node->receive(std::move(envelope));
+  const bool fails = GENERATE(false, true);
+
+  if (fails) member.node->fail(Errc::io_error);
+  member.settle();
+
+  CHECK(member.stored_verdict().has_value() == fails);
+}
+
 TEST_CASE("An accuser that has not compared the histories does not vouch", "[driver][probation]") {
   Accused member(Reason::outdated);
   MemberReport report = member.answer_of(2);

@@ -170,6 +170,45 @@ TEST_CASE("Only a report of a full disk grows old at a leader", "[driver][report
         (report.health.condition == Condition::cannot_write));
 }
 
+TEST_CASE("A leader reports when it is blocked, and when others may replace it",
+          "[driver][reports]") {
+  Reporter leader(true);
+  leader.acknowledge_all();
+  for (std::uint32_t tick = 0; tick < kElectionTimeout + 2; ++tick) {
+    MemberReport report = leader.answer_of(2);
+    report.health = {Index{4}, Condition::cannot_write, Errc::out_of_space};
+    for (const std::uint64_t peer : {2U, 3U}) {
+      leader.tell(peer, report, {Term{3}, HeartbeatResponse{}});
+      leader.hear(peer, AppendResponse{leader.node->status().last, {}}, Term{3});
+    }
+    leader.tick();
+  }
+  CHECK(leader.own_report(2).is_blocked);
+  CHECK_FALSE(leader.own_report(2).is_replaceable);
+
+  leader.disconnect(2);
+  leader.disconnect(3);
+  leader.tick(2);
+
+  CHECK(leader.own_report(2).is_replaceable);
+}
+
+TEST_CASE("The last report of a member bounds the size of commands", "[driver][reports]") {
+  Reporter leader(true);
+  for (const std::uint64_t limit : {5'000U, 1'000U}) {
+    MemberReport report = leader.answer_of(3);
+    report.max_payload_bytes = limit;
+    leader.tell(3, report);
+  }
+  const auto answer = std::make_shared<error_code>();
+
+  leader.node->propose(Bytes::copy_of(std::string(2'000, 'x')),
+                       [answer](error_code code, const driver::Proposed&) { *answer = code; });
+  leader.settle();
+
+  CHECK(*answer == Errc::command_too_large);
+}
+
 TEST_CASE("The last report of each voter bounds the lease", "[driver][reports]") {
   Reporter member;
   for (const std::uint64_t lease : {200U, 700U}) {

@@ -200,6 +200,25 @@ TEST_CASE("A member gets a snapshot in place of an entry that it cannot receive"
   CHECK_THAT(group.applied(4).at(0), Catch::StartsWith("snapshot"));
 }
 
+TEST_CASE("A member learns at once that its snapshot is no longer on its way",
+          "[driver][reports]") {
+  Group group([](DriverOptions& options) {
+    options.self.settings.max_payload_bytes = is_for(options, 4) ? 1'000 : 10'000;
+  });
+  const auto awaits = [&] { return group.node(4).reports().health_of(NodeId{4}).awaits_snapshot; };
+  group.propose(1, std::string(5'000, 'x'));
+  group.tick_all();
+  group.hold(1, Port::snapshots);
+  group.change(1, MemberOperation::make_learner, 4);
+  group.tick_all(3 * kElectionTimeout + GENERATE(0, kElectionTimeout / 2));
+  REQUIRE(awaits());
+
+  group.node(1).snapshot_sent(NodeId{4}, Errc::io_error);
+  group.tick_all(2);
+
+  CHECK_FALSE(awaits());
+}
+
 TEST_CASE("That snapshot does not wait for the pause between those of a full disk",
           "[driver][reports]") {
   DriverGroup group({.tune = [](DriverOptions& options) {
