@@ -641,10 +641,11 @@ class Node {
         std::move(request));
   }
 
-  /// Refuses new requests, hands leadership over if it is held (at most one election timeout),
-  /// finishes the writes and applications under way, answers the rest with commit_unknown or
-  /// stopped, closes everything. Completes with void(error_code), never with an error, when none of
-  /// raftkit's threads is left in the embedder's code; also after a failure.
+  /// Refuses new requests, hands leadership over if it is held, and waits for the commands that it
+  /// has taken (together at most one election timeout). It then finishes the writes and
+  /// applications under way, answers the rest with commit_unknown or stopped, closes everything.
+  /// Completes with void(error_code), never with an error, when none of raftkit's threads is left
+  /// in the embedder's code; also after a failure.
   template <class CompletionToken>
   auto async_stop(CompletionToken&& token) {
     return boost::asio::async_initiate<CompletionToken, void(error_code)>(

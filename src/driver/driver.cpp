@@ -116,13 +116,13 @@ void Driver::wait_applied(Index index,
 
 void Driver::begin_stop(base::UniqueFunction<void()> done, HandOver hand_over) {
   if (!life_.begin_stop()) return;
-  const auto target = leads() ? handover_.best_successor() : std::nullopt;
-  if (life_.failure() || (!target && !life_.lingers(now_)) || hand_over == HandOver::skip) {
-    done();
-    return;
-  }
-  life_.hand_over(std::move(done), now_ + options_.raft.election_timeout_ticks);
+  const bool hands_over = !life_.failure() && hand_over != HandOver::skip;
+  const auto target = hands_over && leads() ? handover_.best_successor() : std::nullopt;
+  life_.hand_over(std::move(done),
+                  now_ + options_.raft.election_timeout_ticks,
+                  target || (hands_over && life_.lingers(now_)));
   if (target) handover_.transfer_to(*target);
+  settle_stop();
 }
 
 void Driver::end_stop() {
@@ -296,7 +296,12 @@ bool Driver::withholds(const Envelope& envelope) {
 void Driver::on_forwarded(const Envelope& envelope, ProposeRequest& request) {
   if (!proposals_.is_new(envelope.from, request.tag)) return;
   ProposeResponse response{request.tag, std::nullopt};
-  const auto fits = [this](const Proposal& each) { return proposals_.fits(each.payload); };
+  const bool takes_commands = !is_leaving(envelope.from);
+  const auto fits = [&](const Proposal& each) {
+    return proposals_.fits(each.payload) && (takes_commands || each.type != EntryType::normal);
+  };
+  const bool is_change =
+      std::ranges::count(request.proposals, EntryType::membership, &Proposal::type) > 0;
   if (leads() && !refusal() && std::ranges::all_of(request.proposals, fits) &&
       membership_requests_.are_still_valid(request.proposals)) {
     // Answered before the entries themselves are sent, so that their sender knows where to expect
@@ -305,6 +310,16 @@ void Driver::on_forwarded(const Envelope& envelope, ProposeRequest& request) {
     if (outcome) response.first = outcome->first;
   }
   answer(envelope, response);
+  if (is_change && response.first) flush();  // is_leaving() must know it at the next message.
+}
+
+/// A member gets no entries after its removal, so it would never learn what became of a command
+/// that is appended behind it.
+bool Driver::is_leaving(NodeId member) const {
+  const MembershipPtr next = writes_.membership_to_come(membership());
+  if (!next->auto_leave) return !next->contains(member);
+  return !std::ranges::binary_search(next->voters, member) && !next->is_learner(member) &&
+         !std::ranges::binary_search(next->learners_next, member);
 }
 
 void Driver::persisted(PersistId id, const Result<void>& outcome) {
@@ -398,7 +413,9 @@ void Driver::flush() {
   while (!life_.failure()) {
     publication_.flush();
     if (is_log_full()) proposals_.refuse_queued(Errc::out_of_space);
-    if (!failover_.follows_departed_leader()) proposals_.submit(node_, contacts_.connected());
+    if (proposals_.has_queued() && !failover_.follows_departed_leader() &&
+        (leads() || !has_been_member() || !is_leaving(options_.self.id)))
+      proposals_.submit(node_, contacts_.connected());
     check_lease();
     reads_.submit(node_);
     if (!node_.has_ready()) break;
@@ -410,6 +427,8 @@ void Driver::flush() {
     fail({Errc::invariant_violated, node_.violation()});
   }
   if (probation_.verdict()) maybe_lift_verdict();
+  if (is_dismissed_) maybe_stop_as_removed();
+  settle_stop();
   send_due();
   repairs_.flush();
   retention_.flush();

@@ -214,6 +214,9 @@ class Driver final : public DriverState,
   void on_soft_state(const SoftState& state);
   void write(PersistBatch&& batch, std::optional<SnapshotMeta> restore);
   void complete_next_write();
+  void settle_stop();
+  void maybe_stop_as_removed();
+  [[nodiscard]] bool is_leaving(NodeId member) const;
   /// Whether the core took it in.
   bool step(Envelope&& envelope);
   /// Returns whether the message is not for the core, because of a promise or a blocked leader.
@@ -270,6 +273,7 @@ class Driver final : public DriverState,
   Seen seen_;
   Index heard_commit_;
   std::uint64_t refuses_directory_until_ = 0;  // in ticks; so long a refusal shows as a difference
+  bool is_dismissed_ = false;                  // The others have removed this member.
   EntryId noticed_commit_;                     // from on_committed()
   std::size_t newly_dispatched_bytes_ = 0;     // since the state machine last reported
 

@@ -46,7 +46,15 @@ void Driver::settle_transfers() {
     transfer.handler(is_there ? error_code{} : make_error_code(Errc::transfer_aborted));
     return true;
   });
-  life_.tick(state.role == Role::leader, now_);
+  settle_stop();
+}
+
+/// A stop would leave the outcome of the commands that are under way unknown.
+void Driver::settle_stop() {
+  if (life_.takes_requests()) return;
+  life_.tick(leads(),
+             !life_.failure() && proposals_.has_commands_under_way(soft_state().leader.has_value()),
+             now_);
 }
 
 }  // namespace raftkit::driver

@@ -25,17 +25,18 @@ class Life {
     phase_ = Phase::stopping;
     return true;
   }
-  /// `done` is called when another node leads, or at the deadline.
-  void hand_over(base::UniqueFunction<void()> done, std::uint64_t deadline) {
+  /// `done` is called when tick() finds nothing to wait for, or at the deadline.
+  void hand_over(base::UniqueFunction<void()> done, std::uint64_t deadline, bool awaits_successor) {
     handed_over_ = std::move(done);
     deadline_ = deadline;
+    awaits_successor_ = awaits_successor;
   }
   /// The node has lost the leadership, and a stop does not end before `until`.
   void linger(std::uint64_t until) { lingers_until_ = until; }
   [[nodiscard]] bool lingers(std::uint64_t now) const { return now < lingers_until_; }
-  void tick(bool is_leader, std::uint64_t now) {
-    if (phase_ == Phase::stopping && ((!is_leader && !lingers(now)) || now >= deadline_))
-      handed_over_();
+  void tick(bool is_leader, bool has_proposals, std::uint64_t now) {
+    const bool waits = has_proposals || (awaits_successor_ && (is_leader || lingers(now)));
+    if (phase_ == Phase::stopping && (!waits || now >= deadline_)) handed_over_();
   }
   void end() { phase_ = Phase::over; }
   /// Calls the callback of hand_over() if it is still pending.
@@ -68,6 +69,7 @@ class Life {
   enum class Phase : std::uint8_t { running, stopping, over };
 
   bool is_started_ = false;
+  bool awaits_successor_ = false;
   Phase phase_ = Phase::running;
   base::UniqueFunction<void()> handed_over_;
   std::uint64_t deadline_ = 0;       // in ticks

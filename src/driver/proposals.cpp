@@ -31,8 +31,13 @@ void Proposals::add(Proposal proposal, ProposeHandler handler, const ProposalTer
   }
   ++pending_;
   pending_bytes_ += bytes;
+  const bool is_command = proposal.type == EntryType::normal;
   enqueue({std::move(proposal),
-           {std::move(handler), bytes, now_ + limits_.timeout_ticks, now_ + terms.patience_ticks},
+           {std::move(handler),
+            bytes,
+            now_ + limits_.timeout_ticks,
+            now_ + terms.patience_ticks,
+            is_command},
            terms});
 }
 
@@ -283,6 +288,14 @@ void Proposals::tick(bool has_leader, Term term, Index committed) {
     answer(item.second.waiter, Errc::commit_unknown);
     return true;
   });
+}
+
+bool Proposals::has_commands_under_way(bool has_leader) const {
+  const auto is_command = [](const auto& each) { return each.waiter.is_command; };
+  return (has_leader && std::ranges::any_of(queue_, is_command)) ||
+         std::ranges::any_of(placed_, [&](const auto& each) { return is_command(each.second); }) ||
+         std::ranges::any_of(
+             forwarded_, [&](const auto& each) { return is_command(each.second.batch.front()); });
 }
 
 void Proposals::refuse_queued(Errc reason) {

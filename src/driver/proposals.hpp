@@ -101,6 +101,12 @@ class Proposals {
   void fail_all(Errc queued);
 
   [[nodiscard]] std::size_t pending() const { return pending_; }
+  [[nodiscard]] bool has_queued() const { return !queue_.empty(); }
+  /// Returns whether a command is in a leader's log, or on its way there.
+  [[nodiscard]] bool has_commands_under_way(bool has_leader) const;
+  [[nodiscard]] bool awaits_result_up_to(Index last) const {
+    return !placed_.empty() && placed_.begin()->first <= last;
+  }
   /// Returns the memory of the pending proposals, and of the entries that they have yet to become.
   /// Without the latter, a burst that was admitted would double its size when it is appended.
   [[nodiscard]] std::size_t held_bytes() const { return 2 * pending_bytes_ - placed_bytes_; }
@@ -116,6 +122,7 @@ class Proposals {
     std::size_t bytes = 0;  // that count as pending
     std::uint64_t deadline = 0;
     std::uint64_t patient_until = 0;
+    bool is_command = false;
     bool is_placed = false;
   };
   struct Queued {

@@ -18,9 +18,10 @@ void Driver::on_rejected(const PeerReport& report) {
                              {base::Verdict::Reason::duplicate, report.peer});
   }
   if (report.error != Errc::peer_not_found) return;
-  if (contacts_.dismissed(report.peer, *membership()))
-    return fail(
-        {Errc::removed, "member " + to_string(options_.raft.id) + options_.remedies->removed});
+  if (contacts_.dismissed(report.peer, *membership())) {
+    is_dismissed_ = true;
+    return maybe_stop_as_removed();
+  }
   // Node 1 returns to an image from before the group grew, and writes more than the others have.
   // It takes them for removed members, and the two sides would never compare their histories.
   if (!leads()) return;
@@ -29,6 +30,11 @@ void Driver::on_rejected(const PeerReport& report) {
       contacts_.wrongly_dismissed(
           now_, now_ + kTimeoutsBetweenCalls * options_.raft.election_timeout_ticks);
   });
+}
+
+void Driver::maybe_stop_as_removed() {
+  if (proposals_.awaits_result_up_to(status().commit)) return;
+  fail({Errc::removed, "member " + to_string(options_.raft.id) + options_.remedies->removed});
 }
 
 /// All members start once on empty directories, and then get their own back one after the other.

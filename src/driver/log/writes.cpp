@@ -45,6 +45,14 @@ void Writes::sync_committed_changes(PersistBatch& batch, const MembershipPtr& me
   }
 }
 
+MembershipPtr Writes::membership_to_come(MembershipPtr now) const {
+  if (syncing_change_) now = syncing_change_->after;
+  for (const auto& [index, change] : uncommitted_changes_) {
+    if (auto after = core::after_entry(now, change)) now = *std::move(after);
+  }
+  return now;
+}
+
 bool Writes::postpone(std::vector<Entry>& entries) {
   if (!syncing_change_) return false;
   const auto write = std::find_if(writes_.begin(), writes_.end(), [&](const Write& each) {

@@ -37,6 +37,8 @@ class Writes {
   /// Node 1 removes node 2, acknowledges that and loses power. Without the commit index it would
   /// start with two voters again, and wait for the vote of a node that has been shut down.
   void sync_committed_changes(PersistBatch& batch, const MembershipPtr& membership);
+  /// Returns what the changes in the log make of the membership `now`.
+  [[nodiscard]] MembershipPtr membership_to_come(MembershipPtr now) const;
   [[nodiscard]] bool is_syncing_change() const { return syncing_change_.has_value(); }
   /// While that sync runs, returns the membership that the other members may have applied.
   /// Otherwise returns null.
