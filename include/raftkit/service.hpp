@@ -217,7 +217,8 @@ struct ServiceOptions {
   /// The service calls this whenever Node::subscribe() would, for the replicas of all groups.
   std::function<void(const NodeStatus&)> on_status = {};
   /// The options of the sessions that Replica::propose() opens.
-  SessionClientOptions sessions = {.session = {.max_unanswered = 1024}};
+  SessionClientOptions sessions = {
+      .session = {.max_unanswered = 1024, .max_answer_bytes = 16 << 20}};
 };
 
 /// A running member or host, which owns its threads. The calls that it inherits from Replica go to

@@ -134,7 +134,8 @@ class Session {
   ///   unknown.
   /// - session_expired: The session has expired or was closed.
   /// - overloaded, at once: SessionOptions::max_unanswered sequence numbers are in use, counted
-  ///   from the oldest unanswered command.
+  ///   from the oldest unanswered command. In a session that opens itself, further commands wait
+  ///   instead, up to 256 MiB.
   /// - overloaded, after the last attempt: The node's queue stayed full, or other answers take up
   ///   SessionOptions::max_answer_bytes.
   /// - Those of Node::async_propose(), after the last attempt.
@@ -168,7 +169,6 @@ class Session {
   [[nodiscard]] SessionId id() const;
 
  private:
-  class Attempts;
   class Impl;
   explicit Session(std::shared_ptr<Impl> impl);
 

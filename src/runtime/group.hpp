@@ -93,12 +93,19 @@ class Group final : private hub::ReplicaPorts,
   }
 
   // group_calls.cpp: the calls of Node that need more than the driver.
-  /// driver::ProposalTerms explains the last three. `call` stands in for that of `done`.
   void propose(Bytes command,
                detail::Completion<error_code, ProposeResult> done,
-               std::optional<Term> only_in = {},
-               std::chrono::milliseconds patience = {},
-               detail::CallPtr call = {});
+               std::optional<Term> only_in = {});
+  /// Unlike propose(), it runs no code of the application.
+  void propose_on(driver::ProposalTerms terms,
+                  Bytes command,
+                  detail::Completion<error_code, ProposeResult> done);
+  [[nodiscard]] bool has_versions() const { return static_cast<bool>(versions_.of); }
+  [[nodiscard]] std::uint32_t ticks_in(std::chrono::milliseconds time) const {
+    return static_cast<std::uint32_t>(time / engine_->options().heartbeat_interval);
+  }
+  /// Calls CommandVersions::of.
+  [[nodiscard]] Result<std::uint32_t> version_of(const Bytes& command) const;
   void read_state(const std::shared_ptr<StateRead>& read, detail::CallPtr call = {});
   void read_local(const std::shared_ptr<StateRead>& read);
   void capture(detail::Completion<error_code, std::unique_ptr<SnapshotSource>> done);

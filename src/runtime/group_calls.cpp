@@ -38,24 +38,29 @@ class PendingCapture {
 
 }  // namespace
 
+Result<std::uint32_t> Group::version_of(const Bytes& command) const {
+  if (!has_versions()) return 0U;
+  return base::no_throw(Errc::invalid_argument,
+                        [&] { return Result<std::uint32_t>(versions_.of(command)); });
+}
+
 void Group::propose(Bytes command,
                     detail::Completion<error_code, ProposeResult> done,
-                    std::optional<Term> only_in,
-                    std::chrono::milliseconds patience,
-                    detail::CallPtr call) {
+                    std::optional<Term> only_in) {
+  const auto version =
+      command.empty() || command.size() > max_command_bytes_ ? 0U : version_of(command);
+  if (!version) return done(Errc::invalid_argument, {});
+  driver::ProposalTerms terms{only_in, *version, done.call()};
+  propose_on(std::move(terms), std::move(command), std::move(done));
+}
+
+void Group::propose_on(driver::ProposalTerms terms,
+                       Bytes command,
+                       detail::Completion<error_code, ProposeResult> done) {
   if (command.empty()) return done(Errc::invalid_argument, {});
   if (command.size() > max_command_bytes_) return done(Errc::command_too_large, {});
-  driver::ProposalTerms terms{.only_in = only_in, .call = call ? std::move(call) : done.call()};
-  if (patience.count() > 0)
-    terms.patience_ticks =
-        static_cast<std::uint32_t>(patience / engine_->options().heartbeat_interval);
-  if (versions_.of) {
-    const auto version = base::no_throw(
-        Errc::invalid_argument, [&] { return Result<std::uint32_t>(versions_.of(command)); });
-    if (!version) return done(Errc::invalid_argument, {});
-    terms.version = *version;
-  }
-  ask([command = std::move(command), done = std::move(done), terms](driver::Driver& own) mutable {
+  ask([command = std::move(command), done = std::move(done), terms = std::move(terms)](
+          driver::Driver& own) mutable {
     auto handler = [done = std::move(done)](error_code code, driver::Proposed proposed) mutable {
       done(code, {proposed.index, std::move(proposed.result)});
     };

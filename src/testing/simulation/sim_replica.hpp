@@ -58,7 +58,12 @@ class SimReplica final : public runtime::GroupTracer {
 
   template <class Handler>
   void propose(const Bytes& command, Handler handler, milliseconds patience = {}) {
-    runtime_->propose(command, {std::move(handler), runtime_->executor()}, {}, patience);
+    raftkit::detail::Completion<error_code, ProposeResult> done(std::move(handler),
+                                                                runtime_->executor());
+    const auto version = runtime_->version_of(command);
+    if (!version) return done(Errc::invalid_argument, {});
+    runtime_->propose_on(
+        {{}, *version, {}, runtime_->ticks_in(patience)}, command, std::move(done));
   }
   /// Calls `look` when the state machine may be read, and then `done`.
   void read(std::function<void()> look, Done done);

@@ -1,0 +1,211 @@
+#include "runtime/session_commands.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace raftkit::runtime {
+
+namespace {
+
+bool has_ended(const SessionRoute::Done& done) {
+  const detail::CallPtr call = done.call();
+  return call != nullptr && call->has_ended();
+}
+
+}  // namespace
+
+SessionCommands::SessionCommands(std::shared_ptr<SessionLink> link,
+                                 const SessionClientOptions& options,
+                                 SessionId id)
+    : link_(std::move(link)), options_(options), id_(id), keep_alive_timer_(link_->strand) {
+  if (!opens_itself()) open_ = std::make_shared<Numbers>(Numbers{id});
+}
+
+// --- waiting
+
+void SessionCommands::propose(Bytes command, SessionRoute::Done done) {
+  const auto version = link_->route->version_of(PlainCommand{command});
+  if (!version || command.empty()) return done(Errc::invalid_argument, {});
+  Request request{std::move(command), *version, std::move(done), Clock::now() + options_.retry_for};
+  boost::asio::post(link_->strand,
+                    [self = shared_from_this(), request = std::move(request)]() mutable {
+                      // A session that expired under a command would leave its outcome unknown.
+                      if (self->opens_itself() &&
+                          Clock::now() > self->link_->last_use + self->options_.session.timeout / 2)
+                        self->open_.reset();
+                      if (!self->is_over_ && self->is_full()) {
+                        request.done(Errc::overloaded, {});
+                      } else {
+                        self->enqueue(std::move(request));
+                      }
+                      self->send_waiting();
+                    });
+}
+
+/// A session that opens itself serves a whole process, so only the memory bounds its callers.
+bool SessionCommands::is_full() const {
+  constexpr std::size_t most_bytes = std::size_t{256} << 20;
+  constexpr std::size_t bytes_per_call = 512;
+  const std::size_t window = options_.session.max_unanswered;
+  if (!opens_itself()) return open_->next - open_->first_unanswered() + waiting_.size() >= window;
+  return waiting_.size() >= window &&
+         waiting_bytes_ + waiting_.size() * bytes_per_call >= most_bytes;
+}
+
+/// The bound on the commands keeps the node's own queue from refusing them.
+bool SessionCommands::has_room(const Numbers& numbers,
+                               std::uint64_t sequence,
+                               const Request& request) const {
+  constexpr std::size_t most_command_bytes = std::size_t{32} << 20;
+  const std::uint64_t ahead = sequence - numbers.first_unanswered();
+  return ahead == 0 || (ahead < options_.session.max_unanswered &&
+                        ahead * answer_bytes_ < options_.session.max_answer_bytes &&
+                        ahead * request.command.size() < most_command_bytes);
+}
+
+void SessionCommands::enqueue(Request request) {
+  waiting_bytes_ += request.command.size();
+  waiting_.push_back(std::move(request));
+}
+
+SessionCommands::Request SessionCommands::take_waiting() {
+  Request request = std::move(waiting_.front());
+  waiting_.pop_front();
+  waiting_bytes_ -= request.command.size();
+  return request;
+}
+
+// --- sending
+
+void SessionCommands::send_waiting() {
+  while (!waiting_.empty()) {
+    if (is_over_ || has_ended(waiting_.front().done)) {
+      take_waiting().done(Errc::session_expired, {});
+      continue;
+    }
+    if (open_ == nullptr) return open();
+    if (!open_->refused.empty() || !has_room(*open_, open_->next, waiting_.front())) return;
+    const std::uint64_t sequence = open_->next++;
+    open_->unanswered.insert(open_->unanswered.end(), sequence);
+    send(open_, sequence, take_waiting());
+  }
+}
+
+void SessionCommands::send_refused(const NumbersPtr& numbers) {
+  for (auto& refused = numbers->refused; !refused.empty(); refused.erase(refused.begin())) {
+    auto& [sequence, request] = *refused.begin();
+    if (request.sent_behind == numbers->first_unanswered() ||
+        !has_room(*numbers, sequence, request))
+      return;
+    send(numbers, sequence, std::move(request));
+  }
+}
+
+void SessionCommands::send(const NumbersPtr& numbers, std::uint64_t sequence, Request request) {
+  request.sent_behind = numbers->first_unanswered();
+  SessionAttempts attempts{
+      [numbers, sequence, command = request.command]() -> SessionRequest {
+        return SessionCommand{numbers->id, sequence, numbers->first_unanswered(), command};
+      },
+      request.give_up_at,
+      request.version,
+      request.done.call(),
+      request.may_be_applied};
+  attempt(link_,
+          std::move(attempts),
+          [self = shared_from_this(), numbers, sequence, request = std::move(request)](
+              error_code code, const SessionAnswer& answer) mutable {
+            // The members never refuse the oldest command, unless another client shares the
+            // session.
+            if (answer.status == SessionStatus::refused && request.sent_behind < sequence &&
+                Clock::now() < request.give_up_at) {
+              request.may_be_applied = code == Errc::commit_unknown;
+              numbers->refused.emplace(sequence, std::move(request));
+            } else {
+              numbers->unanswered.erase(sequence);
+              self->settle(numbers, std::move(request), code, answer);
+            }
+            self->send_refused(numbers);
+            self->send_waiting();
+          });
+}
+
+void SessionCommands::settle(const NumbersPtr& numbers,
+                             Request request,
+                             error_code code,
+                             const SessionAnswer& answer) {
+  answer_bytes_ = std::max(answer.response.size(), answer_bytes_ - answer_bytes_ / 16);
+  if (answer.status == SessionStatus::expired) {
+    if (!opens_itself()) is_over_ = true;
+    if (!is_over_ && open_ == numbers) open_.reset();
+    if (code == Errc::session_expired && !std::exchange(request.is_repeated, true))
+      return enqueue(std::move(request));
+  }
+  request.done(code, {answer.index, answer.response});
+  // Otherwise each of them would wait for a leader in its turn.
+  while (code && !waiting_.empty() && waiting_.front().give_up_at <= Clock::now())
+    take_waiting().done(
+        code == Errc::no_leader || code == Errc::out_of_space ? code : Errc::proposal_dropped, {});
+}
+
+// --- the session
+
+void SessionCommands::open() {
+  if (auto fits = options_.validate(); !fits) return take_waiting().done(fits.error().code(), {});
+  if (std::exchange(is_opening_, true)) return;
+  attempt(link_,
+          {[session = options_.session]() -> SessionRequest { return OpenSession{session}; },
+           Clock::now() + options_.retry_for},
+          [self = shared_from_this()](error_code code, const SessionAnswer& answer) {
+            self->is_opening_ = false;
+            if (code == Errc::commit_unknown)
+              code = Errc::proposal_dropped;  // No command was sent.
+            if (!code)
+              self->open_ = std::make_shared<Numbers>(Numbers{SessionId{answer.index.value}});
+            while (code && !self->waiting_.empty())
+              self->take_waiting().done(code, {});
+            self->send_waiting();
+          });
+}
+
+/// It also repeats an earlier close, which may have been lost.
+void SessionCommands::close(detail::Completion<error_code> done) {
+  boost::asio::post(link_->strand, [self = shared_from_this(), done = std::move(done)]() mutable {
+    self->answer_bytes_ = 0;  // The earlier commands get their chance.
+    self->send_waiting();
+    self->is_over_ = true;
+    self->keep_alive_timer_.cancel();
+    if (self->open_ == nullptr) return done({});
+    attempt(
+        self->link_,
+        {[id = self->open_->id]() -> SessionRequest { return CloseSession{id}; },
+         Clock::now() + self->options_.retry_for},
+        [done = std::move(done)](error_code code, const SessionAnswer&) mutable { done(code); });
+  });
+}
+
+void SessionCommands::arm_keep_alive(Clock::time_point earliest) {
+  keep_alive_timer_.expires_at(std::max(earliest, link_->last_use + options_.session.timeout / 3));
+  keep_alive_timer_.async_wait([weak = weak_from_this()](error_code code) {
+    const auto self = weak.lock();
+    if (!code && self != nullptr && !self->is_over_) self->keep_alive();
+  });
+}
+
+void SessionCommands::keep_alive() {
+  const std::chrono::milliseconds timeout = options_.session.timeout;
+  if (Clock::now() < link_->last_use + timeout / 3) return arm_keep_alive();
+  const KeepSessionAlive request{id_, open_->first_unanswered()};
+  attempt(link_,
+          {[request]() -> SessionRequest { return request; }, Clock::now() + timeout / 3},
+          [weak = weak_from_this(), timeout](error_code code, const SessionAnswer& answer) {
+            const auto self = weak.lock();
+            if (self == nullptr) return;
+            if (answer.status == SessionStatus::expired) self->is_over_ = true;
+            // The node does not come back, and a timer would keep the application's context busy.
+            if (self->is_over_ || code == Errc::stopped) return;
+            self->arm_keep_alive(Clock::now() + std::min(kLongestSessionPause, timeout / 10));
+          });
+}
+
+}  // namespace raftkit::runtime

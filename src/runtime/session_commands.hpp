@@ -1,0 +1,88 @@
+// The commands of one session's client: their numbers, and how many of them are under way.
+#pragma once
+
+#include <cstddef>
+#include <deque>
+#include <map>
+#include <memory>
+#include <set>
+
+#include "runtime/session_attempts.hpp"
+
+namespace raftkit::runtime {
+
+/// Sends only as many commands as the session can keep answers for, judged by the latest answers.
+/// The others wait in their order, and each answer lets more of them go. Owner: the link's strand,
+/// unless a method says otherwise.
+class SessionCommands : public std::enable_shared_from_this<SessionCommands> {
+ public:
+  /// With the ID 0, it opens a session whenever it needs one.
+  SessionCommands(std::shared_ptr<SessionLink> link,
+                  const SessionClientOptions& options,
+                  SessionId id);
+
+  // Any thread may make these calls.
+  [[nodiscard]] SessionId id() const { return id_; }
+  [[nodiscard]] const boost::asio::any_io_executor& executor() const { return link_->executor; }
+  void propose(Bytes command, SessionRoute::Done done);
+  void close(detail::Completion<error_code> done);
+
+  /// Sends a keep-alive when a third of the timeout has passed without use, but not before
+  /// `earliest`.
+  void arm_keep_alive(std::chrono::steady_clock::time_point earliest = {});
+
+ private:
+  using Clock = std::chrono::steady_clock;
+
+  struct Request {
+    Bytes command;
+    std::uint32_t version = 0;
+    SessionRoute::Done done;
+    Clock::time_point give_up_at;
+    bool is_repeated = false;  // in a second session
+    bool may_be_applied = false;
+    std::uint64_t sent_behind = 0;  // the first unanswered command when this one was last sent
+  };
+  /// The sequence numbers of one session on the members.
+  struct Numbers {
+    SessionId id;
+    std::uint64_t next = 1;
+    std::set<std::uint64_t> unanswered = {};
+    std::map<std::uint64_t, Request> refused = {};  // They wait for the answer to an older one.
+
+    [[nodiscard]] std::uint64_t first_unanswered() const {
+      return unanswered.empty() ? next : *unanswered.begin();
+    }
+  };
+  using NumbersPtr = std::shared_ptr<Numbers>;
+
+  [[nodiscard]] bool opens_itself() const { return id_ == SessionId{0}; }
+  [[nodiscard]] bool is_full() const;
+  [[nodiscard]] bool has_room(const Numbers& numbers,
+                              std::uint64_t sequence,
+                              const Request& request) const;
+  void enqueue(Request request);
+  Request take_waiting();
+  void send_waiting();
+  void send_refused(const NumbersPtr& numbers);
+  void send(const NumbersPtr& numbers, std::uint64_t sequence, Request request);
+  void settle(const NumbersPtr& numbers,
+              Request request,
+              error_code code,
+              const SessionAnswer& answer);
+  void open();
+  void keep_alive();
+
+  const std::shared_ptr<SessionLink> link_;
+  const SessionClientOptions options_;
+  const SessionId id_;
+  boost::asio::steady_timer keep_alive_timer_;
+  NumbersPtr open_;  // null: the next command opens a session
+  std::deque<Request> waiting_;
+  std::size_t waiting_bytes_ = 0;
+  std::size_t answer_bytes_ = 0;  // what the next answer is expected to take
+  bool is_opening_ = false;
+  bool is_over_ = false;  // closed, or expired
+};
+
+}  // namespace raftkit::runtime
