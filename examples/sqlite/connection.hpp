@@ -22,8 +22,8 @@ class StatementError : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-/// Throws StatementError, raftkit::StateDamaged, or std::runtime_error for a local failure such as
-/// a full disk. Owner: one thread at a time.
+/// Throws StatementError, raftkit::StateDamaged, raftkit::DiskFull, or std::runtime_error for
+/// another local failure. Owner: one thread at a time.
 class Connection {
  public:
   Connection(const std::string& path, int flags) {
@@ -101,6 +101,7 @@ class Connection {
     const std::string located =
         std::string(sqlite3_db_filename(handle_.get(), "main")) + ": " + message;
     if (code == SQLITE_CORRUPT || code == SQLITE_NOTADB) throw raftkit::StateDamaged(located);
+    if (code == SQLITE_FULL) throw raftkit::DiskFull(located);
     throw std::runtime_error(located);
   }
 

@@ -132,7 +132,10 @@ void SqlStateMachine::open_database() {
   // Commits are not synced, because raftkit applies its log again after a power loss.
   database_->execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL");
   disable_nondeterministic_functions(*database_);
+  load_sessions();
+}
 
+void SqlStateMachine::load_sessions() {
   const auto records = database_->execute("SELECT key, value FROM raftkit_sessions ORDER BY key");
   or_throw(sessions_.load(or_throw(applied_index()), records));
 }
@@ -151,9 +154,16 @@ Result<std::unique_ptr<raftkit::DigestSource>> SqlStateMachine::capture_digest(
 void SqlStateMachine::apply(std::span<const raftkit::Command> commands,
                             raftkit::EntryId last,
                             std::span<Bytes> results) {
-  for (std::size_t at = 0; at < commands.size(); ++at)
-    apply_one(commands[at], results[at]);
-  if (commands.empty() || commands.back().id != last) store_index(*database_, last.index);
+  std::size_t at = 0;
+  try {
+    for (; at < commands.size(); ++at)
+      apply_one(commands[at], results[at]);
+    if (commands.empty() || commands.back().id != last) store_index(*database_, last.index);
+  } catch (const raftkit::DiskFull& full) {
+    if (sqlite3_get_autocommit(database_->handle()) == 0) database_->execute("ROLLBACK");
+    load_sessions();
+    throw raftkit::DiskFull(full.what(), at);
+  }
 }
 
 void SqlStateMachine::apply_one(const raftkit::Command& command, Bytes& result) {

@@ -57,6 +57,7 @@ class SqlStateMachine final : public raftkit::StateMachine {
  private:
   [[nodiscard]] std::string path_of(std::uint64_t number) const;
   void open_database();
+  void load_sessions();
   void apply_one(const raftkit::Command& command, raftkit::Bytes& result);
   [[nodiscard]] std::string write(std::string_view sql);
 

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <stdexcept>
+#include <string>
 #include <vector>
 
 #include "raftkit/result.hpp"
@@ -42,6 +43,24 @@ enum class UntilRepaired : std::uint8_t {
 class StateDamaged : public std::runtime_error {
  public:
   using std::runtime_error::runtime_error;
+};
+
+/// StateMachine::apply() throws this when its disk is full. The replica then pauses: it refuses
+/// proposals, serves reads of what it has applied, and calls apply() again with the remaining
+/// commands after growing pauses. Any other call may throw it in place of returning
+/// Errc::out_of_space.
+class DiskFull : public std::runtime_error {
+ public:
+  /// The first `applied` commands of the call have taken effect and have their results. The others
+  /// must have left no trace, not even in StoredSessions.
+  explicit DiskFull(const std::string& message, std::size_t applied = 0)
+      : std::runtime_error(message), applied_(applied) {}
+
+  /// Returns the number of commands that have taken effect.
+  [[nodiscard]] std::size_t applied() const { return applied_; }
+
+ private:
+  std::size_t applied_;
 };
 
 /// Computes the digest of one captured state, while later commands are applied. The node uses it on

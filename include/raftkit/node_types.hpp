@@ -283,7 +283,7 @@ struct NodeStatus {
   Index applied;
   /// The members of the group, as this node knows them.
   MembershipPtr membership;
-  /// There is no room on the log's device: this node takes no proposals until there is.
+  /// The log or the state machine lacks disk space, so this node takes no proposals.
   bool log_full = false;
   /// Whether the description that this member publishes at each start has been applied, and the
   /// replica is sound. It does not say that there is a leader now.

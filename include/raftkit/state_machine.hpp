@@ -63,7 +63,8 @@ enum class StateMachineKind : std::uint8_t {
 /// not_supported, and for a capture() and its source that serve Node::async_capture() or, on disk,
 /// a follower: only that call or that transfer fails. StateDamaged and Errc::damaged make the node
 /// fetch the state of another member instead: its next call is then restore(). A state machine that
-/// cannot open its data returns that error from applied_index().
+/// cannot open its data returns that error from applied_index(). DiskFull and Errc::out_of_space
+/// only postpone the work.
 class StateMachine {
  public:
   virtual ~StateMachine() = default;

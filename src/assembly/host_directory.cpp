@@ -87,6 +87,11 @@ Result<void> HostDirectory::check_log_kind() const {
 Result<void> HostDirectory::check_no_parts() const {
   for (const char* part : {"groups", "snapshots", "state"}) {
     if (!disk_.exists(path(part))) continue;
+    // A volume for the state machines may be mounted there.
+    const auto names = disk_.list(path(part));
+    if (std::string_view(part) == "groups" && names &&
+        std::ranges::count(*names, "lost+found") == std::ssize(*names))
+      continue;
     return Error(Errc::corrupt_data,
                  path("identity") + " is missing, but " + path(part) +
                      " exists. If the first start of a single member was interrupted, remove " +
@@ -112,7 +117,7 @@ Result<HostParts> HostDirectory::open(const Identity& identity) const {
   if (auto made = log_place_.make(disk_); !made) return made.error();
   LogSettings settings{
       log_place_.path(log_kind_), log_, options_.max_wals, launch_.log, launch_.segment_bytes};
-  if (!options_.wal_dir.empty()) settings.state_directory = options_.data_dir;
+  settings.state_directory = state_directory_to_watch(options_, "groups");
   settings.may_repair = options_.max_repairs > 0;
   auto log_store = base::no_throw(Errc::storage_failed, [&] {
     return base::not_null(

@@ -234,7 +234,7 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
   Result<std::unique_ptr<LogStorage>> open_log() {
     assembly::LogSettings settings{
         path_of(*log_kind_), options_.log_sink, options_.member.max_wals, options_.log};
-    if (!options_.member.wal_dir.empty()) settings.state_directory = member_directory();
+    settings.state_directory = assembly::state_directory_to_watch(options_.member, "state");
     settings.may_repair = options_.member.max_repairs > 0;
     assembly::fit_segments_to_disk(disk_, settings);
     if (is_witness()) assembly::shrink_for_witness(settings);

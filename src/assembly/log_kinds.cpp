@@ -4,6 +4,7 @@
 #include <array>
 #include <bit>
 #include <limits>
+#include <sys/stat.h>
 
 #include "raftkit/storage.hpp"
 
@@ -66,6 +67,17 @@ const LogKind* find_log_kind(config::LogStorageKind option, const LogFactory& ow
       return &kLogKinds[1];
   }
   return nullptr;
+}
+
+std::string state_directory_to_watch(const config::MemberOptions& member,
+                                     const std::string& states) {
+  std::string path = member.data_dir + "/member/" + states;
+  struct stat outer = {};
+  struct stat inner = {};
+  if (::stat(member.data_dir.c_str(), &outer) == 0 && ::stat(path.c_str(), &inner) == 0 &&
+      outer.st_dev != inner.st_dev)
+    return path;
+  return member.wal_dir.empty() ? "" : member.data_dir;
 }
 
 void fit_segments_to_disk(storage::Disk& disk, LogSettings& settings) {

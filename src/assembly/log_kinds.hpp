@@ -21,7 +21,7 @@ struct LogSettings {
   const LogFactory& own;       ///< the embedder's; may be empty
   std::uint64_t segment_bytes = storage::WalLogOptions{}.segment_bytes;
   std::size_t write_buffer_bytes = storage::LevelDbLogOptions{}.write_buffer_bytes;
-  std::string state_directory = {};  ///< set only if the log is outside the data directory
+  std::string state_directory = {};  ///< set only if it may be on another device than the log
   bool may_repair = false;
 };
 
@@ -34,6 +34,11 @@ struct LogKind {
 [[nodiscard]] std::span<const LogKind> log_kinds();
 /// Returns the type that the options select, or null if there is no such type.
 [[nodiscard]] const LogKind* find_log_kind(config::LogStorageKind option, const LogFactory& own);
+
+/// Returns LogSettings::state_directory. `states` is the directory in DATA-DIR/member that holds
+/// the files of the state machines, and may be a mount point or a link.
+[[nodiscard]] std::string state_directory_to_watch(const config::MemberOptions& member,
+                                                   const std::string& states);
 
 /// Chooses small segments for a small disk, because even an empty log occupies two.
 void fit_segments_to_disk(storage::Disk& disk, LogSettings& settings);

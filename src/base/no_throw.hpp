@@ -12,13 +12,15 @@
 namespace raftkit::base {
 
 /// Returns the result of `call`. If it throws, returns an error with `code` and the exception's
-/// message. StateDamaged has its own code.
+/// message. StateDamaged and DiskFull have their own codes.
 template <class Call>
 std::invoke_result_t<Call> no_throw(Errc code, Call&& call) {
   try {
     return call();
   } catch (const StateDamaged& damage) {
     return Error(Errc::damaged, damage.what());
+  } catch (const DiskFull& full) {
+    return Error(Errc::out_of_space, full.what());
   } catch (const std::exception& thrown) {
     return Error(code, std::string("exception: ") + thrown.what());
   } catch (...) {

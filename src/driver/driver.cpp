@@ -89,6 +89,7 @@ void Driver::start() {
 void Driver::propose(Bytes command, ProposeHandler handler, const ProposalTerms& terms) {
   if (const auto refused = refusal_of_callers())
     return proposals_.refuse(std::move(handler), *refused);
+  if (is_state_full()) return proposals_.refuse(std::move(handler), Errc::out_of_space);
   if (terms.only_in && (!leads() || node_.term() != terms.only_in))
     return proposals_.refuse(std::move(handler), Errc::not_leader);
   proposals_.add({EntryType::normal, std::move(command)}, std::move(handler), terms);
@@ -296,7 +297,7 @@ bool Driver::withholds(const Envelope& envelope) {
 void Driver::on_forwarded(const Envelope& envelope, ProposeRequest& request) {
   if (!proposals_.is_new(envelope.from, request.tag)) return;
   ProposeResponse response{request.tag, std::nullopt};
-  const bool takes_commands = !is_leaving(envelope.from);
+  const bool takes_commands = !is_state_full() && !is_leaving(envelope.from);
   const auto fits = [&](const Proposal& each) {
     return proposals_.fits(each.payload) && (takes_commands || each.type != EntryType::normal);
   };
@@ -352,6 +353,10 @@ void Driver::log_has_room() {
   if (life_.is_over() || !std::exchange(is_log_full_, false)) return;
   ports_.own().observe(event::LogHasRoom{});
   ports_.own().status_changed();
+}
+
+void Driver::set_state_full(bool is_full) {
+  if (std::exchange(is_state_full_, is_full) != is_full) ports_.own().status_changed();
 }
 
 void Driver::complete_next_write() {

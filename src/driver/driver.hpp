@@ -100,6 +100,8 @@ class Driver final : public DriverState,
   void persisted(PersistId id, const Result<void>& outcome);
   void log_is_full(const Error& error);
   void log_has_room();
+  /// Meanwhile the node takes no commands. It hands over as with any stalled state machine.
+  void set_state_full(bool is_full);
   void fetched(FetchId id, Result<std::vector<Entry>> entries);
   void applied(ApplyBatch batch, const Result<void>& outcome);
   void restored(const SnapshotMeta& snapshot, const Result<void>& outcome);

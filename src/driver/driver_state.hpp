@@ -55,6 +55,8 @@ class DriverState {
   [[nodiscard]] bool is_witness() const { return options_.self.is_witness; }
   [[nodiscard]] bool relies_on_witness() const { return node_.relies_on_witness(); }
   [[nodiscard]] bool is_log_full() const { return is_log_full_; }
+  /// Returns whether the state machine pauses for lack of disk space.
+  [[nodiscard]] bool is_state_full() const { return is_state_full_; }
   [[nodiscard]] bool is_connected(NodeId peer) const {
     return contacts_.connected().contains(peer);
   }
@@ -79,6 +81,7 @@ class DriverState {
   Contacts contacts_;
   bool is_short_of_memory_ = false;
   bool is_log_full_ = false;
+  bool is_state_full_ = false;
   bool is_new_;
   bool is_sound_;
   Index members_since_;

@@ -28,6 +28,16 @@ bool merge(driver::ApplyBatch& batch, ApplyPool::Job& job) {
   return true;
 }
 
+/// Removes the first `count` commands from `batch`, and returns them. `count` must not be 0.
+driver::ApplyBatch take_front(driver::ApplyBatch& batch, std::size_t count) {
+  driver::ApplyBatch front = batch;
+  front.commands.resize(count);
+  front.results.resize(count);
+  front.last = front.commands.back().id;
+  std::erase_if(batch.commands, [&](const Command& each) { return each.id <= front.last; });
+  return front;
+}
+
 }  // namespace
 
 ApplyWorker::ApplyWorker(ApplyPool& pool,
@@ -72,7 +82,12 @@ void ApplyWorker::when_drained(std::function<void()> done) {
 void ApplyWorker::work(std::vector<ApplyPool::Job>& jobs) {
   for (auto next = jobs.begin(); next != jobs.end();) {
     ApplyPool::Job& job = *next++;
-    if (auto* function = std::get_if<std::function<void()>>(&job)) (*function)();
+    if (auto* function = std::get_if<std::function<void()>>(&job)) {
+      (*function)();
+    } else if (pause_ != nullptr) {
+      pause_->jobs.push_back(std::move(job));
+      continue;
+    }
     if (auto* restore = std::get_if<ApplyPool::Restore>(&job)) restore->run();
     if (auto* batch = std::get_if<driver::ApplyBatch>(&job)) {
       while (next != jobs.end() && merge(*batch, *next))
@@ -87,30 +102,68 @@ void ApplyWorker::apply_now(driver::ApplyBatch& batch) {
   if (batch.suspends && state_) state_ = Errc::damaged;
   const auto begin = std::chrono::steady_clock::now();
   if (state_) {
+    std::size_t before_full = 0;
     const auto applied = base::no_throw(Errc::state_machine_failed, [&]() -> Result<void> {
-      state_machine_.apply(batch.commands, batch.last, batch.results);
+      try {
+        state_machine_.apply(batch.commands, batch.last, batch.results);
+      } catch (const DiskFull& full) {
+        before_full = std::min(full.applied(), batch.commands.size());
+        throw;
+      }
       return {};
     });
+    if (!applied && applied.error() == Errc::out_of_space) {
+      if (before_full > 0) {
+        applied_ = batch.commands[before_full - 1].id.index;
+        reports_.on_applied(take_front(batch, before_full), {});
+      }
+      batch.results.clear();
+      return pause(applied.error(), std::move(batch));
+    }
     if (!applied) state_ = with_entries(applied.error(), batch);
   }
+  applied_ = batch.last.index;
   const std::chrono::duration<double> took = std::chrono::steady_clock::now() - begin;
   if (!batch.commands.empty()) metrics_.observe(HistogramMetric::apply, took.count());
   reports_.on_applied(std::move(batch), state_);
 }
 
+void ApplyWorker::pause(const Error& cause, ApplyPool::Job job) {
+  pause_ = std::make_unique<Pause>(Pause{cause});
+  pause_->jobs.push_back(std::move(job));
+  reports_.on_room(cause);
+}
+
+void ApplyWorker::resume() {
+  pool_.add(*this, [this] {
+    work(std::exchange(pause_, nullptr)->jobs);
+    if (pause_ == nullptr) reports_.on_room({});
+  });
+}
+
 void ApplyWorker::restore(SnapshotMeta snapshot, std::function<Result<void>(Result<void>)> then) {
-  auto run = [this, snapshot = std::move(snapshot), then = std::move(then)] {
+  pool_.add(*this, restore_job(std::move(snapshot), std::move(then)));
+}
+
+ApplyPool::Restore ApplyWorker::restore_job(SnapshotMeta snapshot,
+                                            std::function<Result<void>(Result<void>)> then) {
+  return {[this, snapshot = std::move(snapshot), then = std::move(then)] {
     scans_.outdate();
     // A restore replaces a damaged state, but does not make up for other failures.
-    if (state_ || driver::is_damage(state_.error())) state_ = steps_.restore(snapshot);
+    if (state_ || driver::is_damage(state_.error())) {
+      auto restored = steps_.restore(snapshot);
+      if (!restored && restored.error() == Errc::out_of_space)
+        return pause(restored.error(), restore_job(snapshot, then));
+      state_ = std::move(restored);
+    }
+    applied_ = std::max(applied_, snapshot.last.index);
     if (!then) return reports_.on_restored(snapshot, state_);
     state_ = then(state_);
-  };
-  pool_.add(*this, ApplyPool::Restore{std::move(run)});
+  }};
 }
 
 void ApplyWorker::save_now(const SnapshotMeta& snapshot) {
-  if (!state_) return (*saved_)(snapshot, state_);
+  if (auto usable = state(); !usable) return (*saved_)(snapshot, std::move(usable));
   if (kind_ == StateMachineKind::on_disk) {
     const auto begin = std::chrono::steady_clock::now();
     steps_.sync(snapshot, [saved = saved_, snapshot, begin](Result<void> outcome) {
@@ -135,7 +188,8 @@ void ApplyWorker::save_now(const SnapshotMeta& snapshot) {
 void ApplyWorker::capture(Envelope request, SnapshotMeta current) {
   pool_.add(*this, [this, request = std::move(request), current = std::move(current)]() mutable {
     auto& wanted = std::get<SnapshotRequest>(request.message).snapshot;
-    auto source = state_ ? steps_.open(hub::receiver_of(request), wanted, current) : state_.error();
+    const Result<void> usable = state();
+    auto source = usable ? steps_.open(hub::receiver_of(request), wanted, current) : usable.error();
     reports_.on_captured(std::move(request), std::move(source));
   });
 }

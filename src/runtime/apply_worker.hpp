@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <vector>
 
 #include "raftkit/metrics_sink.hpp"
@@ -28,6 +29,8 @@ class ApplyWorker final : private ApplyPool::Lane {
     virtual void on_applied(driver::ApplyBatch batch, Result<void> outcome) = 0;
     virtual void on_restored(SnapshotMeta snapshot, Result<void> outcome) = 0;
     virtual void on_saved(SnapshotMeta snapshot, Result<void> outcome) = 0;
+    /// The state machine lacks disk space, or has it again if `room` is no error.
+    virtual void on_room(Result<void> room) = 0;
     /// A source to be sent; the request says which state it is.
     virtual void on_captured(Envelope request, Result<std::unique_ptr<SnapshotSource>> source) = 0;
   };
@@ -59,8 +62,19 @@ class ApplyWorker final : private ApplyPool::Lane {
   /// Calls `read` when what was asked for before is done, with whether the state machine is in
   /// order.
   void look(std::function<void(const Result<void>&)> read) {
-    pool_.add(*this, [this, read = std::move(read)] { read(state_); });
+    pool_.add(*this, [this, read = std::move(read)] { read(state()); });
   }
+  /// Does the same for a caller's read, which may also see a state that lacks disk space.
+  /// `paused_at` is then its applied index.
+  void read(std::function<void(const Result<void>&, std::optional<Index> paused_at)> read) {
+    pool_.add(*this, [this, read = std::move(read)] {
+      read(state_, pause_ == nullptr ? std::nullopt : std::optional(applied_));
+    });
+  }
+  /// Repeats the jobs that have found no disk space. Call it once for each error of on_room().
+  void resume();
+  /// Sets the applied index, before the first job.
+  void begin_at(Index applied) { applied_ = applied; }
   /// Returns the size of the last snapshot that a state machine in memory has saved.
   [[nodiscard]] std::uint64_t saved_bytes() const { return saved_bytes_; }
   /// Add to them only from look().
@@ -102,6 +116,16 @@ class ApplyWorker final : private ApplyPool::Lane {
     MetricsSink& metrics_;  // may be gone once reports_ is null
   };
 
+  /// The driver bounds the jobs, because it counts them as not applied.
+  struct Pause {
+    Error cause;
+    std::vector<ApplyPool::Job> jobs = {};
+  };
+
+  [[nodiscard]] Result<void> state() const { return pause_ == nullptr ? state_ : pause_->cause; }
+  void pause(const Error& cause, ApplyPool::Job job);
+  [[nodiscard]] ApplyPool::Restore restore_job(SnapshotMeta snapshot,
+                                               std::function<Result<void>(Result<void>)> then);
   void work(std::vector<ApplyPool::Job>& jobs) override;
   void apply_now(driver::ApplyBatch& batch);
   void save_now(const SnapshotMeta& snapshot);
@@ -118,6 +142,8 @@ class ApplyWorker final : private ApplyPool::Lane {
   /// The first failure; used by the thread that runs the lane. A state machine that has missed a
   /// command must not apply the next one, and a snapshot of its state would be wrong.
   Result<void> state_;
+  std::unique_ptr<Pause> pause_;  // used by the same thread, as is the next one
+  Index applied_;
 };
 
 }  // namespace raftkit::runtime

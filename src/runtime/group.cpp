@@ -99,6 +99,7 @@ Result<std::shared_ptr<Group>> Group::create(const std::shared_ptr<Engine>& engi
   auto replica = engine->hub().add(id, given, recovered, *group);
   if (!replica) return std::move(replica).error();
   group->replica_ = *std::move(replica);
+  group->apply_.begin_at(group->replica_->driver().applied_index());
   group->status_.publish();
   engine->adopt(group);
   return group;

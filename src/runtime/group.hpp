@@ -142,7 +142,7 @@ class Group final : private hub::ReplicaPorts,
   void on_peer(const PeerReport& report);
   /// Warns if the host's balancing will undo this priority.
   void check_priority(std::uint32_t priority);
-  /// Returns whether requests or reads are still pending.
+  /// Returns whether requests, reads or a resumption are still pending.
   [[nodiscard]] bool tick_requests();
   /// The steps of Engine::close().
   void end_abruptly();
@@ -182,6 +182,7 @@ class Group final : private hub::ReplicaPorts,
   void on_applied(driver::ApplyBatch batch, Result<void> outcome) override;
   void on_restored(SnapshotMeta snapshot, Result<void> outcome) override;
   void on_saved(SnapshotMeta snapshot, Result<void> outcome) override;
+  void on_room(Result<void> room) override;
   void on_captured(Envelope request, Result<std::unique_ptr<SnapshotSource>> source) override {
     transfers_.send(std::move(request), std::move(source));
   }
@@ -217,6 +218,8 @@ class Group final : private hub::ReplicaPorts,
   BackupTasks backups_;
   StateChecks checks_{*this};
   std::size_t pending_captures_ = 0;  // calls of async_capture() that the apply worker has not run
+  std::uint32_t ticks_until_resume_ = 0;  // of a state machine that lacks disk space
+  std::uint32_t paused_timeouts_ = 0;
   std::uint64_t room_for_voters_bytes_ = 0;  // for the log that absent voters need
   std::vector<detail::Completion<error_code>> stop_done_;
   GroupStatus status_{*this};

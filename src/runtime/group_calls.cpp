@@ -36,6 +36,11 @@ class PendingCapture {
   CaptureCompletion done_;
 };
 
+Errc for_callers(const Error& state) {
+  if (state == Errc::out_of_space) return Errc::out_of_space;
+  return driver::is_damage(state) ? Errc::damaged : Errc::state_machine_failed;
+}
+
 }  // namespace
 
 Result<std::uint32_t> Group::version_of(const Bytes& command) const {
@@ -78,7 +83,9 @@ void Group::request(NodeId to, Bytes request, detail::Completion<error_code, Byt
 
 bool Group::tick_requests() {
   waiting_reads_.tick();
-  return requests_.tick() || waiting_reads_.count() > 0;
+  if (ticks_until_resume_ > 0 && --ticks_until_resume_ == 0 && phase_ == Phase::running)
+    apply_.resume();
+  return requests_.tick() || waiting_reads_.count() > 0 || ticks_until_resume_ > 0;
 }
 
 // --- the state
@@ -116,10 +123,13 @@ void Group::queue_read(const std::shared_ptr<StateRead>& read) {
   if (own.soft_state().leader && replica_->state() != hub::Replica::State::waiting)
     position.lag =
         std::max(status_.latest().leader_commit, position.applied).value - position.applied.value;
-  apply_.look([this, read, position](const Result<void>& state) {
-    const auto looked = read->carry_out(state, position);
-    if (!looked && looked.error() == Errc::damaged) report_damage(looked.error());
-  });
+  apply_.read(
+      [this, read, position](const Result<void>& state, std::optional<Index> paused_at) mutable {
+        if (paused_at && position.lag) *position.lag += position.applied.value - paused_at->value;
+        position.applied = paused_at.value_or(position.applied);
+        const auto looked = read->carry_out(state, position);
+        if (!looked && looked.error() == Errc::damaged) report_damage(looked.error());
+      });
 }
 
 void Group::capture(CaptureCompletion done) {
@@ -130,9 +140,7 @@ void Group::capture(CaptureCompletion done) {
     if (pending_captures_ >= kMostPendingCaptures) return pending->answer(Errc::overloaded);
     ++pending_captures_;
     apply_.look([this, pending, at = *meta](const Result<void>& state) {
-      auto source = state ? capture_now(at)
-                          : Error(driver::is_damage(state.error()) ? Errc::damaged
-                                                                   : Errc::state_machine_failed);
+      auto source = state ? capture_now(at) : Error(for_callers(state.error()));
       in_strand([this] { --pending_captures_; });
       pending->answer(std::move(source));
     });

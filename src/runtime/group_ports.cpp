@@ -54,6 +54,25 @@ void Group::on_applied(driver::ApplyBatch batch, Result<void> outcome) {
   });
 }
 
+void Group::on_room(Result<void> room) {
+  in_strand([this, room = std::move(room)] {
+    if (room) {
+      log_.log(LogLevel::info, "state_has_room", "the state machine has disk space again");
+    } else if (!driver().is_state_full()) {
+      log_.log(LogLevel::error,
+               "state_full",
+               "no disk space for the state machine: the replica pauses until disk space is freed",
+               {{"error", room.error().message()}});
+    }
+    driver().set_state_full(!room);
+    // Each attempt to restore a snapshot may fill the disk for the other groups.
+    const std::uint32_t most = driver().retention().files().is_restoring() ? 64 : 4;
+    paused_timeouts_ = room ? 0 : std::clamp(2 * paused_timeouts_, 1U, most);
+    ticks_until_resume_ = paused_timeouts_ * engine_->options().hub.election_timeout_ticks;
+    engine_->watch_requests(id_);
+  });
+}
+
 void Group::restore(const SnapshotMeta& snapshot) {
   log_.log(LogLevel::info,
            "snapshot_restore",

@@ -110,7 +110,11 @@ void SessionStateMachine::Impl::settle(SessionId session) {
 
 void SessionStateMachine::Impl::apply_waiting(EntryId last) {
   std::vector<Bytes> responses(commands_.size());
-  machine_.apply(commands_, last, responses);
+  try {
+    machine_.apply(commands_, last, responses);
+  } catch (const DiskFull& full) {
+    throw std::runtime_error(full.what());  // The sessions have advanced, and cannot go back.
+  }
   for (std::size_t i = 0; i < waiting_.size(); ++i) {
     const Waiting& waiting = waiting_[i];
     *waiting.result =

@@ -17,7 +17,7 @@ using base::not_null;
 constexpr std::size_t kCopyBytes = std::size_t{256} << 10;
 
 Error state_machine_failure(const Error& why) {
-  if (why == Errc::damaged) return why;
+  if (why == Errc::damaged || why == Errc::out_of_space) return why;
   return {Errc::state_machine_failed, why.message()};
 }
 

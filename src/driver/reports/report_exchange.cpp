@@ -173,6 +173,7 @@ MemberHealth ReportExchange::health_of(NodeId member) const {
   if (state_.is_log_full()) return with(Condition::cannot_write, Errc::out_of_space);
   if (handover_.is_log_stalled()) return with(Condition::cannot_write, Errc::timed_out);
   if (own_snapshot_.error != Errc{}) return with(Condition::cannot_catch_up, own_snapshot_.error);
+  if (state_.is_state_full()) return with(Condition::busy, Errc::out_of_space);
   if (handover_.is_stalled()) return with(Condition::busy, Errc::timed_out);
   return with(Condition::works, {});
 }

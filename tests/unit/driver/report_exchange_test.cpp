@@ -271,6 +271,23 @@ TEST_CASE("A member whose state machine hangs reports that it is busy", "[driver
   CHECK(group.node(1).reports().health_of(NodeId{3}).condition == Condition::busy);
 }
 
+TEST_CASE("A member whose state machine lacks disk space says so, and takes no commands",
+          "[driver][reports]") {
+  DriverGroup group({});
+  group.elect(1);
+  group.node(1).set_state_full(true);
+  const auto forwarded = group.propose(2, "a");
+  group.tick_all(3);
+  CHECK(group.propose(1, "b")->code == Errc::out_of_space);
+  CHECK(group.node(2).reports().health_of(NodeId{1}).error == Errc::out_of_space);
+  CHECK(forwarded->count == 0);
+
+  group.node(1).set_state_full(false);
+  group.tick_all(kElectionTimeout);
+
+  CHECK((forwarded->count == 1 && !forwarded->code));
+}
+
 TEST_CASE("A member is not left behind while it has committed entries to apply",
           "[driver][reports]") {
   Reporter member;

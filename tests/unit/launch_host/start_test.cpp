@@ -216,8 +216,9 @@ TEST_CASE("A host refuses a directory that has lost a part") {
   }
   SECTION("the identity") {
     std::filesystem::remove(member + "/identity");
+    std::filesystem::create_directory(member + "/groups/7");
     refuses("groups exists");
-    std::filesystem::remove(member + "/groups");
+    std::filesystem::rename(member + "/groups/7", member + "/groups/lost+found");
     refuses("wal was in use");
   }
   SECTION("the end of the identity") {

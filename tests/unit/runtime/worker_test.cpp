@@ -141,6 +141,7 @@ struct Bench : runtime::ApplyWorker::Reports {
   }
   void on_restored(SnapshotMeta, Result<void> outcome) override { note(outcome); }
   void on_saved(SnapshotMeta, Result<void> outcome) override { note(outcome); }
+  void on_room(Result<void>) override {}
   void on_captured(Envelope, Result<std::unique_ptr<SnapshotSource>> source) override {
     note(source ? Result<void>() : source.error());
   }
