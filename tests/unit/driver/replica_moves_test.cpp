@@ -161,6 +161,20 @@ TEST_CASE("A move between two voters removes one only if the leader promotes lea
   CHECK(group.voters() == (promotes ? Ids{1, 2} : Ids{1, 2, 3}));
 }
 
+TEST_CASE("A move keeps its source while the promoted target does not work", "[driver][moves]") {
+  Group group({.promotes_learners = true});
+  group.alter(MemberOperation::make_voter, 4);
+  group.tick_all(4);
+  const bool is_full = GENERATE(false, true);
+  is_full ? group.node(4).log_is_full(Errc::out_of_space) : group.disconnect(4);
+  group.tick_all(4);
+
+  CHECK(group.outcome(group.move({.from = 3, .to = 4})) ==
+        (is_full ? Errc::out_of_space : Errc::not_caught_up));
+
+  CHECK(group.voters() == Ids{1, 2, 3, 4});
+}
+
 TEST_CASE("A witness and a data member do not replace each other", "[driver][moves]") {
   Group group({.promotes_learners = true, .has_witness = true});
 

@@ -62,6 +62,13 @@ TEST_CASE("A leader takes only an echo from its own term, and asks again later",
   CHECK(next.round_trip_microseconds > 29'000);
 }
 
+TEST_CASE("A request for an echo does not displace one for a confirmation", "[driver][reports]") {
+  Reporter member;
+  member.reports().renew();
+  member.reports().ask(NodeId{2});
+  CHECK(member.next_report(2).value().history);
+}
+
 TEST_CASE("A follower tells only its leader of its progress, and only once", "[driver][reports]") {
   Reporter member;
   member.confirm(Term{2});
