@@ -92,7 +92,7 @@ class Host {
   [[nodiscard]] NodeOptions node_options() const;
 
   /// Returns the status of each stored replica, in ascending order of groups. Of one that is not
-  /// running, only `group` and `failure` are set.
+  /// running, only `group` is set, and after a failure also `failure` and `id`.
   [[nodiscard]] std::vector<NodeStatus> replicas() const;
 
   /// Returns an owned replica, or null unless it is running. Keep the result for one request, and

@@ -65,6 +65,10 @@ struct HostOptions {
   LeaderRank rank = {};
   /// The options for detecting and repairing damage, in all groups.
   HealthOptions health = {};
+  /// A host that owns its replicas starts one again this long after it has failed for a cause that
+  /// may pass: state_machine_failed, io_error, out_of_space, overloaded, already_locked, timed_out
+  /// or unavailable. The pause doubles with each failure, up to 128 times this. 0: never.
+  std::chrono::milliseconds restart_pause{2'000};
 
   /// Checks the options, and changes none.
   ///
@@ -128,6 +132,8 @@ struct FailedReplica {
   Index index;
   /// The error with which the replica has stopped, or failed to start.
   Error error;
+  /// The member ID of the replica.
+  NodeId member = {};
 };
 
 /// The state of a host as a whole. It is at most one heartbeat interval old.

@@ -215,8 +215,9 @@ std::vector<NodeStatus> GroupManager::replicas() const {
         all.emplace_back(running != nullptr ? running->status().copy() : NodeStatus());
     status.group = group;
     const auto found = std::ranges::lower_bound(failed, group, {}, &FailedReplica::group);
-    if (running == nullptr && found != failed.end() && found->group == group)
-      status.failure = found->error;
+    if (running != nullptr || found == failed.end() || found->group != group) continue;
+    status.failure = found->error;
+    status.id = found->member;
   }
   return all;
 }
@@ -228,8 +229,8 @@ HostStatus GroupManager::status() const {
 
 void GroupManager::on_status(const NodeStatus& status) {
   if (status.failure && *status.failure != Errc::removed) {
-    failed_.insert_or_assign(status.group,
-                             FailedReplica{status.group, status.applied + 1, *status.failure});
+    failed_.insert_or_assign(
+        status.group, FailedReplica{status.group, status.applied + 1, *status.failure, status.id});
   } else {
     failed_.erase(status.group);
   }

@@ -162,7 +162,8 @@ void GroupManager::note_stored(GroupId group) {
 }
 
 void GroupManager::note_failure(GroupId group, const Error& error) {
-  if (is_stored(group)) failed_.insert_or_assign(group, FailedReplica{group, {}, error});
+  if (const auto member = engine_->hub().catalog().member_of(group))
+    failed_.insert_or_assign(group, FailedReplica{group, {}, error, *member});
 }
 
 // --- starting

@@ -34,6 +34,10 @@ Result<void> HostOptions::validate() const {
                                       check_range("max_snapshots", max_snapshots, 1)}) {
     if (!checked) return checked;
   }
+  if (restart_pause.count() < 0)
+    return Error(
+        Errc::invalid_option,
+        "restart_pause = " + std::to_string(restart_pause.count()) + " ms: must not be negative");
   return {};
 }
 

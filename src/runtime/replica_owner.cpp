@@ -1,6 +1,7 @@
 #include "runtime/replica_owner.hpp"
 
 #include <algorithm>
+#include <array>
 #include <string>
 #include <utility>
 
@@ -102,6 +103,7 @@ void ReplicaOwner::end_order(GroupId group, Result<void> outcome) {
   Slot& slot = slots_.at(group);
   if (!manager_.is_stored(group)) {
     doubts_.erase(group);
+    restarts_.erase(group);
     slot.has_run = false;
   }
   manager_.publish_status();
@@ -139,6 +141,7 @@ void ReplicaOwner::begin_start(GroupId group, Slot& slot) {
 }
 
 Result<void> ReplicaOwner::prepare(GroupId group, Preparation& start, Replica& replica) const {
+  if (is_stopping_) return Error(Errc::stopped, "the host has stopped");
   const ReplicaOptions& given = start.given;
   start.options = {node_options_of(manager_.options()),
                    given.seed,
@@ -223,6 +226,41 @@ void ReplicaOwner::end_start(GroupId group, Result<std::shared_ptr<Group>> start
                        [replica = slot.replica](Node*) { replica->is_lent = false; }};
   }
   end_order(group, {});
+}
+
+/// Only a new attempt shows whether the cause has passed. A command that always throws does no more
+/// harm at the next start than at the last.
+void ReplicaOwner::restart_failed() {
+  constexpr std::array may_pass = {Errc::state_machine_failed,
+                                   Errc::io_error,
+                                   Errc::out_of_space,
+                                   Errc::overloaded,
+                                   Errc::already_locked,
+                                   Errc::timed_out,
+                                   Errc::unavailable};
+  const HostOptions& options = manager_.options();
+  if (options.restart_pause.count() == 0) return;
+  const auto first =
+      static_cast<std::uint64_t>(options.restart_pause / options.heartbeat_interval) + 1;
+  const std::uint64_t longest = 128 * first;
+  for (const auto& [group, failed] : manager_.failed_) {
+    const auto slot = slots_.find(group);
+    if (std::ranges::count(may_pass, driver::code_of(failed.error)) == 0 ||
+        (slot != slots_.end() && (slot->second.replica != nullptr || !slot->second.orders.empty())))
+      continue;
+    Restarts& next = restarts_[group];
+    if (!std::exchange(next.is_planned, true)) {
+      next.pause = now_ > next.at + longest ? first : std::clamp(2 * next.pause, first, longest);
+      next.at = now_ + next.pause;
+    }
+    if (now_ < next.at) continue;
+    next.is_planned = false;
+    engine_.log_sink().log(LogLevel::info,
+                           "replica_restart",
+                           "starting a replica again after its failure",
+                           {{"group", std::to_string(group.value)}});
+    add(group, {.start = ReplicaOptions(), .only_if_stored = failed.member});
+  }
 }
 
 // --- stopping
@@ -355,6 +393,7 @@ void ReplicaOwner::on_placement(const hub::Notice& notice) {
 void ReplicaOwner::tick() {
   ++now_;
   release_stopped();
+  restart_failed();
   for (const auto& [group, since] : stopped_) {
     if (now_ != since + patience_ticks()) continue;
     engine_.log_sink().log(LogLevel::warn,

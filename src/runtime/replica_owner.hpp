@@ -74,6 +74,12 @@ class ReplicaOwner {
     hub::Notice inquiry;
     std::uint64_t since = 0;  // the tick of the last inquiry, or at which the doubt began
   };
+  /// The restarts of a replica that has failed. The times are in ticks.
+  struct Restarts {
+    std::uint64_t pause = 0;
+    std::uint64_t at = 0;
+    bool is_planned = false;
+  };
   /// What a worker finds out and makes for a start.
   struct Preparation {
     ReplicaOptions given;
@@ -95,6 +101,7 @@ class ReplicaOwner {
   /// Destroys the Node and the state machine on a worker.
   void destroy(GroupId group, const std::function<void()>& then);
   void release_stopped();
+  void restart_failed();
   void in_background(std::function<void()> work, std::function<void()> then);
   void doubt(const ReplicaId& replica, const driver::StoredMember& known);
   [[nodiscard]] std::uint64_t patience_ticks() const;
@@ -108,10 +115,11 @@ class ReplicaOwner {
   std::map<GroupId, std::uint64_t>
       stopped_;  // replicas that are yet to be destroyed, and since when
   std::map<GroupId, Doubt> doubts_;
+  std::map<GroupId, Restarts> restarts_;
   std::map<GroupId, std::pair<NodeId, Errc>> not_created_;
   std::uint64_t now_ = 0;  // in ticks
   std::size_t jobs_ = 0;
-  bool is_stopping_ = false;
+  std::atomic<bool> is_stopping_ = false;  // Workers read it.
 
   mutable std::mutex mutex_;  // guards running_: written by the strand, read by any thread
   std::map<GroupId, std::shared_ptr<Node>> running_;
