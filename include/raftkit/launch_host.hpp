@@ -57,6 +57,7 @@ class HostInstance {
   config::MemberOptions member_;
   std::size_t max_command_bytes_ = 0;
   Member self_;
+  std::shared_ptr<LogSink> log_sink_;
   std::vector<Member> founding_hosts_;
   std::unique_ptr<storage::Disk> unsynced_disk_;
   storage::Disk* disk_ = nullptr;

@@ -2,10 +2,12 @@
 // raftkit::rocksdb.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <rocksdb/db.h>
 #include <rocksdb/utilities/write_batch_with_index.h>
 #include <rocksdb/version.h>
@@ -27,12 +29,34 @@ static const bool kIsRocksDbChecked =
 
 }  // namespace detail
 
+namespace rocks {
+class Pool;
+}
+
+/// The memory that several databases share. It holds their block cache with the indexes and
+/// filters, and their memtables, of which it flushes the largest first. Copies refer to the same
+/// pool. Thread-safe.
+class RocksDbPool {
+ public:
+  /// The size of the pool that a process's databases share unless they are given another one.
+  static constexpr std::size_t kDefaultBytes = std::size_t{512} << 20;
+
+  /// Makes a pool that limits the memory to `limit_bytes`, or to 16 MiB if that is more. The cache
+  /// and the memtables get three eighths each, and the rest is left for flushes and compactions.
+  explicit RocksDbPool(std::size_t limit_bytes);
+
+  /// Returns the memory that the cache and the memtables take now.
+  [[nodiscard]] std::size_t used_bytes() const;
+
+ private:
+  friend class RocksDbStateMachine;
+  std::shared_ptr<rocks::Pool> pool_;
+};
+
 /// The options of a RocksDbStateMachine.
 struct RocksDbOptions {
-  /// The options of the database and of its default column family. raftkit sets those that create
-  /// the database, and `atomic_flush`. It refuses `wal_dir`, `db_paths` and `cf_paths`, because a
-  /// snapshot is one directory. Nothing but commands may change the data, so use no TTL and no
-  /// compaction filter that drops live keys.
+  /// The options of the database and of its default column family. Nothing but commands may change
+  /// what a command reads. docs/rocksdb.md lists the options that raftkit sets or refuses.
   rocksdb::Options database = {};
   /// Further column families, which are created if they are missing. The name `raftkit` is taken.
   std::vector<rocksdb::ColumnFamilyDescriptor> families = {};
@@ -42,6 +66,9 @@ struct RocksDbOptions {
   bool sessions = true;
   /// The versions of the application's commands, for rolling upgrades.
   CommandVersions versions = {};
+  /// The pool of the database. Without a value, it uses that of the process, but keeps a block
+  /// cache or a `write_buffer_manager` that the options name.
+  std::optional<RocksDbPool> pool = {};
 };
 
 /// Keeps a replicated state in RocksDB. It stores the applied index and the sessions together with
@@ -80,7 +107,9 @@ class RocksDbStateMachine : public StateMachine {
   ~RocksDbStateMachine() override;
 
   /// Returns the database, on any thread. Keep the result for one read: it stays open even if a
-  /// snapshot replaces it meanwhile. Throws StateDamaged if the database could not be opened.
+  /// snapshot replaces it meanwhile. Inside Replica::read_in_parallel(), its Get(), MultiGet(),
+  /// NewIterator() and NewIterators() all see the state at the start of the read. Throws
+  /// StateDamaged if the database could not be opened.
   [[nodiscard]] std::shared_ptr<const Database> database() const;
 
   /// Returns true for a success, and false if a key was not found. Throws StateDamaged for a wrong
@@ -94,7 +123,7 @@ class RocksDbStateMachine : public StateMachine {
   [[nodiscard]] StateMachineKind kind() const override { return StateMachineKind::on_disk; }
   /// Returns the applied index that the database holds, or the error with which opening it failed.
   [[nodiscard]] Result<Index> applied_index() override;
-  /// Flushes the database, and calls `done` with the index that is then durable.
+  /// Flushes the database in the background, and calls `done` with the index that is then durable.
   void async_sync(std::function<void(Result<Index>)> done) override;
   /// Returns a source that reads a RocksDB checkpoint of the current state.
   [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override;
@@ -104,13 +133,17 @@ class RocksDbStateMachine : public StateMachine {
   [[nodiscard]] bool has_file_snapshots() const override { return true; }
   /// Returns RocksDbOptions::versions, adapted with in_sessions() if sessions are on.
   [[nodiscard]] CommandVersions command_versions() const override;
-  /// Returns 1, so that the replicas are compared.
-  [[nodiscard]] std::uint32_t digest_version() const override { return 1; }
-  /// Returns a source that hashes the keys and values of the current state.
+  /// Returns 1, or a number that stands for the column families with a compaction filter.
+  [[nodiscard]] std::uint32_t digest_version() const override;
+  /// Returns a source that hashes the keys and values of the current state, except in column
+  /// families with a compaction filter.
   [[nodiscard]] Result<std::unique_ptr<DigestSource>> capture_digest(
       const SnapshotMeta& meta) override;
   /// Returns the clock of the sessions, or null without RocksDbOptions::sessions.
   [[nodiscard]] std::shared_ptr<ClusterClock> clock_of_sessions() const override;
+  /// Makes database() show the present state to the calling thread, which must also release the
+  /// result.
+  [[nodiscard]] std::shared_ptr<const void> pin_state_for_thread() const override;
 
  protected:
   /// Adds the writes of `command` to `batch`, and returns the answer for its proposer. `database`

@@ -17,6 +17,7 @@
 namespace raftkit {
 
 class ClusterClock;
+class LogSink;
 namespace storage {
 class Disk;
 }
@@ -134,6 +135,10 @@ class StateMachine {
   /// A state machine with sessions returns their clock, so that Service proposes its commands in a
   /// session. Threads: any.
   [[nodiscard]] virtual std::shared_ptr<ClusterClock> clock_of_sessions() const { return nullptr; }
+
+  /// A thread-safe state machine may override this, so that the calling thread reads one state for
+  /// as long as it keeps the result. Replica::read_in_parallel() calls it. Threads: any.
+  [[nodiscard]] virtual std::shared_ptr<const void> pin_state_for_thread() const { return nullptr; }
 };
 
 /// Where a state machine may keep its data.
@@ -148,6 +153,8 @@ struct StateMachineHome {
   storage::Disk* disk = nullptr;
   /// Only the simulator sets this clock for sessions, in testing::SimMember::home().
   std::shared_ptr<ClusterClock> simulated_clock = nullptr;
+  /// The log of the member or the host. It may be null.
+  std::shared_ptr<LogSink> log_sink = nullptr;
 };
 
 /// Returns the empty state machine that every witness runs. Pass it wherever a witness has to name

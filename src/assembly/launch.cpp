@@ -210,7 +210,8 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
     snapshots_ = *std::move(snapshots);
     if (is_witness()) return {};
     auto state_machine = base::no_throw(Errc::state_machine_failed, [&] {
-      return options_.state_machine({path("state"), first_start_.has_value(), &disk_});
+      return options_.state_machine(
+          {path("state"), first_start_.has_value(), &disk_, nullptr, options_.log_sink});
     });
     if (!state_machine) return with_remedy(state_machine.error());
     if (!*state_machine)

@@ -72,6 +72,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     auto instance = std::make_unique<HostInstance>();
     instance->unsynced_disk_ = std::move(unsynced_disk_);
     instance->disk_ = &disk_;
+    instance->log_sink_ = options_.log_sink;
     instance->lock_ = std::move(lock_);
     instance->host_ = *std::move(host);
     instance->member_ = options_.member;
@@ -149,9 +150,11 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
   }
 
   void add_factory(HostParts& parts) const {
-    parts.state_machine = [make = options_.state_machine, member = options_.member, disk = &disk_](
-                              GroupId group, bool is_first_start) {
-      return make(group, {state_directory_of(member, group), is_first_start, disk});
+    parts.state_machine = [make = options_.state_machine,
+                           member = options_.member,
+                           disk = &disk_,
+                           sink = options_.log_sink](GroupId group, bool is_first_start) {
+      return make(group, {state_directory_of(member, group), is_first_start, disk, nullptr, sink});
     };
     parts.tune_group = [tune = options_.tune_group,
                         member = options_.member,
@@ -175,7 +178,7 @@ GroupOptions HostInstance::group_options() const {
 }
 
 StateMachineHome HostInstance::home(GroupId group) const {
-  return {state_directory_of(member_, group), !host_->is_stored(group), disk_};
+  return {state_directory_of(member_, group), !host_->is_stored(group), disk_, nullptr, log_sink_};
 }
 
 Result<std::unique_ptr<HostInstance>> launch_host(boost::asio::any_io_executor executor,

@@ -133,6 +133,7 @@ Result<void> Replica::read_here(const CallLimits& limits, const Reader& look) co
   });
   if (!caught_up) return caught_up;
   try {
+    const auto pinned = held.node->state_machine().pin_state_for_thread();
     look(held.node->state_machine());
   } catch (const StateDamaged& found) {
     held.node->report_damage(found.what());

@@ -2,80 +2,73 @@
 
 #include <algorithm>
 #include <charconv>
-#include <system_error>
+#include <limits>
+#include <mutex>
+#include <rocksdb/listener.h>
+#include <rocksdb/utilities/checkpoint.h>
 
 namespace raftkit::rocks {
 
 namespace {
 
-using Families = std::vector<rocksdb::ColumnFamilyDescriptor>;
-
 constexpr const char* kAppliedKey = "applied";
-
-/// RocksDB keeps the system's error only as text.
-bool is_unreadable(const std::string& message) {
-  return message.find("read") != std::string::npos &&
-         message.ends_with(std::make_error_code(std::errc::io_error).message());
-}
-
-Result<Families> families_to_open(const std::string& directory, const RocksDbOptions& options) {
-  Families families = {{rocksdb::kDefaultColumnFamilyName, options.database}, {kOwnFamily, {}}};
-  families.back().options.write_buffer_size = options.database.write_buffer_size;
-  const auto has = [&](const std::string& name) {
-    return std::ranges::count(families, name, &rocksdb::ColumnFamilyDescriptor::name) > 0;
-  };
-  for (const auto& family : options.families) {
-    if (has(family.name))
-      return Error(Errc::invalid_option,
-                   "RocksDbOptions::families: the name \"" + family.name + "\" is taken");
-    families.push_back(family);
-  }
-  const bool has_paths = std::ranges::any_of(
-      families, [](const auto& each) { return !each.options.cf_paths.empty(); });
-  if (has_paths || !options.database.wal_dir.empty() || !options.database.db_paths.empty())
-    return Error(Errc::invalid_option,
-                 "RocksDbOptions: leave wal_dir, db_paths and cf_paths empty, because a snapshot "
-                 "is one directory");
-
-  std::vector<std::string> stored;
-  const auto listed =
-      result_of(rocksdb::DB::ListColumnFamilies(options.database, directory, &stored));
-  if (!listed && !options.database.create_if_missing) return listed.error();
-  for (const std::string& name : stored) {
-    if (!has(name)) families.emplace_back(name, options.database);
-  }
-  for (auto& family : families)
-    family.options.disable_auto_compactions |= options.database.disable_auto_compactions;
-  return families;
-}
 
 }  // namespace
 
-Result<void> result_of(const rocksdb::Status& status) {
-  if (status.ok()) return {};
-  const std::string message = "RocksDB: " + status.ToString();
-  if (status.IsCorruption() || status.IsPathNotFound() || is_unreadable(message))
-    return Error(Errc::damaged, message);
-  if (status.IsNoSpace()) return Error(Errc::out_of_space, message);
-  return Error(status.IsInvalidArgument() ? Errc::invalid_option : Errc::io_error, message);
-}
+class OpenDatabase::Listener final : public rocksdb::EventListener {
+ public:
+  void set_observer(Observer* observer) {
+    const std::lock_guard lock(mutex_);
+    observer_ = observer;
+    if (observer_ != nullptr && !early_failure_) observer_->on_failed(early_failure_.error());
+  }
+
+  void OnMemTableSealed(const rocksdb::MemTableInfo& /*info*/) override {
+    const std::lock_guard lock(mutex_);
+    if (observer_ != nullptr) observer_->on_sealed();
+  }
+  void OnFlushCompleted(rocksdb::DB* /*db*/, const rocksdb::FlushJobInfo& /*info*/) override {
+    const std::lock_guard lock(mutex_);
+    if (observer_ != nullptr) observer_->on_flushed();
+  }
+  void OnBackgroundError(rocksdb::BackgroundErrorReason /*reason*/,
+                         rocksdb::Status* status) override {
+    const std::lock_guard lock(mutex_);
+    const auto outcome = result_of(*status);
+    if (observer_ == nullptr) early_failure_ = outcome;
+    if (observer_ != nullptr && !outcome) observer_->on_failed(outcome.error());
+  }
+  /// RocksDB would wait until a whole write buffer fits, however little it has to flush.
+  void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason /*reason*/,
+                            rocksdb::Status /*status*/,
+                            bool* recovers) override {
+    *recovers = false;
+  }
+
+ private:
+  std::mutex mutex_;  // guards what follows, and is held during the observer's calls
+  Observer* observer_ = nullptr;
+  Result<void> early_failure_;
+};
 
 Result<std::shared_ptr<OpenDatabase>> OpenDatabase::open(
-    std::shared_ptr<const std::string> directory, const RocksDbOptions& options) {
-  const auto wanted = families_to_open(*directory, options);
-  if (!wanted) return wanted.error();
-  rocksdb::DBOptions settings(options.database);
-  settings.create_missing_column_families = true;
-  settings.error_if_exists = false;
-  settings.atomic_flush = true;  // Without RocksDB's log, only this keeps the families consistent.
-
+    std::shared_ptr<const std::string> directory, Settings settings) {
+  if (auto listed = settings.add_stored_families(*directory); !listed)
+    return std::move(listed).error();
   auto self = std::make_shared<OpenDatabase>();
+  self->settings_ = settings;
+  self->listener_ = std::make_shared<Listener>();
+  settings.database.listeners.push_back(self->listener_);
+  for (auto& [name, family] : settings.families) {
+    if (has_filter(family)) family.disable_auto_compactions = true;
+  }
 #if ROCKSDB_MAJOR >= 10
-  const auto status =
-      rocksdb::DB::Open(settings, *directory, *wanted, &self->handles_, &self->owned_);
+  const auto status = rocksdb::DB::Open(
+      settings.database, *directory, settings.families, &self->handles_, &self->owned_);
   self->db = self->owned_.get();
 #else
-  const auto status = rocksdb::DB::Open(settings, *directory, *wanted, &self->handles_, &self->db);
+  const auto status = rocksdb::DB::Open(
+      settings.database, *directory, settings.families, &self->handles_, &self->db);
   self->owned_.reset(self->db);
 #endif
   if (auto opened = result_of(status); !opened) return std::move(opened).error();
@@ -83,7 +76,41 @@ Result<std::shared_ptr<OpenDatabase>> OpenDatabase::open(
   for (rocksdb::ColumnFamilyHandle* handle : self->handles_)
     self->families.emplace(handle->GetName(), handle);
   self->own_ = self->families.at(kOwnFamily);
+  if (!rocksdb::Env::Default()->FileExists(self->directory() + "/CURRENT").ok())
+    return Error(Errc::invalid_option,
+                 "RocksDbOptions: the env must keep its files in the database's directory, from "
+                 "which snapshots are read");
+  if (auto empty = self->check_stand_ins(); !empty) return std::move(empty).error();
   return self;
+}
+
+Result<void> OpenDatabase::check_stand_ins() const {
+  for (const auto& [name, family] : settings_.families) {
+    const auto is_its = [order = family.comparator](const auto& each) {
+      return each.get() == order;
+    };
+    std::uint64_t bytes = 0;
+    if (std::ranges::any_of(settings_.stand_ins, is_its))
+      db->GetIntProperty(families.at(name), rocksdb::DB::Properties::kLiveSstFilesSize, &bytes);
+    if (bytes == 0) continue;
+    return Error(Errc::invalid_option,
+                 "the column family \"" + name + "\" has data in the order of " +
+                     family.comparator->Name() + ": add it to RocksDbOptions::families");
+  }
+  return {};
+}
+
+Result<void> OpenDatabase::start_filters() const {
+  std::vector<rocksdb::ColumnFamilyHandle*> waiting;
+  for (const auto& [name, family] : settings_.families) {
+    if (has_filter(family) && !family.disable_auto_compactions)
+      waiting.push_back(families.at(name));
+  }
+  return result_of(db->EnableAutoCompaction(waiting));
+}
+
+void OpenDatabase::set_observer(Observer* observer) const {
+  listener_->set_observer(observer);
 }
 
 OpenDatabase::~OpenDatabase() {
@@ -91,9 +118,11 @@ OpenDatabase::~OpenDatabase() {
     (void)db->DestroyColumnFamilyHandle(handle);
 }
 
-Result<Index> OpenDatabase::applied() const {
+Result<Index> OpenDatabase::applied(rocksdb::ReadTier tier) const {
+  rocksdb::ReadOptions options;
+  options.read_tier = tier;
   std::string text;
-  const auto status = db->Get({}, own_, kAppliedKey, &text);
+  const auto status = db->Get(options, own_, kAppliedKey, &text);
   if (status.IsNotFound()) return Index{0};
   if (auto found = result_of(status); !found) return std::move(found).error();
   Index index;
@@ -118,18 +147,47 @@ Result<void> OpenDatabase::load(Index applied, StoredSessions& sessions) const {
   return loaded;
 }
 
-Result<void> OpenDatabase::write(rocksdb::WriteBatch& batch,
-                                 Index applied,
-                                 const SessionRecords& records) const {
+std::uint64_t OpenDatabase::sum_of(const std::string& property) const {
+  std::uint64_t sum = 0;
+  return db->GetAggregatedIntProperty(property, &sum) ? sum : 0;
+}
+
+Result<void> OpenDatabase::complete(rocksdb::WriteBatch& batch,
+                                    Index applied,
+                                    const SessionRecords& records) const {
   auto status = batch.Put(own_, kAppliedKey, to_string(applied));
   for (const auto& [key, value] : records) {
     if (!status.ok()) break;
     status = value ? batch.Put(own_, kSessionPrefix + key, *value)
                    : batch.Delete(own_, kSessionPrefix + key);
   }
+  return result_of(status);
+}
+
+Result<void> OpenDatabase::write(rocksdb::WriteBatch& batch) const {
   rocksdb::WriteOptions unlogged;
   unlogged.disableWAL = true;
-  return result_of(status.ok() ? db->Write(unlogged, &batch) : status);
+  return result_of(db->Write(unlogged, &batch));
+}
+
+Result<void> OpenDatabase::seal() const {
+  rocksdb::FlushOptions at_once;
+  at_once.wait = false;
+  at_once.allow_write_stall = true;
+  return result_of(db->Flush(at_once, handles_));
+}
+
+Result<void> OpenDatabase::checkpoint(const std::string& path, Index index) const {
+  constexpr auto never_flush = std::numeric_limits<std::uint64_t>::max();
+  rocksdb::Checkpoint* made = nullptr;
+  auto status = rocksdb::Checkpoint::Create(db, &made);
+  const std::unique_ptr<rocksdb::Checkpoint> maker(made);
+  if (status.ok()) status = maker->CreateCheckpoint(path, never_flush);
+  const auto found = status.ok() ? applied(rocksdb::kPersistedTier) : result_of(status).error();
+  if (!found) return found.error();
+  if (*found == index) return {};
+  return Error(Errc::unavailable,
+               "a flush of the application has overtaken the checkpoint; try again");
 }
 
 Result<void> OpenDatabase::flush() const {

@@ -1,29 +1,36 @@
 // An open RocksDB database with raftkit's own column family.
 #pragma once
 
+#include <cstddef>
 #include <memory>
 #include <string>
 
-#include "raftkit/rocksdb.hpp"
 #include "raftkit/stored_sessions.hpp"
+
+#include "base/interface.hpp"
+#include "rocks/settings.hpp"
 
 namespace raftkit::rocks {
 
-inline constexpr const char* kOwnFamily = "raftkit";
-/// The keys of the sessions sort after all others in that family.
+/// The keys of the sessions sort after all others in raftkit's family.
 inline constexpr const char* kSessionPrefix = "s";
 inline constexpr const char* kAfterSessions = "t";
-
-/// Returns `damaged`, out_of_space, invalid_option or io_error for a status that is no success.
-[[nodiscard]] Result<void> result_of(const rocksdb::Status& status);
 
 /// Thread-safe, as RocksDB is.
 class OpenDatabase : public RocksDbStateMachine::Database {
  public:
-  /// Opens the database with all column families that it has, also those that `options` do not
-  /// name, as after a rollback.
+  /// RocksDB makes these calls on any thread. They must not call the database.
+  class Observer : public base::Interface {
+   public:
+    /// The memtables take no more writes, and wait for their flush.
+    virtual void on_sealed() = 0;
+    virtual void on_flushed() = 0;
+    virtual void on_failed(const Error& error) = 0;
+  };
+
+  /// No compaction filter runs before start_filters(), because it may look at the current database.
   [[nodiscard]] static Result<std::shared_ptr<OpenDatabase>> open(
-      std::shared_ptr<const std::string> directory, const RocksDbOptions& options);
+      std::shared_ptr<const std::string> directory, Settings settings);
 
   OpenDatabase() = default;
   OpenDatabase(const OpenDatabase&) = delete;
@@ -32,16 +39,37 @@ class OpenDatabase : public RocksDbStateMachine::Database {
   OpenDatabase& operator=(OpenDatabase&&) = delete;
   ~OpenDatabase();
 
-  [[nodiscard]] Result<Index> applied() const;
+  [[nodiscard]] Result<void> start_filters() const;
+  /// Waits for a running call of the previous observer. `observer` may be null.
+  void set_observer(Observer* observer) const;
+
+  [[nodiscard]] const std::string& directory() const { return *directory_; }
+  [[nodiscard]] const Settings& settings() const { return settings_; }
+  /// With kPersistedTier, it returns the index that would survive a power cut.
+  [[nodiscard]] Result<Index> applied(rocksdb::ReadTier tier = rocksdb::kReadAllTier) const;
   [[nodiscard]] Result<void> load(Index applied, StoredSessions& sessions) const;
-  /// Writes `batch` atomically with the index and the records. It is durable after flush().
-  [[nodiscard]] Result<void> write(rocksdb::WriteBatch& batch,
-                                   Index applied,
-                                   const SessionRecords& records = {}) const;
+  [[nodiscard]] std::uint64_t sum_of(const std::string& property) const;
+
+  /// Adds the index and the records to the writes of a command.
+  [[nodiscard]] Result<void> complete(rocksdb::WriteBatch& batch,
+                                      Index applied,
+                                      const SessionRecords& records = {}) const;
+  /// Writes `batch` atomically. It is durable after a flush.
+  [[nodiscard]] Result<void> write(rocksdb::WriteBatch& batch) const;
+  /// Seals the memtables, which RocksDB's threads then flush.
+  [[nodiscard]] Result<void> seal() const;
   [[nodiscard]] Result<void> flush() const;
+  /// Links the files into `path`, without a flush. They must hold the state at `index`.
+  [[nodiscard]] Result<void> checkpoint(const std::string& path, Index index) const;
 
  private:
+  class Listener;
+
+  [[nodiscard]] Result<void> check_stand_ins() const;
+
   std::shared_ptr<const std::string> directory_;
+  Settings settings_;
+  std::shared_ptr<Listener> listener_;
   std::unique_ptr<rocksdb::DB> owned_;
   std::vector<rocksdb::ColumnFamilyHandle*> handles_;
   rocksdb::ColumnFamilyHandle* own_ = nullptr;

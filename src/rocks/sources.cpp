@@ -1,40 +1,32 @@
 #include "rocks/sources.hpp"
 
 #include <algorithm>
-#include <deque>
+#include <future>
+#include <optional>
+#include <set>
 #include <utility>
+
+#include "rocks/view.hpp"
 
 namespace raftkit::rocks {
 
 namespace {
 
+using Names = std::set<std::string>;
+
+/// Each read has an iterator of its own, because an iterator keeps memtables and files alive.
 class Rows final : public SnapshotSource {
  public:
-  explicit Rows(std::shared_ptr<const OpenDatabase> database) : database_(std::move(database)) {
-    rocksdb::ReadOptions options;
-    options.fill_cache = false;
-    options.total_order_seek = true;
-    for (const auto& [name, handle] : database_->families) {
-      auto& rows =
-          *families_.emplace_back(name, database_->db->NewIterator(options, handle)).second;
-      name == kOwnFamily ? rows.Seek(kSessionPrefix) : rows.SeekToFirst();
-    }
-  }
+  Rows(const DatabasePtr& database, Names families)
+      : view_(view_of(database)), left_(std::move(families)) {}
 
   [[nodiscard]] const SnapshotMeta& meta() const override { return meta_; }
 
   Result<std::size_t> read(std::span<std::byte> buffer) override {
-    while (pending_.size() < buffer.size() && !families_.empty()) {
-      const auto& [name, rows] = families_.front();
-      if (auto sound = result_of(rows->status()); !sound) return std::move(sound).error();
-      if (!rows->Valid()) {
-        families_.pop_front();
-        continue;
-      }
-      // An empty family adds nothing, so a release may create one before the others have it.
-      for (const rocksdb::Slice& part : {rocksdb::Slice(name), rows->key(), rows->value()})
-        pending_.append(std::to_string(part.size())).append(":").append(part.data(), part.size());
-      rows->Next();
+    while (pending_.size() < buffer.size() && !left_.empty()) {
+      if (auto sound = read_family(*left_.begin(), buffer.size()); !sound)
+        return std::move(sound).error();
+      if (!next_key_) left_.erase(left_.begin());
     }
     const std::size_t count = std::min(buffer.size(), pending_.size());
     std::ranges::copy(std::as_bytes(std::span(pending_).first(count)), buffer.begin());
@@ -43,25 +35,92 @@ class Rows final : public SnapshotSource {
   }
 
  private:
+  /// An empty family adds nothing, so a release may create one before the others have it.
+  Result<void> read_family(const std::string& name, std::size_t bytes) {
+    rocksdb::ReadOptions options;
+    options.fill_cache = false;
+    options.total_order_seek = true;
+    const std::unique_ptr<rocksdb::Iterator> rows(
+        view_->db->NewIterator(options, view_->families.at(name)));
+    next_key_ || name == kOwnFamily ? rows->Seek(next_key_.value_or(kSessionPrefix))
+                                    : rows->SeekToFirst();
+    for (; rows->Valid() && pending_.size() < bytes; rows->Next()) {
+      for (const rocksdb::Slice& part : {rocksdb::Slice(name), rows->key(), rows->value()})
+        pending_.append(std::to_string(part.size())).append(":").append(part.data(), part.size());
+    }
+    next_key_ = rows->Valid() ? std::optional(rows->key().ToString()) : std::nullopt;
+    return result_of(rows->status());
+  }
+
   SnapshotMeta meta_;
-  std::shared_ptr<const OpenDatabase> database_;
-  std::deque<std::pair<std::string, std::unique_ptr<rocksdb::Iterator>>> families_;
+  DatabasePtr view_;
+  Names left_;
+  std::optional<std::string> next_key_;
   std::string pending_;
 };
 
+std::unique_ptr<DigestSource> hash_of(const DatabasePtr& database, Names families) {
+  return make_digest_source(std::make_unique<Rows>(database, std::move(families)));
+}
+
+class ReadFirst final : public DigestSource {
+ public:
+  ReadFirst(std::unique_ptr<DigestSource> ignored, std::unique_ptr<DigestSource> counted)
+      : ignored_(std::move(ignored)), counted_(std::move(counted)) {}
+
+  Result<std::optional<std::uint64_t>> step(std::size_t bytes) override {
+    if (ignored_ != nullptr) {
+      if (auto read = ignored_->step(bytes); !read || !*read) return read;
+      ignored_.reset();
+    }
+    return counted_->step(bytes);
+  }
+
+ private:
+  std::unique_ptr<DigestSource> ignored_;
+  std::unique_ptr<DigestSource> counted_;
+};
+
+Names families_with_blobs(const OpenDatabase& database) {
+  Names names;
+  for (const auto& [name, family] : database.settings().families) {
+    std::uint64_t files = 0;
+    database.db->GetIntProperty(database.families.at(name), "rocksdb.num-blob-files", &files);
+    if (files > 0 || family.enable_blob_files) names.insert(name);
+  }
+  return names;
+}
+
 class Verified final : public SnapshotSource {
  public:
-  Verified(std::unique_ptr<SnapshotSource> checkpoint, std::shared_ptr<const OpenDatabase> database)
-      : checkpoint_(std::move(checkpoint)), unverified_(std::move(database)) {}
+  Verified(const std::shared_ptr<const OpenDatabase>& database,
+           Memtables& memtables,
+           std::unique_ptr<SnapshotSource> checkpoint)
+      : checkpoint_(std::move(checkpoint)),
+        unverified_(database),
+        blobs_(hash_of(database, families_with_blobs(*database))) {
+    for (const char* part :
+         {"live-sst-files-size", "live-blob-file-size", "cur-size-all-mem-tables"})
+      estimated_bytes_ += database->sum_of(std::string("rocksdb.") + part);
+    const auto promise = std::make_shared<std::promise<Result<Index>>>();
+    made_ = promise->get_future();
+    memtables.sync_and_hold(
+        [promise, weak = std::weak_ptr(checkpoint_)](const Result<Index>& durable) {
+          if (const auto wanted = weak.lock(); wanted != nullptr && durable) wanted->prepare();
+          promise->set_value(durable);
+        });
+  }
 
   [[nodiscard]] const SnapshotMeta& meta() const override { return checkpoint_->meta(); }
-  [[nodiscard]] std::uint64_t state_bytes() const override { return checkpoint_->state_bytes(); }
+  [[nodiscard]] std::uint64_t state_bytes() const override {
+    return is_prepared() ? checkpoint_->state_bytes() : estimated_bytes_;
+  }
   [[nodiscard]] bool is_prepared() const override { return unverified_ == nullptr; }
 
-  /// A file that has left the database since the checkpoint was verified by its compaction.
   void prepare() override {
-    if (const auto database = std::exchange(unverified_, nullptr))
-      verdict_ = result_of(database->db->VerifyChecksum());
+    if (!is_prepared()) verdict_ = verify();
+    blobs_.reset();
+    unverified_.reset();
   }
 
   Result<std::size_t> read(std::span<std::byte> buffer) override {
@@ -71,20 +130,38 @@ class Verified final : public SnapshotSource {
   }
 
  private:
-  std::unique_ptr<SnapshotSource> checkpoint_;
+  /// A file that has left the database since the checkpoint was verified by its compaction. Only
+  /// the read of a row verifies its blob.
+  Result<void> verify() {
+    if (const auto durable = made_.get(); !durable) return durable.error();
+    Result<std::optional<std::uint64_t>> read = std::optional<std::uint64_t>();
+    while (read && !*read)
+      read = blobs_->step(std::size_t{1} << 20);
+    return read ? result_of(unverified_->db->VerifyChecksum()) : read.error();
+  }
+
+  std::shared_ptr<SnapshotSource> checkpoint_;
   std::shared_ptr<const OpenDatabase> unverified_;
+  std::unique_ptr<DigestSource> blobs_;
+  std::uint64_t estimated_bytes_ = 0;
+  std::future<Result<Index>> made_;
   Result<void> verdict_;
 };
 
 }  // namespace
 
-std::unique_ptr<SnapshotSource> read_rows(std::shared_ptr<const OpenDatabase> database) {
-  return std::make_unique<Rows>(std::move(database));
+std::unique_ptr<DigestSource> digest_of(const std::shared_ptr<const OpenDatabase>& database) {
+  Names filtered;
+  Names compared;
+  for (const auto& [name, family] : database->settings().families)
+    (has_filter(family) ? filtered : compared).insert(name);
+  return std::make_unique<ReadFirst>(hash_of(database, filtered), hash_of(database, compared));
 }
 
-std::unique_ptr<SnapshotSource> verified(std::unique_ptr<SnapshotSource> checkpoint,
-                                         std::shared_ptr<const OpenDatabase> database) {
-  return std::make_unique<Verified>(std::move(checkpoint), std::move(database));
+std::unique_ptr<SnapshotSource> snapshot_of(const std::shared_ptr<const OpenDatabase>& database,
+                                            Memtables& memtables,
+                                            std::unique_ptr<SnapshotSource> checkpoint) {
+  return std::make_unique<Verified>(database, memtables, std::move(checkpoint));
 }
 
 }  // namespace raftkit::rocks

@@ -3,18 +3,22 @@
 
 #include <memory>
 
-#include "rocks/open_database.hpp"
+#include "rocks/memtables.hpp"
 
 namespace raftkit::rocks {
 
-/// Returns the present keys and values as a stream, which is the same for equal states. Their files
-/// are not.
-[[nodiscard]] std::unique_ptr<SnapshotSource> read_rows(
-    std::shared_ptr<const OpenDatabase> database);
+/// Hashes the present keys and values, which are the same for equal states. Their files are not.
+/// It reads the families with a compaction filter only for their checksums, because each member
+/// drops their dead rows at another time.
+[[nodiscard]] std::unique_ptr<DigestSource> digest_of(
+    const std::shared_ptr<const OpenDatabase>& database);
 
-/// Returns a source that verifies the files of `database` before it reads `checkpoint`. A
-/// checkpoint is made of hard links, and would otherwise carry a damaged block to a sound member.
-[[nodiscard]] std::unique_ptr<SnapshotSource> verified(
-    std::unique_ptr<SnapshotSource> checkpoint, std::shared_ptr<const OpenDatabase> database);
+/// Returns a source of the present state. It prepares `checkpoint` when that state is flushed, and
+/// verifies the files of `database` before it reads it. A checkpoint is made of hard links, and
+/// would otherwise carry a damaged block to a sound member.
+[[nodiscard]] std::unique_ptr<SnapshotSource> snapshot_of(
+    const std::shared_ptr<const OpenDatabase>& database,
+    Memtables& memtables,
+    std::unique_ptr<SnapshotSource> checkpoint);
 
 }  // namespace raftkit::rocks

@@ -1,12 +1,13 @@
+#include <forward_list>
 #include <mutex>
-#include <rocksdb/utilities/checkpoint.h>
 #include <stdexcept>
 
+#include "raftkit/crc32c.hpp"
 #include "raftkit/file_snapshot.hpp"
 #include "raftkit/rocksdb.hpp"
 
-#include "rocks/open_database.hpp"
 #include "rocks/sources.hpp"
+#include "rocks/view.hpp"
 
 namespace raftkit {
 
@@ -20,6 +21,16 @@ void throw_on_error(const Result<void>& result) {
   throw std::runtime_error(result.error().message());
 }
 
+struct Pin {
+  const RocksDbStateMachine* machine = nullptr;
+  rocks::DatabasePtr view;
+};
+
+std::forward_list<const Pin*>& pins_of_thread() {
+  thread_local std::forward_list<const Pin*> pins;
+  return pins;
+}
+
 }  // namespace
 
 template <int Major, int Minor>
@@ -31,28 +42,37 @@ template bool
 detail::build_raftkit_with_this_rocksdb_release<ROCKSDB_MAJOR, ROCKSDB_MINOR>() noexcept;
 
 struct RocksDbStateMachine::Impl {
+  /// A command that was carried out, and whose write has found no disk space.
+  struct Unwritten {
+    rocksdb::WriteBatch batch;
+    Index index;
+    Bytes result;
+  };
+
   Impl(const StateMachineHome& home, RocksDbOptions given)
       : options(std::move(given)),
-        clock(home.simulated_clock ? home.simulated_clock : make_cluster_clock()),
+        is_simulated(home.simulated_clock != nullptr),
+        disk(home.disk == nullptr ? storage::posix_disk() : *home.disk),
+        pool(options.pool ? options.pool->pool_
+                          : rocks::Pool::of_process(options.database.write_buffer_manager.get())),
+        settings(rocks::Settings::make(options, home, pool->cache())),
+        clock(is_simulated ? home.simulated_clock : make_cluster_clock()),
         sessions(clock),
-        snapshots(storage::FileSnapshots::open_directory(
-            home.disk == nullptr ? storage::posix_disk() : *home.disk, home.directory)) {
-    if (home.simulated_clock != nullptr) {
-      // The simulator copies the files, and runs the destructor for a crash.
-      options.database.disable_auto_compactions = true;
-      options.database.avoid_flush_during_shutdown = true;
-    }
-    options.database.create_if_missing = home.is_first_start;
+        snapshots(settings ? storage::FileSnapshots::open_directory(disk, home.directory)
+                           : settings.error()) {
     applied = snapshots ? open() : snapshots.error();
-    options.database.create_if_missing = false;
+    if (settings) settings->database.create_if_missing = false;
   }
 
   Result<Index> open() {
-    auto opened = OpenDatabase::open(snapshots->current(), options);
+    auto opened = OpenDatabase::open(snapshots->current(), *settings);
     if (!opened) return std::move(opened).error();
     auto index = (*opened)->applied();
     if (!index) return index;
     if (auto loaded = (*opened)->load(*index, sessions); !loaded) return std::move(loaded).error();
+    memtables = std::make_unique<rocks::Memtables>(
+        pool, *opened, is_simulated ? storage::posix_disk() : disk, *index);
+    are_filters_started = false;
     const std::lock_guard lock(mutex);
     database.swap(*opened);
     return index;
@@ -60,7 +80,8 @@ struct RocksDbStateMachine::Impl {
 
   /// Shows that a snapshot can be opened before it replaces the state, and gives a seed its index.
   [[nodiscard]] Result<void> prepare(const std::string& path, Index index) const {
-    const auto staged = OpenDatabase::open(std::make_shared<std::string>(path), options);
+    if (auto whole = rocks::check_has_own_log(path); !whole) return whole;
+    const auto staged = OpenDatabase::open(std::make_shared<std::string>(path), *settings);
     if (!staged) return staged.error();
     const auto found = (*staged)->applied();
     if (!found) return found.error();
@@ -72,8 +93,9 @@ struct RocksDbStateMachine::Impl {
           (*staged)->families.at(rocks::kOwnFamily), rocks::kSessionPrefix, rocks::kAfterSessions);
       if (!status.ok()) return rocks::result_of(status);
     }
-    if (auto written = (*staged)->write(batch, index); !written) return written;
-    return (*staged)->flush();
+    auto done = (*staged)->complete(batch, index);
+    if (done) done = (*staged)->write(batch);
+    return done ? (*staged)->flush() : done;
   }
 
   Result<void> install(const std::string& path, Index index) {
@@ -83,13 +105,35 @@ struct RocksDbStateMachine::Impl {
     return applied ? Result<void>() : applied.error();
   }
 
+  /// Writes the effects of the command at `position` of a call of apply().
+  void write(rocksdb::WriteBatch& batch,
+             Index index,
+             std::span<Bytes> results,
+             std::size_t position) {
+    const auto written = memtables->write(batch, index);
+    if (!written && written.error() == Errc::out_of_space) {
+      if (!results.empty())
+        unwritten = std::make_unique<Unwritten>(Unwritten{batch, index, results[position]});
+      throw DiskFull(written.error().message(), position);
+    }
+    throw_on_error(written);
+    applied = index;
+  }
+
   RocksDbOptions options;
+  bool is_simulated;  // The simulator needs each answer before the call returns.
+  storage::Disk& disk;
+  std::shared_ptr<rocks::Pool> pool;
+  Result<rocks::Settings> settings;
   std::shared_ptr<ClusterClock> clock;
   StoredSessions sessions;
   Result<storage::FileSnapshots> snapshots;
   Result<Index> applied = Index{0};  // an error while the database cannot be opened
   std::mutex mutex;                  // guards `database` against readers on other threads
   std::shared_ptr<OpenDatabase> database;
+  std::unique_ptr<rocks::Memtables> memtables;
+  std::unique_ptr<Unwritten> unwritten;
+  bool are_filters_started = false;
 };
 
 RocksDbStateMachine::RocksDbStateMachine(const StateMachineHome& home, RocksDbOptions options)
@@ -98,9 +142,22 @@ RocksDbStateMachine::RocksDbStateMachine(const StateMachineHome& home, RocksDbOp
 RocksDbStateMachine::~RocksDbStateMachine() = default;
 
 std::shared_ptr<const RocksDbStateMachine::Database> RocksDbStateMachine::database() const {
+  for (const Pin* pin : pins_of_thread()) {
+    if (pin->machine == this) return pin->view;
+  }
   const std::lock_guard lock(impl_->mutex);
   if (impl_->database == nullptr) throw StateDamaged("RocksDB could not open the database");
   return impl_->database;
+}
+
+std::shared_ptr<const void> RocksDbStateMachine::pin_state_for_thread() const {
+  std::unique_lock lock(impl_->mutex);
+  const rocks::DatabasePtr live = impl_->database;
+  lock.unlock();
+  if (live == nullptr) return nullptr;
+  const auto pin = std::make_shared<const Pin>(Pin{this, rocks::view_of(live)});
+  pins_of_thread().push_front(pin.get());
+  return {pin.get(), [pin](const Pin* /*same*/) { std::erase(pins_of_thread(), pin.get()); }};
 }
 
 bool RocksDbStateMachine::check(const rocksdb::Status& status) {
@@ -116,11 +173,17 @@ void RocksDbStateMachine::apply(std::span<const Command> commands,
                                 std::span<Bytes> results) {
   if (!impl_->applied) throw_on_error(impl_->applied.error());
   const OpenDatabase& open = *impl_->database;
+  if (!impl_->are_filters_started) impl_->are_filters_started = open.start_filters().has_value();
   Batch batch(impl_->options.database.comparator, 0, /*overwrite_key=*/true);
   const auto carry_out = [&](const Command& command) {
     return apply_command(command, open, batch);
   };
   for (std::size_t i = 0; i < commands.size(); ++i) {
+    if (const auto earlier = std::move(impl_->unwritten)) {
+      results[i] = earlier->result;
+      impl_->write(earlier->batch, earlier->index, results, i);
+      continue;
+    }
     SessionRecords records;
     if (impl_->options.sessions) {
       records = impl_->sessions.apply(commands.subspan(i, 1), results.subspan(i, 1), carry_out);
@@ -128,11 +191,13 @@ void RocksDbStateMachine::apply(std::span<const Command> commands,
       results[i] = carry_out(commands[i]);
     }
     const Index index = i + 1 == commands.size() ? last.index : commands[i].id.index;
-    throw_on_error(open.write(*batch.GetWriteBatch(), index, records));
+    throw_on_error(open.complete(*batch.GetWriteBatch(), index, records));
+    impl_->write(*batch.GetWriteBatch(), index, results, i);
     batch.Clear();
   }
-  if (commands.empty()) throw_on_error(open.write(*batch.GetWriteBatch(), last.index));
-  impl_->applied = last.index;
+  if (*impl_->applied == last.index) return;
+  throw_on_error(open.complete(*batch.GetWriteBatch(), last.index));
+  impl_->write(*batch.GetWriteBatch(), last.index, {}, commands.size());
 }
 
 Result<Index> RocksDbStateMachine::applied_index() {
@@ -140,24 +205,29 @@ Result<Index> RocksDbStateMachine::applied_index() {
 }
 
 void RocksDbStateMachine::async_sync(std::function<void(Result<Index>)> done) {
-  const auto flushed = impl_->applied ? impl_->database->flush() : Result<void>();
-  done(flushed ? impl_->applied : flushed.error());
+  if (!impl_->applied) return done(impl_->applied);
+  if (!impl_->is_simulated) return impl_->memtables->sync(std::move(done));
+  Result<Index> durable = Errc::stopped;
+  impl_->memtables->sync([&durable](const Result<Index>& outcome) { durable = outcome; });
+  impl_->memtables->settle();
+  done(durable);
 }
 
 Result<std::unique_ptr<SnapshotSource>> RocksDbStateMachine::capture(const SnapshotMeta& meta) {
   if (!impl_->applied) return impl_->applied.error();
-  auto source = impl_->snapshots->capture(meta, [this](const std::string& path) {
-    rocksdb::Checkpoint* made = nullptr;
-    const auto status = rocksdb::Checkpoint::Create(impl_->database->db, &made);
-    const std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
-    return rocks::result_of(status.ok() ? checkpoint->CreateCheckpoint(path) : status);
-  });
-  if (!source) return source;
-  return rocks::verified(*std::move(source), impl_->database);
+  auto checkpoint = impl_->snapshots->capture_lazily(
+      meta, [open = impl_->database, index = *impl_->applied](const std::string& path) {
+        return open->checkpoint(path, index);
+      });
+  auto source = rocks::snapshot_of(impl_->database, *impl_->memtables, std::move(checkpoint));
+  if (impl_->is_simulated) source->prepare();
+  return source;
 }
 
 Result<std::unique_ptr<SnapshotSink>> RocksDbStateMachine::restore(const SnapshotMeta& meta) {
   if (!impl_->snapshots) return impl_->snapshots.error();
+  // A sync must not be answered for a state that is gone.
+  if (impl_->memtables != nullptr) impl_->memtables->settle();
   return impl_->snapshots->restore([this, index = meta.last.index](const std::string& path) {
     return impl_->install(path, index);
   });
@@ -167,10 +237,20 @@ CommandVersions RocksDbStateMachine::command_versions() const {
   return impl_->options.sessions ? in_sessions(impl_->options.versions) : impl_->options.versions;
 }
 
+/// Only members that leave out the same families can compare their digests.
+std::uint32_t RocksDbStateMachine::digest_version() const {
+  std::uint32_t version = 1;
+  if (!impl_->settings) return version;
+  for (const auto& [name, family] : impl_->settings->families) {
+    if (rocks::has_filter(family)) version += 2 * crc32c(std::as_bytes(std::span(name)));
+  }
+  return version;
+}
+
 Result<std::unique_ptr<DigestSource>> RocksDbStateMachine::capture_digest(
     const SnapshotMeta& /*meta*/) {
   if (!impl_->applied) return impl_->applied.error();
-  return make_digest_source(rocks::read_rows(impl_->database));
+  return rocks::digest_of(impl_->database);
 }
 
 std::shared_ptr<ClusterClock> RocksDbStateMachine::clock_of_sessions() const {

@@ -1,0 +1,100 @@
+// The writes of one database that are not durable yet.
+#pragma once
+
+#include <cstddef>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <mutex>
+
+#include "raftkit/disk.hpp"
+
+#include "rocks/open_database.hpp"
+#include "rocks/pool.hpp"
+
+namespace raftkit::rocks {
+
+/// Counts them for the pool, and decides when they are flushed. To *seal* the memtables only starts
+/// their flush, so any thread may do it. Owner: the state machine's thread, for the public methods.
+class Memtables final : private OpenDatabase::Observer {
+ public:
+  /// Gets the durable index, on the pool's thread.
+  using Done = std::function<void(Result<Index>)>;
+
+  /// Everything up to `applied` is durable.
+  Memtables(std::shared_ptr<Pool> pool,
+            std::shared_ptr<OpenDatabase> database,
+            storage::Disk& disk,
+            Index applied);
+  Memtables(const Memtables&) = delete;
+  Memtables(Memtables&&) = delete;
+  Memtables& operator=(const Memtables&) = delete;
+  Memtables& operator=(Memtables&&) = delete;
+  ~Memtables() override;
+
+  /// Waits while the pool is full and a flush is running. After out_of_space, nothing was written.
+  [[nodiscard]] Result<void> write(rocksdb::WriteBatch& batch, Index applied);
+  /// Makes all writes so far durable.
+  void sync(Done done);
+  /// Does the same, and flushes no later write until `done` has returned.
+  void sync_and_hold(Done done);
+  /// Waits until all syncs are answered.
+  void settle();
+
+ private:
+  friend class Pool;
+  using Lock = std::unique_lock<std::mutex>;
+  struct Sealed {
+    Index last;
+    std::size_t bytes = 0;
+  };
+  struct Waiter {
+    Index index;
+    Done done;
+    bool holds = false;
+  };
+
+  void on_sealed() override;
+  void on_flushed() override;
+  void on_failed(const Error& error) override;
+
+  // The rest needs the pool's mutex. A method that takes the lock releases it for a while.
+  [[nodiscard]] std::size_t flushable_bytes() const {
+    return is_held_ || !health_ ? 0 : open_bytes_;
+  }
+  [[nodiscard]] bool is_flushing() const { return health_ && !sealed_.empty(); }
+  [[nodiscard]] bool lacks_room() const {
+    return !health_ && health_.error() == Errc::out_of_space;
+  }
+  /// Returns the limit for the memtables of the whole pool.
+  [[nodiscard]] std::size_t limit() const;
+  /// Runs `call` without the lock, while no other thread writes or seals.
+  template <class Call>
+  Result<void> alone(Lock& lock, const Call& call);
+  [[nodiscard]] Result<void> check_room(std::size_t bytes) const;
+  void seal(Lock& lock);
+  void seal_for_waiters(Lock& lock);
+  void note_sealed();
+  void plan_resumption();
+  void resume(Lock& lock);
+  void review(Lock& lock);
+
+  const std::shared_ptr<Pool> pool_;
+  const std::shared_ptr<OpenDatabase> database_;
+  storage::Disk& disk_;
+  const std::size_t most_held_bytes_;  // With more, RocksDB might flush by itself.
+  std::uint64_t free_bytes_ = 0;       // of the disk; only the owner uses this and the next one
+  std::size_t bytes_until_look_ = 0;
+
+  Index applied_;
+  Index sealed_up_to_;
+  std::size_t open_bytes_ = 0;
+  std::deque<Sealed> sealed_;
+  std::deque<Waiter> waiters_;
+  Result<void> health_;  // why it cannot flush
+  bool is_busy_ = false;
+  bool is_held_ = false;
+  bool is_resumption_due_ = false;
+};
+
+}  // namespace raftkit::rocks

@@ -1,0 +1,64 @@
+// What the databases of a RocksDbPool share.
+#pragma once
+
+#include <condition_variable>
+#include <cstddef>
+#include <deque>
+#include <memory>
+#include <mutex>
+#include <rocksdb/cache.h>
+#include <rocksdb/write_buffer_manager.h>
+#include <thread>
+#include <vector>
+
+namespace raftkit::rocks {
+
+class Memtables;
+
+/// RocksDB's threads write the files. The pool's thread learns when they are done, and tells those
+/// who wait. Thread-safe.
+class Pool {
+ public:
+  Pool(std::size_t memtable_bytes, std::shared_ptr<rocksdb::Cache> cache)
+      : memtable_limit_(memtable_bytes), cache_(std::move(cache)) {}
+  Pool(const Pool&) = delete;
+  Pool(Pool&&) = delete;
+  Pool& operator=(const Pool&) = delete;
+  Pool& operator=(Pool&&) = delete;
+  ~Pool();
+
+  [[nodiscard]] static std::shared_ptr<Pool> with_limit(std::size_t bytes);
+  /// Returns the pool of the databases that name none and have this manager, which may be null.
+  [[nodiscard]] static std::shared_ptr<Pool> of_process(const rocksdb::WriteBufferManager* manager);
+
+  [[nodiscard]] const std::shared_ptr<rocksdb::Cache>& cache() const { return cache_; }
+  [[nodiscard]] std::size_t used_bytes();
+
+ private:
+  friend class Memtables;
+
+  // These need the mutex.
+  void add(Memtables& member);
+  void schedule(Memtables& member);
+  /// Returns the database whose flush frees most, or null if that is not worth a flush.
+  [[nodiscard]] Memtables* largest() const;
+  [[nodiscard]] bool is_flushing() const;
+
+  void run();
+
+  const std::size_t memtable_limit_;
+  const std::shared_ptr<rocksdb::Cache> cache_;
+  std::mutex
+      mutex_;  // guards what follows, and the members' state; never held in a call of RocksDB
+  std::condition_variable has_work_;
+  std::condition_variable has_changed_;
+  std::vector<Memtables*> members_;
+  std::deque<Memtables*> due_;
+  const Memtables* in_review_ = nullptr;
+  std::size_t open_bytes_ = 0;  // of the memtables that take writes
+  std::size_t all_bytes_ = 0;
+  bool is_ending_ = false;
+  std::thread thread_;
+};
+
+}  // namespace raftkit::rocks

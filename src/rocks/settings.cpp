@@ -1,0 +1,250 @@
+#include "rocks/settings.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstdarg>
+#include <cstdio>
+#include <rocksdb/comparator.h>
+#include <rocksdb/table.h>
+#include <rocksdb/utilities/options_util.h>
+#include <system_error>
+
+#include "raftkit/log_sink.hpp"
+
+namespace raftkit::rocks {
+
+namespace {
+
+using Family = rocksdb::ColumnFamilyDescriptor;
+
+/// Takes the place of the file LOG, which needs a descriptor and disk space.
+class SinkLogger final : public rocksdb::Logger {
+ public:
+  explicit SinkLogger(const StateMachineHome& home)
+      : sink_(home.log_sink ? home.log_sink : null_log_sink()), directory_(home.directory) {}
+
+  void Logv(const char* format, va_list values) override {
+    Logv(rocksdb::INFO_LEVEL, format, values);
+  }
+  [[gnu::format(printf, 3, 0)]] void Logv(const rocksdb::InfoLogLevel level,
+                                          const char* format,
+                                          va_list values) override {
+    // RocksDB also logs routine work as warnings.
+    const bool is_error = level == rocksdb::ERROR_LEVEL || level == rocksdb::FATAL_LEVEL;
+    const bool matters =
+        is_error || std::string_view(format).find("Stopping writes") != std::string_view::npos;
+    if (!matters && !sink_->enabled(LogLevel::debug)) return;
+    std::array<char, 2048> text{};
+    (void)std::vsnprintf(text.data(), text.size(), format, values);
+    sink_->log(matters ? LogLevel::warn : LogLevel::debug,
+               "rocksdb",
+               "RocksDB has logged a message",
+               {{"directory", directory_}, {"message", text.data()}});
+  }
+
+ private:
+  std::shared_ptr<LogSink> sink_;
+  std::string directory_;
+};
+
+class NamedComparator final : public rocksdb::Comparator {
+ public:
+  explicit NamedComparator(std::string name) : name_(std::move(name)) {}
+
+  [[nodiscard]] const char* Name() const override { return name_.c_str(); }
+  [[nodiscard]] int Compare(const rocksdb::Slice& left,
+                            const rocksdb::Slice& right) const override {
+    return left.compare(right);
+  }
+  void FindShortestSeparator(std::string* /*start*/,
+                             const rocksdb::Slice& /*limit*/) const override {}
+  void FindShortSuccessor(std::string* /*key*/) const override {}
+
+ private:
+  std::string name_;
+};
+
+/// Returns a value from the database's OPTIONS file, or nothing. RocksDB's own parser drops the
+/// name of a comparator that it does not know.
+std::string stored_option(const std::string& directory,
+                          const std::string& section,
+                          const std::string& name) {
+  std::string file;
+  std::string text;
+  if (!rocksdb::GetLatestOptionsFileName(directory, rocksdb::Env::Default(), &file).ok() ||
+      !rocksdb::ReadFileToString(rocksdb::Env::Default(), directory + "/" + file, &text).ok())
+    return {};
+  const std::size_t line = text.find(" " + name + "=", text.find("[" + section + "]"));
+  if (line == std::string::npos) return {};
+  const std::size_t value = text.find('=', line) + 1;
+  return text.substr(value, text.find('\n', value) - value);
+}
+
+using Tables = rocksdb::BlockBasedTableOptions;
+
+std::optional<Tables> tables_of(const rocksdb::ColumnFamilyOptions& family) {
+  const Tables* tables =
+      family.table_factory == nullptr ? nullptr : family.table_factory->GetOptions<Tables>();
+  return tables == nullptr ? std::nullopt : std::optional(*tables);
+}
+
+/// Returns why a column family cannot be replicated, or null.
+const char* objection_to(const rocksdb::ColumnFamilyOptions& family) {
+  if (!family.cf_paths.empty()) return "leave cf_paths empty, because a snapshot is one directory";
+  if (family.compaction_style == rocksdb::kCompactionStyleFIFO)
+    return "FIFO compaction drops data at other moments on each member, so choose another "
+           "compaction_style, and expire keys with commands";
+  if (family.inplace_update_support && family.inplace_callback != nullptr)
+    return "the result of inplace_callback depends on when a member has flushed, so use a merge "
+           "operator";
+  if (family.comparator->timestamp_size() > 0)
+    return "a comparator with timestamps lets each member drop other versions, so put the time "
+           "into the key";
+  if (!tables_of(family))
+    return "only a block-based table_factory has the checksums that snapshots and repairs rely on";
+  return nullptr;
+}
+
+/// Indexes and filters grow with the data, so they go into the cache, in small pieces.
+void share_cache(rocksdb::ColumnFamilyOptions& family,
+                 const std::shared_ptr<rocksdb::Cache>& cache) {
+  Tables tables = tables_of(family).value();
+  tables.no_block_cache = false;
+  tables.block_cache = cache;
+  tables.cache_index_and_filter_blocks = true;
+  if (tables.index_type == Tables::kBinarySearch) {
+    tables.index_type = Tables::kTwoLevelIndexSearch;
+    tables.partition_filters = tables.filter_policy != nullptr;
+  }
+  family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
+}
+
+/// Only its size tells the cache that RocksDB makes by itself from one of the application.
+bool has_default_cache(const rocksdb::ColumnFamilyOptions& family) {
+  static const std::size_t usual = tables_of({}).value().block_cache->GetCapacity();
+  const auto cache = tables_of(family).value().block_cache;
+  return cache != nullptr && cache->GetCapacity() == usual;
+}
+
+/// The pool bounds the memtables, so a write need not wait for the flush of an earlier one.
+void fit_to_pool(rocksdb::ColumnFamilyOptions& family) {
+  if (family.arena_block_size == 0) family.arena_block_size = std::size_t{64} << 10;
+  family.max_write_buffer_number = std::max(family.max_write_buffer_number, 16);
+  family.min_write_buffer_number_to_merge = 1;
+  family.max_write_buffer_size_to_maintain = 0;
+  family.inplace_update_support = false;  // It would change what a digest is reading.
+}
+
+rocksdb::DBOptions database_options(rocksdb::DBOptions options, const StateMachineHome& home) {
+  options.create_if_missing = home.is_first_start;
+  options.create_missing_column_families = true;
+  options.error_if_exists = false;
+  options.atomic_flush = true;  // Without RocksDB's log, only this keeps the families consistent.
+  options.paranoid_checks = true;
+  options.avoid_flush_during_recovery = options.allow_2pc = options.enable_pipelined_write = false;
+  options.manifest_preallocation_size = std::size_t{64} << 10;
+  // The simulator runs the destructor for a crash.
+  if (home.simulated_clock != nullptr) options.avoid_flush_during_shutdown = true;
+  if (options.info_log == nullptr && options.db_log_dir.empty()) {
+    options.info_log = std::make_shared<SinkLogger>(home);
+    if (options.statistics == nullptr) options.stats_dump_period_sec = 0;
+  }
+  return options;
+}
+
+}  // namespace
+
+Result<void> result_of(const rocksdb::Status& status) {
+  if (status.ok()) return {};
+  const std::string message = "RocksDB: " + status.ToString();
+  const auto says = [&](std::string_view words) {
+    return message.find(words) != std::string::npos;
+  };
+  // Every member has the same operands, so a repair would not help.
+  if (says("Could not perform merge") || says("Merge operator failed"))
+    return Error(Errc::state_machine_failed, message + " (the merge operator must not fail)");
+  // RocksDB keeps the system's error only as text.
+  const auto ends_with = [&](std::errc code) {
+    return message.ends_with(std::make_error_code(code).message());
+  };
+  if (status.IsCorruption() || status.IsPathNotFound() ||
+      (says("read") && ends_with(std::errc::io_error)))
+    return Error(Errc::damaged, message);
+  if (status.IsNoSpace() || ends_with(std::errc::no_space_on_device))
+    return Error(Errc::out_of_space, message);
+  const bool is_option = status.IsInvalidArgument() || status.IsNotSupported();
+  return Error(is_option ? Errc::invalid_option : Errc::io_error, message);
+}
+
+Result<Settings> Settings::make(const RocksDbOptions& options,
+                                const StateMachineHome& home,
+                                const std::shared_ptr<rocksdb::Cache>& cache) {
+  const rocksdb::Options& given = options.database;
+  if (!given.wal_dir.empty() || !given.db_paths.empty())
+    return Error(
+        Errc::invalid_option,
+        "RocksDbOptions: leave wal_dir and db_paths empty, because a snapshot is one directory");
+  if (given.best_efforts_recovery)
+    return Error(Errc::invalid_option,
+                 "RocksDbOptions: turn best_efforts_recovery off, because it hides lost files from "
+                 "the repair");
+  Settings settings{database_options(rocksdb::DBOptions(given), home),
+                    {{rocksdb::kDefaultColumnFamilyName, given}, {kOwnFamily, {}}}};
+  settings.families.back().options.write_buffer_size = given.write_buffer_size;
+  settings.families.back().options.compression =
+      rocksdb::kNoCompression;  // Its rows are short-lived.
+  for (const Family& family : options.families) {
+    if (std::ranges::count(settings.families, family.name, &Family::name) > 0)
+      return Error(Errc::invalid_option,
+                   "RocksDbOptions::families: the name \"" + family.name + "\" is taken");
+    settings.families.push_back(family);
+  }
+  for (auto& [name, family] : settings.families) {
+    if (const char* objection = objection_to(family))
+      return Error(Errc::invalid_option,
+                   "RocksDbOptions, column family \"" + name + "\": " + objection);
+    if (options.pool || has_default_cache(family)) share_cache(family, cache);
+    fit_to_pool(family);
+    // The simulator copies the files.
+    if (given.disable_auto_compactions || home.simulated_clock != nullptr)
+      family.disable_auto_compactions = true;
+  }
+  return settings;
+}
+
+Result<void> Settings::add_stored_families(const std::string& directory) {
+  std::vector<std::string> stored;
+  auto listed = result_of(rocksdb::DB::ListColumnFamilies(database, directory, &stored));
+  if (!listed && !database.create_if_missing) return listed;
+  for (const std::string& name : stored) {
+    if (std::ranges::count(families, name, &Family::name) > 0) continue;
+    rocksdb::ColumnFamilyOptions family = families.front().options;
+    family.compaction_filter = nullptr;
+    family.compaction_filter_factory = nullptr;
+    const std::string order = stored_option(directory, "CFOptions \"" + name + "\"", "comparator");
+    for (const auto* known :
+         {rocksdb::BytewiseComparator(), rocksdb::ReverseBytewiseComparator()}) {
+      if (order == known->Name()) family.comparator = known;
+    }
+    if (!order.empty() && order != family.comparator->Name()) {
+      family.comparator = stand_ins.emplace_back(std::make_shared<NamedComparator>(order)).get();
+      family.disable_auto_compactions = true;
+      family.force_consistency_checks = false;
+    }
+    families.emplace_back(name, family);
+  }
+  return {};
+}
+
+Result<void> check_has_own_log(const std::string& directory) {
+  const std::string elsewhere = stored_option(directory, "DBOptions", "wal_dir");
+  std::vector<std::string> names;
+  if (elsewhere.empty() || !rocksdb::Env::Default()->GetChildren(directory, &names).ok() ||
+      std::ranges::any_of(names, [](const std::string& name) { return name.ends_with(".log"); }))
+    return {};
+  return Error(Errc::invalid_option,
+               "the database keeps its newest writes in the wal_dir " + elsewhere +
+                   ": copy the files *.log from there into the database's directory");
+}
+
+}  // namespace raftkit::rocks

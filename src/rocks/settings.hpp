@@ -1,0 +1,43 @@
+// Turns the application's RocksDB options into those that replication needs.
+#pragma once
+
+#include <memory>
+#include <rocksdb/cache.h>
+#include <string>
+#include <vector>
+
+#include "raftkit/rocksdb.hpp"
+
+namespace raftkit::rocks {
+
+inline constexpr const char* kOwnFamily = "raftkit";
+
+/// Returns `damaged`, out_of_space, invalid_option, state_machine_failed or io_error for a status
+/// that is no success.
+[[nodiscard]] Result<void> result_of(const rocksdb::Status& status);
+
+[[nodiscard]] inline bool has_filter(const rocksdb::ColumnFamilyOptions& family) {
+  return family.compaction_filter != nullptr || family.compaction_filter_factory != nullptr;
+}
+
+/// The arguments of rocksdb::DB::Open().
+struct Settings {
+  /// Errors: invalid_option.
+  [[nodiscard]] static Result<Settings> make(const RocksDbOptions& options,
+                                             const StateMachineHome& home,
+                                             const std::shared_ptr<rocksdb::Cache>& cache);
+
+  /// Adds the column families in `directory` that the application does not name, as after a
+  /// rollback.
+  [[nodiscard]] Result<void> add_stored_families(const std::string& directory);
+
+  rocksdb::DBOptions database;
+  std::vector<rocksdb::ColumnFamilyDescriptor> families;  ///< the default one first
+  /// They have only the names of unknown families' comparators, so those families must be empty.
+  std::vector<std::shared_ptr<const rocksdb::Comparator>> stand_ins = {};
+};
+
+/// Checks that an existing database has not left its log behind. Errors: invalid_option.
+[[nodiscard]] Result<void> check_has_own_log(const std::string& directory);
+
+}  // namespace raftkit::rocks
