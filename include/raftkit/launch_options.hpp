@@ -177,6 +177,11 @@ struct ProgramStart {
                                                int argc,
                                                const char* const* argv);
 
+/// Parses the options and opens the log of a host, as the overload for LaunchOptions does.
+[[nodiscard]] std::optional<int> start_program(HostLaunchOptions& options,
+                                               int argc,
+                                               const char* const* argv);
+
 /// Logs why the process cannot start. Returns the exit status 1.
 [[nodiscard]] int report(LogSink& log, const Error& error);
 

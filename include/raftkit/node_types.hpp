@@ -320,6 +320,8 @@ struct NodeStatus {
   /// One of those peers has a leader too, and nothing shows which side is right. Both sides serve,
   /// so a readiness probe should fail.
   bool history_contested = false;
+  /// The term of the last entry in the log.
+  Term last_term = {};
 };
 
 /// A subscription to changes of status, which ends when this object is destroyed. Any thread may

@@ -1,6 +1,7 @@
 // A member or a host on threads of its own, for programs that do not use Asio.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -10,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "raftkit/backup.hpp"
 #include "raftkit/detail/answer.hpp"
 #include "raftkit/detail/asio_check.hpp"
 #include "raftkit/launch_options.hpp"
@@ -27,8 +29,8 @@ class RunningService;
 ///
 /// A call blocks and returns a Result. If its last argument is a callback, it returns at once, and
 /// the callback gets that Result. Callbacks run one at a time on a thread that does nothing else,
-/// so they may block and make blocking calls. They must not throw. A state machine must make no
-/// blocking call.
+/// so they may block and make blocking calls. They must not throw. On the threads of the protocol
+/// and of the state machines, a blocking call fails at once with invalid_argument.
 ///
 /// Each call has the errors of the call of Node that it names, and those of CallLimits. It fails
 /// with `stopped` while the replica is not running. That includes the time after the Service's
@@ -43,6 +45,16 @@ class Replica {
   template <class Done = detail::Wait>
   [[nodiscard]] auto propose(Bytes command, const CallLimits& limits = {}, Done done = {}) const {
     return call(std::move(done), &Replica::start_propose, limits, std::move(command));
+  }
+
+  /// Replicates a command of the leader of `term` as Node::async_propose_in_term() does, and gives
+  /// a Result<ProposeResult>. It uses no session, even if the state machine has them.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto propose_in_term(Term term,
+                                     Bytes command,
+                                     const CallLimits& limits = {},
+                                     Done done = {}) const {
+    return call(std::move(done), &Replica::start_propose_in_term, limits, term, std::move(command));
   }
 
   /// Proposes the request of a client that has its own session, as Session::async_forward() does.
@@ -60,23 +72,13 @@ class Replica {
   /// SessionStateMachine. `look` never runs after the call has ended.
   template <class Machine, class Look, class Done = detail::Wait>
   [[nodiscard]] auto read(Look look, const CallLimits& limits = {}, Done done = {}) const {
-    using Value = std::decay_t<std::invoke_result_t<Look&, const Machine&>>;
-    return detail::answer_to<Value>(std::move(done), [&](detail::Answer<Value> answer) {
-      const auto value = std::make_shared<Result<Value>>(Errc::stopped);
-      auto give = [value, to = std::move(answer.give)](const Result<void>& outcome) {
-        outcome ? to(std::move(*value)) : to(outcome.error());
-      };
-      start_read({std::move(give), answer.is_callback},
-                 limits,
-                 [value, own = std::make_shared<Look>(std::move(look))](
-                     const StateMachine& machine) { look_at<Machine>(machine, *own, *value); });
-    });
+    return read_with<Machine>(&Replica::start_read, std::move(look), limits, std::move(done));
   }
 
   /// Does what a blocking read() does, but calls `look` on the calling thread, while commands are
   /// applied and other reads run. Use it for a state machine that is thread-safe, as
-  /// RocksDbStateMachine is. If `look` throws StateDamaged, the replica is repaired, and the error
-  /// is `damaged`. Any other exception reaches the caller.
+  /// RocksDbStateMachine is, on which `look` sees one state. If `look` throws StateDamaged, the
+  /// replica is repaired, and the error is `damaged`. Any other exception reaches the caller.
   template <class Machine, class Look>
   [[nodiscard]] auto read_in_parallel(Look look, const CallLimits& limits = {}) const {
     Result<std::decay_t<std::invoke_result_t<Look&, const Machine&>>> value = Errc::stopped;
@@ -86,12 +88,71 @@ class Replica {
     return value;
   }
 
+  /// Reads as read() does, but without a quorum and perhaps old data, as Node::async_read_local()
+  /// does. `look` may take a `const ReadPosition&` as its second argument.
+  template <class Machine, class Look, class Done = detail::Wait>
+  [[nodiscard]] auto read_local(Look look, const CallLimits& limits = {}, Done done = {}) const {
+    return read_with<Machine>(&Replica::start_read_local, std::move(look), limits, std::move(done));
+  }
+
+  /// Waits until the state machine has all acknowledged commands, as Node::async_read_index() does,
+  /// and gives a Result<Index>.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto read_index(const CallLimits& limits = {}, Done done = {}) const {
+    return call(std::move(done), &Replica::start_read_index, limits);
+  }
+
+  /// Waits until this replica has applied `index`, as Node::async_wait_applied() does, and gives a
+  /// Result<Index>.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto wait_applied(Index index,
+                                  std::chrono::milliseconds timeout,
+                                  const CallLimits& limits = {},
+                                  Done done = {}) const {
+    return call(std::move(done), &Replica::start_wait_applied, limits, index, timeout);
+  }
+
+  /// Asks the member `to` as Node::async_request() does, and gives its reply as a Result<Bytes>.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto request(NodeId to,
+                             Bytes message,
+                             const CallLimits& limits = {},
+                             Done done = {}) const {
+    return call(std::move(done), &Replica::start_request, limits, to, std::move(message));
+  }
+
   /// Adds a member as Node::async_add_learner() does, and gives its ID as a Result<NodeId>.
   template <class Done = detail::Wait>
   [[nodiscard]] auto add_learner(const std::string& peer_urls,
                                  const CallLimits& limits = {},
                                  Done done = {}) const {
     return call(std::move(done), &Replica::start_add_learner, limits, peer_urls);
+  }
+
+  /// Adds a learner on `host`, which is Service::self() there, and gives its ID as a
+  /// Result<NodeId>.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto add_learner_on(const Member& host,
+                                    const CallLimits& limits = {},
+                                    Done done = {}) const {
+    return call(std::move(done), &Replica::start_add_learner_on, limits, host);
+  }
+
+  /// Adds a witness as Node::async_add_witness() does, and gives its ID as a Result<NodeId>.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto add_witness(const std::string& peer_urls,
+                                 const CallLimits& limits = {},
+                                 Done done = {}) const {
+    return call(std::move(done), &Replica::start_add_witness, limits, peer_urls);
+  }
+
+  /// Adds a witness on `host`, which is Service::self() there, and gives its ID as a
+  /// Result<NodeId>.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto add_witness_on(const Member& host,
+                                    const CallLimits& limits = {},
+                                    Done done = {}) const {
+    return call(std::move(done), &Replica::start_add_witness_on, limits, host);
   }
 
   /// Makes a voter of a learner as Node::async_promote() does, and gives a Result<void>.
@@ -124,6 +185,20 @@ class Replica {
     return call(std::move(done), &Replica::start_move, limits, from, to);
   }
 
+  /// Hands the leadership over as Node::async_transfer_leadership() does, and gives a Result<void>.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto transfer_leadership(std::optional<NodeId> target = {},
+                                         const CallLimits& limits = {},
+                                         Done done = {}) const {
+    return call(std::move(done), &Replica::start_transfer_leadership, limits, target);
+  }
+
+  /// Takes the leadership over as Node::async_request_leadership() does, and gives a Result<void>.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto request_leadership(const CallLimits& limits = {}, Done done = {}) const {
+    return call(std::move(done), &Replica::start_request_leadership, limits);
+  }
+
   /// Compacts the log as Node::async_snapshot() does, and gives a Result<Index>.
   template <class Done = detail::Wait>
   [[nodiscard]] auto snapshot(const CallLimits& limits = {}, Done done = {}) const {
@@ -136,10 +211,46 @@ class Replica {
     return call(std::move(done), &Replica::start_compare, limits);
   }
 
-  /// Returns what the replica knows now, without waiting.
+  /// Writes a backup file as Node::async_backup() does, and gives a Result<BackupInfo>. Call
+  /// read_index() first if it must have all acknowledged commands. The Service's destructor cancels
+  /// it.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto backup(std::string path, BackupOptions options = {}, Done done = {}) const {
+    return call(std::move(done), &Replica::start_backup, std::move(path), std::move(options));
+  }
+
+  /// Captures the state as Node::async_capture() does, and gives a
+  /// Result<std::unique_ptr<SnapshotSource>>. The Service's destructor waits until the source is
+  /// destroyed.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto capture(const CallLimits& limits = {}, Done done = {}) const {
+    return call(std::move(done), &Replica::start_capture, limits);
+  }
+
+  /// Stops this replica as Node::async_stop() does, and gives a Result<void>. On a host,
+  /// Service::start_replica() starts it again.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto stop(Done done = {}) const {
+    return call(std::move(done), &Replica::start_stop);
+  }
+
+  /// Replaces this replica's state as Node::repair() does. It does not wait.
+  [[nodiscard]] Result<void> repair(std::optional<NodeId> source = {}) const;
+  /// Starts a repair as Node::repair_damage() does. It does not wait.
+  [[nodiscard]] Result<void> repair_damage(
+      std::string what, UntilRepaired meanwhile = UntilRepaired::stop_serving) const;
+  /// Ends a repair as Node::report_intact() does. It does not wait.
+  [[nodiscard]] Result<void> report_intact() const;
+  /// Frees disk space as Node::shrink_log() does. It does not wait.
+  [[nodiscard]] Result<void> shrink_log() const;
+  /// Changes the priority in elections as Node::set_priority() does. It does not wait.
+  [[nodiscard]] Result<void> set_priority(std::uint32_t priority) const;
+
+  /// Returns what the replica knows now, without waiting. Of a replica that has failed and is no
+  /// longer running, only `group`, `id` and `failure` are set, and the membership is empty.
   [[nodiscard]] Result<NodeStatus> status() const;
 
-  /// Returns the Node for the calls that Replica does not offer, or null unless the replica is
+  /// Returns the Node for a program that uses Asio, or null unless the replica is
   /// running. Using it needs node.hpp. Keep the result for one request, because the Service's
   /// destructor waits for it.
   [[nodiscard]] std::shared_ptr<Node> node() const;
@@ -147,6 +258,7 @@ class Replica {
  private:
   friend class Service;
   using Reader = std::function<void(const StateMachine&)>;
+  using PositionedReader = std::function<void(const StateMachine&, const ReadPosition&)>;
 
   Replica(std::shared_ptr<assembly::RunningService> service, GroupId group)
       : service_(std::move(service)), group_(group) {}
@@ -157,6 +269,31 @@ class Replica {
                           Arguments&&... arguments) const {
     return detail::answer_to<T>(std::move(done), [&](detail::Answer<T> answer) {
       (this->*start)(std::move(answer), std::forward<Arguments>(arguments)...);
+    });
+  }
+
+  template <class Machine, class Start, class Look, class Done>
+  [[nodiscard]] auto read_with(Start start, Look look, const CallLimits& limits, Done done) const {
+    const auto at = [own = std::make_shared<Look>(std::move(look))](const Machine& machine,
+                                                                    const ReadPosition& position) {
+      if constexpr (std::is_invocable_v<Look&, const Machine&>) {
+        return (*own)(machine);
+      } else {
+        return (*own)(machine, position);
+      }
+    };
+    using Value = std::invoke_result_t<decltype(at), const Machine&, ReadPosition>;
+    return detail::answer_to<Value>(std::move(done), [&](detail::Answer<Value> answer) {
+      const auto value = std::make_shared<Result<Value>>(Errc::stopped);
+      auto give = [value, to = std::move(answer.give)](const Result<void>& outcome) {
+        outcome ? to(std::move(*value)) : to(outcome.error());
+      };
+      (this->*start)({std::move(give), answer.is_callback},
+                     limits,
+                     [value, at](const StateMachine& machine, const ReadPosition& position) {
+                       const auto here = [&](const Machine& own) { return at(own, position); };
+                       look_at<Machine>(machine, here, *value);
+                     });
     });
   }
 
@@ -187,7 +324,12 @@ class Replica {
   void start_forward(detail::Answer<ProposeResult> answer,
                      const CallLimits& limits,
                      SessionRequest request) const;
-  void start_read(detail::Answer<void> answer, const CallLimits& limits, Reader look) const;
+  void start_read(detail::Answer<void> answer,
+                  const CallLimits& limits,
+                  PositionedReader look) const;
+  void start_read_local(detail::Answer<void> answer,
+                        const CallLimits& limits,
+                        PositionedReader look) const;
   [[nodiscard]] Result<void> read_here(const CallLimits& limits, const Reader& look) const;
   void start_add_learner(detail::Answer<NodeId> answer,
                          const CallLimits& limits,
@@ -203,6 +345,38 @@ class Replica {
                   const Member& to) const;
   void start_snapshot(detail::Answer<Index> answer, const CallLimits& limits) const;
   void start_compare(detail::Answer<DigestComparison> answer, const CallLimits& limits) const;
+  void start_propose_in_term(detail::Answer<ProposeResult> answer,
+                             const CallLimits& limits,
+                             Term term,
+                             Bytes command) const;
+  void start_read_index(detail::Answer<Index> answer, const CallLimits& limits) const;
+  void start_wait_applied(detail::Answer<Index> answer,
+                          const CallLimits& limits,
+                          Index index,
+                          std::chrono::milliseconds timeout) const;
+  void start_request(detail::Answer<Bytes> answer,
+                     const CallLimits& limits,
+                     NodeId to,
+                     Bytes message) const;
+  void start_add_learner_on(detail::Answer<NodeId> answer,
+                            const CallLimits& limits,
+                            const Member& host) const;
+  void start_add_witness(detail::Answer<NodeId> answer,
+                         const CallLimits& limits,
+                         const std::string& peer_urls) const;
+  void start_add_witness_on(detail::Answer<NodeId> answer,
+                            const CallLimits& limits,
+                            const Member& host) const;
+  void start_transfer_leadership(detail::Answer<void> answer,
+                                 const CallLimits& limits,
+                                 std::optional<NodeId> target) const;
+  void start_request_leadership(detail::Answer<void> answer, const CallLimits& limits) const;
+  void start_backup(detail::Answer<BackupInfo> answer,
+                    std::string path,
+                    BackupOptions options) const;
+  void start_capture(detail::Answer<std::unique_ptr<SnapshotSource>> answer,
+                     const CallLimits& limits) const;
+  void start_stop(detail::Answer<void> answer) const;
 
   std::shared_ptr<assembly::RunningService> service_;
   GroupId group_;
@@ -222,7 +396,8 @@ struct ServiceOptions {
 };
 
 /// A running member or host, which owns its threads. The calls that it inherits from Replica go to
-/// group 0, which is the only group of a member. Thread-safe.
+/// group 0, which is the only group of a member. NodeOptions::answer runs on a thread of its own,
+/// and may make blocking calls. Thread-safe.
 class Service : public Replica {
  public:
   /// Starts a member. It blocks and fails as launch() does.
@@ -261,6 +436,15 @@ class Service : public Replica {
     });
   }
 
+  /// Stops and erases a replica as Host::async_erase_group() does, and gives a Result<void>. On a
+  /// member the error is not_supported.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto erase_replica(GroupId group, Done done = {}) {
+    return detail::answer_to<void>(std::move(done), [&](detail::Answer<void> answer) {
+      begin_erasure(std::move(answer), group);
+    });
+  }
+
   /// Moves all replicas off a host as Host::async_drain() does, and gives a Result<void>. On a
   /// member the error is not_supported.
   template <class Done = detail::Wait>
@@ -273,6 +457,9 @@ class Service : public Replica {
     });
   }
 
+  /// Returns the ID, the name and the peer URLs of this host or member. Other hosts need them to
+  /// move a replica here.
+  [[nodiscard]] Member self() const;
   /// Returns the hosts with which the cluster began, from HostInstance::founding_hosts(). The list
   /// is empty on a member.
   [[nodiscard]] std::vector<Member> founding_hosts() const;
@@ -289,6 +476,7 @@ class Service : public Replica {
       : Replica(std::move(service), GroupId{0}) {}
 
   void begin_replica(detail::Answer<void> answer, GroupId group, ReplicaOptions options);
+  void begin_erasure(detail::Answer<void> answer, GroupId group);
   void begin_drain(detail::Answer<void> answer,
                    const CallLimits& limits,
                    NodeId from,

@@ -5,8 +5,8 @@ endif()
 raftkit_layer(assembly
   SOURCES admission.cpp advertised_urls.cpp backup_task.cpp data_directory.cpp first_start.cpp forced_cluster.cpp
           host_directory.cpp identity.cpp initialisation.cpp launch.cpp launch_host.cpp listen.cpp listen_probe.cpp
-          log_kinds.cpp log_place.cpp program.cpp running_service.cpp seeding.cpp service.cpp signal_backups.cpp
-          source_seed.cpp witness.cpp
+          log_kinds.cpp log_place.cpp program.cpp replica.cpp running_service.cpp seeding.cpp service.cpp
+          service_calls.cpp signal_backups.cpp source_seed.cpp witness.cpp
   PUBLIC raftkit::runtime raftkit::config
   PRIVATE raftkit::logging ${stores} raftkit::transport raftkit::wire)
 if(NOT raftkit_has_leveldb)

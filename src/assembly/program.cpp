@@ -111,6 +111,21 @@ void poll_for_failure(const std::shared_ptr<Shutdown<Host>>& shutdown) {
   timer->async_wait([timer, shutdown](error_code) { poll_for_failure(shutdown); });
 }
 
+template <class Options>
+std::optional<int> start_plain_program(Options& options, int argc, const char* const* argv) {
+  const std::string path = argc > 0 ? *argv : "raftkit";
+  const std::string version = std::to_string(RAFTKIT_VERSION_MAJOR) + "." +
+                              std::to_string(RAFTKIT_VERSION_MINOR) + "." +
+                              std::to_string(RAFTKIT_VERSION_PATCH);
+  config::OptionTable table({.name = path.substr(path.rfind('/') + 1),
+                             .version_text = "raftkit " + version + "\n",
+                             .has_backup_options = std::is_same_v<Options, LaunchOptions>});
+  config::add_member_options(table, options.member);
+  const ProgramStart start = start_program(table, options.member, argc, argv);
+  if (start.log != nullptr) options.log_sink = start.log;
+  return start.exit_status;
+}
+
 }  // namespace
 
 ProgramStart start_program(const config::OptionTable& table,
@@ -132,16 +147,11 @@ ProgramStart start_program(const config::OptionTable& table,
 }
 
 std::optional<int> start_program(LaunchOptions& options, int argc, const char* const* argv) {
-  const std::string path = argc > 0 ? *argv : "raftkit";
-  const std::string version = std::to_string(RAFTKIT_VERSION_MAJOR) + "." +
-                              std::to_string(RAFTKIT_VERSION_MINOR) + "." +
-                              std::to_string(RAFTKIT_VERSION_PATCH);
-  config::OptionTable table(
-      {.name = path.substr(path.rfind('/') + 1), .version_text = "raftkit " + version + "\n"});
-  config::add_member_options(table, options.member);
-  const ProgramStart start = start_program(table, options.member, argc, argv);
-  if (start.log != nullptr) options.log_sink = start.log;
-  return start.exit_status;
+  return start_plain_program(options, argc, argv);
+}
+
+std::optional<int> start_program(HostLaunchOptions& options, int argc, const char* const* argv) {
+  return start_plain_program(options, argc, argv);
 }
 
 int report(LogSink& log, const Error& error) {

@@ -9,7 +9,9 @@
 
 #include "raftkit/program.hpp"
 
+#include "base/own_thread.hpp"
 #include "base/thread_name_posix.hpp"
+#include "runtime/answers.hpp"
 
 namespace raftkit::assembly {
 
@@ -46,11 +48,18 @@ class RunningService::Thread {
 RunningService::RunningService(ServiceOptions options)
     : options_(std::move(options)),
       callbacks_(std::make_unique<Thread>("raft-callbacks")),
-      network_(std::make_unique<Thread>("raft-network")) {}
+      answers_(std::make_unique<Thread>("raft-answers")),
+      network_(std::make_unique<Thread>("raft-network")) {
+  boost::asio::post(network_->executor(), [] { base::own_thread() = "raft-network"; });
+}
 
 RunningService::~RunningService() = default;
 
 Result<void> RunningService::start(LaunchOptions options) {
+  options.tune = [this, tune = std::move(options.tune)](NodeOptions& node) {
+    if (tune) tune(node);
+    move_answer(node);
+  };
   auto member = launch(network_->executor(), std::move(options));
   if (!member) return std::move(member).error();
   member_ = *std::move(member);
@@ -66,6 +75,11 @@ Result<void> RunningService::start(HostLaunchOptions options) {
   if (!options.state_machine)
     return Error(Errc::invalid_argument,
                  "a Service needs HostLaunchOptions::state_machine, which is not set");
+  options.tune_group = [this, tune = std::move(options.tune_group)](GroupId group,
+                                                                    NodeOptions& node) {
+    if (tune) tune(group, node);
+    move_answer(node);
+  };
   auto host = launch_host(network_->executor(), std::move(options));
   if (!host) return std::move(host).error();
   host_ = *std::move(host);
@@ -76,6 +90,13 @@ Result<void> RunningService::start(HostLaunchOptions options) {
   }
   if (options_.on_failure) watch_host();
   return {};
+}
+
+/// It does not share the thread for callbacks, on which two members may wait for each other's
+/// answer.
+void RunningService::move_answer(NodeOptions& options) {
+  if (options.answer)
+    options.answer = runtime::AnswerOn{answers_->executor(), std::move(options.answer)};
 }
 
 void RunningService::report_failure(const Error& error) {
@@ -115,12 +136,14 @@ void RunningService::stop() {
   sessions_.clear();
   lock.unlock();
 
+  answers_->finish();
   callbacks_->finish();
   network_->finish();
   subscription_ = {};
   member_.reset();
   host_.reset();
   network_.reset();
+  answers_.reset();
   callbacks_.reset();
   signals_.reset();
   options_ = {};
@@ -158,7 +181,7 @@ std::shared_ptr<Session> RunningService::session(GroupId group, const std::share
   return own.session;
 }
 
-void RunningService::call_back(std::function<void()> callback) {
+void RunningService::call_back(base::UniqueFunction<void()> callback) {
   boost::asio::post(callbacks_->executor(), std::move(callback));
 }
 

@@ -16,6 +16,8 @@
 #include "raftkit/service.hpp"
 #include "raftkit/session_client.hpp"
 
+#include "base/unique_function.hpp"
+
 namespace raftkit::assembly {
 
 /// It outlives its Service while a Replica exists, but holds no thread or file after stop().
@@ -44,7 +46,7 @@ class RunningService {
   [[nodiscard]] std::shared_ptr<Node> find(GroupId group) const;
   /// `node` is a result of find(). Returns null if its state machine has no sessions.
   [[nodiscard]] std::shared_ptr<Session> session(GroupId group, const std::shared_ptr<Node>& node);
-  void call_back(std::function<void()> callback);
+  void call_back(base::UniqueFunction<void()> callback);
 
  private:
   class Thread;
@@ -53,12 +55,15 @@ class RunningService {
     std::shared_ptr<Session> session;
   };
 
+  /// Makes NodeOptions::answer run on its own thread.
+  void move_answer(NodeOptions& options);
   void report_failure(const Error& error);
   void watch_host();
 
   ServiceOptions options_;  // Only the thread for callbacks uses the callbacks in it.
   std::optional<boost::asio::io_context> signals_;
   std::unique_ptr<Thread> callbacks_;
+  std::unique_ptr<Thread> answers_;
   std::unique_ptr<Thread> network_;
   std::shared_ptr<Instance> member_;
   std::unique_ptr<HostInstance> host_;

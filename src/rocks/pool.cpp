@@ -4,6 +4,7 @@
 #include <chrono>
 #include <map>
 
+#include "base/own_thread.hpp"
 #include "base/thread_name_posix.hpp"
 #include "rocks/memtables.hpp"
 
@@ -59,7 +60,10 @@ std::size_t Pool::used_bytes() {
 
 void Pool::add(Memtables& member) {
   if (!thread_.joinable()) {
-    thread_ = std::thread([this] { run(); });
+    thread_ = std::thread([this] {
+      base::own_thread() = "raftkit-rocksdb";
+      run();
+    });
     base::set_thread_name(thread_, "raftkit-rocksdb");
   }
   members_.push_back(&member);

@@ -11,6 +11,16 @@
 
 namespace raftkit::runtime {
 
+/// A RequestAnswer that runs on another executor than its node's.
+struct AnswerOn {
+  boost::asio::any_io_executor executor;
+  RequestAnswer answer;
+
+  void operator()(NodeId from, Bytes request, std::function<void(Result<Bytes>)> reply) const {
+    answer(from, std::move(request), std::move(reply));
+  }
+};
+
 /// Calls NodeOptions::answer outside the node's strand, one call at a time and in the order of the
 /// requests, and passes the replies back to the strand. Owner: node strand.
 class Answers {

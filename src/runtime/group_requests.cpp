@@ -9,6 +9,7 @@ namespace raftkit::runtime {
 GroupRequests::GroupRequests(Group& group, RequestOptions options)
     : group_(group), options_(std::move(options)) {
   if (!options_.answer) return;
+  if (const auto* placed = options_.answer.target<AnswerOn>()) executor_ = placed->executor;
   permit_ = std::make_shared<char>();
   options_.answer = [permit = std::weak_ptr(permit_), answer = std::move(options_.answer)](
                         NodeId from, auto request, auto reply) {
@@ -19,8 +20,8 @@ GroupRequests::GroupRequests(Group& group, RequestOptions options)
 Requests& GroupRequests::get() {
   if (requests_ != nullptr) return *requests_;
   const Engine& engine = group_.engine();
-  requests_ =
-      std::make_unique<Requests>(engine.strand(), engine.executor(), std::exchange(options_, {}));
+  requests_ = std::make_unique<Requests>(
+      engine.strand(), executor_ ? executor_ : engine.executor(), std::exchange(options_, {}));
   if (group_.id() != GroupId{0} || engine.request_transport() != nullptr) requests_->use(*this);
   return *requests_;
 }

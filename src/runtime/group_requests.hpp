@@ -42,6 +42,7 @@ class GroupRequests final : private RequestTransport {
 
   Group& group_;
   RequestOptions options_;
+  boost::asio::any_io_executor executor_;  // of the answers, unless it is the engine's
   std::shared_ptr<char> permit_;
   std::unique_ptr<Requests> requests_;
 };

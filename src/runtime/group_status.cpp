@@ -19,6 +19,7 @@ void update_status(NodeStatus& status, const driver::Driver& driver, const RaftS
   status.leader = runs ? raft.leader : std::nullopt;
   status.first = raft.first;
   status.last = raft.last;
+  status.last_term = raft.last_term;
   status.commit = raft.commit;
   status.applied = driver.applied_index();
   status.membership = driver.membership();

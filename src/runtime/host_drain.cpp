@@ -12,6 +12,11 @@ namespace raftkit::runtime {
 
 namespace {
 
+std::string describe(error_code failed) {
+  if (failed != Errc::already_exists) return failed.message();
+  return "each target has a replica of it already, so name another host, or remove the member";
+}
+
 /// It answers when its last step has let go of it. Owner: the engine's strand.
 class Drain : public std::enable_shared_from_this<Drain> {
  public:
@@ -106,7 +111,7 @@ class Drain : public std::enable_shared_from_this<Drain> {
                             --left_;
                           } else if (!first_error_) {
                             first_error_.emplace(failed,
-                                                 "group " + group + ": " + failed.message());
+                                                 "group " + group + ": " + describe(failed));
                           }
                           engine_->log_sink().log(LogLevel::info,
                                                   "drain_progress",

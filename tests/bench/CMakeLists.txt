@@ -27,6 +27,13 @@ if(LIBRAFT_FOUND)
   target_link_libraries(node-bench PRIVATE PkgConfig::LIBRAFT)
 endif()
 
+if(TARGET raftkit_rocksdb)
+  add_executable(service-bench service_bench.cpp)
+  target_include_directories(service-bench PRIVATE ${PROJECT_SOURCE_DIR}/tests)
+  target_link_libraries(service-bench PRIVATE raftkit::raftkit raftkit::rocksdb raftkit_warnings)
+  raftkit_uses_asio(service-bench)
+endif()
+
 add_executable(core-bench core_bench.cpp)
 target_link_libraries(core-bench PRIVATE raftkit_core raftkit_warnings)
 

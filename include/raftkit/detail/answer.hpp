@@ -32,9 +32,13 @@ void answer_to(Done done, const Start& start) {
                   true});
 }
 
+/// Fails on a thread whose work the call might wait for.
+[[nodiscard]] Result<void> check_may_block();
+
 /// Calls `start` with an Answer, and waits until it is given.
 template <class T, class Start>
 Result<T> answer_to(Wait /*done*/, const Start& start) {
+  if (auto allowed = check_may_block(); !allowed) return std::move(allowed).error();
   std::mutex mutex;  // guards result
   std::optional<Result<T>> result;
   std::condition_variable is_given;

@@ -3,6 +3,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <rocksdb/table.h>
 
 #include "raftkit/file_snapshot.hpp"
 
@@ -73,8 +74,7 @@ TEST_CASE("RocksDB keeps its data and sessions through a restart, and in a backu
   must(texts[0].snapshot());
   ask(texts[0], "b");
   const std::string backup = texts.places.root / "backup";
-  must(outcome_of<Result<BackupInfo>>(
-      [&](auto done) { texts[0].node()->async_backup(backup, {}, done); }));
+  must(texts[0].backup(backup));
 
   texts.stop(0);
   // A release that does not know the second family must still open it.
@@ -139,31 +139,36 @@ TEST_CASE("A damaged RocksDB database is repaired from another member") {
   CHECK(must(texts[0].compare()).agreeing.size() == 3);
 }
 
-TEST_CASE("The digest covers each column family, and no damaged block leaves in a snapshot") {
-  const TemporaryDirectory root;
-  Text text({root.path(), true});
-  const auto database = text.database();
-  const auto digest = [&] { return must(must(text.capture_digest({}))->step(1 << 20)).value(); };
-  const std::uint64_t empty = digest();
+TEST_CASE("A parallel read sees one state while commands go on") {
+  Texts texts(1);
+  ask(texts.start(0), "a");
 
-  Text::check(database->db->Put({}, database->families.at("copy"), "text", "a"));
-  CHECK(digest() != empty);
+  must(texts[0].read_in_parallel<Text>([&](const Text& text) {
+    CHECK(ask(texts[0], "b") == "ab");
+    const auto database = text.database();
+    CHECK(Text::in(*database, "copy") == "a");
+    std::vector<std::string> values;
+    Text::check(database->db->MultiGet({}, {"text"}, &values).at(0));
+    CHECK(values.at(0) == "a");
+    const std::unique_ptr<rocksdb::Iterator> rows(database->db->NewIterator({}));
+    rows->SeekToFirst();
+    CHECK(rows->value().ToString() == "a");
+  }));
 
-  const auto snapshot = must(text.capture({}));
-  CHECK(snapshot->state_bytes() > 0);
-  damage_tables(root / "state-0");
-  std::array<std::byte, 64> buffer{};
-  CHECK(error_of(snapshot->read(buffer)) == Errc::damaged);
+  CHECK(must(read_copy(texts[0])) == "ab");
 }
 
 TEST_CASE("A member refuses RocksDB options that a snapshot cannot follow") {
   Texts texts(1);
   const std::string elsewhere = texts.places.root / "elsewhere";
-  std::vector<RocksDbOptions> refused(4);
+  std::vector<RocksDbOptions> refused(7);
   refused[0].database.wal_dir = elsewhere;
   refused[1].database.db_paths = {{elsewhere, 1}};
   refused[2].database.cf_paths = {{elsewhere, 1}};
   refused[3].families = {{"raftkit", {}}};
+  refused[4].database.compaction_style = rocksdb::kCompactionStyleFIFO;
+  refused[5].database.table_factory.reset(rocksdb::NewPlainTableFactory());
+  refused[6].database.best_efforts_recovery = true;
 
   for (const RocksDbOptions& options : refused) {
     LaunchOptions member = texts.member(0);

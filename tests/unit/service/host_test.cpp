@@ -8,8 +8,7 @@ void found(Service& host, std::uint64_t group) {
 }
 
 void stop_replica(const Service& host, std::uint64_t group) {
-  const auto node = host.replica(GroupId{group}).node();
-  outcome_of([&](auto done) { node->async_stop(done); });
+  must(host.replica(GroupId{group}).stop());
 }
 
 /// Tells a callback which of its functions is running.
@@ -77,6 +76,64 @@ TEST_CASE("A Replica and its session go on after the host has restarted the repl
     CHECK(ask(replica, "a") == count);
     stop_replica(host, 1);
   }
+}
+
+TEST_CASE("A host starts a failed replica again, and shows the failure meanwhile") {
+  const Errc cause = GENERATE(Errc::io_error, Errc::invalid_option);
+  std::atomic<int> attempts = 0;
+  std::atomic<bool> is_broken = false;
+  Services services(1);
+  HostLaunchOptions options = services.host(0);
+  options.tune = [](HostOptions& host) { host.restart_pause = std::chrono::milliseconds(1); };
+  options.state_machine = [&](GroupId group, const auto& home) -> StateMachineFactory::result_type {
+    if (!is_broken) return services.machine(home);
+    if (group == GroupId{2}) ++attempts;
+    return Error(group == GroupId{1} ? cause : Errc::io_error, "too many open files");
+  };
+  for (const std::uint64_t group : {1U, 2U}) {
+    found(services.start(0, options), group);
+    services.stop(0);
+  }
+  is_broken = true;
+  const Service& host = services.start(0, options);
+  const Replica replica = host.replica(GroupId{1});
+  wait_until([&] { return attempts >= 3; });
+  CHECK(must(replica.status()).failure.value() == cause);
+  CHECK(must(replica.status()).id == host.self().id);
+  CHECK_THAT(message_of(replica.snapshot()), Catch::Contains("too many open files"));
+
+  is_broken = false;
+
+  wait_until([&] { return must(host.host_status()).groups == (cause == Errc::io_error ? 2 : 1); });
+  CHECK(must(host.host_status()).failed.empty() == (cause == Errc::io_error));
+}
+
+TEST_CASE("A host that stops during its start opens no further state machine") {
+  Barrier barrier;
+  std::atomic<int> opened = 0;
+  Services services(1);
+  services.start(0, services.host(0));
+  for (std::uint64_t group = 1; group <= 5; ++group)
+    found(services[0], group);
+  services.stop(0);
+  HostLaunchOptions options = services.host(0);
+  options.tune = [](HostOptions& host) { host.apply_threads = 1; };
+  options.state_machine = [&](GroupId, const auto& home) {
+    ++opened;
+    barrier.pass();
+    return services.machine(home);
+  };
+  must(services.places.start(0, options));
+  barrier.await_arrival();
+  Host& host = services.places.host(0);
+  host.async_stop([](error_code) {});
+  CHECK_FALSE(
+      outcome_of<Result<void>>([&](auto done) { host.async_erase_group(GroupId{9}, done); }));
+
+  barrier.open();
+  services.places.stop(0);
+
+  CHECK(opened == 1);
 }
 
 TEST_CASE("One call drains a host") {

@@ -22,6 +22,11 @@ error_code error_of(const Result<T>& result) {
   return result ? error_code() : result.error().code();
 }
 
+template <class T>
+std::string message_of(const Result<T>& result) {
+  return result ? "" : result.error().message();
+}
+
 /// Returns the answer to a command.
 inline std::string ask(const Replica& replica, std::string_view command) {
   return std::string(must(replica.propose(Bytes::copy_of(command))).result.view());

@@ -1,0 +1,51 @@
+// How a call of Service or Replica reaches its node, and how its answer comes back.
+#pragma once
+
+#include <memory>
+#include <utility>
+
+#include "assembly/running_service.hpp"
+
+namespace raftkit::assembly {
+
+/// A replica that neither its host nor the Service destroys.
+struct HeldNode {
+  RunningService::Use use;
+  std::shared_ptr<Node> node;
+};
+
+[[nodiscard]] HeldNode hold(RunningService& service, GroupId group);
+/// Returns the host's record of a replica that has failed.
+[[nodiscard]] std::optional<FailedReplica> failure_of(RunningService& service, GroupId group);
+[[nodiscard]] Error not_running(RunningService& service, GroupId group);
+/// Adds the cause and the remedy to the code that a call of `node` has returned. `node` may be
+/// null.
+[[nodiscard]] Error explain(error_code code, const Node* node);
+
+/// The completion handler of all calls.
+template <class T>
+struct Answering {
+  template <class... Values>
+  void operator()(error_code failed, [[maybe_unused]] Values... values) {
+    if (failed) return (*this)(Result<T>(explain(failed, held.node.get())));
+    if constexpr (std::is_void_v<T>) {
+      (*this)(Result<T>());
+    } else {
+      (*this)(Result<T>(std::move(values)...));
+    }
+  }
+
+  void operator()(Result<T> result) {
+    const HeldNode until_return = std::move(held);
+    if (!answer.is_callback || until_return.use == nullptr) return answer.give(std::move(result));
+    service->call_back([give = std::move(answer.give), result = std::move(result)]() mutable {
+      give(std::move(result));
+    });
+  }
+
+  RunningService* service;
+  HeldNode held;
+  detail::Answer<T> answer;
+};
+
+}  // namespace raftkit::assembly
