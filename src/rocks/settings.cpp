@@ -5,6 +5,7 @@
 #include <cstdarg>
 #include <cstdio>
 #include <rocksdb/comparator.h>
+#include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/options_util.h>
 #include <system_error>
@@ -135,6 +136,15 @@ void fit_to_pool(rocksdb::ColumnFamilyOptions& family) {
   family.inplace_update_support = false;  // It would change what a digest is reading.
 }
 
+/// Its rows are short-lived, and each lands beside the last one with the same ten bytes in front.
+rocksdb::ColumnFamilyOptions own_family(const rocksdb::Options& given) {
+  rocksdb::ColumnFamilyOptions family;
+  family.write_buffer_size = given.write_buffer_size;
+  family.compression = rocksdb::kNoCompression;
+  family.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewCappedPrefixTransform(10));
+  return family;
+}
+
 rocksdb::DBOptions database_options(rocksdb::DBOptions options, const StateMachineHome& home) {
   options.create_if_missing = home.is_first_start;
   options.create_missing_column_families = true;
@@ -189,10 +199,7 @@ Result<Settings> Settings::make(const RocksDbOptions& options,
                  "RocksDbOptions: turn best_efforts_recovery off, because it hides lost files from "
                  "the repair");
   Settings settings{database_options(rocksdb::DBOptions(given), home),
-                    {{rocksdb::kDefaultColumnFamilyName, given}, {kOwnFamily, {}}}};
-  settings.families.back().options.write_buffer_size = given.write_buffer_size;
-  settings.families.back().options.compression =
-      rocksdb::kNoCompression;  // Its rows are short-lived.
+                    {{rocksdb::kDefaultColumnFamilyName, given}, {kOwnFamily, own_family(given)}}};
   for (const Family& family : options.families) {
     if (std::ranges::count(settings.families, family.name, &Family::name) > 0)
       return Error(Errc::invalid_option,

@@ -153,6 +153,7 @@ class StoredSessions::Impl {
     void clear() {
       used_.clear();
       records_.clear();
+      stored_time_.reset();
     }
 
     [[nodiscard]] SessionRecords take(const SessionTable& table) {
@@ -161,10 +162,12 @@ class StoredSessions::Impl {
         SessionFields::of(table.sessions().at(session)).write(writer);
         records_[head_key(session)] = writer.bytes();
       }
-      base::ProtoWriter writer;
-      writer.varint(1, kRecordVersion);
-      writer.varint(2, table.cluster_time());
-      records_[head_key({})] = writer.bytes();
+      if (std::exchange(stored_time_, table.cluster_time()) != table.cluster_time()) {
+        base::ProtoWriter writer;
+        writer.varint(1, kRecordVersion);
+        writer.varint(2, table.cluster_time());
+        records_[head_key({})] = writer.bytes();
+      }
       used_.clear();
       return std::exchange(records_, {});
     }
@@ -172,6 +175,7 @@ class StoredSessions::Impl {
    private:
     std::set<SessionId> used_;
     SessionRecords records_;
+    std::optional<std::uint64_t> stored_time_;
   };
 
   using CarryOut = std::function<Bytes(const Command&)>;
