@@ -418,7 +418,8 @@ void Driver::flush() {
   while (!life_.failure()) {
     publication_.flush();
     if (is_log_full()) proposals_.refuse_queued(Errc::out_of_space);
-    if (proposals_.has_queued() && !failover_.follows_departed_leader() &&
+    if (proposals_.has_queued() && !life_.is_about_to_end() &&
+        !failover_.follows_departed_leader() &&
         (leads() || !has_been_member() || !is_leaving(options_.self.id)))
       proposals_.submit(node_, contacts_.connected());
     check_lease();

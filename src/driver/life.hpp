@@ -59,6 +59,8 @@ class Life {
   /// Returns true if the driver is neither stopping nor failed.
   [[nodiscard]] bool takes_requests() const { return phase_ == Phase::running && !failure_; }
   [[nodiscard]] bool is_stopping() const { return phase_ == Phase::stopping && !failure_; }
+  /// Returns whether the stop waits for nothing any more, and may end at any moment.
+  [[nodiscard]] bool is_about_to_end() const { return phase_ == Phase::stopping && !handed_over_; }
   [[nodiscard]] bool has_ended() const { return phase_ == Phase::over; }
   /// Returns true if the driver has failed or stopped, so that late completions must be ignored.
   [[nodiscard]] bool is_over() const { return failure_.has_value() || has_ended(); }

@@ -40,6 +40,17 @@ TEST_CASE("A stop waits for its commands, but only for an election timeout", "[d
   CHECK(answer->count == (is_stuck ? 0 : 1));
 }
 
+TEST_CASE("A stop that waits no longer sends no command to a new leader", "[driver][stop]") {
+  DriverGroup group({});
+  const auto answer = group.propose(2, "a");
+  group.node(2).begin_stop([] {});
+
+  group.elect(1);
+  group.node(2).end_stop();
+
+  CHECK(answer->code == Errc::stopped);
+}
+
 TEST_CASE("No command of a member is appended behind its removal", "[driver][removal]") {
   Group group;
   const bool has_seen_removal = GENERATE(false, true);
