@@ -91,17 +91,20 @@ Result<void> Memtables::write(rocksdb::WriteBatch& batch, Index applied) {
   });
   if (!health_ && pool_->all_bytes_ > pool_->memtable_limit_) return health_;
   if (auto written = alone(lock, [&] { return database_->write(batch); }); !written) {
+    if (written.error() == Errc::out_of_space) health_ = written;
     pool_->schedule(*this);
     return written;
   }
   applied_ = applied;
+  is_stalled_ = false;
   open_bytes_ += bytes;
   pool_->open_bytes_ += bytes;
   pool_->all_bytes_ += bytes;
   seal_for_waiters(lock);
   while (pool_->open_bytes_ > limit() / 4 * 3) {
-    Memtables* const largest = pool_->largest();
-    if (largest == nullptr || largest->is_busy_) break;  // Its own writer comes here next.
+    // A busy database's own writer comes here next, unless RocksDB stalls it.
+    Memtables* const largest = pool_->largest(/*skips_busy=*/pool_->open_bytes_ > limit());
+    if (largest == nullptr || largest->is_busy_) break;
     largest->seal(lock);
   }
   return {};
@@ -124,6 +127,8 @@ void Memtables::seal(Lock& lock) {
     const auto room = check_room(needed);
     return room ? database_->seal() : room;
   });
+  is_stalled_ = !sealed && sealed.error() == Errc::overloaded;
+  if (is_stalled_) return;
   if (sealed) note_sealed();
   if (health_) health_ = sealed;
   pool_->schedule(*this);
@@ -150,8 +155,10 @@ void Memtables::sync(Done done) {
 
 void Memtables::sync_and_hold(Done done) {
   Lock lock(pool_->mutex_);
-  pool_->has_changed_.wait(lock, [this] { return !is_busy_ && !is_held_; });
-  if (flushable_bytes() > 0) seal(lock);
+  do {
+    pool_->has_changed_.wait(lock, [this] { return !is_busy_ && !is_held_ && !is_stalled_; });
+    if (flushable_bytes() > 0) seal(lock);
+  } while (is_stalled_);
   is_held_ = true;
   waiters_.push_back({applied_, std::move(done), true});
   pool_->schedule(*this);
@@ -184,7 +191,7 @@ void Memtables::on_failed(const Error& error) {
 
 void Memtables::plan_resumption() {
   is_resumption_due_ = lacks_room();
-  if (is_resumption_due_) pool_->schedule(*this);
+  if (std::exchange(is_stalled_, false) || is_resumption_due_) pool_->schedule(*this);
 }
 
 /// A write of a database that has failed does not stall, so the wait is short.

@@ -60,7 +60,7 @@ class Memtables final : private OpenDatabase::Observer {
 
   // The rest needs the pool's mutex. A method that takes the lock releases it for a while.
   [[nodiscard]] std::size_t flushable_bytes() const {
-    return is_held_ || !health_ ? 0 : open_bytes_;
+    return is_held_ || is_stalled_ || !health_ ? 0 : open_bytes_;
   }
   [[nodiscard]] bool is_flushing() const { return health_ && !sealed_.empty(); }
   [[nodiscard]] bool lacks_room() const {
@@ -94,6 +94,7 @@ class Memtables final : private OpenDatabase::Observer {
   Result<void> health_;  // why it cannot flush
   bool is_busy_ = false;
   bool is_held_ = false;
+  bool is_stalled_ = false;  // RocksDB refuses a flush while it stops writes for its compactions.
   bool is_resumption_due_ = false;
 };
 

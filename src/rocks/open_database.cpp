@@ -4,6 +4,7 @@
 #include <charconv>
 #include <limits>
 #include <mutex>
+#include <rocksdb/convenience.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/utilities/checkpoint.h>
 
@@ -107,6 +108,12 @@ Result<void> OpenDatabase::start_filters() const {
       waiting.push_back(families.at(name));
   }
   return result_of(db->EnableAutoCompaction(waiting));
+}
+
+void OpenDatabase::stop_filters() const {
+  if (std::ranges::any_of(
+          settings_.families, has_filter, &rocksdb::ColumnFamilyDescriptor::options))
+    rocksdb::CancelAllBackgroundWork(db, /*wait=*/true);
 }
 
 void OpenDatabase::set_observer(Observer* observer) const {

@@ -40,6 +40,8 @@ class OpenDatabase : public RocksDbStateMachine::Database {
   ~OpenDatabase();
 
   [[nodiscard]] Result<void> start_filters() const;
+  /// Afterwards the database only serves reads.
+  void stop_filters() const;
   /// Waits for a running call of the previous observer. `observer` may be null.
   void set_observer(Observer* observer) const;
 

@@ -74,16 +74,19 @@ void Pool::schedule(Memtables& member) {
   has_work_.notify_one();
 }
 
-Memtables* Pool::largest() const {
-  Memtables* const found = std::ranges::max(members_, {}, &Memtables::flushable_bytes);
-  return 2 * members_.size() * found->flushable_bytes() >= open_bytes_ ? found : nullptr;
+Memtables* Pool::largest(bool skips_busy) const {
+  const auto bytes_of = [=](const Memtables* each) {
+    return skips_busy && each->is_busy_ ? 0 : each->flushable_bytes();
+  };
+  Memtables* const found = std::ranges::max(members_, {}, bytes_of);
+  return 2 * members_.size() * bytes_of(found) >= open_bytes_ ? found : nullptr;
 }
 
 bool Pool::is_flushing() const {
   return std::ranges::any_of(members_, &Memtables::is_flushing);
 }
 
-/// Only new disk space has no event.
+/// Only new disk space and the end of a stall have no event.
 void Pool::run() {
   using Clock = std::chrono::steady_clock;
   constexpr std::chrono::seconds between_attempts{1};

@@ -41,7 +41,7 @@ class Pool {
   void add(Memtables& member);
   void schedule(Memtables& member);
   /// Returns the database whose flush frees most, or null if that is not worth a flush.
-  [[nodiscard]] Memtables* largest() const;
+  [[nodiscard]] Memtables* largest(bool skips_busy) const;
   [[nodiscard]] bool is_flushing() const;
 
   void run();

@@ -101,8 +101,8 @@ const char* objection_to(const rocksdb::ColumnFamilyOptions& family) {
   if (family.comparator->timestamp_size() > 0)
     return "a comparator with timestamps lets each member drop other versions, so put the time "
            "into the key";
-  if (!tables_of(family))
-    return "only a block-based table_factory has the checksums that snapshots and repairs rely on";
+  if (const auto tables = tables_of(family); !tables || tables->checksum == rocksdb::kNoChecksum)
+    return "use a block-based table_factory with a checksum, which snapshots and repairs rely on";
   return nullptr;
 }
 
@@ -151,6 +151,7 @@ rocksdb::DBOptions database_options(rocksdb::DBOptions options, const StateMachi
   options.error_if_exists = false;
   options.atomic_flush = true;  // Without RocksDB's log, only this keeps the families consistent.
   options.paranoid_checks = true;
+  options.unordered_write = false;  // A parallel read would see half a command.
   options.avoid_flush_during_recovery = options.allow_2pc = options.enable_pipelined_write = false;
   options.manifest_preallocation_size = std::size_t{64} << 10;
   // The simulator runs the destructor for a crash.
@@ -182,6 +183,7 @@ Result<void> result_of(const rocksdb::Status& status) {
     return Error(Errc::damaged, message);
   if (status.IsNoSpace() || ends_with(std::errc::no_space_on_device))
     return Error(Errc::out_of_space, message);
+  if (status.IsTryAgain()) return Error(Errc::overloaded, message);
   const bool is_option = status.IsInvalidArgument() || status.IsNotSupported();
   return Error(is_option ? Errc::invalid_option : Errc::io_error, message);
 }

@@ -12,8 +12,8 @@ namespace raftkit::rocks {
 
 inline constexpr const char* kOwnFamily = "raftkit";
 
-/// Returns `damaged`, out_of_space, invalid_option, state_machine_failed or io_error for a status
-/// that is no success.
+/// Returns `damaged`, out_of_space, overloaded, invalid_option, state_machine_failed or io_error
+/// for a status that is no success.
 [[nodiscard]] Result<void> result_of(const rocksdb::Status& status);
 
 [[nodiscard]] inline bool has_filter(const rocksdb::ColumnFamilyOptions& family) {

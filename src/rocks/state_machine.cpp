@@ -73,6 +73,7 @@ struct RocksDbStateMachine::Impl {
     memtables = std::make_unique<rocks::Memtables>(
         pool, *opened, is_simulated ? storage::posix_disk() : disk, *index);
     are_filters_started = false;
+    if (database != nullptr) database->stop_filters();
     const std::lock_guard lock(mutex);
     database.swap(*opened);
     return index;
@@ -139,7 +140,10 @@ struct RocksDbStateMachine::Impl {
 RocksDbStateMachine::RocksDbStateMachine(const StateMachineHome& home, RocksDbOptions options)
     : impl_(std::make_unique<Impl>(home, std::move(options))) {}
 
-RocksDbStateMachine::~RocksDbStateMachine() = default;
+RocksDbStateMachine::~RocksDbStateMachine() {
+  impl_->memtables.reset();
+  if (impl_->database != nullptr) impl_->database->stop_filters();
+}
 
 std::shared_ptr<const RocksDbStateMachine::Database> RocksDbStateMachine::database() const {
   for (const Pin* pin : pins_of_thread()) {
@@ -185,10 +189,15 @@ void RocksDbStateMachine::apply(std::span<const Command> commands,
       continue;
     }
     SessionRecords records;
-    if (impl_->options.sessions) {
-      records = impl_->sessions.apply(commands.subspan(i, 1), results.subspan(i, 1), carry_out);
-    } else {
-      results[i] = carry_out(commands[i]);
+    try {
+      if (impl_->options.sessions) {
+        records = impl_->sessions.apply(commands.subspan(i, 1), results.subspan(i, 1), carry_out);
+      } else {
+        results[i] = carry_out(commands[i]);
+      }
+    } catch (const DiskFull& full) {
+      throw_on_error(open.load(*impl_->applied, impl_->sessions));
+      throw DiskFull(full.what(), i);
     }
     const Index index = i + 1 == commands.size() ? last.index : commands[i].id.index;
     throw_on_error(open.complete(*batch.GetWriteBatch(), index, records));

@@ -168,6 +168,43 @@ TEST_CASE("The pool flushes the largest database, and holds writers at its limit
   if (options.pool) CHECK(options.pool->used_bytes() >> 20 == 3);
 }
 
+TEST_CASE("A sync and a capture wait while RocksDB stops writes for its compactions") {
+  RocksDbOptions options{.sessions = false};
+  options.database.disable_auto_compactions = true;
+  options.database.level0_file_num_compaction_trigger = 2;
+  options.database.level0_slowdown_writes_trigger = options.database.level0_stop_writes_trigger = 2;
+  LoneDatabase state(options);
+  state.machine->before_command = [](const Command&, auto& batch) {
+    IndexedRows::check(batch.Put("overlap", ""));
+  };
+  for (int file = 0; file < 3; ++file) {
+    must(state.sync());
+    state.apply({"a"});
+  }
+  std::unique_lock held(state.files.gate);
+  IndexedRows::check(
+      state.machine->database()->db->SetOptions({{"disable_auto_compactions", "false"}}));
+
+  auto synced = state.begin_sync();
+  auto captured = std::async(std::launch::async, [&] { return state.capture(); });
+  CHECK(stays_open(synced));
+  held.unlock();
+
+  CHECK(must(get(std::move(synced))) == Index{3});
+  must(LoneDatabase().restore(*captured.get()));
+}
+
+TEST_CASE("A command that lacks disk space of its own repeats no earlier one") {
+  LoneDatabase state;
+  state.machine->before_command = [](const Command& command, auto&) {
+    if (command.payload.view() == "c") throw DiskFull("no space");
+  };
+  CHECK_THROWS_MATCHES(
+      state.apply({"a", "b", "c"}), DiskFull, Catch::Predicate<DiskFull>([](const DiskFull& full) {
+        return full.applied() == 2;
+      }));
+}
+
 TEST_CASE("The memtables shrink with the free disk space") {
   LoneDatabase state;
   state.disk.free = 8 << 20;
