@@ -269,6 +269,8 @@ TEST_CASE("A leader with only the witness left tries no hand-over", "[witness][d
   CHECK(group.transfer(1, std::nullopt)->code == Errc::transfer_aborted);
   CHECK(group.transfer(1, NodeId{3})->code == Errc::is_witness);
 
+  group.resume(1, Port::state_machine);
+  group.settle();
   const auto is_stopped = std::make_shared<bool>(false);
   group.node(1).begin_stop([is_stopped] { *is_stopped = true; });
   CHECK(*is_stopped);
