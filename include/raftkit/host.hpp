@@ -232,6 +232,7 @@ class Host {
                          std::function<void(GroupId, const NodeStatus&)> observer);
 
  private:
+  friend class runtime::GroupManager;
   explicit Host(std::shared_ptr<runtime::GroupManager> impl);
 
   [[nodiscard]] boost::asio::any_io_executor executor() const;

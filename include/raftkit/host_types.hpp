@@ -13,6 +13,10 @@
 
 namespace raftkit {
 
+/// The group in which hosts with PlacementOptions keep their list. No call that lists groups shows
+/// it, and only its recovery needs the ID.
+inline constexpr GroupId kHostListGroup{0xfe68'6f73'7473'9d41};
+
 /// Ranks a host as the leader of a group. The voter with the highest rank is preferred. The
 /// function must give the same results on all hosts. It runs on the host's strand, and must not
 /// block. An exception counts as the rank 0.

@@ -135,6 +135,8 @@ struct RemoteCluster {
   /// published itself has a name, its client URLs as an attribute, and, if it runs raftkit, a
   /// store.
   Membership membership;
+  /// The ID of the Host that has answered. It is 0 for a single member, and before raftkit 0.6.0.
+  NodeId host = {};
 
   friend bool operator==(const RemoteCluster&, const RemoteCluster&) = default;
 };

@@ -96,6 +96,7 @@ class Hub {
   [[nodiscard]] Replica* find(GroupId group) const;
   /// The replicas that still wait for their turn to stop claim no leadership from now on.
   void begin_stop() { context_.is_stopping = true; }
+  [[nodiscard]] Links& links() { return context_.links; }
   /// Sends `inquire` to all hosts.
   void inquire(const Notice& notice) { context_.links.notify_all(notice); }
 

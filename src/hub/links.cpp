@@ -237,6 +237,14 @@ void Links::send(NodeId host, Link& link) {
 
 // --- queries
 
+std::vector<NodeId> Links::hosts() const {
+  std::vector<NodeId> all;
+  all.reserve(links_.size());
+  for (const auto& [host, link] : links_)
+    all.push_back(host);
+  return all;
+}
+
 const PeerReport* Links::connection(NodeId host) const {
   const Link* link = find(host);
   return link != nullptr && link->connection ? &*link->connection : nullptr;

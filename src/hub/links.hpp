@@ -68,6 +68,7 @@ class Links {
 
   // --- queries
 
+  [[nodiscard]] std::vector<NodeId> hosts() const;
   /// Returns the report of the connection to `host`, or null if it is not connected.
   [[nodiscard]] const PeerReport* connection(NodeId host) const;
   /// The host is connected, but runs a single Node or an older version.

@@ -65,6 +65,7 @@ Result<void> Engine::listen(Job first) {
 
 void Engine::disconnect(std::function<void()> done) {
   phase_ = Phase::disconnected;
+  host_requests_.stop();
   ending_.emplace(executor_);
   tick_timer_.cancel();
   alarm_timer_.cancel();
@@ -91,6 +92,7 @@ void Engine::close() {
   if (!is_finished()) {
     phase_ = Phase::finished;  // for what is still queued, should the executor run once more
     ending_.reset();
+    host_requests_.stop();
     for (const auto& group : all)
       group->end_abruptly();
   }
@@ -163,6 +165,7 @@ void Engine::on_tick() {
   if (tracer_ != nullptr) tracer_->before_tick();
   hub_.tick();
   scrubber_.tick();
+  host_requests_.tick();
   apply_pool_.tick(options_.hub.election_timeout_ticks);
   std::erase_if(asking_, [this](GroupId id) {
     const auto group = find(id);

@@ -25,6 +25,7 @@
 #include "runtime/asio.hpp"
 #include "runtime/disk_worker.hpp"
 #include "runtime/event_loop.hpp"
+#include "runtime/host_requests.hpp"
 #include "runtime/inbox.hpp"
 #include "runtime/scrubber.hpp"
 #include "runtime/tracer.hpp"
@@ -163,6 +164,7 @@ class Engine final : private hub::HostPorts,
   [[nodiscard]] bool is_first_warning(driver::HealthReport::Kind kind) {
     return logged_once_.insert(kind).second;
   }
+  [[nodiscard]] HostRequests& host_requests() { return host_requests_; }
   [[nodiscard]] Scrubber& scrubber() { return scrubber_; }
   [[nodiscard]] std::uint64_t now() const override;
   [[nodiscard]] EngineListener* listener() const { return listener_; }
@@ -244,6 +246,7 @@ class Engine final : private hub::HostPorts,
   GroupTransport* group_transport_;      // null for a single Node
   hub::Hub hub_;
   EngineListener* listener_ = nullptr;
+  HostRequests host_requests_{*this};
   Scrubber scrubber_{*this, options_.health, options_.heartbeat_interval};
 
   DiskWorker disk_;

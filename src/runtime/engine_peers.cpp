@@ -3,6 +3,8 @@
 #include <utility>
 #include <variant>
 
+#include "raftkit/host_types.hpp"
+
 #include "runtime/engine.hpp"
 #include "runtime/group.hpp"
 
@@ -82,6 +84,7 @@ Result<std::unique_ptr<SnapshotSink>> Engine::accept_snapshot(const Envelope& en
 
 void Engine::on_group_request(GroupId group, NodeId from, std::uint64_t id, Bytes request) {
   if (phase_ != Phase::running) return;
+  if (group == kHostListGroup) return host_requests_.on_request(from, id, request);
   const auto found = find(group);
   if (found != nullptr && found->phase() != Group::Phase::stopped)
     return found->requests().on_request(from, id, std::move(request));
@@ -91,10 +94,12 @@ void Engine::on_group_request(GroupId group, NodeId from, std::uint64_t id, Byte
 
 void Engine::on_group_reply(GroupId group, NodeId from, std::uint64_t id, Result<Bytes> reply) {
   if (phase_ != Phase::running) return;
+  if (group == kHostListGroup) return host_requests_.on_reply(from, id, std::move(reply));
   if (const auto found = find(group)) found->requests().on_reply(from, id, std::move(reply));
 }
 
 void Engine::fail_requests(const PeerReport& report) {
+  if (report.state == PeerState::disconnected) host_requests_.on_lost(report.peer);
   for (const GroupId id : asking_) {
     if (const auto group = find(id)) group->requests().on_peer(report);
   }

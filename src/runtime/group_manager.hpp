@@ -26,6 +26,16 @@ namespace raftkit::runtime {
 /// Checks a group's options, and that they agree with the host's. Errors: invalid_option.
 [[nodiscard]] Result<void> check_group_options(const NodeOptions& group, const HostOptions& host);
 
+/// A part that works above a host's groups. Owner: the engine's strand.
+class HostLayer : public base::Interface {
+ public:
+  virtual void tick() = 0;
+  /// The host is stopping. Returns whether it may disconnect, and is otherwise called again.
+  [[nodiscard]] virtual bool stop() = 0;
+  /// Answers all callers, and lets go of the state machines, after Engine::close().
+  virtual void close() = 0;
+};
+
 /// Owner: the engine's strand, unless a method says otherwise.
 class GroupManager final : private EngineListener,
                            public std::enable_shared_from_this<GroupManager> {
@@ -36,6 +46,8 @@ class GroupManager final : private EngineListener,
   GroupManager(std::shared_ptr<Engine> engine,
                HostOptions options,
                std::unique_ptr<GroupStores> stores);
+
+  [[nodiscard]] static GroupManager& of(Host& host) { return *host.impl_; }
 
   /// Makes the host own its replicas. Call it before start().
   void own_replicas(const HostParts& parts) { owner_.emplace(*this, *engine_, parts); }
@@ -68,10 +80,23 @@ class GroupManager final : private EngineListener,
                          std::function<void(GroupId, const NodeStatus&)> observer);
   [[nodiscard]] const HostOptions& options() const { return options_; }
   [[nodiscard]] const boost::asio::any_io_executor& executor() const { return engine_->executor(); }
+  /// Runs `work` on the strand. This object lives until then.
+  void in_strand(Engine::Work work) { engine_->in_strand({shared_from_this(), std::move(work)}); }
+  [[nodiscard]] Engine& engine() const { return *engine_; }
+  /// Returns a completion that runs `handler` on the strand, and keeps this object until then.
+  template <class... Values, class Handler>
+  [[nodiscard]] detail::Completion<Values...> back_in_strand(Handler handler) {
+    return {[self = shared_from_this(), handler = std::move(handler)](Values... values) mutable {
+              handler(std::move(values)...);
+            },
+            engine_->strand()};
+  }
+  void set_layer(std::shared_ptr<HostLayer> layer) {
+    in_strand([this, layer = std::move(layer)] { layer_ = layer; });
+  }
 
  private:
   friend class ReplicaOwner;
-  using Work = Engine::Work;
 
   /// A group that is being started. Its steps run one after the other, each on one thread.
   struct Start {
@@ -93,8 +118,6 @@ class GroupManager final : private EngineListener,
   void on_stopped(GroupId group) override;
   void on_failed() override;
 
-  /// Runs `work` on the strand. This object lives until then.
-  void in_strand(Work work) { engine_->in_strand({shared_from_this(), std::move(work)}); }
   void publish_status();
   void begin_stop();
   void go_on_stopping();
@@ -123,6 +146,7 @@ class GroupManager final : private EngineListener,
   std::unique_ptr<GroupStores> stores_;
   const std::shared_ptr<Engine> engine_;
   std::optional<ReplicaOwner> owner_;
+  std::shared_ptr<HostLayer> layer_;
 
   std::map<GroupId, Start> starts_;
   std::map<GroupId, EraseCompletion> erasures_;

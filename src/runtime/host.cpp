@@ -191,6 +191,10 @@ void GroupManager::hold_level(std::optional<std::uint32_t> level) {
 
 void GroupManager::on_tick() {
   if (owner_) owner_->tick();
+  if (layer_ != nullptr) {
+    layer_->tick();
+    go_on_stopping();
+  }
   publish_status();
 }
 
@@ -198,7 +202,9 @@ void GroupManager::on_tick() {
 
 std::vector<GroupId> GroupManager::stored_groups() const {
   const std::lock_guard lock(mutex_);
-  return {stored_.begin(), stored_.end()};
+  std::vector<GroupId> groups(stored_.begin(), stored_.end());
+  std::erase(groups, kHostListGroup);
+  return groups;
 }
 
 bool GroupManager::is_stored(GroupId group) const {
@@ -267,9 +273,11 @@ void GroupManager::publish_status() {
 
 Subscription GroupManager::subscribe(boost::asio::any_io_executor on,
                                      std::function<void(GroupId, const NodeStatus&)> observer) {
-  auto token = std::make_shared<Observer>(
-      std::move(on),
-      [call = std::move(observer)](const NodeStatus& status) { call(status.group, status); });
+  auto token = std::make_shared<Observer>(std::move(on),
+                                          [call = std::move(observer)](const NodeStatus& status) {
+                                            if (status.group != kHostListGroup)
+                                              call(status.group, status);
+                                          });
   in_strand([this, weak = std::weak_ptr(token)] {
     const auto alive = weak.lock();
     if (alive == nullptr) return;
@@ -320,6 +328,7 @@ void GroupManager::go_on_stopping() {
     stopping_.insert(left_to_stop_.back());
     group->stop({});
   }
+  if (layer_ != nullptr && !layer_->stop()) return;
   if (!stopping_.empty() || !starts_.empty() || !erasures_.empty()) return;
   if (owner_ && owner_->is_working()) return;
   is_disconnected_ = true;
@@ -352,6 +361,7 @@ void GroupManager::close() {
     for (auto& done : std::exchange(stop_done_, {}))
       done({});
   }
+  if (layer_ != nullptr) layer_->close();
   if (owner_) owner_->close();
   stores_.reset();
 }

@@ -183,7 +183,7 @@ void GroupManager::start_group(GroupId group,
 }
 
 void GroupManager::begin_start(Start& start) {
-  if (held_level_) start.options.node.held_level = *held_level_;
+  if (held_level_ && start.group != kHostListGroup) start.options.node.held_level = *held_level_;
   const NodeId host = options_.self.id;
   const auto stored = engine_->hub().catalog().member_of(start.group);
   if (stored) warn_of_ignored(start.group, start.options, host, *stored, engine_->log_sink());

@@ -18,7 +18,7 @@ class Attempts : public std::enable_shared_from_this<Attempts> {
       : link_(std::move(link)), plan_(std::move(plan)), done_(std::move(done)) {}
 
   void start() {
-    began_at_ = Clock::now();
+    began_at_ = link_->route->now();
     SessionRoute::Done done(
         [self = shared_from_this()](error_code code, const ProposeResult& result) {
           self->on_outcome(code, result);
@@ -71,9 +71,8 @@ class Attempts : public std::enable_shared_from_this<Attempts> {
     take_back();
     const auto pause =
         std::exchange(pause_, std::clamp(2 * pause_, shortest_pause, kLongestSessionPause));
-    if (Clock::now() + pause >= plan_.give_up_at) return finish(code);
-    const auto timer = std::make_shared<boost::asio::steady_timer>(link_->strand, pause);
-    timer->async_wait([self = shared_from_this(), timer, code](error_code) {
+    if (link_->route->now() + pause >= plan_.give_up_at) return finish(code);
+    link_->route->after(link_->strand, pause, [self = shared_from_this(), code] {
       const detail::CallPtr& call = self->plan_.call;
       call != nullptr && call->has_ended() ? self->finish(code) : self->start();
     });
@@ -91,6 +90,13 @@ class Attempts : public std::enable_shared_from_this<Attempts> {
 };
 
 }  // namespace
+
+void SessionRoute::after(const boost::asio::any_io_executor& strand,
+                         std::chrono::milliseconds pause,
+                         std::function<void()> then) {
+  const auto timer = std::make_shared<boost::asio::steady_timer>(strand, pause);
+  timer->async_wait([timer, then = std::move(then)](error_code) { then(); });
+}
 
 Result<std::uint32_t> LocalRoute::version_of(const SessionRequest& request) const {
   if (clock_ == nullptr) return Errc::invalid_argument;

@@ -32,6 +32,14 @@ class SessionRoute : public base::Interface {
   [[nodiscard]] virtual Result<std::uint32_t> version_of(const SessionRequest& request) const = 0;
   /// Stamps and proposes one copy. The errors are those of Node::async_propose().
   virtual void propose(const SessionRequest& request, const Terms& terms, Done done) = 0;
+  /// A simulation has a clock of its own.
+  [[nodiscard]] virtual std::chrono::steady_clock::time_point now() const {
+    return std::chrono::steady_clock::now();
+  }
+  /// Calls `then` on `strand` after at least `pause`.
+  virtual void after(const boost::asio::any_io_executor& strand,
+                     std::chrono::milliseconds pause,
+                     std::function<void()> then);
 };
 
 /// The route through a replica in this process.
@@ -50,14 +58,11 @@ class LocalRoute final : public SessionRoute {
 
 /// What all requests of one client share. Owner: its strand.
 struct SessionLink {
-  SessionLink(const boost::asio::any_io_executor& on, std::shared_ptr<SessionRoute> through)
-      : executor(on), strand(boost::asio::make_strand(on)), route(std::move(through)) {}
-
   const boost::asio::any_io_executor executor;
   const boost::asio::any_io_executor strand;
   const std::shared_ptr<SessionRoute> route;
   /// The start of the latest attempt that has certainly used the session.
-  std::chrono::steady_clock::time_point last_use;
+  std::chrono::steady_clock::time_point last_use = {};
 };
 
 inline constexpr std::chrono::milliseconds kLongestSessionPause{500};

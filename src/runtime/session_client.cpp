@@ -25,7 +25,9 @@ std::shared_ptr<runtime::SessionLink> link_to(const boost::asio::any_io_executor
                                               const std::shared_ptr<runtime::Group>& group,
                                               std::shared_ptr<ClusterClock> clock) {
   return std::make_shared<runtime::SessionLink>(
-      executor, std::make_shared<runtime::LocalRoute>(group, std::move(clock)));
+      runtime::SessionLink{executor,
+                           boost::asio::make_strand(executor),
+                           std::make_shared<runtime::LocalRoute>(group, std::move(clock))});
 }
 
 }  // namespace

@@ -17,7 +17,7 @@ bool has_ended(const SessionRoute::Done& done) {
 SessionCommands::SessionCommands(std::shared_ptr<SessionLink> link,
                                  const SessionClientOptions& options,
                                  SessionId id)
-    : link_(std::move(link)), options_(options), id_(id), keep_alive_timer_(link_->strand) {
+    : link_(std::move(link)), options_(options), id_(id) {
   if (!opens_itself()) open_ = std::make_shared<Numbers>(Numbers{id});
 }
 
@@ -26,12 +26,12 @@ SessionCommands::SessionCommands(std::shared_ptr<SessionLink> link,
 void SessionCommands::propose(Bytes command, SessionRoute::Done done) {
   const auto version = link_->route->version_of(PlainCommand{command});
   if (!version || command.empty()) return done(Errc::invalid_argument, {});
-  Request request{std::move(command), *version, std::move(done), Clock::now() + options_.retry_for};
+  Request request{std::move(command), *version, std::move(done), now() + options_.retry_for};
   boost::asio::post(link_->strand,
                     [self = shared_from_this(), request = std::move(request)]() mutable {
                       // A session that expired under a command would leave its outcome unknown.
                       if (self->opens_itself() &&
-                          Clock::now() > self->link_->last_use + self->options_.session.timeout / 2)
+                          self->now() > self->link_->last_use + self->options_.session.timeout / 2)
                         self->open_.reset();
                       if (!self->is_over_ && self->is_full()) {
                         request.done(Errc::overloaded, {});
@@ -118,7 +118,7 @@ void SessionCommands::send(const NumbersPtr& numbers, std::uint64_t sequence, Re
             // The members never refuse the oldest command, unless another client shares the
             // session.
             if (answer.status == SessionStatus::refused && request.sent_behind < sequence &&
-                Clock::now() < request.give_up_at) {
+                self->now() < request.give_up_at) {
               request.may_be_applied = code == Errc::commit_unknown;
               numbers->refused.emplace(sequence, std::move(request));
             } else {
@@ -143,7 +143,7 @@ void SessionCommands::settle(const NumbersPtr& numbers,
   }
   request.done(code, {answer.index, answer.response});
   // Otherwise each of them would wait for a leader in its turn.
-  while (code && !waiting_.empty() && waiting_.front().give_up_at <= Clock::now())
+  while (code && !waiting_.empty() && waiting_.front().give_up_at <= now())
     take_waiting().done(
         code == Errc::no_leader || code == Errc::out_of_space ? code : Errc::proposal_dropped, {});
 }
@@ -155,7 +155,7 @@ void SessionCommands::open() {
   if (std::exchange(is_opening_, true)) return;
   attempt(link_,
           {[session = options_.session]() -> SessionRequest { return OpenSession{session}; },
-           Clock::now() + options_.retry_for},
+           now() + options_.retry_for},
           [self = shared_from_this()](error_code code, const SessionAnswer& answer) {
             self->is_opening_ = false;
             if (code == Errc::commit_unknown)
@@ -174,19 +174,20 @@ void SessionCommands::close(detail::Completion<error_code> done) {
     self->answer_bytes_ = 0;  // The earlier commands get their chance.
     self->send_waiting();
     self->is_over_ = true;
-    self->keep_alive_timer_.cancel();
+    self->keep_alive_timer_.reset();
     if (self->open_ == nullptr) return done({});
     attempt(
         self->link_,
         {[id = self->open_->id]() -> SessionRequest { return CloseSession{id}; },
-         Clock::now() + self->options_.retry_for},
+         self->now() + self->options_.retry_for},
         [done = std::move(done)](error_code code, const SessionAnswer&) mutable { done(code); });
   });
 }
 
 void SessionCommands::arm_keep_alive(Clock::time_point earliest) {
-  keep_alive_timer_.expires_at(std::max(earliest, link_->last_use + options_.session.timeout / 3));
-  keep_alive_timer_.async_wait([weak = weak_from_this()](error_code code) {
+  keep_alive_timer_.emplace(link_->strand,
+                            std::max(earliest, link_->last_use + options_.session.timeout / 3));
+  keep_alive_timer_->async_wait([weak = weak_from_this()](error_code code) {
     const auto self = weak.lock();
     if (!code && self != nullptr && !self->is_over_) self->keep_alive();
   });
@@ -194,17 +195,17 @@ void SessionCommands::arm_keep_alive(Clock::time_point earliest) {
 
 void SessionCommands::keep_alive() {
   const std::chrono::milliseconds timeout = options_.session.timeout;
-  if (Clock::now() < link_->last_use + timeout / 3) return arm_keep_alive();
+  if (now() < link_->last_use + timeout / 3) return arm_keep_alive();
   const KeepSessionAlive request{id_, open_->first_unanswered()};
   attempt(link_,
-          {[request]() -> SessionRequest { return request; }, Clock::now() + timeout / 3},
+          {[request]() -> SessionRequest { return request; }, now() + timeout / 3},
           [weak = weak_from_this(), timeout](error_code code, const SessionAnswer& answer) {
             const auto self = weak.lock();
             if (self == nullptr) return;
             if (answer.status == SessionStatus::expired) self->is_over_ = true;
             // The node does not come back, and a timer would keep the application's context busy.
             if (self->is_over_ || code == Errc::stopped) return;
-            self->arm_keep_alive(Clock::now() + std::min(kLongestSessionPause, timeout / 10));
+            self->arm_keep_alive(self->now() + std::min(kLongestSessionPause, timeout / 10));
           });
 }
 

@@ -5,6 +5,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 
 #include "runtime/session_attempts.hpp"
@@ -56,6 +57,7 @@ class SessionCommands : public std::enable_shared_from_this<SessionCommands> {
   };
   using NumbersPtr = std::shared_ptr<Numbers>;
 
+  [[nodiscard]] Clock::time_point now() const { return link_->route->now(); }
   [[nodiscard]] bool opens_itself() const { return id_ == SessionId{0}; }
   [[nodiscard]] bool is_full() const;
   [[nodiscard]] bool has_room(const Numbers& numbers,
@@ -76,7 +78,7 @@ class SessionCommands : public std::enable_shared_from_this<SessionCommands> {
   const std::shared_ptr<SessionLink> link_;
   const SessionClientOptions options_;
   const SessionId id_;
-  boost::asio::steady_timer keep_alive_timer_;
+  std::optional<boost::asio::steady_timer> keep_alive_timer_;
   NumbersPtr open_;  // null: the next command opens a session
   std::deque<Request> waiting_;
   std::size_t waiting_bytes_ = 0;

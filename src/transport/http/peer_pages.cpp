@@ -12,6 +12,7 @@ namespace raftkit::transport {
 namespace {
 
 constexpr const char* kCluster = "X-Etcd-Cluster-ID";
+constexpr const char* kAnsweringHost = "X-Raftkit-Host-ID";
 
 HttpResponse plain(unsigned status, const std::string& sentence) {
   return {status, {{"Content-Type", "text/plain; charset=utf-8"}}, sentence + "\n"};
@@ -54,9 +55,11 @@ HttpResponse members_page(const PageContent& content) {
         (text.empty() ? "" : ",") +
         json_of(member, content.membership->is_learner(member.id), content.client_urls_attribute);
   }
-  return {200,
-          {{"Content-Type", "application/json"}, {kCluster, to_string(content.cluster)}},
-          "[" + text + "]\n"};
+  HttpResponse page{200,
+                    {{"Content-Type", "application/json"}, {kCluster, to_string(content.cluster)}},
+                    "[" + text + "]\n"};
+  if (content.host != NodeId{0}) page.headers.add(kAnsweringHost, to_string(content.host));
+  return page;
 }
 
 Result<Member> member_of(const JsonValue& json, std::string_view client_urls_attribute) {
@@ -110,6 +113,8 @@ Result<RemoteCluster> read_members(const HttpResponse& response,
 
   RemoteCluster remote;
   remote.cluster = ClusterId{*cluster};
+  remote.host =
+      NodeId{parse_number<std::uint64_t>(response.headers.find(kAnsweringHost), 16).value_or(0)};
   std::map<NodeId, Member> members;
   for (const JsonValue& item : json->items) {
     auto member = member_of(item, client_urls_attribute);

@@ -15,6 +15,7 @@ struct PageContent {
   ClusterId cluster;
   MembershipPtr membership;           ///< null: not known yet
   std::string client_urls_attribute;  ///< of a member, shown as clientURLs; several with commas
+  NodeId host = {};                   ///< 0 unless a host answers
 };
 
 /// The page, or the error page, for a request that is no upgrade.

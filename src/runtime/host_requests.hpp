@@ -1,0 +1,58 @@
+// Requests between hosts, which need no common group.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+
+#include "raftkit/transport.hpp"
+
+#include "base/unique_function.hpp"
+
+namespace raftkit::runtime {
+
+class Engine;
+
+/// On the wire, as the last byte of a request's ID: never reuse a value.
+enum class Topic : std::uint8_t { host_list = 1, poll = 2, propose = 3, query = 4, state = 5 };
+
+/// They travel as requests of kHostListGroup, which a host of 0.5.0 answers with peer_unreachable.
+/// Owner: the engine's strand, on which all functions are called too.
+class HostRequests {
+ public:
+  using Reply = base::UniqueFunction<void(Result<Bytes>)>;
+  using Handler = std::function<void(NodeId from, const Bytes& request, Reply reply)>;
+
+  explicit HostRequests(Engine& engine) : engine_(engine) {}
+
+  void serve(Topic topic, Handler handler) { handlers_[topic] = std::move(handler); }
+  /// `host` may be this one. After an error, it may have carried the request out. `done` may run
+  /// inside the call. Errors: those of Node::async_request().
+  void ask(NodeId host, Topic topic, const Bytes& request, std::uint64_t timeout_ticks, Reply done);
+  [[nodiscard]] bool can_reach(NodeId host) const;
+
+  void on_request(NodeId from, std::uint64_t id, const Bytes& request);
+  void on_reply(NodeId from, std::uint64_t id, Result<Bytes> reply);
+  void on_lost(NodeId host);
+  void tick();
+  void stop();
+
+ private:
+  struct Pending {
+    NodeId host;
+    std::uint64_t deadline = 0;
+    Reply done;
+  };
+
+  void fail_if(Errc why, const std::function<bool(const Pending&)>& is_over);
+  [[nodiscard]] bool is_self(NodeId host) const;
+
+  Engine& engine_;
+  std::map<Topic, Handler> handlers_;
+  std::map<std::uint64_t, Pending> pending_;
+  std::uint64_t count_ = 0;
+  std::uint64_t now_ = 0;  // in ticks
+  bool is_stopped_ = false;
+};
+
+}  // namespace raftkit::runtime
