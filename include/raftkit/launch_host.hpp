@@ -19,6 +19,13 @@
 
 namespace raftkit {
 
+namespace assembly {
+class RunningService;
+}
+namespace placement {
+class Placement;
+}
+
 /// A running host and its data directory, which is locked while this object exists. Stop the host
 /// with host().async_stop(), and destroy the groups' Nodes and state machines before this object.
 /// Thread-safe.
@@ -54,6 +61,7 @@ class HostInstance {
 
  private:
   friend class HostLauncher;
+  friend class assembly::RunningService;
   config::MemberOptions member_;
   std::size_t max_command_bytes_ = 0;
   Member self_;
@@ -62,7 +70,8 @@ class HostInstance {
   std::unique_ptr<storage::Disk> unsynced_disk_;
   storage::Disk* disk_ = nullptr;
   std::unique_ptr<storage::FileLock> lock_;
-  std::unique_ptr<Host> host_;  // uses the members above
+  std::unique_ptr<Host> host_;                 // uses the members above
+  placement::Placement* placement_ = nullptr;  // The host owns it.
 };
 
 /// Starts a host. One that owns its replicas then starts the stored ones in the background. Blocks

@@ -16,6 +16,7 @@
 #include "raftkit/host_types.hpp"
 #include "raftkit/log_sink.hpp"
 #include "raftkit/metrics_sink.hpp"
+#include "raftkit/placement.hpp"
 #include "raftkit/state_machine.hpp"
 #include "raftkit/storage.hpp"
 #include "raftkit/transport.hpp"
@@ -144,6 +145,9 @@ struct HostLaunchOptions {
   /// The cluster that a new host joins, with --initial-cluster-state existing. It then asks no
   /// other host for the ID, which it could not do through `transport`.
   std::optional<ClusterId> cluster = {};
+  /// With a value, the cluster places the groups itself, and a Service takes proposals and queries
+  /// for all of them. --initial-backup then names a directory of Service::backup_cluster().
+  std::optional<PlacementOptions> placement = {};
 };
 
 /// The exit status of a member that was removed from the cluster. Restarting such a member is
@@ -177,7 +181,8 @@ struct ProgramStart {
                                                int argc,
                                                const char* const* argv);
 
-/// Parses the options and opens the log of a host, as the overload for LaunchOptions does.
+/// Parses the options and opens the log of a host, as the overload for LaunchOptions does. Set
+/// `placement` first, to get its flags.
 [[nodiscard]] std::optional<int> start_program(HostLaunchOptions& options,
                                                int argc,
                                                const char* const* argv);

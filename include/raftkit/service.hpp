@@ -41,7 +41,9 @@ class RunningService;
 class Replica {
  public:
   /// Replicates `command` as Node::async_propose() does, and gives a Result<ProposeResult>. If the
-  /// state machine has sessions, the command goes through a Session, which repeats it safely.
+  /// state machine has sessions, the command goes through a Session, which repeats it safely. With
+  /// PlacementOptions, the call also works on a host without a replica, and fails with not_found
+  /// for a group that the cluster does not have.
   template <class Done = detail::Wait>
   [[nodiscard]] auto propose(Bytes command, const CallLimits& limits = {}, Done done = {}) const {
     return call(std::move(done), &Replica::start_propose, limits, std::move(command));
@@ -64,6 +66,22 @@ class Replica {
                              const CallLimits& limits = {},
                              Done done = {}) const {
     return call(std::move(done), &Replica::start_forward, limits, std::move(request));
+  }
+
+  /// Calls StateMachine::answer_query() in a linearizable read, and gives its Result<Bytes>. With
+  /// PlacementOptions, the call works on any host as propose() does, and tries other replicas for
+  /// SessionClientOptions::retry_for.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto query(Bytes question, const CallLimits& limits = {}, Done done = {}) const {
+    return call(std::move(done), &Replica::start_query, limits, std::move(question));
+  }
+
+  /// Gives the hosts of the group's replicas as a Result<std::vector<Member>>, with the attributes
+  /// that they publish. The best one to ask comes first. The answer may be an election timeout old.
+  /// It needs PlacementOptions.
+  template <class Done = detail::Wait>
+  [[nodiscard]] auto locate(Done done = {}) const {
+    return call(std::move(done), &Replica::start_locate);
   }
 
   /// Makes a linearizable read as Node::async_read() does. It calls `look` with the state machine
@@ -321,6 +339,8 @@ class Replica {
   void start_propose(detail::Answer<ProposeResult> answer,
                      const CallLimits& limits,
                      Bytes command) const;
+  void start_query(detail::Answer<Bytes> answer, const CallLimits& limits, Bytes question) const;
+  void start_locate(detail::Answer<std::vector<Member>> answer) const;
   void start_forward(detail::Answer<ProposeResult> answer,
                      const CallLimits& limits,
                      SessionRequest request) const;
@@ -470,6 +490,28 @@ class Service : public Replica {
   [[nodiscard]] std::vector<NodeStatus> replicas() const;
   /// Returns the status of the host as a whole. On a member the error is not_supported.
   [[nodiscard]] Result<HostStatus> host_status() const;
+
+  /// Returns the status of the cluster, without waiting. This call and the following ones work on
+  /// any host, and fail with not_supported without PlacementOptions.
+  [[nodiscard]] Result<ClusterStatus> cluster_status() const;
+  /// Has the cluster found the groups that it lacks. It blocks until they are listed. Other hosts
+  /// learn of them within an election timeout. After any error, the call can be repeated.
+  [[nodiscard]] Result<void> add_groups(const std::vector<GroupId>& groups,
+                                        const CallLimits& limits = {});
+  /// Has the cluster move all replicas off a host, which may be dead, or takes that back. It blocks
+  /// until that is recorded. Stop the host when ClusterStatus::Host::is_empty. The error for an
+  /// unknown host is peer_not_found.
+  [[nodiscard]] Result<void> retire(NodeId host,
+                                    bool is_retired = true,
+                                    const CallLimits& limits = {});
+  /// Keeps the cluster from beginning moves, or lets it go on. It blocks until that is recorded.
+  [[nodiscard]] Result<void> pause_placement(bool is_paused = true, const CallLimits& limits = {});
+  /// Writes all groups and a manifest into `directory` on this host, and blocks meanwhile. Each
+  /// group has at least the commands that were acknowledged before the call, but the groups are not
+  /// saved at one instant. An earlier backup there stays valid until the new one is complete. The
+  /// errors are those of write_backup() and of Replica::capture().
+  [[nodiscard]] Result<void> backup_cluster(const std::string& directory,
+                                            const BackupOptions& options = {});
 
  private:
   explicit Service(std::shared_ptr<assembly::RunningService> service)

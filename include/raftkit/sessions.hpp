@@ -230,6 +230,10 @@ class SessionStateMachine final : public StateMachine {
   [[nodiscard]] const std::shared_ptr<ClusterClock>& clock() const { return clock_; }
   /// Returns the clock of the sessions.
   [[nodiscard]] std::shared_ptr<ClusterClock> clock_of_sessions() const override { return clock_; }
+  /// Returns the answer of the wrapped state machine.
+  [[nodiscard]] Result<Bytes> answer_query(const Bytes& query) const override {
+    return machine_->answer_query(query);
+  }
   /// Pins the state of the wrapped state machine.
   [[nodiscard]] std::shared_ptr<const void> pin_state_for_thread() const override {
     return machine_->pin_state_for_thread();

@@ -139,6 +139,12 @@ class StateMachine {
   /// A thread-safe state machine may override this, so that the calling thread reads one state for
   /// as long as it keeps the result. Replica::read_in_parallel() calls it. Threads: any.
   [[nodiscard]] virtual std::shared_ptr<const void> pin_state_for_thread() const { return nullptr; }
+
+  /// Answers Replica::query(), which may come from another host. It runs as a linearizable read,
+  /// and its error goes to the caller.
+  [[nodiscard]] virtual Result<Bytes> answer_query(const Bytes& /*query*/) const {
+    return Error(Errc::not_supported, "the state machine does not implement answer_query()");
+  }
 };
 
 /// Where a state machine may keep its data.

@@ -313,6 +313,16 @@ Result<Identity> plan_host(const config::MemberOptions& options,
       .cluster = *cluster, .member = draw_host_id(), .store = draw_store_id(), .is_host = true};
 }
 
+std::vector<PeerAddress> hosts_to_join(const config::MemberOptions& options,
+                                       const PeerAccess& peers) {
+  if (!is_joining(options)) return {};
+  for (const std::string& url : urls_to_ask(options)) {
+    const auto known = peers.members({url}, kProbeTimeout);
+    if (known && known->host != NodeId{0}) return {{known->host, {url}}};
+  }
+  return {};
+}
+
 void await_own_names(const config::MemberOptions& options, LogSink& log) {
   if (!options.initial_join.empty() || options.initial_cluster == config::kDefaultInitialCluster)
     return;

@@ -61,4 +61,8 @@ struct FirstStart {
 /// --initial-cluster because a name is not in DNS yet.
 void await_own_names(const config::MemberOptions& options, LogSink& log);
 
+/// Returns a running host that the options of a joining host name, if there is one. Blocks.
+[[nodiscard]] std::vector<PeerAddress> hosts_to_join(const config::MemberOptions& options,
+                                                     const PeerAccess& peers);
+
 }  // namespace raftkit::assembly

@@ -68,15 +68,17 @@ std::vector<Member> take_founders(std::string_view& text) {
   return founders;
 }
 
-constexpr std::array<std::string_view, 9> kOurs = {"advertised",
-                                                   "advertised.tmp",
-                                                   "identity",
-                                                   "identity.tmp",
-                                                   "lock",
-                                                   "log",
-                                                   "snapshots",
-                                                   "state",
-                                                   "wal"};
+constexpr std::array<std::string_view, 11> kOurs = {"advertised",
+                                                    "advertised.tmp",
+                                                    "identity",
+                                                    "identity.tmp",
+                                                    "lock",
+                                                    "log",
+                                                    "groups",
+                                                    "restored",
+                                                    "snapshots",
+                                                    "state",
+                                                    "wal"};
 
 // etcd's log has names of two numbers, "0000000000000000-0000000000000000.wal".
 bool is_etcds(storage::Disk& disk, const std::string& member) {

@@ -8,6 +8,7 @@
 #include "assembly/data_directory.hpp"
 #include "assembly/first_start.hpp"
 #include "assembly/host_directory.hpp"
+#include "assembly/placed_host.hpp"
 #include "assembly/startup.hpp"
 #include "base/no_throw.hpp"
 #include "base/text/text.hpp"
@@ -17,7 +18,8 @@ namespace raftkit {
 
 namespace {
 
-Result<void> refuse_options_of_one_group(const config::MemberOptions& member) {
+Result<void> refuse_options_of_one_group(const HostLaunchOptions& options) {
+  const config::MemberOptions& member = options.member;
   const auto refused = [](const std::string& option, const std::string& remedy) {
     return Error(Errc::invalid_option, option + " cannot be used with a host: " + remedy);
   };
@@ -26,7 +28,7 @@ Result<void> refuse_options_of_one_group(const config::MemberOptions& member) {
                    "remove it, and start each group that has lost its quorum with "
                    "GroupOptions::force_new_group");
   }
-  if (!member.initial_backup.empty()) {
+  if (!member.initial_backup.empty() && !options.placement) {
     return refused("--initial-backup " + member.initial_backup,
                    "remove it, and restore each group with GroupOptions::seed");
   }
@@ -60,10 +62,12 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
 
   Result<std::unique_ptr<HostInstance>> run(boost::asio::any_io_executor executor) {
     // A failure before open_directory() leaves the data of a single member as they were.
-    auto done = refuse_options_of_one_group(options_.member);
+    auto done = refuse_options_of_one_group(options_);
+    if (done && options_.placement) done = check_placement();
     if (done) done = open_member();
     if (done) done = find_identity();
     if (done) done = choose_settings();
+    if (done && options_.placement) done = plan_placement();
     if (!done) return std::move(done).error();
     auto parts = open_directory();
     if (!parts) return std::move(parts).error();
@@ -79,11 +83,19 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     instance->max_command_bytes_ = options_.max_command_bytes;
     instance->self_ = host_options_.self;
     instance->founding_hosts_ = identity_->founders;
+    if (options_.placement)
+      instance->placement_ = &placement::Placement::attach(
+          runtime::GroupManager::of(*instance->host_), std::move(setup_));
     return instance;
   }
 
  private:
   assembly::HostDirectory directory() { return {disk_, options_}; }
+
+  Result<void> check_placement() const {
+    if (options_.state_machine) return options_.placement.value().validate();
+    return Error(Errc::invalid_option, "HostLaunchOptions::placement needs `state_machine`");
+  }
 
   Result<void> find_identity() {
     auto found = directory().examine();
@@ -91,6 +103,9 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     identity_ = *std::move(found);
     is_new_ = !identity_;
     if (is_new_) {
+      auto taken =
+          options_.placement ? assembly::take_cluster_backup(disk_, options_) : Result<void>();
+      if (!taken) return taken;
       assembly::await_own_names(options_.member, *options_.log_sink);
       auto planned =
           assembly::plan_host(options_.member, peers(), options_.cluster, *options_.log_sink);
@@ -126,6 +141,20 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
                  "or self.store), which comes from the data directory and the --initial options");
   }
 
+  Result<void> plan_placement() {
+    auto seeds = assembly::seeds_of_cluster(disk_, options_.member);
+    if (!seeds) return std::move(seeds).error();
+    const PlacementOptions& given = options_.placement.value();
+    setup_ = {given,
+              given.founders.empty() ? identity_->founders : given.founders,
+              {},
+              *std::move(seeds),
+              host_options_.balance_leaders && !host_options_.rank};
+    if (setup_.balances_leaders) host_options_.balance_leaders = false;
+    if (!options_.transport) setup_.contacts = assembly::hosts_to_join(options_.member, peers());
+    return {};
+  }
+
   Result<HostParts> open_directory() {
     auto parts = directory().open(*identity_);
     if (!parts) return parts;
@@ -135,6 +164,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     parts->metrics = options_.metrics;
     parts->transport = transport_;
     if (options_.state_machine) add_factory(*parts);
+    if (options_.placement) placement::Placement::prepare(*parts);
     return parts;
   }
 
@@ -168,6 +198,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
   assembly::AdvertisedUrls advertised_;
   TransportFactory transport_;
   HostOptions host_options_;
+  placement::Setup setup_;
 };
 
 GroupOptions HostInstance::group_options() const {

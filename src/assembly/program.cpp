@@ -121,6 +121,16 @@ std::optional<int> start_plain_program(Options& options, int argc, const char* c
                              .version_text = "raftkit " + version + "\n",
                              .has_backup_options = std::is_same_v<Options, LaunchOptions>});
   config::add_member_options(table, options.member);
+  if constexpr (std::is_same_v<Options, HostLaunchOptions>) {
+    if (options.placement) {
+      options.placement->add_flags(table);
+      table.add({.name = "initial-backup",
+                 .group = "Clustering",
+                 .help = "Directory of a backup from which a new cluster starts. Give the same "
+                         "backup to every host in --initial-cluster."},
+                config::bind_plain(options.member.initial_backup));
+    }
+  }
   const ProgramStart start = start_program(table, options.member, argc, argv);
   if (start.log != nullptr) options.log_sink = start.log;
   return start.exit_status;

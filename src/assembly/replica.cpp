@@ -72,6 +72,7 @@ class HeldSource final : public SnapshotSource {
 void Replica::start_propose(Answer<ProposeResult> answer,
                             const CallLimits& limits,
                             Bytes command) const {
+  if (assembly::maybe_route(*service_, group_, answer, limits, command)) return;
   on_node(*service_, group_, std::move(answer), limits, [&](const auto& node, auto token) {
     if (const auto session = service_->session(group_, node))
       return session->async_propose(std::move(command), std::move(token));

@@ -43,6 +43,10 @@ class RunningService {
 
   // These need a use, or a Service that is not being destroyed.
   [[nodiscard]] HostInstance* host() const { return host_.get(); }
+  [[nodiscard]] placement::Placement* cluster() const {
+    return host_ ? host_->placement_ : nullptr;
+  }
+  [[nodiscard]] const SessionClientOptions& session_options() const { return options_.sessions; }
   [[nodiscard]] std::shared_ptr<Node> find(GroupId group) const;
   /// `node` is a result of find(). Returns null if its state machine has no sessions.
   [[nodiscard]] std::shared_ptr<Session> session(GroupId group, const std::shared_ptr<Node>& node);

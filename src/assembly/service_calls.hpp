@@ -22,6 +22,13 @@ struct HeldNode {
 /// null.
 [[nodiscard]] Error explain(error_code code, const Node* node);
 
+/// Passes a proposal to the cluster, and returns false if the host has no PlacementOptions.
+[[nodiscard]] bool maybe_route(RunningService& service,
+                               GroupId group,
+                               detail::Answer<ProposeResult>& answer,
+                               const CallLimits& limits,
+                               const Bytes& command);
+
 /// The completion handler of all calls.
 template <class T>
 struct Answering {

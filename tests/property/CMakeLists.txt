@@ -144,3 +144,11 @@ wrong_simulator(unconfirmed_reads M21-read-without-a-quorum "linearizable reads"
 wrong_simulator(early_acknowledgement M11-acknowledged-before-durable "persist before send")
 raftkit_test(property/simulation_shrinks_with_groups
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation_shrinks.sh $<TARGET_FILE:raftkit-sim-wrong-early_acknowledgement>)
+
+# Clusters of hosts that place their groups themselves.
+add_executable(placement-sim placement/main.cpp placement/world.cpp)
+target_include_directories(placement-sim PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
+target_link_libraries(placement-sim PRIVATE raftkit::raftkit raftkit::testing raftkit::wire raftkit_warnings)
+raftkit_test_code(placement-sim)
+raftkit_test(property/placement COMMAND $<TARGET_FILE:placement-sim> {seed} 60)
+raftkit_test(property/placement_large COMMAND $<TARGET_FILE:placement-sim> {seed} large)

@@ -85,9 +85,14 @@ class Completion {
         : inner(std::make_shared<Completion>(std::move(plain))),
           interruption(
               std::make_shared<Interruption>(effect, initiation, [done = inner](error_code code) {
-                std::tuple<Args...> values;
-                std::get<0>(values) = std::tuple_element_t<0, decltype(values)>(code);
-                std::apply(*done, std::move(values));
+                if constexpr (sizeof...(Args) == 1) {
+                  (*done)(std::conditional_t<std::is_same_v<Args, error_code>, error_code, Error>(
+                      code)...);
+                } else {
+                  std::tuple<Args...> values;
+                  std::get<0>(values) = std::tuple_element_t<0, decltype(values)>(code);
+                  std::apply(*done, std::move(values));
+                }
               })) {}
     void complete(Args... args) override {
       watch.reset();  // The context may be gone after the handler.

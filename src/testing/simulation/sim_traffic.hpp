@@ -13,29 +13,24 @@
 namespace raftkit::testing {
 
 /// Stands between the transport and the engine. Owner: that process.
-class SimTraffic final : public TransportHandler {
+class SimTraffic final : public SimTap {
  public:
   SimTraffic(SimWorld& world, SimHost& host) : world_(world), host_(host) {}
-
-  void pass_on_to(TransportHandler& engine) { engine_ = &engine; }
 
   void on_message(Envelope envelope, StoreId store) override;
   void on_peer(PeerReport report) override;
   Result<void> admit(const Introduction& peer) override;
-  [[nodiscard]] Index knows_up_to() const override { return engine_->knows_up_to(); }
   Result<std::unique_ptr<SnapshotSink>> accept_snapshot(const Envelope& envelope) override;
-  [[nodiscard]] MembershipPtr membership() const override { return engine_->membership(); }
 
-  void hears(NodeId host) { heard_at_[host] = world_.now(); }
-  void sends(Envelope& envelope);
-  /// Returns false if the notices are to be lost.
-  [[nodiscard]] bool sends_notices(NodeId host, const Bytes& notices);
-  /// `others` is the number of snapshots that this host is sending already.
-  void sends_snapshot(const Envelope& envelope, SnapshotSource& source, std::size_t others);
-  void sent_snapshot(const Envelope& envelope, const Result<void>& outcome);
-  void stores_snapshot_content() const;
-  /// Returns how long a receiver takes to make a snapshot durable.
-  [[nodiscard]] SimTime snapshot_time() {
+  void hears(NodeId host) override { heard_at_[host] = world_.now(); }
+  void sends(Envelope& envelope) override;
+  [[nodiscard]] bool sends_notices(NodeId host, const Bytes& notices) override;
+  void sends_snapshot(const Envelope& envelope,
+                      SnapshotSource& source,
+                      std::size_t others) override;
+  void sent_snapshot(const Envelope& envelope, const Result<void>& outcome) override;
+  void stores_snapshot_content() const override;
+  [[nodiscard]] SimTime snapshot_time() override {
     return between(world_.random, milliseconds(1), world_.settings.transfer_delay);
   }
 
@@ -68,7 +63,6 @@ class SimTraffic final : public TransportHandler {
 
   SimWorld& world_;
   SimHost& host_;
-  TransportHandler* engine_ = nullptr;
   std::map<NodeId, SimTime> heard_at_;
   std::set<NodeId> connected_;
   std::map<GroupId, Envelope> last_heartbeats_;

@@ -30,7 +30,7 @@ std::vector<std::byte> bytes_of(wire::WriteBatch& batch) {
 
 }  // namespace
 
-SimTransport::SimTransport(const Surroundings& around, SimProcess& process, SimTraffic& traffic)
+SimTransport::SimTransport(const Surroundings& around, SimProcess& process, SimTap& traffic)
     : network_(around.network),
       directory_(around.directory),
       random_(around.random),
@@ -310,6 +310,14 @@ void SimTransport::send(Peer& peer, Envelope envelope) {
           peer.link.address().node);
 }
 
+Result<void> SimTransport::send_exchange(wire::Exchange exchange) {
+  const auto peer = peers_.find(exchange.to);
+  if (peer == peers_.end() || peer->second->stream == nullptr) return Errc::peer_unreachable;
+  peer->second->exchanges.push_back(std::move(exchange));
+  pump(peer->first);
+  return {};
+}
+
 void SimTransport::pump(NodeId to) {
   const auto found = peers_.find(to);
   if (found == peers_.end() || found->second->stream == nullptr) return;
@@ -345,6 +353,7 @@ void SimTransport::fail(NodeId to, PeerState why, const Error& error, PeerReport
 void SimTransport::hang_up(Peer& peer) {
   peer.attempt = 0;
   peer.reports_drained = false;
+  peer.exchanges.clear();
   peer.writer.reset();
   if (const SimStreamPtr stream = std::exchange(peer.stream, nullptr))
     network_.leave_sender(stream, SimNetwork::Farewell::close);
@@ -472,6 +481,15 @@ Result<void> SimTransport::deliver(NodeId from, const wire::ReceivedMessage& rec
     if (!notices) return std::move(notices).error();
     handler_.hears(from);
     groups_->on_notices(from, store, std::move(notices->body));
+    return {};
+  }
+  if (received.is_exchange) {
+    const auto exchange = wire::decode_exchange(received);
+    if (!exchange) return exchange.error();
+    if (const auto* request = std::get_if<wire::Exchange::Request>(&exchange->content))
+      groups_->on_group_request(exchange->group, from, exchange->id, request->body);
+    if (const auto* reply = std::get_if<wire::Exchange::Reply>(&exchange->content))
+      groups_->on_group_reply(exchange->group, from, exchange->id, reply->outcome);
     return {};
   }
   auto envelope = decoder_.decode(received);

@@ -14,6 +14,7 @@
 
 #include "testing/simulation/sim_marks.hpp"
 #include "testing/simulation/sim_network.hpp"
+#include "testing/simulation/sim_tap.hpp"
 #include "transport/http/handshake.hpp"
 #include "transport/peer/message_source.hpp"
 #include "transport/peer/peer_link.hpp"
@@ -23,7 +24,6 @@
 namespace raftkit::testing {
 
 class SimTransport;
-class SimTraffic;
 
 /// Who can be called. Owner: the simulation.
 using SimDirectory = std::map<NodeId, SimTransport*>;
@@ -42,7 +42,7 @@ class SimTransport final : public Transport, public GroupTransport {
     std::size_t max_message_bytes = 0;
   };
 
-  SimTransport(const Surroundings& around, SimProcess& process, SimTraffic& traffic);
+  SimTransport(const Surroundings& around, SimProcess& process, SimTap& traffic);
   ~SimTransport() override { close(); }
   SimTransport(const SimTransport&) = delete;
   SimTransport& operator=(const SimTransport&) = delete;
@@ -76,11 +76,18 @@ class SimTransport final : public Transport, public GroupTransport {
   void queue_notices(NodeId to, Bytes notices) override;
   [[nodiscard]] std::size_t queued_bytes(NodeId to) const override;
   void report_when_drained(NodeId to) override;
-  Result<void> send_group_request(GroupId, NodeId, std::uint64_t, Bytes) override {
-    return Errc::not_supported;
+  Result<void> send_group_request(GroupId group,
+                                  NodeId to,
+                                  std::uint64_t id,
+                                  Bytes request) override {
+    return send_exchange(
+        {identity_.node, to, id, wire::Exchange::Request{std::move(request)}, group});
   }
-  Result<void> send_group_reply(GroupId, NodeId, std::uint64_t, Result<Bytes>) override {
-    return Errc::not_supported;
+  Result<void> send_group_reply(GroupId group,
+                                NodeId to,
+                                std::uint64_t id,
+                                Result<Bytes> reply) override {
+    return send_exchange({identity_.node, to, id, wire::Exchange::Reply{std::move(reply)}, group});
   }
 
   /// How the others learn that this end is gone, when this is destroyed.
@@ -104,9 +111,16 @@ class SimTransport final : public Transport, public GroupTransport {
     [[nodiscard]] std::optional<wire::Notices> next_notices() override {
       return link.next_notices();
     }
+    [[nodiscard]] std::optional<wire::Exchange> next_exchange() override {
+      if (exchanges.empty()) return std::nullopt;
+      wire::Exchange first = std::move(exchanges.front());
+      exchanges.pop_front();
+      return first;
+    }
     void on_refused(Error error) override { link.refused_message(std::move(error)); }
 
     transport::PeerLink link;
+    std::deque<wire::Exchange> exchanges;
     std::uint64_t attempt = 0;  // the present one; 0: none
     std::uint64_t nonce = 0;    // of the present attempt
     SimStreamPtr stream;        // null: not connected
@@ -136,6 +150,7 @@ class SimTransport final : public Transport, public GroupTransport {
   void answered(NodeId to, std::uint64_t attempt, Result<Welcomed> answer);
   void drive(NodeId to);
   void send(Peer& peer, Envelope envelope);
+  Result<void> send_exchange(wire::Exchange exchange);
   void pump(NodeId to);
   void maybe_report_drained(Peer& peer);
   void settle(Peer& peer);
@@ -178,7 +193,7 @@ class SimTransport final : public Transport, public GroupTransport {
   SimMarks& marks_;
   transport::PeerLinkOptions link_options_;
   SimProcess& process_;
-  SimTraffic& handler_;
+  SimTap& handler_;
   LocalIdentity identity_;
   bool is_listening_;
   GroupHandler* groups_ = nullptr;

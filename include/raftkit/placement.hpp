@@ -1,0 +1,87 @@
+// The options and the status of a cluster of hosts that looks after itself. docs/placement.md is
+// the guide.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "raftkit/membership.hpp"
+#include "raftkit/result.hpp"
+
+namespace raftkit {
+
+namespace config {
+class OptionTable;
+}
+
+/// With these options in HostLaunchOptions, raftkit founds the groups, spreads their replicas and
+/// leaders, replaces dead hosts, and lets any host serve any group. Give all hosts the same values,
+/// except for `zone` and `machine`.
+struct PlacementOptions {
+  /// The number of groups, at most 100,000. Raising it adds groups, and lowering it removes none.
+  std::uint64_t groups = 0;
+  /// The number of replicas of each group, from 1 to 9. Groups have fewer while there are too few
+  /// hosts. Lowering it removes no replica that works.
+  std::uint32_t replicas = 3;
+  /// The ID of the first group. The others follow it.
+  GroupId first_group = {};
+  /// The name that this host shares with those that may fail with it. A group's replicas lie in as
+  /// many zones as possible. A host without a zone shares it with no other.
+  std::string zone = {};
+  /// Hosts with the same name here never have replicas of the same group. It may be empty.
+  std::string machine = {};
+  /// A host or a replica that has not worked for this long is replaced. It should outlast a reboot.
+  std::chrono::nanoseconds replace_after = std::chrono::minutes(10);
+  /// The most replicas that move at a time in the whole cluster.
+  std::uint32_t max_moves = 8;
+  /// The hosts that found the list of hosts, in place of those of --initial-cluster. Only an
+  /// existing cluster needs them, if it has lost or retired its founding hosts.
+  std::vector<Member> founders = {};
+
+  /// Checks the options, and changes none.
+  ///
+  /// Errors:
+  /// - invalid_option: The message names the field, its value and the bound.
+  [[nodiscard]] Result<void> validate() const;
+  /// Adds --zone, --machine, --replace-after and --max-moves to a program's own table. The
+  /// start_program() that takes HostLaunchOptions does that by itself.
+  void add_flags(config::OptionTable& table);
+};
+
+/// The cluster as the host that coordinates it has last seen it, about an election timeout ago.
+struct ClusterStatus {
+  /// A host of the cluster.
+  struct Host {
+    Member member;              ///< Its ID, name, peer URLs and attributes.
+    std::string zone;           ///< Its PlacementOptions::zone.
+    bool is_reachable = false;  ///< Whether it has answered the coordinator.
+    bool is_dead = false;       ///< Whether it has been unreachable for `replace_after`.
+    bool is_retired = false;    ///< Whether it gives up its replicas.
+    bool is_empty = false;      ///< Whether no group needs it, not even the list of hosts.
+    std::size_t replicas = 0;   ///< The number of its replicas of the application's groups.
+    std::size_t leaders = 0;    ///< The number of those that lead.
+  };
+  /// A replica on its way to another host.
+  struct Move {
+    GroupId group;  ///< The replica's group.
+    NodeId from;    ///< The host that it leaves, or 0 if the group gains a replica.
+    NodeId to;      ///< Its new host.
+  };
+
+  /// The hosts, in ascending order of IDs.
+  std::vector<Host> hosts = {};
+  /// The groups that the cluster places, in ascending order.
+  std::vector<GroupId> groups = {};
+  /// The moves that are under way.
+  std::vector<Move> moves = {};
+  /// A sentence for each thing that the cluster waits for. If this list and `moves` are empty, all
+  /// replicas are where they belong.
+  std::vector<std::string> waiting = {};
+  /// Whether an operator has paused the moves.
+  bool is_paused = false;
+};
+
+}  // namespace raftkit

@@ -1,0 +1,116 @@
+#include "assembly/placed_host.hpp"
+
+#include "assembly/cluster_backup.hpp"
+#include "assembly/data_directory.hpp"
+#include "assembly/first_start.hpp"
+
+namespace raftkit {
+
+Result<void> PlacementOptions::validate() const {
+  const auto wrong = [](const std::string& field, std::uint64_t value, const char* bound) {
+    return Error(
+        Errc::invalid_option,
+        "PlacementOptions::" + field + " = " + std::to_string(value) + ": must be " + bound);
+  };
+  if (groups > HostOptions().max_groups) return wrong("groups", groups, "at most 100000");
+  if (replicas < 1 || replicas > 9) return wrong("replicas", replicas, "from 1 to 9");
+  if (max_moves < 1) return wrong("max_moves", max_moves, "at least 1");
+  if (replace_after.count() <= 0)
+    return Error(Errc::invalid_option, "--replace-after must be positive");
+  return {};
+}
+
+void PlacementOptions::add_flags(config::OptionTable& table) {
+  table.add({"zone",
+             "Placement",
+             "Zone of this host, such as its rack. The replicas of a group lie in different zones "
+             "where possible."},
+            config::bind_plain(zone));
+  table.add({"machine",
+             "Placement",
+             "Name of the machine, if it runs several hosts. They never have replicas of the same "
+             "group."},
+            config::bind_plain(machine));
+  table.add({"replace-after",
+             "Placement",
+             "Time after which the replicas of an unreachable host are replaced. It should outlast "
+             "a reboot."},
+            config::bind(replace_after));
+  table.add({"max-moves", "Placement", "Most replicas that move at a time in the whole cluster."},
+            config::bind(max_moves));
+}
+
+namespace assembly {
+
+namespace {
+
+std::string manifest_copy_in(const config::MemberOptions& member) {
+  return member.data_dir + "/member/restored";
+}
+
+Result<Manifest> verified_manifest(storage::Disk& disk, const HostLaunchOptions& options) {
+  const std::string& directory = options.member.initial_backup;
+  auto manifest = Manifest::read(disk, directory + kManifestName);
+  if (!manifest) return manifest;
+  const PlacementOptions& wanted = options.placement.value();
+  for (GroupId group = wanted.first_group; group.value - wanted.first_group.value < wanted.groups;
+       ++group.value) {
+    if (manifest->hashes.contains(group)) continue;
+    return Error(Errc::invalid_option,
+                 "the backup has no group " + std::to_string(group.value) +
+                     ": start with its own " + std::to_string(manifest->hashes.size()) +
+                     " groups, and add others later");
+  }
+  for (const auto& [group, hash] : manifest->hashes) {
+    options.log_sink->log(LogLevel::info,
+                          "backup_check",
+                          "verifying the backup of a group",
+                          {{"group", std::to_string(group.value)}});
+    if (auto sound = manifest->verify(disk, directory, group); !sound)
+      return std::move(sound).error();
+  }
+  return manifest;
+}
+
+}  // namespace
+
+Result<void> take_cluster_backup(storage::Disk& disk, HostLaunchOptions& options) {
+  config::MemberOptions& member = options.member;
+  const std::string copy = manifest_copy_in(member);
+  if (member.initial_backup.empty() || is_joining(member))
+    return disk.exists(copy) ? disk.remove_file(copy) : Result<void>();
+  const auto manifest = verified_manifest(disk, options);
+  if (!manifest) return in_context("--initial-backup " + member.initial_backup, manifest.error());
+  const std::string text = manifest->text();
+  member.initial_cluster_token += text.substr(text.rfind(' '));
+  return storage::write_file_atomically(disk, copy, std::as_bytes(std::span(text)));
+}
+
+Result<std::map<GroupId, SeedFactory>> seeds_of_cluster(storage::Disk& disk,
+                                                        const config::MemberOptions& member) {
+  std::map<GroupId, SeedFactory> seeds;
+  if (!disk.exists(manifest_copy_in(member))) return seeds;
+  const auto manifest = Manifest::read(disk, manifest_copy_in(member));
+  if (!manifest)
+    return Error(manifest.error().code(),
+                 manifest.error().message() +
+                     ": remove the file if all groups are founded, and otherwise copy the backup's "
+                     "MANIFEST there");
+  for (const auto& each : manifest->hashes) {
+    seeds[each.first] = seed_from_source(
+        [&disk, group = each.first, own = Manifest{{each}}, directory = member.initial_backup]()
+            -> Result<std::unique_ptr<SnapshotSource>> {
+          if (directory.empty())
+            return Error(Errc::invalid_option,
+                         "the restore is not finished: start with --initial-backup again");
+          if (auto sound = own.verify(disk, directory, group); !sound)
+            return std::move(sound).error();
+          return open_backup(directory + own.file_of(group), {&disk});
+        });
+  }
+  return seeds;
+}
+
+}  // namespace assembly
+
+}  // namespace raftkit

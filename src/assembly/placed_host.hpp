@@ -1,0 +1,18 @@
+// The steps of launch_host() for a host with PlacementOptions.
+#pragma once
+
+#include "raftkit/launch_options.hpp"
+
+#include "placement/placement.hpp"
+
+namespace raftkit::assembly {
+
+/// At a host's first start, verifies --initial-backup and keeps a copy of its manifest. The backup
+/// becomes part of the cluster's token, so founding hosts with other data refuse each other.
+[[nodiscard]] Result<void> take_cluster_backup(storage::Disk& disk, HostLaunchOptions& options);
+
+/// Returns the seeds of the backup from which the cluster has started, if there was one.
+[[nodiscard]] Result<std::map<GroupId, SeedFactory>> seeds_of_cluster(
+    storage::Disk& disk, const config::MemberOptions& member);
+
+}  // namespace raftkit::assembly

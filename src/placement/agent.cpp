@@ -1,0 +1,153 @@
+#include "placement/agent.hpp"
+
+#include <algorithm>
+
+#include "driver/requests/peer_urls.hpp"
+#include "hub/catalog.hpp"
+#include "hub/hosted_replica.hpp"
+
+namespace raftkit::placement {
+
+// --- orders
+
+void Agent::carry_out(const Order& order) {
+  if (const auto earlier = working_.find(order.group); earlier != working_.end()) {
+    // Only the removal of its learner cuts a move short.
+    if (order.kind != Order::Kind::remove || earlier->second.order.kind != Order::Kind::move)
+      return;
+    static_cast<void>(earlier->second.call->finish());
+    working_.erase(earlier);
+  }
+  if (order.kind == Order::Kind::found) return found(order);
+  const auto group = site_.running(order.group);
+  if (group == nullptr) return;
+  const driver::Driver& own = group->replica().driver();
+  if (own.leads() && own.members_since() == order.members_since) change(*group, order);
+}
+
+std::function<void(error_code)> Agent::begin(const Order& order) {
+  const auto call = std::make_shared<detail::Interruption>(
+      detail::Effect::unknown, std::weak_ptr<detail::Initiation>(), nullptr);
+  working_[order.group] = {order, call};
+  return [this, call, order](error_code failed) {
+    if (!call->finish()) return;
+    working_.at(order.group).ends_at = site_.now + (failed ? 3 * site_.timeout_ticks : 0);
+    if (!failed || site_.is_stopping) return;
+    site_.engine.log_sink().log(
+        LogLevel::info,
+        "placement_step_failed",
+        "a step of the placement has failed, and is planned again",
+        {{"group", std::to_string(order.group.value)}, {"error", failed.message()}});
+  };
+}
+
+void Agent::found(const Order& order) {
+  const auto listed = site_.list().groups.find(order.group);
+  if (listed == site_.list().groups.end() || listed->second.founders.empty()) return;
+  const auto done = begin(order);
+  ReplicaOptions options{listed->second.founders};
+  if (listed->second.is_from_backup) {
+    if (!site_.setup.backup.contains(order.group)) return done(Errc::not_found);
+    options.seed = site_.setup.backup.at(order.group);
+  }
+  site_.manager.order(
+      order.group,
+      {options, site_.manager.back_in_strand<Result<void>>([done](const Result<void>& started) {
+         done(started ? error_code() : started.error().code());
+       })});
+}
+
+void Agent::change(runtime::Group& group, const Order& order) {
+  auto done = site_.manager.back_in_strand<error_code>(begin(order));
+  const HostList& list = site_.list();
+  if (order.kind == Order::Kind::move && list.hosts.contains(order.to)) {
+    site_.engine.log_sink().log(LogLevel::info,
+                                "replica_moves",
+                                "a replica moves to another host",
+                                {{"group", std::to_string(order.group.value)},
+                                 {"from", order.from == NodeId{0} ? "" : list.name_of(order.from)},
+                                 {"to", list.name_of(order.to)}});
+    return group.move_replica(
+        order.from, list.hosts.at(order.to).member, std::move(done), working_.at(order.group).call);
+  }
+  const Membership& members = *group.replica().driver().membership();
+  const Member* member =
+      hub::member_on(members, order.kind == Order::Kind::lead ? order.to : order.from);
+  if (member == nullptr) return done(Errc::peer_not_found);
+  if (order.kind == Order::Kind::lead) {
+    return group.ask([to = member->id, done = std::move(done)](driver::Driver& own) mutable {
+      own.transfer_leadership(to, std::move(done));
+    });
+  }
+  if (order.kind != Order::Kind::remove) return done(Errc::not_supported);
+  MembershipChange removal{.steps = {{MemberOperation::remove, {member->id}, true}}};
+  // The leader then refuses the removal if the learner has become a voter.
+  if (members.is_learner(member->id)) removal.context = Bytes::copy_of(driver::kSwapContext);
+  group.ask([removal, done = std::move(done)](driver::Driver& own) mutable {
+    own.membership_requests().request_change(
+        removal, [done = std::move(done)](error_code failed, const driver::Proposed&) mutable {
+          done(failed);
+        });
+  });
+}
+
+// --- reports
+
+HostReport Agent::make_report() {
+  const hub::Catalog& catalog = site_.engine.hub().catalog();
+  HostReport report{site_.self, site_.list().version};
+  report.stored = catalog.groups();
+  report.has_backup = !site_.setup.backup.empty();
+  report.has_history = !site_.list().is_begun &&
+                       std::ranges::any_of(site_.rules.first_groups, [&](const auto& each) {
+                         return catalog.member_of(each.first) || catalog.has_erased(each.first);
+                       });
+  // One group's bad command fails its replicas everywhere, and says nothing about their hosts.
+  report.can_take =
+      !site_.is_stopping && !site_.engine.hub().links().says_cannot_write() &&
+      site_.manager.status().failed.size() <= std::max<std::size_t>(1, report.stored.size() / 2);
+  for (const GroupId id : report.stored) {
+    const auto group = site_.running(id);
+    hub::HostedReplica* replica = group == nullptr ? nullptr : group->replica().hosted();
+    if (replica == nullptr) continue;
+    const driver::Driver& own = replica->driver();
+    if (own.is_state_full()) report.can_take = false;
+    if (own.leads() && own.has_dispatched_this_term() &&
+        replica->has_quorum(hub::HostedReplica::Self::included))
+      report.led[id] = describe(*replica, report);
+  }
+  std::erase_if(working_, [this](const auto& each) {
+    return each.second.ends_at && *each.second.ends_at <= site_.now;
+  });
+  for (const auto& [group, work] : working_)
+    report.working.push_back(work.order);
+  return report;
+}
+
+LedGroup Agent::describe(hub::HostedReplica& leader, HostReport& report) const {
+  const driver::Driver& own = leader.driver();
+  const Membership& members = *own.membership();
+  LedGroup led{own.term(), own.members_since(), members.is_joint()};
+  for (const Member& member : members.members) {
+    const NodeId host = member.host_id();
+    if (!site_.list().hosts.contains(host))
+      report.unlisted[host] = {.id = host, .peer_urls = member.peer_urls};
+    const driver::MemberHealth health = own.reports().health_of(member.id);
+    const bool is_there = member.id == leader.member() || leader.is_available(member.id);
+    const bool is_full = site_.engine.hub().links().cannot_write(host);
+    SeenMember& seen =
+        led.members.emplace_back(SeenMember{host, members.is_voter(member.id), member.is_witness});
+    seen.has_run = member.store != StoreId{0};
+    seen.works = is_there && seen.has_run && health.works() && !is_full;
+    seen.is_broken = !is_there || health.is_hopeless() ||
+                     (!seen.is_voter && (is_full || health.error == Errc::out_of_space));
+    for (const Member& source : members.members) {
+      if (!seen.is_voter &&
+          driver::ReplicaMoves::is_successor(members, member.id, source.host_id()))
+        seen.replaces = source.host_id();
+    }
+  }
+  return led;
+}
+
+}  // namespace raftkit::placement

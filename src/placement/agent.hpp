@@ -1,0 +1,34 @@
+// Carries out the coordinator's orders on one host, and reports its replicas.
+#pragma once
+
+#include "placement/site.hpp"
+
+namespace raftkit::placement {
+
+/// Owner: the engine's strand.
+class Agent {
+ public:
+  explicit Agent(Site& site) : site_(site) {}
+
+  void carry_out(const Order& order);
+  /// It wakes no group.
+  [[nodiscard]] HostReport make_report();
+
+ private:
+  struct Work {
+    Order order;
+    std::shared_ptr<detail::Interruption> call;
+    std::optional<std::uint64_t> ends_at = {};  // After a failure, the group rests for a while.
+  };
+
+  /// Records the work, and returns the function that ends it.
+  [[nodiscard]] std::function<void(error_code)> begin(const Order& order);
+  void found(const Order& order);
+  void change(runtime::Group& group, const Order& order);
+  [[nodiscard]] LedGroup describe(hub::HostedReplica& leader, HostReport& report) const;
+
+  Site& site_;
+  std::map<GroupId, Work> working_;
+};
+
+}  // namespace raftkit::placement

@@ -1,0 +1,34 @@
+// The rounds of the host that leads the list of hosts.
+#pragma once
+
+#include "placement/site.hpp"
+
+namespace raftkit::placement {
+
+/// A round confirms the leadership, polls all hosts, makes a plan and commits its change of the
+/// list. The plan's orders travel with the next poll. It lives for one term. Owner: the engine's
+/// strand.
+class Coordinator : public std::enable_shared_from_this<Coordinator> {
+ public:
+  Coordinator(Site& site, Term term) : site_(site), term_(term) {}
+
+  void tick();
+  [[nodiscard]] Term term() const { return term_; }
+
+ private:
+  void poll();
+  void decide();
+  void commit(const ListChange& change);
+  void log_news(const Plan& next) const;
+
+  Site& site_;
+  const Term term_;
+  Survey survey_;
+  Plan plan_;
+  HostListPtr planned_for_;
+  Survey::Round round_;
+  std::size_t open_polls_ = 0;
+  std::optional<std::uint64_t> next_round_ = 0;  // empty during a round
+};
+
+}  // namespace raftkit::placement

@@ -1,0 +1,69 @@
+#include "placement/host_list.hpp"
+
+#include "base/records.hpp"
+
+namespace raftkit::placement {
+
+void HostList::apply(const ListChange& change) {
+  for (const ListedHost& given : change.described) {
+    ListedHost& own = hosts[given.member.id];
+    // A host that has lost its disk must not take the place of the one that it was.
+    if (own.member.store != StoreId{0} && own.member.store != given.member.store) continue;
+    own = {given.member, given.zone, given.machine, own.is_retired, own.is_dead};
+  }
+  for (auto& [id, host] : hosts) {
+    if (change.retired.contains(id)) host.is_retired = change.retired.at(id);
+    if (change.dead.contains(id)) host.is_dead = change.dead.at(id);
+  }
+  for (const NodeId id : change.forgotten)
+    hosts.erase(id);
+  for (const auto& [id, group] : change.added) {
+    ListedGroup& own = groups.try_emplace(id, group).first->second;
+    if (own.stage == Stage::sought) own = group;
+  }
+  for (const auto& [id, group] : change.placed) {
+    ListedGroup& own = groups[id];
+    // The founders are chosen once, even if an earlier plan is committed late.
+    if (own.stage != Stage::placed || group.founders.empty() || group.founders == own.founders)
+      own = group;
+  }
+  is_paused = change.paused.value_or(is_paused);
+  is_begun = change.begun.value_or(is_begun);
+}
+
+std::string HostList::name_of(NodeId host) const {
+  const auto found = hosts.find(host);
+  return found == hosts.end() || found->second.member.name.empty() ? to_string(host)
+                                                                   : found->second.member.name;
+}
+
+void HostListMachine::apply(std::span<const Command> commands,
+                            EntryId /*last*/,
+                            std::span<Bytes> /*results*/) {
+  if (commands.empty()) return;
+  HostList next = *list_;
+  for (const Command& command : commands) {
+    if (const auto change = base::decode_record<ListChange>(command.payload)) next.apply(*change);
+    next.version = command.id;
+  }
+  list_ = std::make_shared<const HostList>(std::move(next));
+}
+
+Result<std::unique_ptr<SnapshotSource>> HostListMachine::capture(const SnapshotMeta& meta) {
+  return make_snapshot_source(meta, base::encode_record(*list_));
+}
+
+Result<std::unique_ptr<SnapshotSink>> HostListMachine::restore(const SnapshotMeta& /*meta*/) {
+  return make_snapshot_sink([this](const std::string& content) -> Result<void> {
+    auto list = base::decode_record<HostList>(Bytes::copy_of(content));
+    if (!list) return Error(Errc::damaged, "the list of hosts is malformed");
+    list_ = std::make_shared<const HostList>(*std::move(list));
+    return {};
+  });
+}
+
+Result<Bytes> HostListMachine::answer_query(const Bytes& /*query*/) const {
+  return base::encode_record(*list_);
+}
+
+}  // namespace raftkit::placement

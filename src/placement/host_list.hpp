@@ -1,0 +1,107 @@
+// The replicated list of the hosts and of the groups that they place.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "raftkit/state_machine.hpp"
+
+namespace raftkit::placement {
+
+struct ListedHost {
+  Member member;  ///< `store` is 0 until the host has reported.
+  std::string zone = {};
+  std::string machine = {};
+  bool is_retired = false;
+  bool is_dead = false;
+
+  static auto fields(auto& self) {
+    return std::tie(self.member, self.zone, self.machine, self.is_retired, self.is_dead);
+  }
+};
+
+/// On disk: never reuse a value.
+enum class Stage : std::uint8_t {
+  wanted = 0,
+  sought = 1,  ///< It may exist on hosts that are not listed yet, so it must not be founded.
+  placed = 2,
+};
+
+struct ListedGroup {
+  Stage stage = Stage::wanted;
+  bool is_from_backup = false;
+  std::vector<NodeId> hosts = {};     ///< of its voters, as last seen
+  std::vector<Member> founders = {};  ///< until each has run or was replaced
+
+  static auto fields(auto& self) {
+    return std::tie(self.stage, self.is_from_backup, self.hosts, self.founders);
+  }
+  friend bool operator==(const ListedGroup&, const ListedGroup&) = default;
+};
+
+/// A command for the list. Applying it twice does no harm.
+struct ListChange {
+  std::vector<ListedHost> described = {};  ///< without an effect on is_retired and is_dead
+  std::map<NodeId, bool> retired = {};
+  std::map<NodeId, bool> dead = {};
+  std::vector<NodeId> forgotten = {};
+  std::map<GroupId, ListedGroup> added = {};
+  std::map<GroupId, ListedGroup> placed = {};
+  std::optional<bool> paused = {};
+  std::optional<bool> begun = {};
+
+  static auto fields(auto& self) {
+    return std::tie(self.described,
+                    self.retired,
+                    self.dead,
+                    self.forgotten,
+                    self.added,
+                    self.placed,
+                    self.paused,
+                    self.begun);
+  }
+};
+
+struct HostList {
+  EntryId version;  ///< of its last change
+  std::map<NodeId, ListedHost> hosts = {};
+  std::map<GroupId, ListedGroup> groups = {};  ///< with kHostListGroup
+  bool is_paused = false;
+  bool is_begun = false;  ///< It has the first groups, so a group that it lacks is a new one.
+
+  void apply(const ListChange& change);
+  [[nodiscard]] std::string name_of(NodeId host) const;
+
+  static auto fields(auto& self) {
+    return std::tie(self.version, self.hosts, self.groups, self.is_paused, self.is_begun);
+  }
+};
+using HostListPtr = std::shared_ptr<const HostList>;
+
+/// The list's group has this level, so that a host of 0.5.0 applies none of it to a state machine
+/// of the application.
+inline constexpr std::uint32_t kHostListLevel = 4'000'000'000;
+
+/// The state machine of kHostListGroup. Threads: as StateMachine; list() inside a read.
+class HostListMachine final : public StateMachine {
+ public:
+  void apply(std::span<const Command> commands, EntryId last, std::span<Bytes> results) override;
+  [[nodiscard]] Result<std::unique_ptr<SnapshotSource>> capture(const SnapshotMeta& meta) override;
+  [[nodiscard]] Result<std::unique_ptr<SnapshotSink>> restore(const SnapshotMeta& meta) override;
+  [[nodiscard]] CommandVersions command_versions() const override { return {kHostListLevel}; }
+  /// Returns the encoded list.
+  [[nodiscard]] Result<Bytes> answer_query(const Bytes& query) const override;
+
+  [[nodiscard]] const HostListPtr& list() const { return list_; }
+
+ private:
+  HostListPtr list_ = std::make_shared<const HostList>();
+};
+
+}  // namespace raftkit::placement

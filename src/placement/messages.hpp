@@ -1,0 +1,117 @@
+// What the coordinator and the hosts tell each other.
+#pragma once
+
+#include "placement/host_list.hpp"
+
+namespace raftkit::placement {
+
+/// A step that a host is to take for one group.
+struct Order {
+  /// On the wire: never reuse a value.
+  enum class Kind : std::uint8_t { found = 0, move = 1, remove = 2, lead = 3 };
+
+  Kind kind = Kind::found;
+  GroupId group;
+  NodeId from = {};
+  NodeId to = {};
+  Index members_since = {};  ///< The order is void if the members have changed since the report.
+
+  static auto fields(auto& self) {
+    return std::tie(self.kind, self.group, self.from, self.to, self.members_since);
+  }
+};
+
+/// A member, as its leader sees it.
+struct SeenMember {
+  NodeId host;
+  bool is_voter = false;
+  bool is_witness = false;
+  bool works = false;
+  bool is_broken = false;  ///< It is gone or has failed, and is not merely slow.
+  bool has_run = false;
+  NodeId replaces = {};  ///< of a learner, the host that its move leaves
+
+  static auto fields(auto& self) {
+    return std::tie(self.host,
+                    self.is_voter,
+                    self.is_witness,
+                    self.works,
+                    self.is_broken,
+                    self.has_run,
+                    self.replaces);
+  }
+};
+
+/// A group, as its leader sees it.
+struct LedGroup {
+  Term term;
+  Index members_since;
+  bool is_joint = false;
+  std::vector<SeenMember> members = {};
+
+  static auto fields(auto& self) {
+    return std::tie(self.term, self.members_since, self.is_joint, self.members);
+  }
+};
+
+struct HostReport {
+  ListedHost self;
+  EntryId list_version;
+  bool can_take = false;     ///< It is neither full nor failing.
+  bool has_history = false;  ///< It stores or has erased a group that its options name.
+  bool has_backup = false;
+  std::vector<GroupId> stored = {};
+  std::map<GroupId, LedGroup> led = {};
+  std::vector<Order> working = {};
+  std::map<NodeId, Member> unlisted = {};  ///< hosts of the groups that it leads
+
+  static auto fields(auto& self) {
+    return std::tie(self.self,
+                    self.list_version,
+                    self.can_take,
+                    self.has_history,
+                    self.has_backup,
+                    self.stored,
+                    self.led,
+                    self.working,
+                    self.unlisted);
+  }
+};
+
+/// What the coordinator has made of its last round, for ClusterStatus.
+struct Overview {
+  std::map<NodeId, std::uint64_t> leaders = {};  ///< of each host that has reported
+  std::vector<Order> moves = {};
+  std::vector<std::string> waiting = {};
+
+  static auto fields(auto& self) { return std::tie(self.leaders, self.moves, self.waiting); }
+};
+
+/// The coordinator's request for a HostReport.
+struct Poll {
+  StoreId store;  ///< that the list has for the receiver
+  Bytes list;     ///< empty if the receiver has it
+  std::vector<Order> orders;
+  Overview overview;
+
+  static auto fields(auto& self) {
+    return std::tie(self.store, self.list, self.orders, self.overview);
+  }
+};
+
+/// A proposal or a query for a replica on another host.
+using GroupCall = std::pair<GroupId, Bytes>;
+
+struct Outcome {
+  Errc error = {};
+  Bytes result = {};  ///< or the message of a final error
+  Index index = {};
+  NodeId leader = {};     ///< the host that should be asked next time
+  bool is_final = false;  ///< The error is the application's, so every replica would give it.
+
+  static auto fields(auto& self) {
+    return std::tie(self.error, self.result, self.index, self.leader, self.is_final);
+  }
+};
+
+}  // namespace raftkit::placement

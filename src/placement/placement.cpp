@@ -1,0 +1,265 @@
+#include "placement/placement.hpp"
+
+#include <algorithm>
+
+#include "base/records.hpp"
+
+namespace raftkit::placement {
+
+using runtime::Topic;
+
+// --- starting
+
+void Placement::prepare(HostParts& parts) {
+  parts.state_machine = [make = parts.state_machine](
+                            GroupId group,
+                            bool is_first_start) -> Result<std::unique_ptr<StateMachine>> {
+    if (group == kHostListGroup) return std::make_unique<HostListMachine>();
+    return make(group, is_first_start);
+  };
+  parts.tune_group = [tune = parts.tune_group](GroupId group, NodeOptions& node) {
+    if (group != kHostListGroup && tune) tune(group, node);
+    node.promote_learners = false;  // A learner is the record of a move.
+    if (group != kHostListGroup) return;
+    node.max_command_bytes = std::size_t{32} << 20;
+    node.snapshot_count = node.retained_entries = 1'000;
+    node.retained_bytes = 0;
+  };
+}
+
+Placement& Placement::attach(runtime::GroupManager& host, Setup setup) {
+  const auto layer = std::make_shared<Placement>(host, std::move(setup));
+  host.set_layer(layer);
+  host.in_strand([layer] { layer->start(); });
+  return *layer;
+}
+
+void Placement::start() {
+  using Reply = runtime::HostRequests::Reply;
+  if (site_.engine.is_finished()) return;
+  local_.serve();
+  streams_.serve();
+  site_.requests.serve(
+      Topic::poll, [this](NodeId, const Bytes& request, Reply reply) { reply(on_poll(request)); });
+  site_.requests.serve(Topic::host_list, [this](NodeId, const Bytes& request, Reply reply) {
+    const auto known = base::decode_record<EntryId>(request);
+    reply(known && *known < site_.list().version && !site_.is_impostor
+              ? base::encode_record(site_.list())
+              : Bytes());
+  });
+  site_.connect();
+  // The host refuses this call if it is no founder, or has passed its replica on.
+  std::vector<Member> founders = site_.setup.founding_hosts;
+  std::ranges::sort(founders, {}, &Member::id);
+  founders.resize(std::min<std::size_t>(founders.size(), 5));
+  site_.manager.order(kHostListGroup,
+                      {ReplicaOptions{.founders = founders, .level = kHostListLevel}});
+}
+
+// --- keeping in touch
+
+void Placement::tick() {
+  ++site_.now;
+  router_.tick();
+  streams_.tick();
+  const auto group = site_.is_stopping ? nullptr : site_.running(kHostListGroup);
+  if (group == nullptr || !group->replica().driver().leads()) {
+    coordinator_.reset();
+  } else if (const Term term = group->replica().driver().term();
+             coordinator_ == nullptr || coordinator_->term() != term) {
+    coordinator_ = std::make_shared<Coordinator>(site_, term);
+  }
+  if (coordinator_ != nullptr) coordinator_->tick();
+  if (site_.is_stopping || site_.is_impostor || site_.now % (site_.timeout_ticks / 2) != 0) return;
+  if (!polled_at_ || site_.now > *polled_at_ + 5 * site_.timeout_ticks) seek_list();
+  if (site_.list().is_begun && !is_enlisting_) enlist();
+}
+
+Result<Bytes> Placement::on_poll(const Bytes& request) {
+  const auto poll = base::decode_record<Poll>(request);
+  if (!poll) return poll.error();
+  if (poll->store != StoreId{0} && poll->store != site_.self.member.store &&
+      !std::exchange(site_.is_impostor, true)) {
+    const std::string advice =
+        "the cluster knows this host with another data directory; put that back, or start with an "
+        "empty one and --initial-join";
+    site_.engine.log_sink().log(LogLevel::error, "host_replaced", advice);
+    publish({.waiting = {advice}});
+  }
+  if (!site_.is_impostor) {
+    polled_at_ = site_.now;
+    site_.adopt(poll->list);
+    for (const Order& order : poll->orders)
+      agent_.carry_out(order);
+    publish(poll->overview);
+  }
+  return base::encode_record(agent_.make_report());
+}
+
+/// The routes then work even while the list has no quorum.
+void Placement::seek_list() {
+  publish({.waiting = {"no coordinator polls this host; it is joining or cut off, or the list of "
+                       "hosts has no quorum"}});
+  site_.read_list(Site::Freshness::local, [](bool) {});
+  std::vector<NodeId> hosts = site_.engine.hub().links().hosts();
+  std::erase_if(hosts, [this](NodeId host) { return !site_.requests.can_reach(host); });
+  if (hosts.empty()) return;
+  site_.requests.ask(hosts[++searches_ % hosts.size()],
+                     Topic::host_list,
+                     base::encode_record(site_.list().version),
+                     site_.timeout_ticks,
+                     [this](const Result<Bytes>& reply) { site_.adopt(reply); });
+}
+
+void Placement::enlist() {
+  const HostList& list = site_.list();
+  ListChange news;
+  const auto own = list.hosts.find(site_.id());
+  if (own == list.hosts.end() || own->second.member.peer_urls != site_.self.member.peer_urls)
+    news.described = {site_.self};
+  for (const auto& [id, group] : site_.rules.first_groups) {
+    if (!list.groups.contains(id)) news.added.try_emplace(id);
+  }
+  if (news.described.empty() && news.added.empty()) return;
+  is_enlisting_ = true;
+  change(news, site_.manager.back_in_strand<Result<void>>([this](const Result<void>&) {
+    is_enlisting_ = false;
+  }));
+}
+
+// --- calls
+
+void Placement::propose(GroupId group,
+                        Bytes command,
+                        const SessionClientOptions& options,
+                        runtime::SessionRoute::Done done) {
+  site_.manager.in_strand(
+      [this, group, command = std::move(command), options, done = std::move(done)]() mutable {
+        router_.propose(group, command, options, std::move(done));
+      });
+}
+
+void Placement::query(GroupId group,
+                      Bytes query,
+                      std::chrono::milliseconds retry_for,
+                      Router::Answer done) {
+  site_.manager.in_strand(
+      [this, group, query = std::move(query), retry_for, done = std::move(done)]() mutable {
+        router_.query(group, query, retry_for, std::move(done));
+      });
+}
+
+void Placement::change(const ListChange& change, detail::Completion<Result<void>> done) {
+  const SessionClientOptions options;
+  auto fetch_list = [this, options, done = std::move(done)](error_code failed,
+                                                            const ProposeResult&) mutable {
+    if (failed) return done(Error(failed, "the list of hosts: " + failed.message()));
+    router_.query(
+        kHostListGroup,
+        {},
+        options.retry_for,
+        site_.manager.back_in_strand<Result<Bytes>>(
+            [this, done = std::move(done)](const Result<Bytes>& list) mutable {
+              site_.adopt(list);
+              publish({shown_.leaders, shown_.moves, {"the list of hosts has just changed"}});
+              done(list ? Result<void>() : Error(Errc::commit_unknown));
+            }));
+  };
+  const Bytes command = base::encode_record(change);
+  auto committed = site_.manager.back_in_strand<error_code, ProposeResult>(std::move(fetch_list));
+  command.empty() ? committed({}, {})
+                  : propose(kHostListGroup, command, options, std::move(committed));
+}
+
+/// The first piece may take long, because the state machine verifies its files for it.
+void Placement::fetch(NodeId host,
+                      StateRequest request,
+                      std::function<void(NodeId, Result<StatePiece>)> done) {
+  site_.manager.in_strand([this, host, request, done = std::move(done)] {
+    if (site_.is_stopping) return done({}, Errc::stopped);
+    const NodeId asked = host == NodeId{0} ? router_.pick(request.group) : host;
+    site_.requests.ask(asked,
+                       Topic::state,
+                       base::encode_record(request),
+                       site_.ticks_in(std::chrono::hours(1)),
+                       [this, asked, request, done](const Result<Bytes>& reply) {
+                         if (!reply) router_.learn(request.group, asked, {Errc::no_leader});
+                         done(asked, base::decode_record<StatePiece>(reply));
+                       });
+  });
+}
+
+void Placement::locate(GroupId group, detail::Completion<Result<std::vector<Member>>> done) {
+  site_.manager.in_strand([this, group, done = std::move(done)]() mutable {
+    const HostList& list = site_.list();
+    std::vector<Member> found;
+    for (const NodeId host :
+         list.groups.contains(group) ? list.groups.at(group).hosts : std::vector<NodeId>()) {
+      if (list.hosts.contains(host)) found.push_back(list.hosts.at(host).member);
+    }
+    if (found.empty())
+      return done(Error(Errc::not_found,
+                        "this host knows no place of group " + std::to_string(group.value)));
+    std::ranges::stable_partition(
+        found, [&](const Member& each) { return each.id == router_.leader_of(group); });
+    std::ranges::stable_partition(
+        found, [&](const Member& each) { return site_.requests.can_reach(each.id); });
+    done(std::move(found));
+  });
+}
+
+// --- the status
+
+void Placement::publish(const Overview& overview) {
+  const std::lock_guard lock(mutex_);
+  shown_list_ = site_.shared_list();
+  shown_ = overview;
+}
+
+ClusterStatus Placement::status() const {
+  std::unique_lock lock(mutex_);
+  const HostListPtr list = shown_list_;
+  Overview overview = shown_;
+  lock.unlock();
+  ClusterStatus status{.waiting = overview.waiting, .is_paused = list->is_paused};
+  std::map<NodeId, std::size_t> replicas;
+  for (const auto& [id, group] : list->groups) {
+    if (id != kHostListGroup) status.groups.push_back(id);
+    for (const NodeId host : group.hosts)
+      replicas[host] += id == kHostListGroup ? 0U : 1U;
+  }
+  for (const Order& move : overview.moves) {
+    status.moves.push_back({move.group, move.from, move.to});
+    replicas.try_emplace(move.to);
+  }
+  for (const auto& [id, host] : list->hosts) {
+    status.hosts.push_back({host.member,
+                            host.zone,
+                            overview.leaders.contains(id),
+                            host.is_dead,
+                            host.is_retired,
+                            !replicas.contains(id),
+                            replicas[id],
+                            overview.leaders[id]});
+  }
+  return status;
+}
+
+// --- stopping
+
+/// The commands that are on their way to other hosts get an election timeout for their answers.
+bool Placement::stop() {
+  if (!std::exchange(site_.is_stopping, true)) stop_deadline_ = site_.now + site_.timeout_ticks;
+  coordinator_.reset();
+  streams_.tick();
+  if (router_.has_calls() && site_.now < stop_deadline_) return false;
+  router_.close();
+  return !streams_.is_reading();
+}
+
+void Placement::close() {
+  streams_.close();
+  if (!std::exchange(site_.is_stopping, true)) router_.close();
+}
+
+}  // namespace raftkit::placement

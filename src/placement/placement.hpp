@@ -1,0 +1,68 @@
+// One host's part in a cluster that looks after itself.
+#pragma once
+
+#include <mutex>
+
+#include "placement/agent.hpp"
+#include "placement/coordinator.hpp"
+#include "placement/router.hpp"
+#include "placement/state_streams.hpp"
+
+namespace raftkit::placement {
+
+/// The host's GroupManager owns it. Owner: the engine's strand, except for the public methods,
+/// which any thread may call while the host exists.
+class Placement final : public runtime::HostLayer {
+ public:
+  /// Adds the list of hosts to the factory and the settings of a host that is about to be made.
+  static void prepare(HostParts& parts);
+  [[nodiscard]] static Placement& attach(runtime::GroupManager& host, Setup setup);
+
+  Placement(runtime::GroupManager& host, Setup setup) : site_(host, std::move(setup)) {}
+
+  [[nodiscard]] const boost::asio::any_io_executor& executor() const {
+    return site_.engine.executor();
+  }
+  void propose(GroupId group,
+               Bytes command,
+               const SessionClientOptions& options,
+               runtime::SessionRoute::Done done);
+  void query(GroupId group, Bytes query, std::chrono::milliseconds retry_for, Router::Answer done);
+  /// Commits the change, and completes when this host knows the new list.
+  void change(const ListChange& change, detail::Completion<Result<void>> done);
+  /// Asks `host` for a piece, or any replica if that is 0. `done` gets the host that was asked.
+  void fetch(NodeId host,
+             StateRequest request,
+             std::function<void(NodeId, Result<StatePiece>)> done);
+  /// Gives the hosts of a group's voters, with the leader first if it is known.
+  void locate(GroupId group, detail::Completion<Result<std::vector<Member>>> done);
+  [[nodiscard]] ClusterStatus status() const;
+
+ private:
+  void tick() override;
+  [[nodiscard]] bool stop() override;
+  void close() override;
+
+  void start();
+  [[nodiscard]] Result<Bytes> on_poll(const Bytes& request);
+  void seek_list();
+  void enlist();
+  void publish(const Overview& overview);
+
+  Site site_;
+  Agent agent_{site_};
+  LocalCalls local_{site_};
+  Router router_{site_, local_};
+  StateStreams streams_{site_, local_};
+  std::shared_ptr<Coordinator> coordinator_;
+  std::optional<std::uint64_t> polled_at_;
+  std::uint64_t stop_deadline_ = 0;
+  std::size_t searches_ = 0;
+  bool is_enlisting_ = false;
+
+  mutable std::mutex mutex_;  // guards what follows: written by the strand, read by any thread
+  HostListPtr shown_list_ = site_.shared_list();
+  Overview shown_{.waiting = {"this host is starting"}};
+};
+
+}  // namespace raftkit::placement

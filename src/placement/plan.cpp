@@ -1,0 +1,220 @@
+#include "placement/plan.hpp"
+
+#include <algorithm>
+
+#include "raftkit/host_types.hpp"
+
+#include "placement/planner.hpp"
+
+namespace raftkit::placement {
+
+Plan make_plan(const HostList& list, const Survey& survey, const Rules& rules) {
+  return Planner(list, survey, rules).run();
+}
+
+Plan Planner::run() && {
+  review_hosts();
+  if (!list_.is_begun) begin();
+  for (const auto& [id, seen] : survey_.groups)
+    review_group(id, seen);
+  for (const auto& [id, group] : list_.groups) {
+    if (group.stage == Stage::wanted && !plan_.change.placed.contains(id))
+      choose_founders(id, group);
+  }
+  if (list_.is_begun && may_move()) {
+    // Without a quorum for the list, nothing else could be mended.
+    std::ranges::stable_partition(groups_,
+                                  [](const Group& each) { return each.id == kHostListGroup; });
+    for (const auto step : {&Planner::continue_move, &Planner::heal, &Planner::vacate}) {
+      for (Group& group : groups_)
+        (this->*step)(group);
+    }
+    const std::size_t zones = spread_.count_zones(targets_);
+    for (Group& group : groups_)
+      separate(group, zones);
+    while (is_calm_ && has_room() && even_out_one()) {
+    }
+    if (rules_.balances_leaders) even_out_leaders();
+  }
+  describe_waits();
+  return std::move(plan_);
+}
+
+// --- the hosts
+
+void Planner::review_hosts() {
+  std::set<NodeId> used;
+  for (const auto& [id, group] : list_.groups)
+    used.insert(group.hosts.begin(), group.hosts.end());
+  for (const auto& [id, group] : survey_.groups) {
+    for (const SeenMember& member : group.led.members)
+      used.insert(member.host);
+  }
+  for (const auto& [id, listed] : list_.hosts)
+    review_host(id, listed, used.contains(id));
+}
+
+void Planner::review_host(NodeId id, const ListedHost& listed, bool is_used) {
+  const Survey::Host& seen = survey_.hosts.at(id);
+  const std::uint64_t silence = survey_.now - seen.heard_at;
+  const auto say = [&](const char* what) {
+    plan_.overview.waiting.push_back("host " + list_.name_of(id) + what);
+  };
+  const bool is_active = !listed.is_retired && !listed.is_dead;
+  const bool is_steady = survey_.now >= seen.missed_at + rules_.steady_ticks;
+  if (is_active) active_.push_back(id);
+  is_calm_ = is_calm_ && (is_steady || !is_active);
+  if (!seen.report) {
+    if (silence >= rules_.grace_ticks && !listed.is_dead) plan_.change.dead[id] = true;
+    if (listed.is_dead && !is_used) plan_.change.forgotten.push_back(id);
+    if (is_used && !listed.is_retired) missing_.push_back(id);
+    if (!is_active) return;
+    are_hosts_known_ = are_hosts_known_ && silence >= rules_.steady_ticks;
+    return say(silence == 0
+                   ? " runs, but does not report; start it with PlacementOptions if it has none"
+                   : " is unreachable, and is replaced when replace_after has passed");
+  }
+  const ListedHost& given = seen.report->self;
+  plan_.overview.leaders[id] = 0;
+  if (listed.is_dead) plan_.change.dead[id] = false;
+  if (given.member != listed.member || given.zone != listed.zone ||
+      given.machine != listed.machine) {
+    are_hosts_known_ = false;
+    return plan_.change.described.push_back(given);
+  }
+  if (!is_active) return;
+  if (!seen.report->can_take) return say(" is full or failing, and gets no replicas");
+  if (seen.failed_at && survey_.now < *seen.failed_at + rules_.grace_ticks)
+    return say(" gets no replicas for now, because a move to it has failed; see its log");
+  targets_.push_back(id);
+}
+
+/// So many hosts rarely die at once. More likely, this coordinator or a zone is cut off.
+bool Planner::may_move() {
+  auto& waiting = plan_.overview.waiting;
+  const auto all = static_cast<std::size_t>(
+      std::ranges::count_if(list_.hosts, [](const auto& each) { return !each.second.is_retired; }));
+  const bool are_many = missing_.size() > std::max<std::size_t>(1, all / 4);
+  if (are_many) {
+    waiting.push_back(
+        std::to_string(missing_.size()) + " of " + std::to_string(all) +
+        " hosts are missing, so no replica moves; retire those that are gone for good");
+  }
+  if (list_.is_paused) waiting.emplace_back("an operator has paused the placement");
+  if (!is_calm_ && waiting.empty())
+    waiting.emplace_back(
+        "the replicas are evened out when all hosts have been reporting for a while");
+  return !are_many && !list_.is_paused;
+}
+
+// --- the groups
+
+/// In a cluster that had groups before it had a list, they may lie on hosts that are not listed
+/// yet.
+void Planner::begin() {
+  plan_.overview.waiting.emplace_back("the first groups wait for the founding hosts");
+  const bool has_history = std::ranges::any_of(survey_.hosts, [](const auto& each) {
+    return each.second.report && each.second.report->has_history;
+  });
+  if (!are_hosts_known_ && !has_history) return;
+  plan_.change.begun = true;
+  plan_.change.added = rules_.first_groups;
+  for (auto& [id, group] : plan_.change.added)
+    group.stage = has_history ? Stage::sought : Stage::wanted;
+}
+
+void Planner::review_group(GroupId id, const Survey::Group& seen) {
+  const ListedGroup listed = list_.groups.contains(id) ? list_.groups.at(id) : ListedGroup();
+  ListedGroup next = listed;
+  if (listed.stage != Stage::placed && !seen.stored_on.empty())
+    next = {Stage::placed, false, {seen.stored_on.begin(), seen.stored_on.end()}};
+  if (seen.leader != NodeId{0}) {
+    next.hosts.clear();
+    for (const SeenMember& member : seen.led.members) {
+      if (member.is_voter) next.hosts.push_back(member.host);
+    }
+    if (std::ranges::all_of(seen.led.members, &SeenMember::has_run)) next.founders.clear();
+    track(id, seen, next.hosts);
+  } else if (next.stage == Stage::sought) {
+    wait(id, "no listed host has a replica; call add_groups() if the group is a new one");
+  } else if (next.stage == Stage::placed) {
+    wait(id, "no leader has reported; a group that has lost its quorum for good needs an operator");
+  }
+  if (!next.founders.empty()) order_founding(id, seen);
+  for (const NodeId host : next.hosts)
+    spread_.load[host] += id == kHostListGroup ? 0 : 1;
+  if (next != listed) plan_.change.placed[id] = std::move(next);
+}
+
+void Planner::track(GroupId id, const Survey::Group& seen, const Hosts& voters) {
+  if (id != kHostListGroup) ++plan_.overview.leaders[seen.leader];
+  Group group{id, &seen, voters, {}, seen.led.is_joint || !seen.working.empty()};
+  for (const auto& [host, work] : seen.working) {
+    if (work.kind == Order::Kind::move && std::ranges::count(voters, work.to) == 0)
+      group.move = work;
+  }
+  for (const SeenMember& member : seen.led.members) {
+    if (!list_.hosts.contains(member.host)) {
+      const auto& unlisted = survey_.hosts.at(seen.leader).report.value().unlisted;
+      if (unlisted.contains(member.host))
+        plan_.change.described.push_back({unlisted.at(member.host)});
+      return wait(id, "a member's host is not listed yet");
+    }
+    group.is_whole = group.is_whole && member.works;
+    if (!member.is_voter) group.move = Order{Order::Kind::move, id, member.replaces, member.host};
+  }
+  if (group.move) count_move(*group.move);
+  if (!group.move && group.is_busy) wait(id, "a change is under way");
+  groups_.push_back(std::move(group));
+}
+
+/// A founder that is down may be chosen, because the others are a quorum without it.
+void Planner::choose_founders(GroupId id, ListedGroup group) {
+  wait(id, "the founding needs enough hosts that report, and that have the backup if there is one");
+  if (!are_hosts_known_) return;
+  Hosts ready = targets_;
+  std::erase_if(ready, [&](NodeId host) {
+    return group.is_from_backup && !survey_.hosts.at(host).report->has_backup;
+  });
+  const auto choose_from = [&](const Hosts& candidates) {
+    while (group.hosts.size() < rules_.replicas) {
+      const NodeId host = spread_.best(id, candidates, group.hosts);
+      if (host == NodeId{0}) break;
+      group.hosts.push_back(host);
+    }
+    return group.hosts.size();
+  };
+  const std::size_t running = choose_from(ready);
+  Hosts absent = active_;
+  std::erase_if(absent, [this](NodeId host) { return survey_.hosts.at(host).report.has_value(); });
+  if (2 * running <= choose_from(absent)) return;
+  for (const NodeId host : group.hosts) {
+    ++spread_.load[host];
+    group.founders.push_back({.id = host, .peer_urls = list_.hosts.at(host).member.peer_urls});
+  }
+  group.stage = Stage::placed;
+  plan_.change.placed[id] = std::move(group);
+}
+
+void Planner::order_founding(GroupId id, const Survey::Group& seen) {
+  const ListedGroup& group = list_.groups.at(id);
+  for (const Member& founder : group.founders) {
+    const NodeId host = founder.id;
+    if (std::ranges::count(group.hosts, host) > 0 && survey_.hosts.contains(host) &&
+        survey_.hosts.at(host).report && !seen.stored_on.contains(host) &&
+        !seen.working.contains(host))
+      plan_.orders[host].push_back({Order::Kind::found, id});
+  }
+}
+
+void Planner::describe_waits() {
+  for (const auto& [reason, groups] : waiting_) {
+    const GroupId first = std::ranges::min(groups);
+    std::string text =
+        first == kHostListGroup ? "the list of hosts" : "group " + std::to_string(first.value);
+    if (groups.size() > 1) text += " and " + std::to_string(groups.size() - 1) + " more";
+    plan_.overview.waiting.push_back(text.append(": ").append(reason));
+  }
+}
+
+}  // namespace raftkit::placement

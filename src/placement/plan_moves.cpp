@@ -1,0 +1,177 @@
+// The decisions that move replicas and leaders.
+#include <algorithm>
+#include <utility>
+
+#include "raftkit/host_types.hpp"
+
+#include "hub/leaders.hpp"
+#include "placement/planner.hpp"
+
+namespace raftkit::placement {
+
+using Kind = Order::Kind;
+
+std::size_t Planner::wanted(GroupId group) const {
+  if (group != kHostListGroup) return rules_.replicas;
+  return active_.size() >= 5 ? 5 : std::clamp<std::size_t>(active_.size(), 1, 3);
+}
+
+bool Planner::is_broken_for(const Group& group, NodeId host, std::uint64_t ticks) const {
+  const auto since = survey_.broken_since.find({group.id, host});
+  if (since == survey_.broken_since.end()) return false;
+  return survey_.now >= since->second + ticks ||
+         (list_.hosts.at(host).is_dead && !survey_.hosts.at(host).report);
+}
+
+/// A host that still stores an old replica cannot start a new one.
+NodeId Planner::target_for(const Group& group, NodeId from) {
+  Hosts candidates = without(targets_, from);
+  std::erase_if(candidates, [&](NodeId host) { return group.seen->stored_on.contains(host); });
+  return spread_.best(group.id, candidates, without(group.voters, from));
+}
+
+void Planner::order(Group& group, Kind kind, NodeId from, NodeId to) {
+  group.is_busy = true;
+  plan_.orders[group.seen->leader].push_back(
+      {kind, group.id, from, to, group.seen->led.members_since});
+}
+
+void Planner::count_move(const Order& move) {
+  plan_.overview.moves.push_back(move);
+  if (move.group == kHostListGroup) return;
+  --spread_.load[move.from];
+  ++spread_.load[move.to];
+}
+
+void Planner::begin_move(Group& group, NodeId from, NodeId to) {
+  order(group, Kind::move, from, to);
+  count_move({Kind::move, group.id, from, to});
+}
+
+// --- what must move
+
+/// The learner is the only record of a move, so it outlasts any kill.
+void Planner::continue_move(Group& group) {
+  if (!group.move || group.seen->led.is_joint) return;
+  const NodeId from = group.move->from;
+  const NodeId to = group.move->to;
+  if (std::ranges::count(group.seen->led.members, to, &SeenMember::host) == 0) return;
+  const bool has_failed =
+      is_broken_for(group, to, std::min(3 * rules_.steady_ticks, rules_.grace_ticks));
+  if (has_failed) plan_.failed_targets.push_back(to);
+  const bool is_needless = from == NodeId{0} && group.voters.size() >= wanted(group.id);
+  if (has_failed || is_needless || list_.hosts.at(to).is_retired)
+    return order(group, Kind::remove, to);
+  if (!group.is_busy) order(group, Kind::move, from, to);
+}
+
+void Planner::heal(Group& group) {
+  if (group.is_busy) return;
+  for (const NodeId host : group.voters) {
+    if (is_broken_for(group, host, list_.hosts.at(host).is_retired ? 0 : rules_.grace_ticks))
+      return replace(group, host);
+  }
+  if (group.voters.size() < wanted(group.id)) return replace(group, {});
+  if (!group.is_whole && missing_.empty()) wait(group.id, "a replica does not work");
+}
+
+void Planner::vacate(Group& group) {
+  const auto retired = std::ranges::find_if(
+      group.voters, [this](NodeId host) { return list_.hosts.at(host).is_retired; });
+  if (!group.is_busy && retired != group.voters.end()) replace(group, *retired);
+}
+
+void Planner::replace(Group& group, NodeId from) {
+  const auto stays = [from](const SeenMember& each) {
+    return each.host != from && each.works && !each.is_witness;
+  };
+  if (from != NodeId{0} &&
+      std::cmp_greater_equal(std::ranges::count_if(group.seen->led.members, stays),
+                             wanted(group.id))) {
+    wait(group.id, "a change is under way");
+    return order(group, Kind::remove, from);
+  }
+  if (!has_room()) return;
+  const NodeId to = target_for(group, from);
+  if (to != NodeId{0}) return begin_move(group, from, to);
+  if (group.id != kHostListGroup || from != NodeId{0})
+    wait(group.id, "no host can take a replica; add a host");
+}
+
+// --- what is better elsewhere
+
+void Planner::separate(Group& group, std::size_t zones) {
+  if (!is_calm_ || group.is_busy || !group.is_whole || !has_room() ||
+      !spread_.could_improve(group.voters, zones))
+    return;
+  const auto crowding_of = [&](NodeId host, NodeId leaving) {
+    return spread_.crowding(host, without(group.voters, leaving));
+  };
+  const NodeId from = std::ranges::max(group.voters, {}, [&](NodeId host) {
+    return std::pair(crowding_of(host, host), spread_.load[host]);
+  });
+  const NodeId to = target_for(group, from);
+  if (to != NodeId{0} && crowding_of(to, from) < crowding_of(from, from))
+    return begin_move(group, from, to);
+  if (group.seen->stored_on.size() > group.voters.size())
+    wait(group.id, "an old replica has yet to be erased");
+}
+
+/// A difference of one replica stays, so an even cluster never moves anything.
+bool Planner::even_out_one() {
+  for (const NodeId to : spread_.emptiest(targets_)) {
+    std::pair<std::int64_t, std::uint64_t> most{spread_.load[to] + 2, 0};
+    std::optional<std::pair<Group*, NodeId>> chosen;
+    for (Group& group : groups_) {
+      if (group.is_busy || !group.is_whole || group.id == kHostListGroup ||
+          group.seen->stored_on.contains(to))
+        continue;
+      for (const NodeId from : group.voters) {
+        const std::pair weight(spread_.load[from], hub::default_rank(group.id, to));
+        if (weight < most) continue;
+        const Hosts others = without(group.voters, from);
+        if (spread_.crowding(to, others) > spread_.crowding(from, others)) continue;
+        most = weight;
+        chosen.emplace(&group, from);
+      }
+    }
+    if (!chosen) continue;
+    begin_move(*chosen->first, chosen->second, to);
+    return true;
+  }
+  return false;
+}
+
+/// Each transfer holds the group's proposals for a moment, so a round has only a few.
+void Planner::even_out_leaders() {
+  constexpr std::size_t most_transfers = 32;
+  std::map<NodeId, std::uint64_t> leaders = plan_.overview.leaders;
+  const auto may_lead = [this](const SeenMember& each) {
+    const Survey::Host& host = survey_.hosts.at(each.host);
+    return each.works && !each.is_witness && survey_.now >= host.missed_at + rules_.steady_ticks &&
+           host.report.value().can_take && !list_.hosts.at(each.host).is_retired;
+  };
+  // A transfer that is under way would not be counted.
+  for (const auto& [id, seen] : survey_.groups) {
+    if (std::ranges::any_of(seen.working,
+                            [](const auto& each) { return each.second.kind == Kind::lead; }))
+      return;
+  }
+  std::size_t transfers = 0;
+  for (Group& group : groups_) {
+    if (group.is_busy || group.id == kHostListGroup || transfers == most_transfers) continue;
+    const NodeId from = group.seen->leader;
+    NodeId to = from;
+    for (const SeenMember& member : group.seen->led.members) {
+      if (leaders[member.host] < leaders[to] && may_lead(member)) to = member.host;
+    }
+    if (leaders[from] < leaders[to] + 2) continue;
+    --leaders[from];
+    ++leaders[to];
+    ++transfers;
+    wait(group.id, "a change is under way");
+    order(group, Kind::lead, from, to);
+  }
+}
+
+}  // namespace raftkit::placement

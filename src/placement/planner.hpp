@@ -1,0 +1,72 @@
+// The steps of make_plan().
+#pragma once
+
+#include "placement/plan.hpp"
+#include "placement/spread.hpp"
+
+namespace raftkit::placement {
+
+/// Owner: one call of make_plan().
+class Planner {
+ public:
+  Planner(const HostList& list, const Survey& survey, const Rules& rules)
+      : list_(list), survey_(survey), rules_(rules) {}
+
+  [[nodiscard]] Plan run() &&;
+
+ private:
+  using Hosts = Spread::Hosts;
+
+  /// A group whose leader has reported, and whose hosts are all listed.
+  struct Group {
+    GroupId id;
+    const Survey::Group* seen = nullptr;
+    Hosts voters;
+    std::optional<Order> move = {};  // under way
+    bool is_busy = false;            // It gets no further order in this round.
+    bool is_whole = true;            // All its members work.
+  };
+
+  // plan.cpp: the hosts, and the founding of groups
+  void review_hosts();
+  void review_host(NodeId id, const ListedHost& listed, bool is_used);
+  void begin();
+  void review_group(GroupId id, const Survey::Group& seen);
+  void track(GroupId id, const Survey::Group& seen, const Hosts& voters);
+  void choose_founders(GroupId id, ListedGroup group);
+  void order_founding(GroupId id, const Survey::Group& seen);
+  [[nodiscard]] bool may_move();
+  void wait(GroupId group, const char* reason) { waiting_[reason].push_back(group); }
+  void describe_waits();
+
+  // plan_moves.cpp
+  void continue_move(Group& group);
+  void heal(Group& group);
+  void vacate(Group& group);
+  void replace(Group& group, NodeId from);
+  void separate(Group& group, std::size_t zones);
+  [[nodiscard]] bool even_out_one();
+  void even_out_leaders();
+  void begin_move(Group& group, NodeId from, NodeId to);
+  void count_move(const Order& move);
+  void order(Group& group, Order::Kind kind, NodeId from, NodeId to = {});
+  [[nodiscard]] NodeId target_for(const Group& group, NodeId from);
+  [[nodiscard]] std::size_t wanted(GroupId group) const;
+  [[nodiscard]] bool is_broken_for(const Group& group, NodeId host, std::uint64_t ticks) const;
+  [[nodiscard]] bool has_room() const { return plan_.overview.moves.size() < rules_.max_moves; }
+
+  const HostList& list_;
+  const Survey& survey_;
+  const Rules& rules_;
+  Plan plan_;
+  Spread spread_{list_};
+  Hosts active_;                 // neither retired nor dead
+  Hosts targets_;                // those of them that may get a replica now
+  Hosts missing_;                // They have replicas, are not retired, and do not report.
+  bool are_hosts_known_ = true;  // Each host has reported, or has had its time.
+  bool is_calm_ = true;          // All active hosts have been reporting for a while.
+  std::vector<Group> groups_;
+  std::map<std::string, std::vector<GroupId>> waiting_;
+};
+
+}  // namespace raftkit::placement

@@ -1,0 +1,86 @@
+#include "placement/site.hpp"
+
+#include <algorithm>
+
+#include "base/records.hpp"
+
+namespace raftkit::placement {
+
+Site::Site(runtime::GroupManager& host, Setup given)
+    : manager(host),
+      engine(host.engine()),
+      requests(engine.host_requests()),
+      setup(std::move(given)),
+      self{host.options().self, setup.options.zone, setup.options.machine},
+      timeout_ticks(engine.options().hub.election_timeout_ticks),
+      rules(make_rules()) {}
+
+Rules Site::make_rules() const {
+  const PlacementOptions& options = setup.options;
+  Rules made{{},
+             options.replicas,
+             options.max_moves,
+             std::max(ticks_in(options.replace_after), 3 * timeout_ticks),
+             5 * timeout_ticks,
+             setup.balances_leaders};
+  for (std::uint64_t each = 0; each < options.groups; ++each)
+    made.first_groups.try_emplace(GroupId{options.first_group.value + each});
+  for (const auto& [group, seed] : setup.backup)
+    made.first_groups[group].is_from_backup = true;
+  return made;
+}
+
+void Site::adopt(HostListPtr list) {
+  if (list->version <= list_->version || engine.is_finished()) return;
+  list_ = std::move(list);
+  connect();
+}
+
+void Site::adopt(const Result<Bytes>& encoded) {
+  if (auto list = base::decode_record<HostList>(encoded))
+    adopt(std::make_shared<const HostList>(*std::move(list)));
+}
+
+void Site::read_list(Freshness freshness, const std::function<void(bool)>& done) {
+  const auto group = running(kHostListGroup);
+  if (group == nullptr) return done(false);
+  const auto found = std::make_shared<HostListPtr>();
+  const auto read = std::make_shared<runtime::StateRead>(
+      [found, &machine = group->state_machine()](const ReadPosition&) {
+        *found = dynamic_cast<const HostListMachine&>(machine).list();
+      },
+      [this, host = manager.shared_from_this(), found, done](error_code failed) {
+        host->in_strand([this, found, done, failed] {
+          if (!failed) adopt(*found);
+          done(!failed);
+        });
+      });
+  freshness == Freshness::local ? group->read_local(read) : group->read_state(read);
+}
+
+void Site::connect() {
+  std::vector<PeerAddress> wanted;
+  for (const auto& [host, listed] : list_->hosts)
+    wanted.push_back({host, listed.member.peer_urls});
+  if (wanted.empty()) {
+    wanted = setup.contacts;
+    for (const Member& founder : setup.founding_hosts)
+      wanted.push_back({founder.id, founder.peer_urls});
+  }
+  std::erase_if(wanted, [this](const PeerAddress& each) { return each.node == id(); });
+  for (const PeerAddress& each : wanted)
+    engine.hub().links().use(each);
+  for (const PeerAddress& each : std::exchange(linked_, wanted))
+    engine.hub().links().release(each);
+}
+
+std::shared_ptr<runtime::Group> Site::running(GroupId group) const {
+  auto found = engine.is_finished() || is_impostor ? nullptr : engine.find(group);
+  return found != nullptr && found->replica().driver().takes_requests() ? found : nullptr;
+}
+
+std::uint64_t Site::ticks_in(std::chrono::nanoseconds time) const {
+  return static_cast<std::uint64_t>(time / engine.options().heartbeat_interval);
+}
+
+}  // namespace raftkit::placement

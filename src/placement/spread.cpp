@@ -1,0 +1,53 @@
+#include "placement/spread.hpp"
+
+#include <algorithm>
+#include <set>
+
+#include "hub/leaders.hpp"
+
+namespace raftkit::placement {
+
+std::size_t Spread::crowding(NodeId host, const Hosts& others) const {
+  const ListedHost& own = list_.hosts.at(host);
+  std::size_t sum = 0;
+  for (const NodeId each : others) {
+    const ListedHost& other = list_.hosts.at(each);
+    if (each == host || (!own.machine.empty() && own.machine == other.machine)) sum += kClash;
+    if (!own.zone.empty() && own.zone == other.zone) ++sum;
+  }
+  return sum;
+}
+
+NodeId Spread::best(GroupId group, const Hosts& candidates, const Hosts& others) {
+  std::tuple<std::size_t, std::int64_t, std::uint64_t, NodeId> least{kClash, -1, 0, {}};
+  for (const NodeId host : candidates)
+    least =
+        std::min(least, {crowding(host, others), load[host], hub::default_rank(group, host), host});
+  return std::get<NodeId>(least);
+}
+
+Spread::Hosts Spread::emptiest(Hosts candidates) {
+  std::ranges::sort(candidates, {}, [this](NodeId host) { return std::pair(load[host], host); });
+  std::set<std::pair<std::string, std::string>> seen;
+  std::erase_if(candidates, [&](NodeId host) {
+    return !seen.emplace(list_.hosts.at(host).zone, list_.hosts.at(host).machine).second;
+  });
+  return candidates;
+}
+
+bool Spread::could_improve(const Hosts& hosts, std::size_t zones) const {
+  return count_zones(hosts) < std::min(hosts.size(), zones) ||
+         std::ranges::any_of(hosts, [&](NodeId host) {
+           return crowding(host, without(hosts, host)) * zones >= hosts.size();
+         });
+}
+
+std::size_t Spread::count_zones(const Hosts& hosts) const {
+  std::set<std::string_view> named;
+  return static_cast<std::size_t>(std::ranges::count_if(hosts, [&](NodeId host) {
+    const std::string& zone = list_.hosts.at(host).zone;
+    return zone.empty() || named.insert(zone).second;
+  }));
+}
+
+}  // namespace raftkit::placement

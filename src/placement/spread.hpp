@@ -1,0 +1,44 @@
+// Chooses the hosts of replicas, so that zones and loads are even.
+#pragma once
+
+#include <cstddef>
+
+#include "placement/host_list.hpp"
+
+namespace raftkit::placement {
+
+/// Owner: one plan.
+class Spread {
+ public:
+  using Hosts = std::vector<NodeId>;
+
+  explicit Spread(const HostList& list) : list_(list) {}
+
+  /// Returns how badly a replica on `host` fits beside those on `others`. Each in the same zone
+  /// counts 1, and each on the same host or machine kClash.
+  [[nodiscard]] std::size_t crowding(NodeId host, const Hosts& others) const;
+  static constexpr std::size_t kClash = 1'000;
+
+  /// Returns the candidate that fits best beside `others`, and of those the one with the least
+  /// load. It is 0 if all clash. `group` breaks ties, so that the same hosts do not always go
+  /// together.
+  [[nodiscard]] NodeId best(GroupId group, const Hosts& candidates, const Hosts& others);
+  /// Returns the candidate with the least load of each zone and machine, the least first.
+  [[nodiscard]] Hosts emptiest(Hosts candidates);
+  /// Returns whether the candidates have enough zones to spread `hosts` further.
+  [[nodiscard]] bool could_improve(const Hosts& hosts, std::size_t zones) const;
+  [[nodiscard]] std::size_t count_zones(const Hosts& hosts) const;
+
+  std::map<NodeId, std::int64_t>
+      load;  ///< the replicas that each host has when all moves have ended
+
+ private:
+  const HostList& list_;
+};
+
+[[nodiscard]] inline Spread::Hosts without(Spread::Hosts hosts, NodeId one) {
+  std::erase(hosts, one);
+  return hosts;
+}
+
+}  // namespace raftkit::placement

@@ -1,0 +1,57 @@
+// Hands out the states of this host's replicas piece by piece, for backups.
+#pragma once
+
+#include "placement/local_calls.hpp"
+
+namespace raftkit::placement {
+
+/// With the stream 0 it asks for a new one, which has all acknowledged commands.
+struct StateRequest {
+  GroupId group;
+  std::uint64_t stream = 0;
+
+  static auto fields(auto& self) { return std::tie(self.group, self.stream); }
+};
+
+struct StatePiece {
+  std::uint64_t stream = 0;
+  EntryId last;
+  std::uint32_t level = 0;
+  Bytes content = {};  ///< empty at the end
+
+  static auto fields(auto& self) {
+    return std::tie(self.stream, self.last, self.level, self.content);
+  }
+};
+
+/// Owner: the engine's strand.
+class StateStreams {
+ public:
+  StateStreams(Site& site, LocalCalls& local) : site_(site), local_(local) {}
+
+  void serve();
+  /// Drops the streams that their readers have left, or all if the host is stopping.
+  void tick();
+  [[nodiscard]] bool is_reading() const { return jobs_ > 0; }
+  void close() { streams_.clear(); }
+
+ private:
+  using Reply = runtime::HostRequests::Reply;
+  struct Stream {
+    std::shared_ptr<Node> node;  // keeps the state machine
+    std::unique_ptr<SnapshotSource> source = {};
+    std::uint64_t used_at = 0;
+    Reply reply = {};  // while a piece is being read
+  };
+
+  void open(GroupId id, Reply reply);
+  void read(std::uint64_t id, Stream& stream);
+  void end_step(std::uint64_t id, const Result<StatePiece>& piece);
+
+  Site& site_;
+  LocalCalls& local_;
+  std::map<std::uint64_t, Stream> streams_;
+  std::size_t jobs_ = 0;
+};
+
+}  // namespace raftkit::placement
