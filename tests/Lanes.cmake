@@ -42,6 +42,7 @@ take_turns(2 "property/(hooks|simulation_(notices|shrinks)_.*)" src/testing test
 take_turns(2 "unit/(simulator|simulated_example|jobs_example|sqlite_example)"
            src/testing tests/unit/testing examples/jobs examples/simulated examples/sqlite)
 take_turns(2 "(unit/rocksdb_example|cluster/word_count)" src/rocks examples/rocksdb)
+take_turns(2 "(property/placement_large|cluster/sharded_word_count)" src/placement examples/rocksdb)
 take_turns(2 "cluster/(full_disks|ways_out|hardship|power_cut)" src/storage ${kv}/maintenance ${kv}/mvcc docs/troubleshooting.md)
 take_turns(2 "cluster/(round_trips|etcd_directories)" ${kv}/backup ${kv}/migration)
 take_turns(2 "cluster/(methods_with_)?setups" tests/jepsen-lite tests/states)
@@ -65,7 +66,7 @@ set(RAFTKIT_LANE_asan ${RAFTKIT_LANE_tsan} "fuzz/(messages|requests|snapshot_str
 # remain: simulation_brief, which may use LevelDB, and simulated_witness, which runs two seeds at once.
 set(RAFTKIT_LANE_sequential
   "unit/(core|driver|hub|simulator|.*_example)" "conformance/.*"
-  "property/(cores.*|plans.*|hooks|pinned_plans|quiet_hour|.*_model|simulation|simulation_files)"
+  "property/(cores.*|plans.*|placement.*|hooks|pinned_plans|quiet_hour|.*_model|simulation|simulation_files)"
   "property/simulated_(hosts|moves|restores|.*_brief)")
 
 # is_listed(<variable> <name> <pattern>...)

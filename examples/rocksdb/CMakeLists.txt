@@ -9,5 +9,8 @@ endif()
 add_executable(word-count main.cpp)
 target_link_libraries(word-count PRIVATE raftkit::raftkit raftkit::rocksdb $<TARGET_NAME_IF_EXISTS:raftkit_warnings>)
 
+add_executable(sharded-word-count sharded.cpp)
+target_link_libraries(sharded-word-count PRIVATE raftkit::raftkit raftkit::rocksdb $<TARGET_NAME_IF_EXISTS:raftkit_warnings>)
+
 add_executable(word-count-simulation simulation.cpp)
 target_link_libraries(word-count-simulation PRIVATE raftkit::testing raftkit::rocksdb $<TARGET_NAME_IF_EXISTS:raftkit_warnings>)

@@ -17,6 +17,11 @@ class WordCounts final : public raftkit::RocksDbStateMachine {
   }
 
  private:
+  [[nodiscard]] raftkit::Result<raftkit::Bytes> answer_query(
+      const raftkit::Bytes& word) const override {
+    return raftkit::Bytes::copy_of(count(word.view()));
+  }
+
   raftkit::Bytes apply_command(const raftkit::Command& command,
                                const Database& /*database*/,
                                Batch& batch) override {

@@ -98,6 +98,9 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
   }
 
   Result<void> find_identity() {
+    std::string& token = options_.member.initial_cluster_token;
+    const std::string given_token = token;
+    token += assembly::token_suffix(disk_, options_.member);
     auto found = directory().examine();
     if (!found) return std::move(found).error();
     identity_ = *std::move(found);
@@ -106,6 +109,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
       auto taken =
           options_.placement ? assembly::take_cluster_backup(disk_, options_) : Result<void>();
       if (!taken) return taken;
+      token = given_token + assembly::token_suffix(disk_, options_.member);
       assembly::await_own_names(options_.member, *options_.log_sink);
       auto planned =
           assembly::plan_host(options_.member, peers(), options_.cluster, *options_.log_sink);

@@ -82,8 +82,14 @@ Result<void> take_cluster_backup(storage::Disk& disk, HostLaunchOptions& options
   const auto manifest = verified_manifest(disk, options);
   if (!manifest) return in_context("--initial-backup " + member.initial_backup, manifest.error());
   const std::string text = manifest->text();
-  member.initial_cluster_token += text.substr(text.rfind(' '));
   return storage::write_file_atomically(disk, copy, std::as_bytes(std::span(text)));
+}
+
+std::string token_suffix(storage::Disk& disk, const config::MemberOptions& member) {
+  const auto manifest = Manifest::read(disk, manifest_copy_in(member));
+  if (!manifest) return {};
+  const std::string text = manifest->text();
+  return text.substr(text.rfind(' '));
 }
 
 Result<std::map<GroupId, SeedFactory>> seeds_of_cluster(storage::Disk& disk,

@@ -7,9 +7,12 @@
 
 namespace raftkit::assembly {
 
-/// At a host's first start, verifies --initial-backup and keeps a copy of its manifest. The backup
-/// becomes part of the cluster's token, so founding hosts with other data refuse each other.
+/// At a host's first start, verifies --initial-backup and keeps a copy of its manifest.
 [[nodiscard]] Result<void> take_cluster_backup(storage::Disk& disk, HostLaunchOptions& options);
+
+/// Returns what that backup adds to the cluster's token, so that founding hosts with other data
+/// refuse each other.
+[[nodiscard]] std::string token_suffix(storage::Disk& disk, const config::MemberOptions& member);
 
 /// Returns the seeds of the backup from which the cluster has started, if there was one.
 [[nodiscard]] Result<std::map<GroupId, SeedFactory>> seeds_of_cluster(

@@ -70,9 +70,8 @@ void Planner::review_host(NodeId id, const ListedHost& listed, bool is_used) {
     if (is_used && !listed.is_retired) missing_.push_back(id);
     if (!is_active) return;
     are_hosts_known_ = are_hosts_known_ && silence >= rules_.steady_ticks;
-    return say(silence == 0
-                   ? " runs, but does not report; start it with PlacementOptions if it has none"
-                   : " is unreachable, and is replaced when replace_after has passed");
+    return say(silence == 0 ? " does not report; if it runs, check that it has PlacementOptions"
+                            : " is unreachable, and is replaced when replace_after has passed");
   }
   const ListedHost& given = seen.report->self;
   plan_.overview.leaders[id] = 0;

@@ -4,6 +4,7 @@
 //   service-bench                                      all cells
 //   service-bench GROUPS CALLERS COMMAND ANSWER        one cell; the last two are bytes
 //   service-bench memory                               writes and reads 2 GiB on one host
+//   service-bench routed                               a host without a replica against the leader
 #include <algorithm>
 #include <atomic>
 #include <ctime>
@@ -31,6 +32,7 @@ struct Cell {
   std::size_t callers = 1;
   std::size_t command_bytes = 100;
   std::size_t answer_bytes = 100;
+  bool is_placed = false;
 };
 
 template <class T>
@@ -70,7 +72,7 @@ class Hosts {
       : reserved_(count), cell_(cell), has_sessions_(has_sessions) {
     for (std::size_t each = 0; each < count; ++each)
       all_.push_back(must(Service::start(options_of(each))));
-    for (GroupId group; group.value < cell.groups; ++group.value) {
+    for (GroupId group; group.value < cell.groups && !cell.is_placed; ++group.value) {
       for (Service& host : all_)
         must(host.start_replica(group, {host.founding_hosts()}));
     }
@@ -79,7 +81,15 @@ class Hosts {
   }
 
   [[nodiscard]] Replica replica(std::uint64_t number) const {
-    return all_.front().replica(GroupId{number % cell_.groups});
+    return all_.at(called_).replica(GroupId{number % cell_.groups});
+  }
+
+  /// Sends the calls to the leader of group 0, or to a host without a replica of it.
+  void call_through(std::optional<Role> role) {
+    for (called_ = 0;; ++called_) {
+      const auto status = all_.at(called_).status();
+      if (status ? status->role == role : !role) return;
+    }
   }
 
   /// Returns the CPU time for each command, in microseconds.
@@ -107,6 +117,7 @@ class Hosts {
   [[nodiscard]] HostLaunchOptions options_of(std::size_t number) const {
     const std::vector<std::string> urls = reserved_.urls();
     HostLaunchOptions options;
+    if (cell_.is_placed) options.placement = {.groups = cell_.groups};
     config::MemberOptions& member = options.member;
     member.name = std::to_string(number);
     member.data_dir = root_ / member.name;
@@ -133,6 +144,7 @@ class Hosts {
   bool has_sessions_;
   mutable NodeId first_;
   std::vector<Service> all_;
+  std::size_t called_ = 0;
   std::atomic<std::uint64_t> next_ = 0;
 };
 
@@ -148,6 +160,22 @@ void compare(const Cell& cell) {
   for (const double each : {on_node, on_service, on_service / on_node})
     std::cout << std::setw(11) << std::fixed << std::setprecision(2) << each;
   std::cout << std::endl;
+}
+
+void compare_routes() {
+  for (const std::size_t callers : {1U, 16U, 256U}) {
+    for (const std::size_t bytes : {100U, 4'096U}) {
+      Hosts hosts(4, {1, callers, bytes, 100, true}, true);
+      std::array<double, 2> costs = {};
+      for (std::size_t round = 0; round < 6; ++round) {
+        hosts.call_through(round % 2 == 0 ? std::optional(Role::leader) : std::nullopt);
+        costs.at(round % 2) += hosts.run(callers == 1 ? 500 : 5'000) / 3;
+      }
+      std::cout << callers << " callers, " << bytes << " bytes: " << std::fixed
+                << std::setprecision(2) << costs[0] << " us local, " << costs[1]
+                << " us routed, ratio " << costs[1] / costs[0] << std::endl;
+    }
+  }
 }
 
 void print_memory(const std::string& when, const std::string& field) {
@@ -177,6 +205,7 @@ void fill_memory() {
 
 void run(const std::vector<std::string>& words) {
   if (words == std::vector<std::string>{"memory"}) return fill_memory();
+  if (words == std::vector<std::string>{"routed"}) return compare_routes();
   std::cout << "  groups callers command  answer    Node us Service us      ratio\n";
   if (!words.empty())
     return compare({std::stoul(words.at(0)),

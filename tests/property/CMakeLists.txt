@@ -151,4 +151,5 @@ target_include_directories(placement-sim PRIVATE ${PROJECT_SOURCE_DIR}/src ${PRO
 target_link_libraries(placement-sim PRIVATE raftkit::raftkit raftkit::testing raftkit::wire raftkit_warnings)
 raftkit_test_code(placement-sim)
 raftkit_test(property/placement COMMAND $<TARGET_FILE:placement-sim> {seed} 60)
+raftkit_test(property/placement_many COMMAND $<TARGET_FILE:placement-sim> {seed} 2000)
 raftkit_test(property/placement_large COMMAND $<TARGET_FILE:placement-sim> {seed} large)

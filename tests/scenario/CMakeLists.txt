@@ -94,6 +94,10 @@ if(TARGET word-count)
   raftkit_test_ports(port)
   raftkit_test(cluster/word_count TIMEOUT 120
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/word_count.py $<TARGET_FILE:word-count> ${port})
+  raftkit_test_ports(port)
+  raftkit_test(cluster/sharded_word_count TIMEOUT 300
+    COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/examples/rocksdb/demo.py $<TARGET_FILE:sharded-word-count> --port ${port}
+            --heartbeat-interval=50 --election-timeout=500)
 endif()
 if(TARGET grpc_member)
   scenario(grpc_members 120 NEEDS grpc_member)

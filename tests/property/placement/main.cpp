@@ -232,6 +232,7 @@ class Run : World {
       if (const auto list = each->host().engine().find(kHostListGroup)) list->stop({});
     }
     newest.crash();
+    run_for(seconds(8));
     newest.start();
     require_service(running());
     for (const Machine* each : running())

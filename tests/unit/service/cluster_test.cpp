@@ -1,0 +1,202 @@
+// Services with PlacementOptions. tests/property/placement has their behaviour under faults.
+#include <filesystem>
+#include <fstream>
+
+#include "support/temporary_directory.hpp"
+#include "unit/service/services.hpp"
+
+namespace raftkit::test::placed {
+
+constexpr std::uint64_t kGroups = 4;
+
+/// Answers an empty query with its count.
+class Queried final : public CounterMachine {
+ public:
+  [[nodiscard]] Result<Bytes> answer_query(const Bytes& query) const override {
+    if (!query.empty()) return Error(Errc::invalid_argument, "ask nothing");
+    return Bytes::copy_of(std::to_string(count));
+  }
+};
+
+class Cluster : public Services {
+ public:
+  explicit Cluster(std::size_t founders) : Services(founders) {
+    machine = [](const auto&) { return with_sessions(std::make_unique<Queried>()); };
+  }
+
+  [[nodiscard]] HostLaunchOptions placed(std::size_t number) const {
+    HostLaunchOptions options = host(number);
+    options.placement = placement;
+    options.member.initial_backup = backup;
+    return options;
+  }
+  Service& add(std::size_t number) { return start(number, placed(number)); }
+  ClusterStatus::Host listed(std::size_t number) {
+    const ClusterStatus status = must((*this)[number].cluster_status());
+    for (const auto& each : status.hosts) {
+      if (each.member.id == (*this)[number].self().id) return each;
+    }
+    return {};
+  }
+  void await_replicas(std::size_t number, std::size_t count) {
+    wait_until([&] { return listed(number).replicas == count; });
+  }
+
+  PlacementOptions placement{.groups = kGroups};
+  std::string backup;
+};
+
+/// Gives each group one more command, after which it must have `count`.
+void count_to(const Service& host, int count) {
+  for (GroupId group; group.value < kGroups; ++group.value) {
+    CHECK(ask(host.replica(group), "a") == std::to_string(count));
+    CHECK(must(host.replica(group).query({})).view() == std::to_string(count));
+  }
+}
+
+void await_reason(const Service& host, std::string_view words) {
+  wait_until([&] {
+    return std::ranges::any_of(must(host.cluster_status()).waiting, [&](const std::string& each) {
+      return each.find(words) != std::string::npos;
+    });
+  });
+}
+
+TEST_CASE(
+    "A host that joins serves all groups, gets its share, and takes over from a retired one") {
+  Cluster cluster(1);
+  cluster.placement.replicas = 1;
+  count_to(cluster.add(0), 1);
+  must(cluster[0].pause_placement());
+  Service& second = cluster.add(1);
+  count_to(second, 2);
+  await_reason(second, "paused");
+  CHECK(second.stored_groups().empty());
+  CHECK(must(second.locate()).at(0).id == cluster[0].self().id);
+  CHECK_THAT(message_of(second.query(Bytes::copy_of("what"))), Catch::Contains("ask nothing"));
+
+  must(second.pause_placement(false));
+  cluster.await_replicas(1, kGroups / 2);
+  CHECK(error_of(second.retire(NodeId{7})) == Errc::peer_not_found);
+  must(second.retire(cluster[0].self().id));
+  wait_until([&] { return cluster.listed(0).is_empty; });
+  count_to(cluster[0], 3);
+  cluster.stop(0);
+  count_to(second, 4);
+}
+
+TEST_CASE("A call or a higher number in the options adds groups") {
+  Cluster cluster(1);
+  Service& host = cluster.add(0);
+  count_to(host, 1);
+  CHECK(error_of(host.replica(GroupId{99}).propose(Bytes::copy_of("a"))) == Errc::not_found);
+  must(host.add_groups({GroupId{0}, GroupId{99}}));
+  CHECK(ask(host.replica(GroupId{99}), "a") == "1");
+  cluster.stop(0);
+  ++cluster.placement.groups;
+  CHECK(ask(cluster.add(0).replica(GroupId{kGroups}), "a") == "1");
+  count_to(cluster[0], 2);
+}
+
+TEST_CASE("An existing cluster switches the placement on host by host, and keeps its replicas") {
+  Cluster cluster(3);
+  for (std::size_t each = 0; each < 3; ++each) {
+    Service& host = cluster.start(each, cluster.host(each));
+    for (GroupId group; group.value < kGroups; ++group.value)
+      must(host.start_replica(group, {host.founding_hosts()}));
+  }
+  CHECK(error_of(cluster[0].cluster_status()) == Errc::not_supported);
+  int count = 1;
+  count_to(cluster[0], count);
+  const auto voters = must(cluster[0].status()).membership->voters;
+  for (std::size_t each = 0; each < 3; ++each) {
+    cluster.stop(each);
+    count_to(cluster.add(each), ++count);
+  }
+  cluster.await_replicas(2, kGroups);
+  CHECK(must(cluster[0].status()).membership->voters == voters);
+  cluster.add(3);
+  cluster.await_replicas(3, 3);
+  count_to(cluster[3], ++count);
+}
+
+TEST_CASE("A founding host on an empty directory founds nothing, and serves with its own again") {
+  Cluster cluster(3);
+  for (std::size_t each = 0; each < 3; ++each)
+    cluster.add(each);
+  count_to(cluster[2], 1);
+  wait_until([&] { return must(cluster[2].cluster_status()).waiting.empty(); });
+  cluster.stop(2);
+  HostLaunchOptions unmounted = cluster.placed(2);
+  unmounted.member.data_dir += "-empty";
+  await_reason(cluster.start(2, unmounted), "another data directory");
+  CHECK(cluster[2].stored_groups().empty());
+  count_to(cluster[0], 2);
+  cluster.stop(2);
+  count_to(cluster.add(2), 3);
+}
+
+/// Writes a backup twice, so that each group has two commands, and returns the groups' files.
+std::vector<std::filesystem::path> back_up(const std::string& directory) {
+  Cluster cluster(2);
+  cluster.placement.replicas = 1;
+  cluster.add(0);
+  cluster.add(1);
+  for (const int count : {1, 2}) {
+    count_to(cluster[1], count);
+    must(cluster[0].backup_cluster(directory));
+  }
+  std::vector<std::filesystem::path> files;
+  for (const auto& each : std::filesystem::directory_iterator(directory)) {
+    if (each.path().extension() == ".backup") files.push_back(each.path());
+  }
+  REQUIRE(files.size() == kGroups);
+  return files;
+}
+
+TEST_CASE("A cluster of another size starts from a backup, but not while a file is wrong") {
+  const TemporaryDirectory root;
+  Cluster cluster(3);
+  cluster.backup = root / "backup";
+  const std::filesystem::path file = back_up(cluster.backup).front();
+  const auto require_refusal = [&](const std::filesystem::path& cause) {
+    CHECK_THAT(message_of(Service::start(cluster.placed(0))), Catch::Contains(cause.string()));
+  };
+  for (const auto& wrong : {file, file.parent_path() / "MANIFEST"}) {
+    std::filesystem::rename(wrong, root / "sound");
+    require_refusal(wrong);
+    std::filesystem::copy(root / "sound", wrong);
+    std::fstream(wrong).seekp(40) << '#';
+    require_refusal(wrong);
+    const auto other =
+        make_snapshot_source({{}, std::make_shared<const Membership>()}, Bytes::copy_of("7"));
+    must(write_backup(*other, wrong));
+    require_refusal(wrong);
+    std::filesystem::rename(root / "sound", wrong);
+  }
+  for (std::size_t each = 0; each < 3; ++each)
+    cluster.add(each);
+  count_to(cluster[0], 3);
+  wait_until([&] { return must(cluster[0].cluster_status()).waiting.empty(); });
+  std::filesystem::remove_all(cluster.backup);
+  cluster.stop(0);
+  count_to(cluster.add(0), 4);
+  count_to(cluster.add(3), 5);
+}
+
+TEST_CASE("Calls that cannot be routed take bounded memory, and end by their limit or the stop") {
+  Cluster cluster(3);
+  HostLaunchOptions options = cluster.placed(0);
+  options.tune = [](HostOptions& own) { own.max_held_bytes = 16 << 20; };
+  const Service& host = cluster.start(0, options);
+  const Bytes command = Bytes::copy_of(std::string(1 << 20, 'a'));
+  CHECK(error_of(host.query({}, {.timeout = std::chrono::milliseconds(10)})) == Errc::timed_out);
+  std::atomic<int> failures = 0;
+  for (int each = 0; each < 16; ++each)
+    host.propose(command, {}, [&](const Result<ProposeResult>& done) { failures += done ? 0 : 1; });
+  CHECK(error_of(host.propose(command)) == Errc::overloaded);
+  cluster.stop(0);
+  CHECK(failures == 16);
+}
+
+}  // namespace raftkit::test::placed
