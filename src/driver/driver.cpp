@@ -170,7 +170,6 @@ void Driver::tick() {
   retention_.tick();
   handover_.tick({.now = now_,
                   .takes_requests = takes_requests(),
-                  .takes_proposals = !refusal(),
                   .is_stopping = life_.is_stopping(),
                   .is_log_full = is_log_full(),
                   .is_applying = applied_ < dispatched_.last.index,

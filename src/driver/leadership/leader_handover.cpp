@@ -159,7 +159,7 @@ void LeaderHandover::tick(const View& view, const Writes& writes) {
   } else {
     attempts_ = {};
   }
-  if (leads && view.has_witness && view.takes_proposals) {
+  if (leads && view.has_witness && !view.is_log_full) {
     leave_slow_disk();
   } else {
     lag_ = {};

@@ -29,7 +29,6 @@ class LeaderHandover {
   struct View {
     std::uint64_t now = 0;  ///< in ticks
     bool takes_requests = false;
-    bool takes_proposals = false;
     bool is_stopping = false;
     bool is_log_full = false;
     bool is_applying = false;

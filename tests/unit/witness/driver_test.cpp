@@ -278,6 +278,7 @@ TEST_CASE("A leader with only the witness left tries no hand-over", "[witness][d
 
 TEST_CASE("A leader hands over if its disk alone is always slow", "[witness][W11]") {
   const bool are_both_slow = GENERATE(false, true);
+  const bool fills_memory = GENERATE(false, true);
   Group group({2, 1});
 
   for (int write = 0; write < 3; ++write) {
@@ -285,7 +286,9 @@ TEST_CASE("A leader hands over if its disk alone is always slow", "[witness][W11
     group.hold(1, Port::disk);
     if (are_both_slow) group.hold(2, Port::disk);
     group.propose(1, "a");
+    group.node(1).set_short_of_memory(fills_memory);
     group.tick_all(kTimeout + 2);
+    group.node(1).set_short_of_memory(false);
     group.resume(1, Port::disk);
     group.resume(2, Port::disk);
     group.settle();
