@@ -59,16 +59,17 @@ class Cluster:
 
     def work_until_even(self) -> None:
         """Counts and reads words through any host meanwhile."""
-        deadline, shown = time.monotonic() + STEP_SECONDS, ""
-        while not self.is_even(shown):
+        deadline, status = time.monotonic() + STEP_SECONDS, ""
+        while not self.is_even(status):
             for word in [f"word{random.randrange(200)}" for _ in range(20)]:
                 self.counts[word] += 1
                 self.expect(word, self.counts[word])
                 self.expect(f"?{word}", self.counts[word])
-            if (status := self.ask(min(self.hosts), "/status")) != shown:
-                print("   ", shown := status, flush=True)
+            before, status = status, self.ask(min(self.hosts), "/status")
+            if status.split(";")[0] != before.split(";")[0]:
+                print("   ", status.split(";")[0], flush=True)
             if time.monotonic() > deadline:
-                sys.exit(f"the replicas are not spread evenly after {STEP_SECONDS} seconds")
+                sys.exit(f"the replicas are not spread evenly after {STEP_SECONDS} seconds: {status}")
 
 
 def run(cluster: Cluster) -> None:

@@ -137,7 +137,7 @@ void Planner::review_group(GroupId id, const Survey::Group& seen) {
   } else if (next.stage == Stage::sought) {
     wait(id, "no listed host has a replica; call add_groups() if the group is a new one");
   } else if (next.stage == Stage::placed) {
-    wait(id, "no leader has reported; a group that has lost its quorum for good needs an operator");
+    wait(id, "no leader has reported");
   }
   if (!next.founders.empty()) order_founding(id, seen);
   for (const NodeId host : next.hosts)
