@@ -88,19 +88,26 @@ std::size_t SimLog::count_survivors(GroupId group, const Model& model) {
   if (!loaded && is_excused(loaded.error())) return 0;
   require(loaded && *loaded, "durability: group ", group.value, " cannot be loaded after a crash");
 
-  LoadedLog expected = model.durable.log;
+  auto expected = model.durable;
+  // A write that replaces lost entries can leave the log's shape as it was.
+  const auto is_expected = [&] {
+    if (!storage::is_same(**loaded, expected.log)) return false;
+    if (std::ranges::count(expected.entries, EntryType::lost, &Entry::type) == 0) return true;
+    const auto found = files_.read_all(group);
+    return !found || found->entries == expected.entries;
+  };
   std::size_t kept = 0;
-  for (; !storage::is_same(**loaded, expected); ++kept) {
+  for (; !is_expected(); ++kept) {
     if (kept == model.unsynced.size() && damage_ == DamageScope::anywhere) return 0;  // See load().
     require(kept < model.unsynced.size(),
             "durability: after a crash, group ",
             group.value,
             " does not hold its durable log and a prefix of its other changes");
     if (const auto* batch = std::get_if<PersistBatch>(&model.unsynced[kept])) {
-      static_cast<void>(storage::apply(expected, *batch));
+      if (storage::apply(expected.log, *batch)) expected.take(*batch);
     } else {
       const auto& compaction = std::get<LogCompaction>(model.unsynced[kept]);
-      static_cast<void>(storage::compact(expected, compaction.snapshot, compaction.keep_from));
+      static_cast<void>(expected.compact(compaction.snapshot, compaction.keep_from));
     }
   }
   return kept;
