@@ -70,8 +70,7 @@ void Failover::tick() {
 bool Failover::defies_leader() const {
   const DriverOptions& options = state_.options();
   return !state_.leads() && state_.now() > options.raft.election_timeout_ticks &&
-         !promise_.is_inherited(ports_) &&
-         reports_.health_of(options.self.id).condition != Condition::cannot_write;
+         !promise_.is_inherited(ports_) && !reports_.health_of(options.self.id).cannot_write();
 }
 
 bool Failover::is_challenging() const {

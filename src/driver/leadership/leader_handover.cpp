@@ -199,9 +199,7 @@ void LeaderHandover::watch_quorum() {
     return member != status.progress.end() && is_responding(*member, connected_) ? &*member
                                                                                  : nullptr;
   };
-  const auto can_write = [this](NodeId voter) {
-    return reports_.health_of(voter).condition != Condition::cannot_write;
-  };
+  const auto can_write = [this](NodeId voter) { return !reports_.health_of(voter).cannot_write(); };
   // A link that drops only this leader's messages still counts as connected.
   const auto helps = [&](NodeId voter) {
     const ProgressStatus* member = find(voter);

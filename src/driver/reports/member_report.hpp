@@ -29,6 +29,12 @@ struct MemberHealth {
 
   [[nodiscard]] bool works() const { return condition == Condition::works; }
   [[nodiscard]] bool has_state() const { return condition < Condition::unsound; }
+  /// An unsound member whose disk is full or hangs gives that as its cause.
+  [[nodiscard]] bool cannot_write() const {
+    return condition == Condition::cannot_write ||
+           (condition == Condition::unsound &&
+            (error == Errc::out_of_space || error == Errc::timed_out));
+  }
   /// Returns whether it may be promoted (C1). Every member starts with index 1, without a state.
   [[nodiscard]] bool works_up_to(Index goal) const {
     return works() && applied >= goal && applied > Index{1};

@@ -16,12 +16,12 @@ namespace {
 /// disk hangs later, the old report must not keep nodes 2 and 3 from replacing it. (C6)
 void outdate(ReportExchange::Known& known, const DriverState& leader) {
   constexpr std::uint64_t silent_timeouts = 3;
-  if (known.health.condition != Condition::cannot_write ||
+  if (!known.health.cannot_write() ||
       leader.now() <
           known.heard_at + silent_timeouts * leader.options().raft.election_timeout_ticks)
     return;
-  known.health.condition = Condition::busy;
-  known.health.error = Errc::timed_out;
+  known.health.error = known.health.has_state() ? Errc::timed_out : Errc::damaged;
+  if (known.health.has_state()) known.health.condition = Condition::busy;
 }
 
 }  // namespace
@@ -169,9 +169,11 @@ MemberHealth ReportExchange::health_of(NodeId member) const {
     return MemberHealth{state_.applied_index(), condition, error, own_snapshot_.is_on_its_way};
   };
   if (probation_.is_waiting()) return with(Condition::unsound, Errc::history_mismatch);
+  const Condition without_disk =
+      repairs_.is_damaged() ? Condition::unsound : Condition::cannot_write;
+  if (state_.is_log_full()) return with(without_disk, Errc::out_of_space);
+  if (handover_.is_log_stalled()) return with(without_disk, Errc::timed_out);
   if (repairs_.is_damaged()) return with(Condition::unsound, Errc::damaged);
-  if (state_.is_log_full()) return with(Condition::cannot_write, Errc::out_of_space);
-  if (handover_.is_log_stalled()) return with(Condition::cannot_write, Errc::timed_out);
   if (own_snapshot_.error != Errc{}) return with(Condition::cannot_catch_up, own_snapshot_.error);
   if (state_.is_state_full()) return with(Condition::busy, Errc::out_of_space);
   if (handover_.is_stalled()) return with(Condition::busy, Errc::timed_out);
@@ -455,9 +457,7 @@ bool ReportExchange::is_exchanging() const {
 }
 
 bool ReportExchange::knows_one_that_cannot_write() const {
-  const auto cannot_write = [this](NodeId member) {
-    return health_of(member).condition == Condition::cannot_write;
-  };
+  const auto cannot_write = [this](NodeId member) { return health_of(member).cannot_write(); };
   return cannot_write(state_.options().self.id) ||
          std::ranges::any_of(peers_, cannot_write, &Peer::id);
 }

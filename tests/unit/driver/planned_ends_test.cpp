@@ -28,6 +28,7 @@ TEST_CASE("A stop waits for its commands, but only for an election timeout", "[d
   bool may_end = false;
   group.hold(member, Port::network);
   const auto answer = group.propose(member, "a");
+  group.settle();
   group.node(member).begin_stop([&] { may_end = true; }, driver::Driver::HandOver::skip);
   group.tick_all(2);
   CHECK_FALSE(may_end);

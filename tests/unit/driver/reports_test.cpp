@@ -397,6 +397,22 @@ TEST_CASE("The others replace a leader that is blocked and cannot reach a succes
   CHECK((group.node(2).leads() || group.node(3).leads()));
 }
 
+TEST_CASE("A damaged member says that it cannot write, until that report is old",
+          "[driver][reports]") {
+  Group group;
+  const auto seen = [&] { return group.node(1).reports().health_of(NodeId{3}); };
+  group.node(3).log_is_full(Errc::out_of_space);
+  group.node(3).repairs().report_damage(Errc::damaged);
+  group.tick_all(2);
+  CHECK(seen().cannot_write());
+
+  group.is_lost = [](const Envelope& each) { return each.from == NodeId{3}; };
+  group.tick_all(4 * kElectionTimeout);
+
+  CHECK_FALSE(seen().cannot_write());
+  CHECK_FALSE(seen().has_state());
+}
+
 // --- distance
 
 TEST_CASE("A distant leader that stops stays to refuse the proposals on their way",
