@@ -313,6 +313,15 @@ void Driver::on_forwarded(const Envelope& envelope, ProposeRequest& request) {
   if (is_change && response.first) flush();  // is_leaving() must know it at the next message.
 }
 
+/// A new member waits with its commands, because its first snapshot could cover them and so hide
+/// their results.
+bool Driver::may_submit() const {
+  if (life_.is_about_to_end() || failover_.follows_departed_leader()) return false;
+  if (leads()) return true;
+  return has_been_member() ? !is_leaving(options_.self.id)
+                           : !proposals_.has_commands_under_way(true);
+}
+
 /// A member gets no entries after its removal, so it would never learn what became of a command
 /// that is appended behind it.
 bool Driver::is_leaving(NodeId member) const {
@@ -417,10 +426,7 @@ void Driver::flush() {
   while (!life_.failure()) {
     publication_.flush();
     if (is_log_full()) proposals_.refuse_queued(Errc::out_of_space);
-    if (proposals_.has_queued() && !life_.is_about_to_end() &&
-        !failover_.follows_departed_leader() &&
-        (leads() || !has_been_member() || !is_leaving(options_.self.id)))
-      proposals_.submit(node_, contacts_.connected());
+    if (proposals_.has_queued() && may_submit()) proposals_.submit(node_, contacts_.connected());
     check_lease();
     reads_.submit(node_);
     if (!node_.has_ready()) break;

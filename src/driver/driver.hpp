@@ -219,6 +219,7 @@ class Driver final : public DriverState,
   void settle_stop();
   void maybe_stop_as_removed();
   [[nodiscard]] bool is_leaving(NodeId member) const;
+  [[nodiscard]] bool may_submit() const;
   /// Whether the core took it in.
   bool step(Envelope&& envelope);
   /// Returns whether the message is not for the core, because of a promise or a blocked leader.
