@@ -167,6 +167,7 @@ if(RAFTKIT_BUILD_EXAMPLES)
   add_subdirectory(invocations)
   add_subdirectory(states)
   add_subdirectory(clients/kubernetes)
+  add_subdirectory(control)
 endif()
 # package/consumer builds it against the installation. This target tells clang-tidy how to compile it.
 add_executable(consumer_node EXCLUDE_FROM_ALL consumer/node/main.cpp)
@@ -174,7 +175,7 @@ target_link_libraries(consumer_node PRIVATE raftkit::runtime raftkit::transport 
 if(NOT RAFTKIT_SANITIZE)  # who uses the package would have to sanitize, too
   get_property(installed GLOBAL PROPERTY RAFTKIT_LAYERS)
   list(TRANSFORM installed PREPEND raftkit_)
-  list(APPEND installed raftkit-inspect $<TARGET_NAME_IF_EXISTS:kvstore> $<TARGET_NAME_IF_EXISTS:api_reference>)
+  list(APPEND installed raftkit-ctl raftkit-inspect $<TARGET_NAME_IF_EXISTS:kvstore> $<TARGET_NAME_IF_EXISTS:api_reference>)
   # package_test(<name> <script> <argument>...): the script also gets the build directory, a scratch directory and a port.
   function(package_test name script)
     raftkit_test_ports(port)

@@ -87,6 +87,11 @@ struct MemberOptions {
   std::uint64_t max_repairs = 3;
   /// Lets the member take part in spite of a stored verdict; see NodeOptions::withdraw_verdict.
   bool withdraw_verdict = false;
+  /// The addresses of the status page, the probes and the metrics. By default there is none.
+  std::vector<Url> listen_status_urls = {};
+  /// The certificate for the https URLs among `listen_status_urls`. With a trusted CA, clients need
+  /// a certificate too.
+  TlsOptions status_tls = {};
 
   /// Whole heartbeat intervals in an election timeout, at least 5 if validate() agrees.
   [[nodiscard]] std::uint64_t election_timeout_ticks() const {

@@ -56,6 +56,7 @@ class Instance {
   std::unique_ptr<StateMachine> state_machine_;  // null for a witness
   std::unique_ptr<Node> node_;                   // uses what stands before it
   Subscription until_move_is_recorded_;
+  std::shared_ptr<void> control_;  // uses the node
 };
 
 /// Starts a member as etcd starts one. The first time, the --initial options decide who belongs to

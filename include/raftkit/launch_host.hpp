@@ -72,6 +72,7 @@ class HostInstance {
   std::unique_ptr<storage::FileLock> lock_;
   std::unique_ptr<Host> host_;                 // uses the members above
   placement::Placement* placement_ = nullptr;  // The host owns it.
+  std::shared_ptr<void> control_;              // uses the host
 };
 
 /// Starts a host. One that owns its replicas then starts the stored ones in the background. Blocks

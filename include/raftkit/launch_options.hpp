@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "raftkit/config.hpp"
 #include "raftkit/disk.hpp"
@@ -37,6 +38,15 @@ using StateMachineFactory =
 /// later, the log is taken for lost.
 using LogFactory = std::function<Result<std::unique_ptr<LogStorage>>(storage::Disk& disk,
                                                                      const std::string& directory)>;
+
+/// What an operator may do with raftkit-ctl, which docs/control.md describes.
+struct ControlOptions {
+  /// Whether the member opens the tool's local socket, and takes its commands from other members.
+  bool is_enabled = true;
+  /// Decides on each command by its name, such as "remove". The operator sees the message of an
+  /// error. Several threads may call it at once. If it is empty, all commands are permitted.
+  std::function<Result<void>(std::string_view command)> permit = {};
+};
 
 /// The options with which launch() or Service::start() starts a member.
 struct LaunchOptions {
@@ -82,6 +92,8 @@ struct LaunchOptions {
   SeedFactory seed = {};
   /// Supplies the connections to peers, in place of the peer port. It may be null.
   std::shared_ptr<Tunnel> tunnel = nullptr;
+  /// Restricts raftkit-ctl, or turns it off.
+  ControlOptions control = {};
 };
 
 /// The arguments of launch_host().
@@ -148,6 +160,8 @@ struct HostLaunchOptions {
   /// With a value, the cluster places the groups itself, and a Service takes proposals and queries
   /// for all of them. --initial-backup then names a directory of Service::backup_cluster().
   std::optional<PlacementOptions> placement = {};
+  /// Restricts raftkit-ctl, or turns it off.
+  ControlOptions control = {};
 };
 
 /// The exit status of a member that was removed from the cluster. Restarting such a member is

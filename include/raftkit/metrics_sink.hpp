@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <string_view>
 
 #include "raftkit/types.hpp"
@@ -139,6 +140,10 @@ class MetricsSink {
   /// Sets a gauge of a Host, which calls this when the value has changed. A sink that wraps another
   /// one must forward this call.
   virtual void set_host_gauge(HostGaugeMetric /*gauge*/, std::uint64_t /*value*/) {}
+
+  /// Returns all metrics in Prometheus' text format, or an empty string. Only a request for
+  /// /metrics on the status port calls it, on a thread of that port.
+  [[nodiscard]] virtual std::string prometheus_text() { return {}; }
 };
 
 /// All values of CounterMetric.

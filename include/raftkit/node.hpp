@@ -674,6 +674,7 @@ class Node {
  private:
   friend class Session;  // may be there when the node is gone
   friend class Host;
+  friend class runtime::Group;
   friend class runtime::ReplicaOwner;
   explicit Node(std::shared_ptr<runtime::Group> impl);
 

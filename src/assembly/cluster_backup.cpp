@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <sstream>
-#include <thread>
 
 #include "raftkit/crc32c.hpp"
 #include "raftkit/detail/answer.hpp"
 
+#include "assembly/awaited.hpp"
 #include "config/digest.hpp"
 #include "placement/placement.hpp"
 
@@ -39,7 +39,8 @@ Result<std::string> hash_of_file(storage::Disk& disk, const std::string& path) {
 /// The state of a group, from any of its replicas.
 class FetchedState final : public SnapshotSource {
  public:
-  FetchedState(placement::Placement& cluster, GroupId group) : cluster_(cluster), group_(group) {
+  FetchedState(placement::Placement& cluster, GroupId group, std::stop_token stop)
+      : cluster_(cluster), group_(group), stop_(std::move(stop)) {
     fetch();
   }
 
@@ -60,14 +61,15 @@ class FetchedState final : public SnapshotSource {
  private:
   void fetch() {
     offset_ = 0;
-    piece_ = detail::answer_to<placement::StatePiece>(detail::Wait{}, [this](auto answer) {
-      cluster_.fetch(host_,
-                     {group_, piece_->stream},
-                     [this, answer](NodeId asked, Result<placement::StatePiece> piece) {
-                       host_ = asked;
-                       answer.give(std::move(piece));
-                     });
-    });
+    using Fetched = std::pair<NodeId, Result<placement::StatePiece>>;
+    const Awaited<Fetched> fetched;
+    cluster_.fetch(host_,
+                   {group_, piece_->stream},
+                   [fetched](NodeId asked, Result<placement::StatePiece> piece) {
+                     fetched(Fetched(asked, std::move(piece)));
+                   });
+    const auto given = fetched.wait(stop_);
+    std::tie(host_, piece_) = given ? *given : Fetched({}, given.error());
     if (!piece_) return;
     Membership members;
     members.level = piece_->level;
@@ -76,6 +78,7 @@ class FetchedState final : public SnapshotSource {
 
   placement::Placement& cluster_;
   GroupId group_;
+  std::stop_token stop_;
   NodeId host_;
   SnapshotMeta meta_;
   Result<placement::StatePiece> piece_ = placement::StatePiece();
@@ -85,13 +88,15 @@ class FetchedState final : public SnapshotSource {
 Result<BackupInfo> back_up_group(placement::Placement& cluster,
                                  GroupId group,
                                  const std::string& path,
-                                 const BackupOptions& options) {
+                                 const BackupOptions& options,
+                                 const std::stop_token& stop) {
   constexpr int most_attempts = 15;
   for (int attempt = 1;; ++attempt) {
-    FetchedState state(cluster, group);
+    FetchedState state(cluster, group, stop);
     auto written = write_backup(state, path, options);
     if (written || !state.may_retry() || attempt == most_attempts) return written;
-    std::this_thread::sleep_for(attempt * std::chrono::milliseconds(100));  // for an election
+    // The group may be electing a leader.
+    if (!sleep_unless(stop, attempt * std::chrono::milliseconds(100))) return Errc::stopped;
   }
 }
 
@@ -117,7 +122,8 @@ void tidy_up(storage::Disk& disk, const std::string& directory) {
 
 Result<void> write_groups(placement::Placement& cluster,
                           const std::string& directory,
-                          const BackupOptions& options) {
+                          const BackupOptions& options,
+                          const std::stop_token& stop) {
   storage::Disk& disk = *options.disk;
   const std::string unnamed = directory + "/unfinished";
   std::uint64_t earlier_bytes = 0;
@@ -127,7 +133,7 @@ Result<void> write_groups(placement::Placement& cluster,
                                }};
   Manifest manifest;
   for (const GroupId group : cluster.status().groups) {
-    const auto written = back_up_group(cluster, group, unnamed, counting);
+    const auto written = back_up_group(cluster, group, unnamed, counting, stop);
     const auto hash = written ? hash_of_file(disk, unnamed) : written.error();
     if (!hash)
       return Error(
@@ -197,18 +203,20 @@ Result<void> Manifest::verify(storage::Disk& disk,
 
 Result<void> back_up_cluster(placement::Placement& cluster,
                              const std::string& directory,
-                             const BackupOptions& options) {
+                             const BackupOptions& options,
+                             const std::stop_token& stop) {
+  if (auto allowed = detail::check_may_block(); !allowed) return allowed;
   storage::Disk& disk = options.disk == nullptr ? storage::posix_disk() : *options.disk;
   // The list must be the newest one, or a group could be left out.
-  auto done = detail::answer_to<void>(detail::Wait{}, [&](auto answer) {
-    cluster.change({}, {answer.give, cluster.executor()});
-  });
+  const Awaited<void> listed;
+  cluster.change({}, {listed, cluster.executor()});
+  auto done = listed.wait(stop);
   if (!done && done.error() == Errc::commit_unknown)
     return Error(Errc::no_leader, "the list of hosts has no quorum");
   if (done) done = disk.create_directories(directory);
   const auto lock = done ? disk.lock(directory + "/lock") : done.error();
   if (!lock) return lock.error();
-  done = write_groups(cluster, directory, {&disk, options.progress});
+  done = write_groups(cluster, directory, {&disk, options.progress}, stop);
   tidy_up(disk, directory);
   return done;
 }

@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <map>
+#include <stop_token>
 #include <string>
 
 #include "raftkit/backup.hpp"
@@ -34,6 +35,7 @@ struct Manifest {
 /// Implements Service::backup_cluster(). Blocks.
 [[nodiscard]] Result<void> back_up_cluster(placement::Placement& cluster,
                                            const std::string& directory,
-                                           const BackupOptions& options);
+                                           const BackupOptions& options,
+                                           const std::stop_token& stop = {});
 
 }  // namespace raftkit::assembly

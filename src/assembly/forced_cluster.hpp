@@ -19,4 +19,13 @@ namespace raftkit::assembly {
                                              const config::MemberOptions& options,
                                              LogSink& log);
 
+/// Makes the next start force a new cluster. `last` is the end of the member's log.
+[[nodiscard]] Result<void> plan_recovery(storage::Disk& disk,
+                                         const std::string& data_directory,
+                                         Index last);
+/// The plan is void if the log has grown since, because the member has had a leader then.
+[[nodiscard]] bool is_recovery_planned(storage::Disk& disk,
+                                       const std::string& data_directory,
+                                       LogStorage& log_store);
+
 }  // namespace raftkit::assembly

@@ -276,7 +276,8 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
             assembly::check_log_is_begun(*log_store_, path_of(*log_kind_), path("identity"));
         !used)
       return used;
-    if (!options_.member.force_new_cluster)
+    if (!options_.member.force_new_cluster &&
+        !assembly::is_recovery_planned(disk_, options_.member.data_dir, *log_store_))
       return assembly::check_not_alone(*identity_, options_.member, *log_store_, {GroupId{}});
     return assembly::force_new_cluster(
         disk_, *log_store_, *identity_, options_.member, *options_.log_sink);
@@ -319,7 +320,7 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
                               .snapshots = std::move(snapshots_),
                               .transport = *std::move(tcp),
                               .state_machine = instance_->state_machine(),
-                              .log_sink = options_.log_sink,
+                              .log_sink = events_,
                               .metrics = options_.metrics});
     if (!node) return std::move(node).error();
     instance_->node_ = *std::move(node);
@@ -327,6 +328,8 @@ class Launcher : assembly::Startup<LaunchOptions, NodeOptions> {
       instance_->until_move_is_recorded_ =
           advertised.save_when_recorded(*instance_->node_, executor_, options_.log_sink);
     }
+    control_->start(target_of(runtime::Group::of(*instance_->node_).engine(), tuned->self));
+    instance_->control_ = std::move(control_);
     return {};
   }
 

@@ -83,9 +83,14 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     instance->max_command_bytes_ = options_.max_command_bytes;
     instance->self_ = host_options_.self;
     instance->founding_hosts_ = identity_->founders;
+    runtime::GroupManager& manager = runtime::GroupManager::of(*instance->host_);
     if (options_.placement)
-      instance->placement_ = &placement::Placement::attach(
-          runtime::GroupManager::of(*instance->host_), std::move(setup_));
+      instance->placement_ = &placement::Placement::attach(manager, std::move(setup_));
+    control::Target target = target_of(manager.engine(), host_options_.self);
+    target.host = &manager;
+    target.cluster = instance->placement_;
+    control_->start(target);
+    instance->control_ = std::move(control_);
     return instance;
   }
 
@@ -166,6 +171,7 @@ class HostLauncher : assembly::Startup<HostLaunchOptions, HostOptions> {
     if (auto saved = advertised_.are_new() ? advertised_.save() : Result<void>(); !saved)
       return assembly::in_context("--data-dir " + options_.member.data_dir, saved.error());
     parts->metrics = options_.metrics;
+    parts->log_sink = events_;
     parts->transport = transport_;
     if (options_.state_machine) add_factory(*parts);
     if (options_.placement) placement::Placement::prepare(*parts);

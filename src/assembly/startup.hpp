@@ -17,6 +17,7 @@
 
 #include "assembly/admission.hpp"
 #include "assembly/advertised_urls.hpp"
+#include "assembly/control/control.hpp"
 #include "assembly/data_directory.hpp"
 #include "assembly/identity.hpp"
 #include "assembly/listen_probe.hpp"
@@ -41,11 +42,13 @@ class Startup {
  protected:
   explicit Startup(Options options) : options_(std::move(options)), disk_(choose_disk()) {
     if (!options_.log_sink) options_.log_sink = null_log_sink();
+    events_ = std::make_shared<control::RecentEvents>(options_.log_sink);
   }
 
   /// Checks the options and the peer port, locks the data directory, and prepares TLS.
   Result<void> open_member() {
     auto done = complete_and_validate();
+    if (done) done = control_->listen(options_.member, options_.log_sink, options_.metrics);
     if (done && opens_peer_port_) done = check_peer_port();
     if (done) done = take_directory();
     return done ? prepare_peer_tls() : done;
@@ -128,6 +131,10 @@ class Startup {
     });
   }
 
+  [[nodiscard]] control::Target target_of(runtime::Engine& engine, const Member& self) const {
+    return {&engine, self, &disk_, options_.member.data_dir, options_.control, events_};
+  }
+
   [[nodiscard]] PeerAccess peers() const { return {tls_, options_.tunnel}; }
   [[nodiscard]] std::string member_directory() const {
     return options_.member.data_dir + "/member";
@@ -143,6 +150,8 @@ class Startup {
   std::unique_ptr<storage::FileLock> lock_;
   TlsOptions tls_;  // of the peer port
   std::optional<Identity> identity_;
+  std::shared_ptr<control::RecentEvents> events_;  // the engine's log sink
+  std::shared_ptr<control::Control> control_ = std::make_shared<control::Control>();
   bool is_new_ = false;  // the identity comes from the options, not from stored or seeded data
   bool announces_move_ = false;
   bool opens_peer_port_ = options_.tunnel == nullptr;

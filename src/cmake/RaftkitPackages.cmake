@@ -15,8 +15,9 @@ set(CPACK_DEBIAN_RAFTKIT_LIBRARY_DESCRIPTION "embeddable Raft consensus library 
 raftkit replicates a state machine across a cluster and is configured like
 etcd. It also provides the Raft protocol without I/O, and a cluster simulator
 for testing state machines. This package contains the headers, the static
-libraries, the CMake and pkg-config files, the manual, and raftkit-inspect,
-which verifies the data of a stopped member.")
+libraries, the CMake and pkg-config files, the manual, raftkit-ctl, which
+operates a running member, and raftkit-inspect, which verifies the data of a
+stopped one.")
 # The static libraries work only with the Boost that they were built with.
 set(depends libboost-dev libboost${raftkit_version_of_Boost}-dev libssl-dev)
 foreach(library IN ITEMS leveldb spdlog yaml-cpp prometheus-cpp)

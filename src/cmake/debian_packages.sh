@@ -19,6 +19,7 @@ test_packages=(
   clang-format clang-tidy systemd systemd-container jq shellcheck e2fsprogs iproute2
   faketime nftables strace make file dpkg-dev mount openssl doxygen
   spin # for tests/model
+  chromium-driver fonts-dejavu-core # for the status page
   libisal-dev # for the releases that tests/scenario/released.sh builds
 )
 

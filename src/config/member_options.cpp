@@ -134,6 +134,25 @@ void add_clustering_group(OptionTable& table, MemberOptions& options) {
             bind(options.pre_vote));
 }
 
+void add_status_page(OptionTable& table, MemberOptions& options) {
+  const auto row = [](const char* name, const char* group, const char* help) {
+    return Option{.name = name, .group = group, .help = help, .is_replaceable = true};
+  };
+  table.add(row("listen-status-urls",
+                "Member",
+                "URLs on which to serve a read-only status page of the cluster, with /livez and "
+                "/readyz."),
+            bind(options.listen_status_urls));
+  table.add(row("status-cert-file", "Security", "TLS certificate (PEM) of the status page."),
+            bind(options.status_tls.cert_file));
+  table.add(row("status-key-file", "Security", "Private key (PEM) for --status-cert-file."),
+            bind(options.status_tls.key_file));
+  table.add(row("status-trusted-ca-file",
+                "Security",
+                "Trusted CA bundle (PEM). With it, clients of the status page need a certificate."),
+            bind(options.status_tls.trusted_ca_file));
+}
+
 void add_join_and_backups(OptionTable& table, MemberOptions& options) {
   table.add({.name = "initial-join",
              .group = "Clustering",
@@ -280,6 +299,7 @@ void add_member_options(OptionTable& table, MemberOptions& options) {
   add_clustering_group(table, options);
   add_join_and_backups(table, options);
   add_security_group(table, options);
+  add_status_page(table, options);
   add_logging_group(table, options);
   add_unsafe_group(table, options);
   table.add_check([&options](Run& run) -> Result<void> {

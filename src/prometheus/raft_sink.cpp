@@ -42,6 +42,7 @@ class RaftSink final : public MetricsSink {
     }
   }
 
+  std::string prometheus_text() override { return metrics_.text(); }
   void add(CounterMetric counter, std::uint64_t amount) override {
     const auto value = static_cast<double>(amount);
     if (auto* const shown = counters_.at(place(counter))) shown->Increment(value);

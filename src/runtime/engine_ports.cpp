@@ -65,6 +65,7 @@ Result<void> Engine::send_request(GroupId group, NodeId to, std::uint64_t id, By
 }
 
 Result<void> Engine::send_reply(GroupId group, NodeId to, std::uint64_t id, Result<Bytes> reply) {
+  if (group == GroupId{0} && request_transport_ == nullptr) return Errc::not_supported;
   if (group == GroupId{0}) return request_transport_->send_reply(to, id, std::move(reply));
   return group_transport_->send_group_reply(group, to, id, std::move(reply));
 }

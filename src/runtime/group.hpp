@@ -123,6 +123,10 @@ class Group final : private hub::ReplicaPorts,
   void stop(detail::Completion<error_code> done);
   /// The Node is destroyed. The state machine is not in use afterwards. Not from a worker.
   void close();
+  /// Returns a further handle, whose end leaves the group running. It does not keep the state
+  /// machine.
+  [[nodiscard]] std::shared_ptr<Node> borrow();
+  [[nodiscard]] static Group& of(Node& node) { return *node.impl_; }
 
   [[nodiscard]] GroupId id() const { return id_; }
   [[nodiscard]] bool is_witness() const { return is_witness_; }

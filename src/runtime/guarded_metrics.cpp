@@ -43,6 +43,9 @@ class GuardedMetrics final : public MetricsSink {
   void set_host_gauge(HostGaugeMetric gauge, std::uint64_t value) override {
     forward([&] { sink_->set_host_gauge(gauge, value); });
   }
+  std::string prometheus_text() override {
+    return sink_ == nullptr ? "" : sink_->prometheus_text();
+  }
   std::unique_ptr<PeerMetricsSink> open_peer(NodeId self, NodeId peer) override {
     std::unique_ptr<PeerMetricsSink> opened;
     forward([&] { opened = sink_->open_peer(self, peer); });

@@ -8,34 +8,50 @@
 
 namespace raftkit::runtime {
 
+namespace {
+
+// The IDs of the application's requests count up from below 2^63.
+constexpr std::uint64_t kMarkBits = std::uint64_t{0xff} << 56U;
+constexpr std::uint64_t kRequestMark = std::uint64_t{0xfe} << 56U;
+constexpr std::uint64_t kReplyMark = kMarkBits;
+
+}  // namespace
+
+bool HostRequests::uses_group_0(NodeId host) const {
+  return !engine_.is_hosted() || engine_.hub().links().is_single_node(host);
+}
+
 bool HostRequests::is_self(NodeId host) const {
   return host == engine_.options().hub.self;
 }
 
 bool HostRequests::can_reach(NodeId host) const {
   const hub::Links& links = engine_.hub().links();
-  return !is_stopped_ &&
-         (is_self(host) || (links.connection(host) != nullptr && links.is_heard(host)));
+  return !is_stopped_ && (is_self(host) || (links.connection(host) != nullptr &&
+                                            (links.is_heard(host) || uses_group_0(host))));
 }
 
 void HostRequests::ask(
     NodeId host, Topic topic, const Bytes& request, std::uint64_t timeout_ticks, Reply done) {
   if (!can_reach(host)) return done(is_stopped_ ? Errc::stopped : Errc::peer_unreachable);
   // The epoch keeps a reply to the previous process from matching.
-  const std::uint64_t id =
-      (engine_.options().hub.epoch + ++count_) << 8U | static_cast<std::uint8_t>(topic);
+  const std::uint64_t id = ((engine_.options().hub.epoch + ++count_) << 8U & ~kMarkBits) |
+                           static_cast<std::uint8_t>(topic);
   pending_.emplace(id, Pending{host, now_ + timeout_ticks + 1, std::move(done)});
   if (is_self(host)) return on_request(host, id, request);
-  if (const auto sent = engine_.send_request(kHostListGroup, host, id, request); !sent)
-    on_reply(host, id, sent.error());
+  const auto sent = uses_group_0(host) ? engine_.send_reply({}, host, id | kRequestMark, request)
+                                       : engine_.send_request(kHostListGroup, host, id, request);
+  if (!sent) on_reply(host, id, sent.error());
 }
 
 void HostRequests::on_request(NodeId from, std::uint64_t id, const Bytes& request) {
   auto reply = [this, from, id](Result<Bytes> outcome) {
     if (is_stopped_) return;
     if (is_self(from)) return on_reply(from, id, std::move(outcome));
-    const auto sent = engine_.send_reply(kHostListGroup, from, id, std::move(outcome));
-    if (!sent) static_cast<void>(engine_.send_reply(kHostListGroup, from, id, sent.error()));
+    const auto [group, marked] =
+        uses_group_0(from) ? std::pair(GroupId(), id | kReplyMark) : std::pair(kHostListGroup, id);
+    const auto sent = engine_.send_reply(group, from, marked, std::move(outcome));
+    if (!sent) static_cast<void>(engine_.send_reply(group, from, marked, sent.error()));
   };
   const auto handler = handlers_.find(static_cast<Topic>(id & 0xffU));
   handler == handlers_.end() ? reply(Errc::not_supported) : handler->second(from, request, reply);
@@ -47,6 +63,16 @@ void HostRequests::on_reply(NodeId from, std::uint64_t id, Result<Bytes> reply) 
   Reply done = std::move(found->second.done);
   pending_.erase(found);
   done(std::move(reply));
+}
+
+bool HostRequests::maybe_take(NodeId from, std::uint64_t id, const Result<Bytes>& reply) {
+  if (id < kRequestMark) return false;
+  if (id >= kReplyMark) {
+    on_reply(from, id & ~kMarkBits, reply);
+  } else if (reply) {
+    on_request(from, id & ~kMarkBits, *reply);
+  }
+  return true;
 }
 
 void HostRequests::on_lost(NodeId host) {
@@ -61,6 +87,7 @@ void HostRequests::tick() {
 
 void HostRequests::stop() {
   is_stopped_ = true;
+  handlers_.clear();
   fail_if(Errc::stopped, [](const Pending&) { return true; });
 }
 

@@ -14,10 +14,20 @@ namespace raftkit::runtime {
 class Engine;
 
 /// On the wire, as the last byte of a request's ID: never reuse a value.
-enum class Topic : std::uint8_t { host_list = 1, poll = 2, propose = 3, query = 4, state = 5 };
+enum class Topic : std::uint8_t {
+  host_list = 1,
+  poll = 2,
+  propose = 3,
+  query = 4,
+  state = 5,
+  report = 6,
+  operation = 7
+};
 
 /// They travel as requests of kHostListGroup, which a host of 0.5.0 answers with peer_unreachable.
-/// Owner: the engine's strand, on which all functions are called too.
+/// A single Node carries only group 0, whose requests an older release would pass to the
+/// application. There both directions travel as replies with marked IDs, which it drops. Owner: the
+/// engine's strand, on which all functions are called too.
 class HostRequests {
  public:
   using Reply = base::UniqueFunction<void(Result<Bytes>)>;
@@ -33,6 +43,8 @@ class HostRequests {
 
   void on_request(NodeId from, std::uint64_t id, const Bytes& request);
   void on_reply(NodeId from, std::uint64_t id, Result<Bytes> reply);
+  /// Returns false for a reply of group 0 that is the application's.
+  [[nodiscard]] bool maybe_take(NodeId from, std::uint64_t id, const Result<Bytes>& reply);
   void on_lost(NodeId host);
   void tick();
   void stop();
@@ -45,6 +57,7 @@ class HostRequests {
   };
 
   void fail_if(Errc why, const std::function<bool(const Pending&)>& is_over);
+  [[nodiscard]] bool uses_group_0(NodeId host) const;
   [[nodiscard]] bool is_self(NodeId host) const;
 
   Engine& engine_;

@@ -42,7 +42,12 @@ std::vector<std::string> split_urls(const std::string& list) {
 Node::Node(std::shared_ptr<runtime::Group> impl) : impl_(std::move(impl)) {}
 
 Node::~Node() {
-  impl_->close();
+  if (impl_ != nullptr) impl_->close();
+}
+
+std::shared_ptr<Node> runtime::Group::borrow() {
+  return {new Node(shared_from_this()),
+          [](Node* node) { std::unique_ptr<Node>(node)->impl_.reset(); }};
 }
 
 Result<std::unique_ptr<Node>> Node::create(boost::asio::any_io_executor executor,

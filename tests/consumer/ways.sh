@@ -34,6 +34,7 @@ try_shared() {
   cmake --install build --prefix installed >install.log
   mv installed moved
   moved/bin/raftkit-inspect --version
+  moved/bin/raftkit-ctl --version
   run_example -DCMAKE_PREFIX_PATH="$scratch/moved"
   readelf --dynamic example/build/example | grep -E 'NEEDED.*libraftkit_assembly\.so(\.[0-9]+){3}\]'
   ctest --test-dir build --output-on-failure --parallel 2 -R '^unit/(storage|wire|transport|tls|logging)$'

@@ -48,6 +48,7 @@ files_of "${library[0]}" | grep -v '/cmake/\|/api/' >"$scratch/found"
   grep -rhoP --include=CMakeLists.txt '^raftkit_layer\(\K\w+' src | sed 's|.*|./usr/lib/libraftkit_&.a|'
   printf './usr/lib/pkgconfig/%s.pc\n' raftkit raftkit-core raftkit-node raftkit-rocksdb raftkit-testing
   printf '%s\n' ./usr/bin/raftkit-inspect ./usr/share/man/man1/raftkit-inspect.1.gz
+  printf './usr/%s\n' bin/raftkit-ctl share/man/man1/raftkit-ctl.1.gz share/bash-completion/completions/raftkit-ctl
   printf './usr/share/doc/libraftkit-dev/%s\n' copyright README.md CHANGELOG.md include/raftkit
   find docs examples/*/ -type f ! -path 'examples/kvstore/*' -printf './usr/share/doc/libraftkit-dev/%p\n'
 } | LC_ALL=C sort | compare "files of the library"

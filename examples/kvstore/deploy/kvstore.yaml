@@ -54,6 +54,9 @@
 # be an IP address or localhost.
 #listen-peer-urls: "http://localhost:2380"
 
+# URLs on which to serve a read-only status page of the cluster, with /livez and /readyz.
+#listen-status-urls: ""
+
 # Comma-separated URLs on which this member serves clients. Each URL serves both gRPC and HTTP/1.1.
 #listen-client-urls: "http://localhost:2379"
 
@@ -214,6 +217,15 @@
 # Validity period of the self-signed certificates that this member generates. Unit: years. Must be
 # from 1 to 100.
 #self-signed-cert-validity: 1
+
+# TLS certificate (PEM) of the status page.
+#status-cert-file: ""
+
+# Private key (PEM) for --status-cert-file.
+#status-key-file: ""
+
+# Trusted CA bundle (PEM). With it, clients of the status page need a certificate.
+#status-trusted-ca-file: ""
 
 # Comma-separated origins (URLs) whose web pages may call this server from a browser (CORS). *
 # allows all origins.

@@ -401,6 +401,23 @@ raftkit::LaunchOptions common_launch_options(const ServerOptions& options,
   launch.attributes[kLevelAttribute] = std::to_string(number_of(kLastAttributeLevel));
   launch.program_version = number_of(kNewestLevel);
   launch.admin_tool = "etcdctl";
+  launch.control.permit = [](std::string_view command) -> raftkit::Result<void> {
+    // The others would bypass kvstore's member IDs, its feature level or its backup format.
+    for (const char* safe : {"status",
+                             "wait",
+                             "groups",
+                             "members",
+                             "events",
+                             "move-leader",
+                             "snapshot",
+                             "compare",
+                             "repair"}) {
+      if (command == safe) return {};
+    }
+    return raftkit::Error(raftkit::Errc::not_supported,
+                          "kvstore does not take " + std::string(command) +
+                              " from raftkit-ctl: use etcdctl, as docs/runbooks.md describes");
+  };
   launch.version_json = version_json(options.reported_version);
   launch.max_command_bytes =
       std::max<std::size_t>(1, options.max_request_bytes);  // none is that short

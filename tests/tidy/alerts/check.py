@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks kvstore's alert rules and the Prometheus configuration of docs/monitoring.md with promtool.
+"""Checks the alert rules and the Prometheus configuration of docs/monitoring.md with promtool.
 
 Exit status: 0 all checks pass, 1 one fails, 77 promtool is not installed.
 """
@@ -37,7 +37,7 @@ def main():
         print("SKIPPED: promtool is not installed (Debian 12: package prometheus; Debian 13: package promtool)")
         return NOT_INSTALLED
     promtool("check", "rules", RULES)
-    promtool("test", "rules", TESTS)
+    promtool("test", "rules", TESTS, HERE / "library_test.yml")
     with tempfile.TemporaryDirectory() as directory:
         configuration = pathlib.Path(directory, "prometheus.yml")
         shown = pages.blocks(PAGE)["configuration of Prometheus"]

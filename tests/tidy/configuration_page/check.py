@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Fails when something that is made from the table of options is not what the table gives: the tables in
 docs/configuration.md and, under examples/kvstore, the sample of a configuration file, kvstore's manual page and its
-completion for bash. raftkit-inspect's manual page has to show what its --help prints.
+completion for bash. The manual pages of raftkit-inspect, and of raftkit-ctl beside it, have to show what --help prints.
 
 usage: check.py [CONFIGURATION_PAGE RAFTKIT_INSPECT] [--write]
   CONFIGURATION_PAGE  the program that prints the tables, and with an option the others; as RAFTKIT_INSPECT
@@ -45,12 +45,14 @@ def main():
         sys.exit(__doc__)
     program, inspect = arguments or (ROOT / "build/release/bin" / name for name in ("configuration_page", "raftkit-inspect"))
     manual, inspect_manual = KVSTORE / "package/kvstore.1", KVSTORE.parents[1] / "src/inspect/raftkit-inspect.1"
+    ctl, ctl_manual = pathlib.Path(inspect).with_name("raftkit-ctl"), ROOT / "src/ctl/raftkit-ctl.1"
     tables = output_of(program)
     wanted = {
         PAGE: with_part(PAGE, f"\n{tables}\n"),
         KVSTORE / "deploy/kvstore.yaml": output_of(program, "--sample"),
         KVSTORE / "package/kvstore.bash": output_of(program, "--completion"),
         manual: with_part(manual, output_of(program, "--manual")),
+        ctl_manual: with_part(ctl_manual, verbatim(output_of(ctl, "--help"))),
         inspect_manual: with_part(inspect_manual, verbatim(output_of(inspect, "--help"))),
     }
     if "--write" in sys.argv:

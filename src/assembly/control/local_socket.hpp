@@ -1,0 +1,19 @@
+// The Unix socket that belongs to a data directory.
+#pragma once
+
+#include <string>
+
+#include "raftkit/result.hpp"
+
+namespace raftkit::control {
+
+/// The caller must hold the directory's lock, and close the descriptor. Errors: not_found, if the
+/// directory is not on the system's disk · io_error.
+[[nodiscard]] Result<int> listen_locally(const std::string& data_directory);
+/// Returns a blocking descriptor, which the caller must close. Errors: not_found · io_error.
+[[nodiscard]] Result<int> connect_locally(const std::string& data_directory);
+/// Describes who has connected, for the log. Errors: io_error, unless it is this process's user or
+/// root.
+[[nodiscard]] Result<std::string> identify_caller(int descriptor);
+
+}  // namespace raftkit::control

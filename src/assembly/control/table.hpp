@@ -1,0 +1,27 @@
+// A table that is printed for people or as JSON.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <variant>
+#include <vector>
+
+namespace raftkit::control {
+
+using Cell = std::variant<std::string, std::uint64_t, std::vector<std::string>>;
+
+struct Table {
+  std::vector<std::string> columns;
+  std::vector<std::vector<Cell>> rows = {};
+
+  /// Leaves out the columns that are empty in all rows.
+  [[nodiscard]] std::string text() const;
+  /// Returns an array with an object for each row.
+  [[nodiscard]] std::string json() const;
+};
+
+/// Escapes what a terminal would act on.
+[[nodiscard]] std::string text_of(const Cell& cell);
+[[nodiscard]] std::string json_of(const Cell& cell);
+
+}  // namespace raftkit::control

@@ -1,0 +1,10 @@
+# The tool compiles its share of the protocol itself, and so needs no other library at run time.
+add_executable(raftkit-ctl arguments.cpp main.cpp ../assembly/control/local_socket_posix.cpp ../assembly/control/protocol.cpp)
+target_include_directories(raftkit-ctl PRIVATE ${PROJECT_SOURCE_DIR}/src)
+target_link_libraries(raftkit-ctl PRIVATE raftkit::base raftkit_warnings)
+if(RAFTKIT_INSTALL)
+  install(TARGETS raftkit-ctl DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT raftkit_library)
+  install(FILES raftkit-ctl.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 COMPONENT raftkit_library)
+  install(FILES raftkit-ctl.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME raftkit-ctl
+          COMPONENT raftkit_library)
+endif()

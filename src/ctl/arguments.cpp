@@ -1,0 +1,128 @@
+#include "ctl/arguments.hpp"
+
+#include <array>
+#include <filesystem>
+
+#include "raftkit/host_types.hpp"
+#include "raftkit/version.hpp"
+
+#include "base/text/text.hpp"
+
+namespace raftkit::ctl {
+
+namespace {
+
+using control::Verb;
+
+std::string help_text() {
+  constexpr std::array headings = {"Commands that show the whole cluster:",
+                                   "Commands for a group, which any member passes on:",
+                                   "Commands for the member or host that you ask:",
+                                   "Commands for a cluster that places its groups:"};
+  std::string text = R"(usage: raftkit-ctl [--data-dir DIR] [OPTION...] [COMMAND [ARGUMENT...]]
+
+Shows and operates the cluster of a running raftkit program. Run it on a member's machine, as the
+member's user or as root. The default command is status.
+
+  -d, --data-dir DIR  The member's --data-dir. Default: $RAFTKIT_DATA_DIR, or default.etcd.
+  -g, --group ID      The group of a host, in decimal, or "hosts" for the list of hosts.
+  -w, --watch         Repeat a command that shows the cluster, once in a second.
+  -y, --yes           Do not ask before a command that can lose data.
+  --json              Print one line of JSON.
+  --timeout SECONDS   Give up after this time; 0 means never. A change may still take effect.
+                      Default: 30 for showing the cluster, and never for wait and for changes.
+  --help, --version
+)";
+  std::optional<Verb::Scope> scope;
+  for (const Verb& verb : control::verbs()) {
+    if (scope != verb.scope)
+      text.append("\n").append(headings.at(static_cast<std::size_t>(verb.scope))).append("\n");
+    scope = verb.scope;
+    std::string line = std::string("  ").append(verb.name).append(" ").append(verb.arguments);
+    line.resize(35, ' ');
+    text.append(line).append(verb.help).append("\n");
+  }
+  return text + R"(
+MEMBER and HOST are a name, an ID or a peer URL. Name a host that has no replica yet as ID=PEER-URL,
+unless the cluster places its groups. The member itself opens PATH, with its own permissions.
+
+Exit status: 0 success, 1 the command has failed or was not confirmed, 2 wrong usage, 3 status or
+compare has found a problem, 4 the member cannot be reached or has not answered in time.
+)";
+}
+
+Result<void> set_value(Arguments& given, std::string_view option, const std::string& value) {
+  const auto wrong = [&](const char* wanted) {
+    return Error(Errc::invalid_argument,
+                 std::string(option) + " takes " + wanted + ", and not " + config::quoted(value));
+  };
+  if (option == "-d" || option == "--data-dir") {
+    if (value.empty()) return wrong("a directory");
+    given.data_directory = value;
+  } else if (option == "-g" || option == "--group") {
+    const auto id = value == "hosts" ? kHostListGroup.value : control::parse_decimal(value);
+    if (!id) return wrong("a decimal ID or \"hosts\"");
+    given.request.group = GroupId{*id};
+  } else if (option == "--timeout") {
+    given.timeout_seconds =
+        control::parse_decimal(value.ends_with('s') ? value.substr(0, value.size() - 1) : value);
+    if (!given.timeout_seconds) return wrong("a number of seconds");
+  } else {
+    return Error(Errc::invalid_argument, "there is no option " + config::quoted(option));
+  }
+  return {};
+}
+
+/// Returns false for an option that needs a value, or is unknown.
+bool take_word(Arguments& given, const std::string& word) {
+  if (word == "-h" || word == "--help") {
+    given.output = help_text();
+  } else if (word == "--version") {
+    given.output = "raftkit-ctl " + std::to_string(RAFTKIT_VERSION_MAJOR) + "." +
+                   std::to_string(RAFTKIT_VERSION_MINOR) + "." +
+                   std::to_string(RAFTKIT_VERSION_PATCH) + "\n";
+  } else if (word == "-w" || word == "--watch") {
+    given.watches = true;
+  } else if (word == "-y" || word == "--yes") {
+    given.request.is_confirmed = true;
+  } else if (word == "--json") {
+    given.request.is_json = true;
+  } else if (word.starts_with('-')) {
+    return false;
+  } else {
+    given.request.words.push_back(word);
+  }
+  return true;
+}
+
+Result<Arguments> complete(Arguments given) {
+  std::vector<std::string>& words = given.request.words;
+  if (words.empty()) words = {"status"};
+  const auto verb = control::verb_of(given.request);
+  if (!verb) return verb.error();
+  const bool is_brief = verb->scope == Verb::Scope::view && verb->name != "wait";
+  if (given.watches && !is_brief)
+    return Error(Errc::invalid_argument, "--watch cannot repeat " + words.front());
+  if (is_brief && !given.timeout_seconds) given.timeout_seconds = 30;
+  if (!verb->arguments.starts_with("PATH")) return given;
+  std::error_code failed;
+  words.at(1) = std::filesystem::absolute(words.at(1), failed);
+  if (failed) return Error(Errc::invalid_argument, "PATH: " + failed.message());
+  return given;
+}
+
+}  // namespace
+
+Result<Arguments> parse_arguments(const std::vector<std::string>& words) {
+  Arguments given;
+  for (auto word = words.begin(); word != words.end(); ++word) {
+    if (take_word(given, *word)) continue;
+    auto [option, value] = config::cut(*word, '=');
+    if (option == *word && std::next(word) != words.end()) value = *++word;
+    if (auto set = set_value(given, option, std::string(value)); !set)
+      return std::move(set).error();
+  }
+  return given.output.empty() ? complete(given) : given;
+}
+
+}  // namespace raftkit::ctl

@@ -1,0 +1,16 @@
+# raftkit-ctl and the status page, with real processes.
+add_executable(placed_host placed_host.cpp)
+target_link_libraries(placed_host PRIVATE raftkit::raftkit raftkit_warnings)
+
+function(control_test name script program)
+  raftkit_test_ports(port)
+  raftkit_test(cluster/control_${name} TIMEOUT 300
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${script} $<TARGET_FILE:raftkit-ctl> $<TARGET_FILE:${program}> ${port} ${ARGN})
+endfunction()
+
+control_test(members runbooks.py readme_example members)
+control_test(access access.py readme_example)
+control_test(page page.py placed_host 1000 ${CMAKE_CURRENT_BINARY_DIR}/status-page.png)
+if(TARGET sharded-word-count)
+  control_test(hosts runbooks.py sharded-word-count hosts)
+endif()

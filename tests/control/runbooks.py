@@ -1,0 +1,58 @@
+#!/usr/bin/env python3
+"""Carries out the runbooks of docs/control.md, and checks that the data outlive them.
+
+usage: runbooks.py TOOL PROGRAM PORT members|hosts     PROGRAM is the README's example, or the sharded word count
+"""
+import re
+import sys
+
+from machines import PATIENCE, ROOT, Machines, until
+
+sys.path.insert(0, str(ROOT / "tests/scenario"))
+from harness import pages  # noqa: E402  pylint: disable=wrong-import-position
+
+
+def run_tool(machines: Machines, name: str, words: list[str], shown: str) -> None:
+    if words == ["status"]:  # It may take a moment to notice a change.
+        until(lambda: pages.matches(shown, machines.ctl(name, *words).stdout), f"the status is: {shown}")
+    if "--yes" in words:
+        unconfirmed = machines.ctl(name, *words[:-1])
+        assert unconfirmed.returncode == 1 and "without --yes" in unconfirmed.stderr, unconfirmed
+    done = machines.ctl(name, *words)
+    print(done.stderr + done.stdout, end="")
+    assert done.returncode == (3 if "  ! " in done.stdout else 0)
+    assert words == ["status"] or pages.matches(shown or "...", done.stdout), shown
+
+
+def carry_out(machines: Machines, block: str) -> list[str]:
+    """Returns the machines that it has started."""
+    started = []
+    block = re.sub(r"http://10\.0\.0\.(\d):2380", lambda found: machines.url(found[1]), block)
+    for name, line, shown in pages.session(block.replace("/backups", str(machines.home))):
+        print(f"{name}# {line}", flush=True)
+        program, *words = line.split()
+        if program == "poweroff":
+            machines.kill(name)
+        elif program == "serve":
+            assert name not in machines.running or machines.running[name].wait(PATIENCE) == 1
+            machines.serve(name, "--heartbeat-interval=50", "--election-timeout=500", *words)
+            started.append(name)
+        else:
+            run_tool(machines, name, words, shown)
+    return started
+
+
+def main() -> None:
+    kind, counts = sys.argv[4], []
+    with Machines() as machines:
+        for block in [text for title, text in pages.blocks("docs/control.md").items() if title.startswith(kind)]:
+            started = carry_out(machines, block)
+            if kind == "hosts":
+                print("word", file=machines.running["h1"].stdin, flush=True)
+            counts += [machines.running[name].stdout.readline().strip() for name in (["h1"] if kind == "hosts" else started)]
+        # The README's example counts once at each start. The restored and the recovered member both go on from 4.
+        assert counts == list("12345" if kind == "hosts" else "123455"), counts
+
+
+if __name__ == "__main__":
+    main()

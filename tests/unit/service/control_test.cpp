@@ -1,0 +1,78 @@
+// The commands of raftkit-ctl that depend on the program. tests/control has the others.
+#include <unistd.h>
+
+#include "assembly/control/local_socket.hpp"
+#include "assembly/control/protocol.hpp"
+#include "base/records.hpp"
+#include "support/temporary_directory.hpp"
+#include "unit/service/services.hpp"
+
+namespace raftkit::test::operated {
+
+using Catch::Contains;
+
+/// Sends a confirmed command for group 0, and returns all bytes of the replies.
+std::string ctl(const Services& services,
+                std::size_t member,
+                const std::vector<std::string>& words) {
+  const auto socket = control::connect_locally(services.member(member).member.data_dir);
+  if (!socket) return socket.error().message();
+  const std::string frame =
+      control::frame_of(base::encode_record(control::Request{words, GroupId{0}, false, true}));
+  CHECK(::write(*socket, frame.data(), frame.size()) > 0);
+  std::string replies;
+  for (char next = 0; ::read(*socket, &next, 1) == 1;)
+    replies += next;
+  ::close(*socket);
+  return replies;
+}
+
+TEST_CASE("A program refuses single commands, also from another member, or turns the tool off") {
+  Services services(3);
+  LaunchOptions strict = services.member(0);
+  strict.control.permit = [](std::string_view command) {
+    return command == "move-leader" ? Error(Errc::not_supported, "not today") : Result<void>();
+  };
+  std::atomic<int> requests = 0;
+  strict.answer = [&](NodeId, const Bytes&, const auto&) { ++requests; };
+  LaunchOptions closed = services.member(2);
+  closed.control.is_enabled = false;
+  services.start(0, strict);
+  services.start(1);
+  services.start(2, closed);
+  wait_until([&] { return services[0].request_leadership().has_value(); });
+
+  CHECK_THAT(ctl(services, 1, {"wait"}), Contains("All is well") && Contains("unknown"));
+  CHECK_THAT(ctl(services, 1, {"move-leader"}), Contains("not today"));
+  CHECK_THAT(ctl(services, 2, {"status"}), Contains("no member answers"));
+  CHECK_THAT(ctl(services, 0, {"repair"}), Contains("is sound"));
+  CHECK(requests == 0);
+  for (std::size_t each = 0; each < 3; ++each)
+    services.stop(each);
+}
+
+TEST_CASE("The tool restores, restarts and moves a group on hosts without placement") {
+  const TemporaryDirectory root;
+  Services services(1);
+  Service& first = services.start(0, services.host(0));
+  must(first.start_replica({}, {first.founding_hosts()}));
+  CHECK(ask(first, "a") == "1");
+  const std::string name = first.self().name;
+
+  CHECK_THAT(ctl(services, 0, {"backup", root / "saved"}), Contains("has the state"));
+  CHECK_THAT(ctl(services, 0, {"erase"}), Contains("is erased"));
+  CHECK_THAT(ctl(services, 0, {"restore", root / "saved", "1", name}), Contains("is restored"));
+  must(first.stop());
+  CHECK_THAT(ctl(services, 0, {"restart"}), Contains("runs."));
+  CHECK(ask(first, "a") == "2");
+
+  const auto add_host = [&](std::size_t number) {
+    return to_string(services.start(number, services.host(number)).self().id) + "=" +
+           services.places.url(number);
+  };
+  CHECK_THAT(ctl(services, 0, {"add-replica", add_host(1)}), Contains("has a voter"));
+  CHECK_THAT(ctl(services, 1, {"drain", name, add_host(2)}), Contains("any more"));
+  CHECK(ask(services[2], "a") == "3");
+}
+
+}  // namespace raftkit::test::operated
