@@ -218,7 +218,11 @@ Result<void> back_up_cluster(placement::Placement& cluster,
   if (!lock) return lock.error();
   done = write_groups(cluster, directory, {&disk, options.progress}, stop);
   tidy_up(disk, directory);
-  return done;
+  if (done) return done;
+  std::string why = done.error().message();
+  for (const std::string& reason : cluster.status().waiting)
+    why += "; " + reason;
+  return Error(done.error().code(), why);
 }
 
 }  // namespace raftkit::assembly

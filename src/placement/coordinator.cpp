@@ -66,8 +66,8 @@ void Coordinator::decide() {
   }
   survey_.take(*planned_for_, std::exchange(round_, {}));
   Plan next = make_plan(*planned_for_, survey_, site_.rules);
-  for (const NodeId host : next.failed_targets)
-    survey_.hosts.at(host).failed_at = site_.now;
+  for (const auto& [group, host] : next.failed_targets)
+    survey_.hosts.at(host).failed_at[group] = site_.now;
   log_news(next);
   plan_ = std::move(next);
   commit(plan_.change);

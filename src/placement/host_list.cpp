@@ -19,7 +19,9 @@ void HostList::apply(const ListChange& change) {
     hosts.erase(id);
   for (const auto& [id, group] : change.added) {
     ListedGroup& own = groups.try_emplace(id, group).first->second;
-    if (own.stage == Stage::sought) own = group;
+    // Only the first plan knows whether a group comes from a backup, or exists already.
+    if (own.stage == Stage::sought || (own.stage == Stage::wanted && change.begun && !is_begun))
+      own = group;
   }
   for (const auto& [id, group] : change.placed) {
     ListedGroup& own = groups[id];

@@ -82,17 +82,23 @@ void LocalCalls::propose(GroupId id,
               applied.index,
               leader_of(id)});
       });
-  auto start = [group, terms, command = *std::move(command), answer = std::move(answer)]() mutable {
-    const auto version = group->version_of(command);
-    if (!version) return answer(Errc::invalid_argument, {});
+  auto start = [group, terms, command = *command, answer = std::move(answer)](
+                   const Result<std::uint32_t>& version) mutable {
+    if (!version) return answer(version.error().code(), {});
     group->propose_on({{}, *version, terms.call, group->ticks_in(terms.patience)},
                       std::move(command),
                       std::move(answer));
   };
-  if (!group->has_versions()) return start();
+  if (!group->has_versions()) return start(0U);
   // CommandVersions::of is the application's code, which the protocol's thread does not run.
-  site_.engine.in_background(
-      [own = std::make_shared<decltype(start)>(std::move(start))] { (*own)(); });
+  const auto version = std::make_shared<Result<std::uint32_t>>(Errc::invalid_argument);
+  group->read_local(std::make_shared<runtime::StateRead>(
+      [group, version, command](const ReadPosition&) {
+        if (const auto told = group->version_of(*command)) *version = told;
+      },
+      [version, own = std::make_shared<decltype(start)>(std::move(start))](error_code failed) {
+        (*own)(failed ? Errc::proposal_dropped : *version);
+      }));
 }
 
 void LocalCalls::query(GroupId id, const Bytes& query, Done done) {

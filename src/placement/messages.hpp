@@ -83,8 +83,12 @@ struct Overview {
   std::map<NodeId, std::uint64_t> leaders = {};  ///< of each host that has reported
   std::vector<Order> moves = {};
   std::vector<std::string> waiting = {};
+  std::vector<NodeId> with_other_groups =
+      {};  ///< hosts with replicas of groups that are not listed
 
-  static auto fields(auto& self) { return std::tie(self.leaders, self.moves, self.waiting); }
+  static auto fields(auto& self) {
+    return std::tie(self.leaders, self.moves, self.waiting, self.with_other_groups);
+  }
 };
 
 /// The coordinator's request for a HostReport.

@@ -48,7 +48,15 @@ void Placement::start() {
               : Bytes());
   });
   site_.connect();
-  // The host refuses this call if it is no founder, or has passed its replica on.
+  if (site_.setup.options.founders.empty() || site_.manager.is_stored(kHostListGroup)) start_list();
+}
+
+/// The host refuses the order if it is no founder, or has passed its replica on.
+void Placement::start_list() {
+  const auto& groups = site_.list().groups;
+  if (groups.contains(kHostListGroup) &&
+      std::ranges::count(groups.at(kHostListGroup).hosts, site_.id()) == 0)
+    return;
   std::vector<Member> founders = site_.setup.founding_hosts;
   std::ranges::sort(founders, {}, &Member::id);
   founders.resize(std::min<std::size_t>(founders.size(), 5));
@@ -60,6 +68,8 @@ void Placement::start() {
 
 void Placement::tick() {
   ++site_.now;
+  // Founders that an operator has named first listen, because the cluster may have a list already.
+  if (site_.now == 5 * site_.timeout_ticks && !site_.setup.options.founders.empty()) start_list();
   router_.tick();
   streams_.tick();
   const auto group = site_.is_stopping ? nullptr : site_.running(kHostListGroup);
@@ -154,16 +164,18 @@ void Placement::change(const ListChange& change, detail::Completion<Result<void>
   auto fetch_list = [this, options, done = std::move(done)](error_code failed,
                                                             const ProposeResult&) mutable {
     if (failed) return done(Error(failed, "the list of hosts: " + failed.message()));
-    router_.query(
-        kHostListGroup,
-        {},
-        options.retry_for,
-        site_.manager.back_in_strand<Result<Bytes>>(
-            [this, done = std::move(done)](const Result<Bytes>& list) mutable {
-              site_.adopt(list);
-              publish({shown_.leaders, shown_.moves, {"the list of hosts has just changed"}});
-              done(list ? Result<void>() : Error(Errc::commit_unknown));
-            }));
+    router_.query(kHostListGroup,
+                  {},
+                  options.retry_for,
+                  site_.manager.back_in_strand<Result<Bytes>>(
+                      [this, done = std::move(done)](const Result<Bytes>& list) mutable {
+                        site_.adopt(list);
+                        publish({shown_.leaders,
+                                 shown_.moves,
+                                 {"the list of hosts has just changed"},
+                                 shown_.with_other_groups});
+                        done(list ? Result<void>() : Error(Errc::commit_unknown));
+                      }));
   };
   const Bytes command = base::encode_record(change);
   auto committed = site_.manager.back_in_strand<error_code, ProposeResult>(std::move(fetch_list));
@@ -228,6 +240,8 @@ ClusterStatus Placement::status() const {
     for (const NodeId host : group.hosts)
       replicas[host] += id == kHostListGroup ? 0U : 1U;
   }
+  for (const NodeId host : overview.with_other_groups)
+    replicas.try_emplace(host);
   for (const Order& move : overview.moves) {
     status.moves.push_back({move.group, move.from, move.to});
     replicas.try_emplace(move.to);

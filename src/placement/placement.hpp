@@ -44,6 +44,7 @@ class Placement final : public runtime::HostLayer {
   void close() override;
 
   void start();
+  void start_list();
   [[nodiscard]] Result<Bytes> on_poll(const Bytes& request);
   void seek_list();
   void enlist();

@@ -18,7 +18,7 @@ Plan Planner::run() && {
   for (const auto& [id, seen] : survey_.groups)
     review_group(id, seen);
   for (const auto& [id, group] : list_.groups) {
-    if (group.stage == Stage::wanted && !plan_.change.placed.contains(id))
+    if (list_.is_begun && group.stage == Stage::wanted && !plan_.change.placed.contains(id))
       choose_founders(id, group);
   }
   if (list_.is_begun && may_move()) {
@@ -75,6 +75,12 @@ void Planner::review_host(NodeId id, const ListedHost& listed, bool is_used) {
   }
   const ListedHost& given = seen.report->self;
   plan_.overview.leaders[id] = 0;
+  if (!std::ranges::all_of(seen.report->stored,
+                           [this](GroupId each) { return survey_.groups.contains(each); })) {
+    plan_.overview.with_other_groups.push_back(id);
+    if (listed.is_retired)
+      say(" has groups that the cluster does not place; add them, or move them yourself");
+  }
   if (listed.is_dead) plan_.change.dead[id] = false;
   if (given.member != listed.member || given.zone != listed.zone ||
       given.machine != listed.machine) {
@@ -83,8 +89,11 @@ void Planner::review_host(NodeId id, const ListedHost& listed, bool is_used) {
   }
   if (!is_active) return;
   if (!seen.report->can_take) return say(" is full or failing, and gets no replicas");
-  if (seen.failed_at && survey_.now < *seen.failed_at + rules_.grace_ticks)
-    return say(" gets no replicas for now, because a move to it has failed; see its log");
+  if (std::ranges::any_of(seen.failed_at,
+                          [this](const auto& each) { return is_recent(each.second); })) {
+    avoided_.push_back(id);
+    return say(" is avoided for now, because a move to it has failed; see its log");
+  }
   targets_.push_back(id);
 }
 

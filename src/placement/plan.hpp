@@ -20,7 +20,7 @@ struct Rules {
 struct Plan {
   ListChange change;
   std::map<NodeId, std::vector<Order>> orders;  ///< by the host that carries them out
-  std::vector<NodeId> failed_targets;
+  std::map<GroupId, NodeId> failed_targets;
   Overview overview;
 };
 

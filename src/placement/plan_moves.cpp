@@ -13,7 +13,8 @@ using Kind = Order::Kind;
 
 std::size_t Planner::wanted(GroupId group) const {
   if (group != kHostListGroup) return rules_.replicas;
-  return active_.size() >= 5 ? 5 : std::clamp<std::size_t>(active_.size(), 1, 3);
+  return active_.size() >= 5 ? 5
+                             : std::min<std::size_t>(std::max(active_.size(), rules_.replicas), 3);
 }
 
 bool Planner::is_broken_for(const Group& group, NodeId host, std::uint64_t ticks) const {
@@ -24,9 +25,12 @@ bool Planner::is_broken_for(const Group& group, NodeId host, std::uint64_t ticks
 }
 
 /// A host that still stores an old replica cannot start a new one.
-NodeId Planner::target_for(const Group& group, NodeId from) {
-  Hosts candidates = without(targets_, from);
-  std::erase_if(candidates, [&](NodeId host) { return group.seen->stored_on.contains(host); });
+NodeId Planner::target_for(const Group& group, NodeId from, Hosts candidates) {
+  std::erase_if(candidates, [&](NodeId host) {
+    const auto& failed_at = survey_.hosts.at(host).failed_at;
+    return host == from || group.seen->stored_on.contains(host) ||
+           (failed_at.contains(group.id) && is_recent(failed_at.at(group.id)));
+  });
   return spread_.best(group.id, candidates, without(group.voters, from));
 }
 
@@ -58,7 +62,7 @@ void Planner::continue_move(Group& group) {
   if (std::ranges::count(group.seen->led.members, to, &SeenMember::host) == 0) return;
   const bool has_failed =
       is_broken_for(group, to, std::min(3 * rules_.steady_ticks, rules_.grace_ticks));
-  if (has_failed) plan_.failed_targets.push_back(to);
+  if (has_failed) plan_.failed_targets[group.id] = to;
   const bool is_needless = from == NodeId{0} && group.voters.size() >= wanted(group.id);
   if (has_failed || is_needless || list_.hosts.at(to).is_retired)
     return order(group, Kind::remove, to);
@@ -92,7 +96,9 @@ void Planner::replace(Group& group, NodeId from) {
     return order(group, Kind::remove, from);
   }
   if (!has_room()) return;
-  const NodeId to = target_for(group, from);
+  NodeId to = target_for(group, from, targets_);
+  // A group that fails everywhere must not keep the others from healing.
+  if (to == NodeId{0}) to = target_for(group, from, avoided_);
   if (to != NodeId{0}) return begin_move(group, from, to);
   if (group.id != kHostListGroup || from != NodeId{0})
     wait(group.id, "no host can take a replica; add a host");
@@ -110,7 +116,7 @@ void Planner::separate(Group& group, std::size_t zones) {
   const NodeId from = std::ranges::max(group.voters, {}, [&](NodeId host) {
     return std::pair(crowding_of(host, host), spread_.load[host]);
   });
-  const NodeId to = target_for(group, from);
+  const NodeId to = target_for(group, from, targets_);
   if (to != NodeId{0} && crowding_of(to, from) < crowding_of(from, from))
     return begin_move(group, from, to);
   if (group.seen->stored_on.size() > group.voters.size())

@@ -36,7 +36,7 @@ class Planner {
   void choose_founders(GroupId id, ListedGroup group);
   void order_founding(GroupId id, const Survey::Group& seen);
   [[nodiscard]] bool may_move();
-  void wait(GroupId group, const char* reason) { waiting_[reason].push_back(group); }
+  void wait(GroupId group, const char* reason) { waiting_[reason].insert(group); }
   void describe_waits();
 
   // plan_moves.cpp
@@ -50,9 +50,12 @@ class Planner {
   void begin_move(Group& group, NodeId from, NodeId to);
   void count_move(const Order& move);
   void order(Group& group, Order::Kind kind, NodeId from, NodeId to = {});
-  [[nodiscard]] NodeId target_for(const Group& group, NodeId from);
+  [[nodiscard]] NodeId target_for(const Group& group, NodeId from, Hosts candidates);
   [[nodiscard]] std::size_t wanted(GroupId group) const;
   [[nodiscard]] bool is_broken_for(const Group& group, NodeId host, std::uint64_t ticks) const;
+  [[nodiscard]] bool is_recent(std::uint64_t time) const {
+    return survey_.now < time + rules_.grace_ticks;
+  }
   [[nodiscard]] bool has_room() const { return plan_.overview.moves.size() < rules_.max_moves; }
 
   const HostList& list_;
@@ -62,11 +65,12 @@ class Planner {
   Spread spread_{list_};
   Hosts active_;                 // neither retired nor dead
   Hosts targets_;                // those of them that may get a replica now
+  Hosts avoided_;                // They would be targets, but a move to them has failed.
   Hosts missing_;                // They have replicas, are not retired, and do not report.
   bool are_hosts_known_ = true;  // Each host has reported, or has had its time.
   bool is_calm_ = true;          // All active hosts have been reporting for a while.
   std::vector<Group> groups_;
-  std::map<std::string, std::vector<GroupId>> waiting_;
+  std::map<std::string, std::set<GroupId>> waiting_;
 };
 
 }  // namespace raftkit::placement

@@ -14,7 +14,7 @@ struct Survey {
     std::optional<HostReport> report;  ///< of this round
     std::uint64_t heard_at = 0;        ///< also by the beats of a host that does not report
     std::uint64_t missed_at = 0;       ///< the last round without a report
-    std::optional<std::uint64_t> failed_at = {};  ///< when a move to it was last called off
+    std::map<GroupId, std::uint64_t> failed_at = {};  ///< when a move to it was last called off
   };
   struct Group {
     NodeId leader;

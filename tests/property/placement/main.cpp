@@ -132,8 +132,9 @@ class Run : World {
 
   void retire() {
     Machine& leaving = any_of(active());
-    if (active().size() == 3 || chance(random, 50)) await_listing(join(leaving.zone));
     change({.retired = {{leaving.id, true}}});
+    run_for(between(random, {}, seconds(3)));
+    if (active().size() == 3 || chance(random, 50)) await_listing(join(leaving.zone));
     leaving.is_retired = true;
     if (chance(random, 50)) interrupt();
     check_placement();

@@ -196,7 +196,7 @@ void World::observe() {
       Seen& seen = groups[group->id()];
       if (!own.leads() || !own.has_dispatched_this_term() || own.term() < seen.term) continue;
       const Membership& members = *own.membership();
-      require(group->id() == kHostListGroup || members.voters.size() >= seen.voters.size(),
+      require(members.voters.size() >= std::min<std::size_t>(seen.voters.size(), 3),
               "caution: group ",
               group->id().value,
               " has lost a voter");

@@ -12,6 +12,9 @@ constexpr std::uint64_t kGroups = 4;
 /// Answers an empty query with its count.
 class Queried final : public CounterMachine {
  public:
+  [[nodiscard]] CommandVersions command_versions() const override {
+    return {.newest = 1, .of = [](const auto&) { return 0U; }};
+  }
   [[nodiscard]] Result<Bytes> answer_query(const Bytes& query) const override {
     if (!query.empty()) return Error(Errc::invalid_argument, "ask nothing");
     return Bytes::copy_of(std::to_string(count));
@@ -83,6 +86,36 @@ TEST_CASE(
   count_to(cluster[0], 3);
   cluster.stop(0);
   count_to(second, 4);
+}
+
+TEST_CASE("A retired host is not empty while it has a group that the cluster does not place") {
+  Cluster cluster(1);
+  cluster.placement.replicas = 1;
+  Service& first = cluster.add(0);
+  must(first.start_replica(GroupId{99}, {first.founding_hosts()}));
+  must(cluster.add(1).retire(first.self().id));
+  cluster.await_replicas(1, kGroups);
+  await_reason(first, "does not place");
+  CHECK_FALSE(cluster.listed(0).is_empty);
+
+  must(first.add_groups({GroupId{99}}));
+  wait_until([&] { return cluster.listed(0).is_empty; });
+}
+
+TEST_CASE("Named founders make a list only in a cluster that has none") {
+  Cluster cluster(1);
+  cluster.placement.replicas = 1;
+  cluster.placement.founders = cluster.start(0, cluster.host(0)).founding_hosts();
+  cluster.stop(0);
+  count_to(cluster.add(0), 1);
+  must(cluster[0].pause_placement());
+  cluster.placement.founders = {cluster.add(1).self()};
+  cluster.stop(1);
+  await_reason(cluster.add(1), "paused");
+
+  must(cluster[1].pause_placement(false));
+  cluster.await_replicas(1, kGroups / 2);
+  wait_until([&] { return must(cluster[0].replica(kHostListGroup).locate()).size() == 2; });
 }
 
 TEST_CASE("A call or a higher number in the options adds groups") {
@@ -174,8 +207,10 @@ TEST_CASE("A cluster of another size starts from a backup, but not while a file 
     require_refusal(wrong);
     std::filesystem::rename(root / "sound", wrong);
   }
-  for (std::size_t each = 0; each < 3; ++each)
+  for (std::size_t each = 0; each < 3; ++each) {
     cluster.add(each);
+    if (each == 1) must(cluster[0].add_groups({GroupId{0}}));  // It must not found an empty one.
+  }
   count_to(cluster[0], 3);
   wait_until([&] { return must(cluster[0].cluster_status()).waiting.empty(); });
   std::filesystem::remove_all(cluster.backup);
