@@ -20,8 +20,9 @@ GroupRequests::GroupRequests(Group& group, RequestOptions options)
 Requests& GroupRequests::get() {
   if (requests_ != nullptr) return *requests_;
   const Engine& engine = group_.engine();
-  requests_ = std::make_unique<Requests>(
-      engine.strand(), executor_ ? executor_ : engine.executor(), std::exchange(options_, {}));
+  requests_ = std::make_unique<Requests>(engine.strand(),
+                                         executor_ != nullptr ? executor_ : engine.executor(),
+                                         std::exchange(options_, {}));
   if (group_.id() != GroupId{0} || engine.request_transport() != nullptr) requests_->use(*this);
   return *requests_;
 }

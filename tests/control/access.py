@@ -63,6 +63,11 @@ def a_removal_asks_first_and_is_logged(machines: Machines) -> None:
     assert "needs no recovery" in machines.ctl("m1", "recover", "--yes").stderr
 
 
+def a_backup_replaces_no_file_unasked(machines: Machines) -> None:
+    assert "own files" in machines.ctl("m1", "backup", f"{machines.home}/m1/member/identity", "--yes").stderr
+    assert [machines.ctl("m1", "backup", f"{machines.home}/saved", *more).returncode for more in ([], [], ["--yes"])] == [0, 1, 0]
+
+
 def the_status_works_beside_a_frozen_member_and_too_many_commands(machines: Machines) -> None:
     machines.running["m2"].send_signal(signal.SIGSTOP)
     until(lambda: fetch(machines.page("m1") + "/readyz")[0] == 503, "m1 is not ready")
@@ -98,7 +103,7 @@ def main() -> None:
             machines.serve(name, f"--initial-cluster=m1={machines.url('m1')},m2={machines.url('m2')}", f"--listen-status-urls={machines.page(name)}")
         until(lambda: fetch(machines.page("m1") + "/readyz")[0] == 200, "m1 is ready")
         for case in (another_user_is_refused_even_with_access_to_the_directory, stuck_and_bad_clients_hold_up_nothing,
-                     a_copy_of_the_directory_leads_to_no_member, a_removal_asks_first_and_is_logged,
+                     a_copy_of_the_directory_leads_to_no_member, a_removal_asks_first_and_is_logged, a_backup_replaces_no_file_unasked,
                      the_status_works_beside_a_frozen_member_and_too_many_commands, a_member_without_its_socket_serves_the_page_over_tls):
             print(case.__name__, flush=True)
             case(machines)

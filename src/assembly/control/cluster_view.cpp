@@ -18,7 +18,12 @@ class Diagnosis {
   explicit Diagnosis(ClusterView& view) : view_(view) {}
 
   void examine(GroupId id, GroupView& group) {
-    if (group.leader == NodeId{0}) {
+    if (group.replicas.empty()) {
+      note(id,
+           {},
+           "no host that answers has a replica. Start one that has, or run `raftkit-ctl restore` "
+           "if they are gone for good");
+    } else if (group.leader == NodeId{0}) {
       note(id,
            {},
            group.has_quorum()
@@ -65,7 +70,8 @@ class Diagnosis {
     for (const auto& [what, groups] : found_) {
       const auto& [host, text] = what;
       std::string where = view_.has_hosts ? describe(groups) : "the cluster";
-      if (host != NodeId{0}) where = (view_.has_hosts ? where + " on " : "") + view_.name_of(host);
+      if (host != NodeId{0})
+        where = (view_.has_hosts ? describe(groups) + " on " : "").append(view_.name_of(host));
       view_.problems.insert(host == NodeId{0} ? view_.problems.begin() : view_.problems.end(),
                             where.append(": ").append(text) + ".");
     }
@@ -143,7 +149,7 @@ bool GroupView::has_quorum() const {
          std::ranges::count(newest.members, true, &MemberReport::is_voter);
 }
 
-void ClusterView::take(Reports reports) {
+void ClusterView::take(Reports&& reports) {
   const ClusterStatus placed = placement.value_or(ClusterStatus());
   waiting = placed.waiting;
   moves = placed.moves;
@@ -154,6 +160,13 @@ void ClusterView::take(Reports reports) {
     groups.try_emplace(id);
   for (auto& [id, report] : reports)
     take_report(*this, id, report);
+  if (!has_hosts) {
+    const auto& members = groups[{}].replicas[self].members;
+    if (std::ranges::count(members, self, &MemberReport::host) == 0)
+      problems.push_back(
+          name_of(self) +
+          " was removed or has not joined yet, so ask another member about the cluster.");
+  }
   Diagnosis diagnosis(*this);
   for (auto& [id, group] : groups) {
     count_members(*this, id, group);

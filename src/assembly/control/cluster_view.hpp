@@ -55,7 +55,7 @@ struct ClusterView {
   std::vector<ClusterStatus::Move> moves = {};
 
   /// Fills all fields after `placement`.
-  void take(Reports reports);
+  void take(Reports&& reports);
   [[nodiscard]] std::string name_of(NodeId host) const;
   /// `word` is a name, a peer URL, an ID, or ID=URL for a host that is not known yet. Errors:
   /// peer_not_found.

@@ -8,6 +8,13 @@ namespace raftkit::control {
 
 Operation::Outcome Operation::change_group() {
   if (auto known = check_group(); !known) return std::move(known).error();
+  constexpr int looks_for_an_election = 20;
+  for (int looks = 0; looks < looks_for_an_election; ++looks) {
+    const GroupView& seen = view_.groups[group()];
+    if (seen.replicas.contains(seen.leader) || !seen.has_quorum() || !is("move-leader")) break;
+    if (!assembly::sleep_unless(stop_, std::chrono::milliseconds(250)) || !look())
+      return Errc::stopped;
+  }
   if (const NodeId host = choose_host(); host != view_.self && progress_) return forward(host);
   if (auto found = find_replica(); !found) return std::move(found).error();
   if (is("add-learner") || is("add-witness")) return add_member();
@@ -56,6 +63,8 @@ Operation::Outcome Operation::add_member() {
   };
   const auto host = view_.find_host(word(1));
   if (view_.has_hosts && !host) return host.error();
+  if (const auto urls = config::parse_url_list(word(1)); !urls && !view_.has_hosts)
+    return urls.error();
   const auto id = view_.has_hosts ? add(*host) : add(word(1));
   if (!id) return id.error();
   std::string message = "Member " + to_string(*id) + " is added.";
@@ -75,11 +84,14 @@ Operation::Outcome Operation::change_member() {
   if (is("promote"))
     return done(call([&](auto token) { node_->async_promote(member->id, std::move(token)); }),
                 name + " is a voter.");
+  const auto copies =
+      std::ranges::count_if(view_.groups.at(group()).newest.members, [&](const MemberReport& each) {
+        return each.is_voter && !each.is_witness && each.id != member->id;
+      });
+  if (copies == 0)
+    return Error(Errc::invalid_argument,
+                 name + " is the last voter with data: add another one first");
   if (!request_.is_confirmed) {
-    const auto copies = std::ranges::count_if(
-        view_.groups.at(group()).newest.members, [&](const MemberReport& each) {
-          return each.is_voter && !each.is_witness && each.id != member->id;
-        });
     return question("The copy of the data on " + name +
                     " can never rejoin, and a host erases it. Voters with data that remain: " +
                     std::to_string(copies) + ".");

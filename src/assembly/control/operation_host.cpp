@@ -49,6 +49,12 @@ Operation::Outcome Operation::change_host() {
     if (!generation)
       return Error(Errc::invalid_argument,
                    word(2) + " is not a generation: give all hosts the same new number");
+    if (view_.groups[group()].leader != NodeId{0} &&
+        !view_.find_member(group(), to_string(view_.self)))
+      return Error(Errc::already_exists, "the group runs on other hosts: erase its replicas first");
+    if (!request_.is_confirmed)
+      return question(replica + " starts from " + word(1) +
+                      ", which must be a backup of this very group. All later writes are lost.");
     return done(order(group(), ReplicaOptions{*hosts, seed_from_backup(word(1)), *generation}),
                 replica + " is restored.");
   }
@@ -79,6 +85,8 @@ Operation::Outcome Operation::change_placement() {
                 "The cluster has " + describe({group()}) + ".");
   const auto host = view_.find_host(word(1));
   if (!host) return host.error();
+  if (!view_.hosts.contains(host->id))
+    return Error(Errc::peer_not_found, "the cluster has no host " + word(1));
   const auto changed = change({.retired = {{host->id, is("retire")}}});
   if (!changed || is("unretire")) return done(changed, word(1) + " gets replicas again.");
   return done(await_empty(host->id), word(1) + " is empty, and may be stopped.");

@@ -1,4 +1,6 @@
 // The verbs for the replicas of the member or host that is asked.
+#include <algorithm>
+#include <filesystem>
 #include <limits>
 #include <stdexcept>
 
@@ -41,6 +43,14 @@ Operation::Outcome Operation::hold_level() {
 }
 
 Operation::Outcome Operation::back_up() {
+  const std::string own_files =
+      std::filesystem::weakly_canonical(target_.data_directory + "/member");
+  if ((std::filesystem::weakly_canonical(word(1)) / "").string().starts_with(own_files + "/"))
+    return Error(Errc::invalid_argument,
+                 word(1) + " is among the member's own files: choose another place");
+  if (!request_.is_confirmed && (std::filesystem::is_regular_file(word(1)) ||
+                                 std::filesystem::exists(word(1) + assembly::kManifestName)))
+    return question("What " + word(1) + " holds now is replaced.");
   const BackupOptions options{
       nullptr, [stop = stop_, progress = progress_](const BackupProgress& own) {
         if (stop.stop_requested()) throw std::runtime_error("the backup was cancelled");
@@ -96,6 +106,15 @@ Result<void> Operation::check_survivor(const GroupView& lost) const {
   const auto own = lost.replicas.find(view_.self);
   if (own == lost.replicas.end() || !own->second.is_sound)
     return refusal("there is no sound copy of the data here: run this on another survivor");
+  if (std::ranges::count(own->second.members, view_.self, &MemberReport::host) == 0)
+    return refusal("this member was removed");
+  for (const MemberReport& member : lost.newest.members) {
+    const HostView::State state = view_.hosts.at(member.host).state;
+    if (state != HostView::State::up && state != HostView::State::down)
+      return refusal(view_.name_of(member.host) +
+                     " is still connected, but does not report: stop it, or try again when the "
+                     "connection has ended");
+  }
   for (const auto& [host, other] : lost.replicas) {
     if (other.is_sound && other.last > own->second.last)
       return refusal(view_.name_of(host) + " has a newer log: run this there");
@@ -116,10 +135,16 @@ Operation::Outcome Operation::recover() {
   const std::string subject = view_.name_of(view_.self) + " becomes the only member of " +
                               (view_.has_hosts ? describe(lost) : "a new cluster");
   const Index last = view_.groups.at(lost.front()).replicas.at(view_.self).last.index;
+  std::string others;
+  for (const auto& [host, other] : view_.groups.at(lost.front()).replicas) {
+    if (host != view_.self && !view_.has_hosts)
+      others += " Stop " + view_.name_of(host) + " and set its data aside: do not recover it too.";
+  }
   if (!request_.is_confirmed) {
     return question(subject + ". Acknowledged writes that it has not received" +
                     (lost.size() == 1 ? ", after entry " + std::to_string(last.value) + "," : "") +
-                    " are lost. The other members must never run with their old data again.");
+                    " are lost. The other members must never run with their old data again." +
+                    others);
   }
   if (view_.has_hosts) {
     for (const GroupId id : lost) {
@@ -134,10 +159,11 @@ Operation::Outcome Operation::recover() {
     running->ask([](driver::Driver& own) {
       own.fail({Errc::unavailable, "an operator has ordered a recovery: start the member again"});
     });
-  return done(
-      planned,
-      subject +
-          " at its next start, and stops now. Start it again, unless its service manager does.");
+  return done(planned,
+              subject +
+                  " at its next start, and stops now. Start it again, unless its service manager "
+                  "does. To call this off, delete " +
+                  target_.data_directory + "/member/recover first." + others);
 }
 
 }  // namespace raftkit::control

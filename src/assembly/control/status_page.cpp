@@ -106,6 +106,7 @@ function drawMap() {
   const pen = map.getContext("2d");
   groups.forEach((group, place) => {
     pen.fillStyle = colours.get(stateOf(group));
+    pen.globalAlpha = stateOf(group) === "up" ? 0.35 : 1;
     pen.fillRect(place % across * side, Math.floor(place / across) * side, side - 1, side - 1);
   });
   map.onclick = click => {

@@ -205,6 +205,25 @@ TEST_CASE("A command that lacks disk space of its own repeats no earlier one") {
       }));
 }
 
+TEST_CASE("A command that has waited for disk space leaves the same sessions as one that has not") {
+  const auto digest_after = [](int refusals) {
+    LoneDatabase state(RocksDbOptions{});
+    const auto apply_at = [&](std::uint64_t time, const SessionRequest& request) {
+      state.apply({std::string(must(encode_session_request(request, time)).view())});
+    };
+    apply_at(5, OpenSession{});
+    apply_at(6, SessionCommand{SessionId{1}, 1, 1, Bytes::copy_of("a")});
+    state.machine->before_command = [&](const auto&...) {
+      if (refusals-- > 0) throw DiskFull("no space");
+    };
+    const SessionCommand second{SessionId{1}, 2, 2, Bytes::copy_of("b")};
+    if (refusals > 0) CHECK_THROWS_AS(apply_at(7, second), DiskFull);
+    apply_at(7, second);
+    return must(state.digest());
+  };
+  CHECK(digest_after(1) == digest_after(0));
+}
+
 TEST_CASE("The memtables shrink with the free disk space") {
   LoneDatabase state;
   state.disk.free = 8 << 20;
