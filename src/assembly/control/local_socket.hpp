@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <sys/stat.h>
 
 #include "raftkit/result.hpp"
 
@@ -15,5 +16,16 @@ namespace raftkit::control {
 /// Describes who has connected, for the log. Errors: io_error, unless it is this process's user or
 /// root.
 [[nodiscard]] Result<std::string> identify_caller(int descriptor);
+
+// --- what differs between systems
+
+struct OtherSide {
+  uid_t user = 0;
+  std::string text;
+};
+
+[[nodiscard]] std::string socket_name(const std::string& directory, const struct stat& lock);
+[[nodiscard]] int open_local();
+[[nodiscard]] OtherSide other_side(int descriptor);
 
 }  // namespace raftkit::control
