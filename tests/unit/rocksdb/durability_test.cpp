@@ -73,7 +73,7 @@ TEST_CASE("Commands go on during a flush, and a sync claims only what the files 
   CHECK(stays_open(synced));
   held.unlock();
 
-  CHECK(must(get(std::move(synced))) == Index{1});
+  CHECK(must(get(std::exchange(synced, {}))) == Index{1});
   CHECK(must(state.crash()) == Index{1});
 }
 
@@ -90,7 +90,7 @@ TEST_CASE("A restore and the destructor wait for the answer to a sync") {
 
   CHECK(stays_open(ended));
   held.unlock();
-  CHECK(must(get(std::move(synced))) == Index{1});
+  CHECK(must(get(std::exchange(synced, {}))) == Index{1});
 }
 
 TEST_CASE("A snapshot has the captured state, however much is written and synced meanwhile") {
@@ -115,7 +115,7 @@ TEST_CASE("A snapshot has the captured state, however much is written and synced
   LoneDatabase copy;
   must(copy.restore(*first));
 
-  CHECK((has_waited && must(get(std::move(synced))) >= Index{2}));
+  CHECK((has_waited && must(get(std::exchange(synced, {}))) >= Index{2}));
   CHECK((must(copy.crash()) == Index{1} && copy.machine->rows() == 1));
 }
 
@@ -190,7 +190,7 @@ TEST_CASE("A sync and a capture wait while RocksDB stops writes for its compacti
   CHECK(stays_open(synced));
   held.unlock();
 
-  CHECK(must(get(std::move(synced))) == Index{3});
+  CHECK(must(get(std::exchange(synced, {}))) == Index{3});
   must(LoneDatabase().restore(*captured.get()));
 }
 
