@@ -15,4 +15,7 @@ namespace kvstore::platform {
 [[nodiscard]] std::size_t usable_cpus(const std::string& root = "");
 [[nodiscard]] std::optional<std::uint64_t> memory_limit_bytes(const std::string& root = "");
 
+/// Such files count towards the memory limit.
+[[nodiscard]] bool is_on_tmpfs(const std::string& path);
+
 }  // namespace kvstore::platform

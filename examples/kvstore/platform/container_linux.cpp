@@ -1,7 +1,10 @@
 #include <algorithm>
 #include <fstream>
+#include <linux/magic.h>
+#include <map>
 #include <sched.h>
-#include <string_view>
+#include <sstream>
+#include <sys/vfs.h>
 #include <thread>
 #include <vector>
 
@@ -10,20 +13,37 @@
 namespace kvstore::platform {
 namespace {
 
-/// Returns the directories of this process's group and of its parents. A container sees only the
-/// last one.
+bool lists(const std::string& names, const std::string& name) {
+  return ("," + names + ",").find("," + name + ",") != std::string::npos;
+}
+
+/// Maps the mounts of a controller, or of version 2 if that is empty, to the groups that they show.
+std::map<std::string, std::string> mounts_of(const std::string& root,
+                                             const std::string& controller) {
+  std::map<std::string, std::string> mounts{{"/sys/fs/cgroup/" + controller, ""}};
+  std::ifstream lines(root + "/proc/self/mountinfo");
+  for (std::string line, other, top, mount; std::getline(lines, line);) {
+    std::istringstream(line) >> other >> other >> other >> top >> mount;
+    if (line.find(controller.empty() ? " - cgroup2 " : " - cgroup ") != std::string::npos &&
+        (controller.empty() || lists(line.substr(line.rfind(' ') + 1), controller)))
+      mounts[mount] = top == "/" ? "" : top;
+  }
+  return mounts;
+}
+
+/// Returns the directories of this process's group and of those parents that it can see.
 std::vector<std::string> cgroups_of(const std::string& root, const char* controller) {
   std::vector<std::string> directories;
   std::ifstream lines(root + "/proc/self/cgroup");
-  for (std::string id, names, path; std::getline(lines, id, ':') &&
-                                    std::getline(lines, names, ':') && std::getline(lines, path);) {
-    if (!names.empty() &&
-        ("," + names).append(",").find(std::string(",") + controller + ",") == std::string::npos)
-      continue;
-    const std::string mount = root + "/sys/fs/cgroup/" + (names.empty() ? "" : controller);
-    for (; path.find('/') != std::string::npos; path.resize(path.rfind('/')))
-      directories.push_back(mount + path);
-    directories.push_back(mount);
+  for (std::string id, names, own; std::getline(lines, id, ':') &&
+                                   std::getline(lines, names, ':') && std::getline(lines, own);) {
+    if (!names.empty() && !lists(names, controller)) continue;
+    for (const auto& [mount, top] : mounts_of(root, names.empty() ? "" : controller)) {
+      if (!(own + "/").starts_with(top + "/")) continue;
+      const std::string base = directories.emplace_back(root + mount);
+      for (std::string path = own.substr(top.size()); !path.empty(); path.resize(path.rfind('/')))
+        directories.push_back(base + path);
+    }
   }
   return directories;
 }
@@ -54,8 +74,19 @@ std::optional<std::uint64_t> memory_limit_bytes(const std::string& root) {
       if (std::uint64_t bytes = 0; std::ifstream(group + file) >> bytes && bytes < none)
         least = std::min(bytes, least.value_or(bytes));
     }
+    std::ifstream figures(group + "/memory.stat");  // It covers the parents that are not visible.
+    std::string name;
+    for (std::uint64_t bytes = 0; figures >> name >> bytes;) {
+      if (name == "hierarchical_memory_limit" && bytes < none)
+        least = std::min(bytes, least.value_or(bytes));
+    }
   }
   return least;
+}
+
+bool is_on_tmpfs(const std::string& path) {
+  struct statfs system = {};
+  return ::statfs(path.c_str(), &system) == 0 && system.f_type == TMPFS_MAGIC;
 }
 
 }  // namespace kvstore::platform

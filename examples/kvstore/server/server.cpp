@@ -110,6 +110,13 @@ class Server {
     if (auto made = ports_.make_certificate(instance_->data_directory()); !made) return made;
     warn_unless_private(instance_->data_directory(), *log_);
     warn_unless_private(options_.member.wal_dir, *log_);
+    if (memory_.limit_bytes && (platform::is_on_tmpfs(instance_->data_directory()) ||
+                                platform::is_on_tmpfs(options_.member.wal_dir)))
+      log_->log(
+          LogLevel::warn,
+          "data_in_memory",
+          "this member's files are on a tmpfs, so they count as its memory: move them to a disk, "
+          "or set --memory-limit-bytes below the container's limit by the size of the tmpfs");
     replica_ = make_replica(instance_->node());
     add_services();
     ClientPorts::Pages pages;

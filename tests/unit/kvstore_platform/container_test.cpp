@@ -32,6 +32,16 @@ TEST_CASE("The tightest limit of a cgroup and its parents counts", "[kvstore][pl
     write("/sys/fs/cgroup/cpu/cpu.cfs_period_us", "100000\n");
     write("/sys/fs/cgroup/memory/memory.limit_in_bytes", "4096\n");
   }
+  SECTION("v1 with a shared mount elsewhere, and a limit on a hidden parent") {
+    write("/proc/self/cgroup", "4:cpu,memory:/task/1\n");
+    write("/proc/self/mountinfo",
+          "30 20 0:26 /task/1 /both rw shared:9 - cgroup none rw,cpu,memory\n31 20 0:26 /task/2 "
+          "/other rw - cgroup none rw,cpu,memory\n");
+    write("/both/cpu.cfs_quota_us", "100000\n");
+    write("/both/cpu.cfs_period_us", "100000\n");
+    write("/both/memory.stat", "cache 0\nhierarchical_memory_limit 4096\n");
+    write("/other/memory.limit_in_bytes", "1024\n");
+  }
   CHECK(usable_cpus(root) == 1);
   CHECK(memory_limit_bytes(root) == 4096U);
 }

@@ -101,7 +101,7 @@ class ScanMeter final : public Meter {
                 " MiB of this member's memory limit of " +
                 std::to_string(context_.memory.limit_bytes.value_or(0) >> 20) +
                 " MiB, so nothing was done; ask for fewer keys at a time, or raise the container's "
-                "limit or --memory-limit-bytes"};
+                "limit or --memory-limit-bytes and restart the member"};
   }
 
   const ServiceContext& context_;
