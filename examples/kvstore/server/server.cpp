@@ -23,6 +23,7 @@
 #include "process/descriptors.hpp"
 #include "process/private_directory.hpp"
 #include "process/process_exit.hpp"
+#include "process/start_reports.hpp"
 #include "rpc/version.hpp"
 #include "server/auth_options.hpp"
 #include "server/client_ports.hpp"
@@ -104,6 +105,7 @@ class Server {
  private:
   Result<void> start(const ReplicaFactory& make_replica) {
     if (auto listening = ports_.listen(); !listening) return listening;
+    starting_.emplace(std::getenv("NOTIFY_SOCKET"), *log_);
     auto instance = raftkit::launch(io_.get_executor(), launch_options());
     if (!instance) return std::move(instance).error();
     instance_ = *std::move(instance);
@@ -247,6 +249,8 @@ class Server {
   }
 
   void on_status(const raftkit::NodeStatus& status) {
+    if (starting_)
+      starting_->set(status.leader ? StartReports::kCatchingUp : StartReports::kLeaderless);
     services_->on_status(status);
     check_->on_status(status);
     if (status.failure) {
@@ -295,6 +299,7 @@ class Server {
   }
 
   void notify(std::string_view state) {
+    starting_.reset();
     platform::notify_service_manager(std::getenv("NOTIFY_SOCKET"), state, *log_);
   }
 
@@ -386,6 +391,7 @@ class Server {
   std::unique_ptr<CorruptionCheck> check_;
   std::unique_ptr<AutoCompaction> compaction_;
   raftkit::Subscription subscription_;
+  std::optional<StartReports> starting_;
 
   bool is_ready_ = false;
   bool is_stopping_ = false;
