@@ -72,6 +72,8 @@ TEST_CASE("A comment behind a value is refused, a number sign in a name is not",
   CHECK(refusal_of({}, {{"ETCD_DATA_DIR", "/data # on the SSD"}})
             .ends_with("the value includes a comment: remove the comment"));
   CHECK(refusal_of({"--name=node #1"}) == "accepted");
+  for (const char* value : {"/data# on the SSD", "/data #SSD"})
+    CHECK(refusal_of({}, {{"ETCD_DATA_DIR", value}}).ends_with("pass it as --data-dir instead"));
 }
 
 TEST_CASE("White space at the ends of a name or path is refused, not taken over", "[config]") {
