@@ -10,6 +10,7 @@ endfunction()
 
 control_test(members runbooks.py readme_example members)
 control_test(access access.py readme_example)
+control_test(kvstore kvstore.py kvstore)
 control_test(page page.py placed_host 1000 ${CMAKE_CURRENT_BINARY_DIR}/status-page.png)
 if(TARGET sharded-word-count)
   control_test(hosts runbooks.py sharded-word-count hosts)

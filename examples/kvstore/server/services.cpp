@@ -78,6 +78,7 @@ Services::Services(boost::asio::io_context& io,
   context_.memory.fit(requests.of_strangers.limit_bytes, platform::Share::kRequests / 4);
   add_kv_methods(methods_, context_);
   add_watch_methods(methods_, context_, dispatcher_);
+  lease_expiry_.mind_pauses();
   add_lease_methods(methods_, context_, lease_keeper_);
   add_cluster_methods(methods_, context_);
   add_maintenance_methods(methods_, context_);

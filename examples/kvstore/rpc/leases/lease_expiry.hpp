@@ -28,15 +28,23 @@ class LeaseExpiry {
   /// Proposes to revoke the expired leases, and sets the timer for the next expiry. Must be called
   /// when the next expiry has become earlier.
   void check();
+  /// Makes the expiry wait for an election timeout after the process was paused, so that it first
+  /// reads the renewals in its sockets.
+  void mind_pauses() { minds_pauses_ = true; }
   void stop();
 
  private:
+  enum class Timer : std::uint8_t { off, set, after_pause };
+
+  void check_at(std::chrono::steady_clock::time_point time, Timer state);
   void propose_end(std::int64_t id, raftkit::Term term);
 
   const ServiceContext& context_;
   const std::shared_ptr<lease::Lessor> lessor_;
   boost::asio::steady_timer timer_;
   bool is_stopped_ = false;
+  bool minds_pauses_ = false;
+  Timer timer_state_ = Timer::off;
 };
 
 }  // namespace kvstore

@@ -1,0 +1,41 @@
+#!/usr/bin/env python3
+"""Checks kvstore under those who control its process: the service manager, raftkit-ctl, and a host that pauses it.
+
+usage: kvstore.py TOOL KVSTORE PORT
+"""
+import os
+import signal
+import socket
+import subprocess
+import time
+
+from machines import PATIENCE, Machines, until
+
+
+def main() -> None:
+    with Machines() as machines, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        def serve(name: str, *options: str) -> None:
+            machines.serve(name, f"--listen-client-urls={machines.page(name)}", f"--advertise-client-urls={machines.page(name)}", *options)
+
+        serve("m1")
+        assert "All is well with 1 member" in machines.ctl("m1", "wait").stdout
+        assert "use etcdctl" in machines.ctl("m1", "add-learner", machines.url("m2")).stderr
+
+        manager.bind(str(machines.home / "manager"))
+        manager.settimeout(PATIENCE)
+        os.environ["NOTIFY_SOCKET"] = manager.getsockname()
+        serve("m2", f"--initial-cluster=m2={machines.url('m2')},m3={machines.url('m3')}")
+        until(lambda: manager.recv(100) == b"STATUS=waiting for a leader", "m2 says what it waits for")
+
+        lease = ["etcdctl", f"--endpoints={machines.page('m1')}", "--dial-timeout=60s", "--command-timeout=60s", "lease"]
+        renewed = [subprocess.check_output([*lease, "grant", "5"], text=True).split()[1] for _ in range(2)][1]
+        machines.running["m1"].send_signal(signal.SIGSTOP)
+        renewal = subprocess.Popen([*lease, "keep-alive", "--once", renewed])
+        time.sleep(6)
+        machines.running["m1"].send_signal(signal.SIGCONT)
+        assert renewal.wait(PATIENCE) == 0, "the renewal that has waited keeps its lease"
+        until(lambda: b"found 0" in subprocess.check_output([*lease, "list"]), "leases without renewals still expire")
+
+
+if __name__ == "__main__":
+    main()
