@@ -138,7 +138,10 @@ struct RemoteCluster {
   /// The ID of the Host that has answered. It is 0 for a single member, and before raftkit 0.6.0.
   NodeId host = {};
 
-  friend bool operator==(const RemoteCluster&, const RemoteCluster&) = default;
+  /// Compares the clusters, whichever hosts have answered.
+  friend bool operator==(const RemoteCluster& left, const RemoteCluster& right) {
+    return left.cluster == right.cluster && left.membership == right.membership;
+  }
 };
 
 /// Asks the peer ports at `peer_urls` in this order for GET /members until one answers; how a node

@@ -87,6 +87,7 @@ TEST_CASE("The table has every option of a member, and marks those of the first 
         "peer-trusted-ca-file peer-crl-file peer-client-cert-auth peer-cert-allowed-cn "
         "peer-cert-allowed-hostname peer-auto-tls experimental-peer-skip-client-san-verification "
         "cipher-suites tls-min-version tls-max-version self-signed-cert-validity "
+        "listen-status-urls status-cert-file status-key-file status-trusted-ca-file "
         "logger log-outputs log-level force-new-cluster withdraw-verdict unsafe-no-fsync ");
   CHECK(member.table.find("data-dir")->option.default_text == "${name}.etcd");
 }
