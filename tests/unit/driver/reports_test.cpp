@@ -399,8 +399,9 @@ TEST_CASE("The others replace a leader that is blocked and cannot reach a succes
 
 TEST_CASE("A damaged member says that it cannot write, until that report is old",
           "[driver][reports]") {
-  Group group;
-  const auto seen = [&] { return group.node(1).reports().health_of(NodeId{3}); };
+  Group group([](DriverOptions& options) { options.max_repairs = 1; });
+  const auto seen = [&] { return group.seen_by_leader(3); };
+  group.hold(3, Port::state_machine);
   group.node(3).log_is_full(Errc::out_of_space);
   group.node(3).repairs().report_damage(Errc::damaged);
   group.tick_all(2);
