@@ -6,6 +6,10 @@
 #include <string>
 #include <vector>
 
+#if __has_include(<rocksdb/advanced_cache.h>)  // It defines Cache since RocksDB 8.
+#include <rocksdb/advanced_cache.h>
+#endif
+
 #include "raftkit/rocksdb.hpp"
 
 namespace raftkit::rocks {
