@@ -212,10 +212,12 @@ void Placement::locate(GroupId group, detail::Completion<Result<std::vector<Memb
     if (found.empty())
       return done(Error(Errc::not_found,
                         "this host knows no place of group " + std::to_string(group.value)));
-    std::ranges::stable_partition(
-        found, [&](const Member& each) { return each.id == router_.leader_of(group); });
-    std::ranges::stable_partition(
-        found, [&](const Member& each) { return site_.requests.can_reach(each.id); });
+    std::stable_partition(found.begin(), found.end(), [&](const Member& each) {
+      return each.id == router_.leader_of(group);
+    });
+    std::stable_partition(found.begin(), found.end(), [&](const Member& each) {
+      return site_.requests.can_reach(each.id);
+    });
     done(std::move(found));
   });
 }

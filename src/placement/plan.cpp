@@ -23,8 +23,9 @@ Plan Planner::run() && {
   }
   if (list_.is_begun && may_move()) {
     // Without a quorum for the list, nothing else could be mended.
-    std::ranges::stable_partition(groups_,
-                                  [](const Group& each) { return each.id == kHostListGroup; });
+    std::stable_partition(groups_.begin(), groups_.end(), [](const Group& each) {
+      return each.id == kHostListGroup;
+    });
     for (const auto step : {&Planner::continue_move, &Planner::heal, &Planner::vacate}) {
       for (Group& group : groups_)
         (this->*step)(group);
@@ -57,9 +58,6 @@ void Planner::review_hosts() {
 void Planner::review_host(NodeId id, const ListedHost& listed, bool is_used) {
   const Survey::Host& seen = survey_.hosts.at(id);
   const std::uint64_t silence = survey_.now - seen.heard_at;
-  const auto say = [&](const char* what) {
-    plan_.overview.waiting.push_back("host " + list_.name_of(id) + what);
-  };
   const bool is_active = !listed.is_retired && !listed.is_dead;
   const bool is_steady = survey_.now >= seen.missed_at + rules_.steady_ticks;
   if (is_active) active_.push_back(id);
@@ -70,16 +68,21 @@ void Planner::review_host(NodeId id, const ListedHost& listed, bool is_used) {
     if (is_used && !listed.is_retired) missing_.push_back(id);
     if (!is_active) return;
     are_hosts_known_ = are_hosts_known_ && silence >= rules_.steady_ticks;
-    return say(silence == 0 ? " does not report; if it runs, check that it has PlacementOptions"
+    return say(id,
+               silence == 0 ? " does not report; if it runs, check that it has PlacementOptions"
                             : " is unreachable, and is replaced when replace_after has passed");
   }
-  const ListedHost& given = seen.report->self;
+  review_report(id, listed, *seen.report);
+}
+
+void Planner::review_report(NodeId id, const ListedHost& listed, const HostReport& report) {
+  const ListedHost& given = report.self;
   plan_.overview.leaders[id] = 0;
-  if (!std::ranges::all_of(seen.report->stored,
+  if (!std::ranges::all_of(report.stored,
                            [this](GroupId each) { return survey_.groups.contains(each); })) {
     plan_.overview.with_other_groups.push_back(id);
     if (listed.is_retired)
-      say(" has groups that the cluster does not place; add them, or move them yourself");
+      say(id, " has groups that the cluster does not place; add them, or move them yourself");
   }
   if (listed.is_dead) plan_.change.dead[id] = false;
   if (given.member != listed.member || given.zone != listed.zone ||
@@ -87,12 +90,12 @@ void Planner::review_host(NodeId id, const ListedHost& listed, bool is_used) {
     are_hosts_known_ = false;
     return plan_.change.described.push_back(given);
   }
-  if (!is_active) return;
-  if (!seen.report->can_take) return say(" is full or failing, and gets no replicas");
-  if (std::ranges::any_of(seen.failed_at,
+  if (listed.is_retired || listed.is_dead) return;
+  if (!report.can_take) return say(id, " is full or failing, and gets no replicas");
+  if (std::ranges::any_of(survey_.hosts.at(id).failed_at,
                           [this](const auto& each) { return is_recent(each.second); })) {
     avoided_.push_back(id);
-    return say(" is avoided for now, because a move to it has failed; see its log");
+    return say(id, " is avoided for now, because a move to it has failed; see its log");
   }
   targets_.push_back(id);
 }

@@ -30,6 +30,10 @@ class Planner {
   // plan.cpp: the hosts, and the founding of groups
   void review_hosts();
   void review_host(NodeId id, const ListedHost& listed, bool is_used);
+  void review_report(NodeId id, const ListedHost& listed, const HostReport& report);
+  void say(NodeId host, const char* what) {
+    plan_.overview.waiting.push_back("host " + list_.name_of(host) + what);
+  }
   void begin();
   void review_group(GroupId id, const Survey::Group& seen);
   void track(GroupId id, const Survey::Group& seen, const Hosts& voters);
