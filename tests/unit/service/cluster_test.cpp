@@ -93,6 +93,7 @@ TEST_CASE("A retired host is not empty while it has a group that the cluster doe
   cluster.placement.replicas = 1;
   Service& first = cluster.add(0);
   must(first.start_replica(GroupId{99}, {first.founding_hosts()}));
+  cluster.await_replicas(0, kGroups);
   must(cluster.add(1).retire(first.self().id));
   cluster.await_replicas(1, kGroups);
   await_reason(first, "does not place");
